@@ -13,7 +13,7 @@ import time
 from typing import TYPE_CHECKING
 
 from ycsbpy.config import TikvSettings, make_config
-from ycsbpy.drivers.pd_directory import PdDirectory
+from ycsbpy.drivers.tikv.pd_directory import PdDirectory
 from ycsbpy.minicluster import NullCluster
 from ycsbpy.observe.grpc_channel import open_channel
 from ycsbpy.observe.leader_reads import read_regions

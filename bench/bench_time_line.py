@@ -25,7 +25,7 @@ from prometheus_client import CollectorRegistry, generate_latest
 
 from ycsbpy.clock import SystemClock
 from ycsbpy.config import make_config
-from ycsbpy.drivers.tikv_native import TikvNativeDriver
+from ycsbpy.drivers.tikv.tikv_native import TikvNativeDriver
 from ycsbpy.measure.progress import Observers, Silent
 from ycsbpy.minicluster import NullCluster
 from ycsbpy.observe.events import recorded_events

@@ -10,7 +10,7 @@ from click.testing import CliRunner
 from unrest import CHANGES, Unrest
 
 from ycsbpy.cli.app import app
-from ycsbpy.drivers import tikv_driver
+from ycsbpy.drivers.tikv import tikv_driver
 from ycsbpy.minicluster import MiniCluster
 
 if TYPE_CHECKING:

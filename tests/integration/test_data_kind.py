@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING
 import pytest
 from driverkit import made
 
-from ycsbpy.drivers.data_kind import _is_version
-from ycsbpy.drivers.keyspace import memcomparable
+from ycsbpy.drivers.tikv.data_kind import _is_version
+from ycsbpy.drivers.tikv.keyspace import memcomparable
 from ycsbpy.errors import PropertyError
 from ycsbpy.minicluster import MiniCluster
 from ycsbpy.ops import Outcome

@@ -16,9 +16,9 @@ import pytest
 from scripted_cluster import ScriptedCluster
 
 from ycsbpy.config import make_config
-from ycsbpy.drivers import region_calls, tikv_driver
 from ycsbpy.drivers.registry import driver_class
-from ycsbpy.drivers.tikv_driver import TikvDriver
+from ycsbpy.drivers.tikv import region_calls, tikv_driver
+from ycsbpy.drivers.tikv.tikv_driver import TikvDriver
 from ycsbpy.errors import ClusterError
 from ycsbpy.ops import Operation, OpKind, Outcome, Result
 from ycsbpy.testing import VirtualClock

@@ -16,9 +16,9 @@ from ycsbpy._native.engine import HAS_TLS
 from ycsbpy._native.workload import DOMAIN_LOAD, DOMAIN_RUN, encode_row
 from ycsbpy.clock import SystemClock
 from ycsbpy.config import make_config
-from ycsbpy.drivers import tikv_driver
 from ycsbpy.drivers.registry import choose_driver
-from ycsbpy.drivers.tikv_driver import TikvDriver
+from ycsbpy.drivers.tikv import tikv_driver
+from ycsbpy.drivers.tikv.tikv_driver import TikvDriver
 from ycsbpy.errors import ClusterError, NotSupportedError
 from ycsbpy.measure.summary import Accounting
 from ycsbpy.ops import OpKind, Outcome, Phase
@@ -148,7 +148,7 @@ def test_a_store_that_cannot_be_used_is_one_line_that_says_why(
 
 
 def test_tls_with_a_build_without_openssl(certificates: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("ycsbpy.drivers.tikv_native._has_tls", lambda: False)
+    monkeypatch.setattr("ycsbpy.drivers.tikv.tikv_native._has_tls", lambda: False)
     config = make_config({"tikv.pd": "127.0.0.1:1", "tikv.driver": "native", "tikv.ca": certificates / "ca.pem"})
     with pytest.raises(NotSupportedError, match=r"^tikv\.ca: native was built without OpenSSL"):
         choose_driver("tikv", config).driver_class.from_config(config)

@@ -10,8 +10,8 @@ import pytest
 from scripted_cluster import ScriptedCluster
 
 from ycsbpy.config import make_config
-from ycsbpy.drivers import region_calls
-from ycsbpy.drivers.tikv_native import TikvNativeDriver
+from ycsbpy.drivers.tikv import region_calls
+from ycsbpy.drivers.tikv.tikv_native import TikvNativeDriver
 from ycsbpy.ops import Outcome
 
 if TYPE_CHECKING:

@@ -13,8 +13,8 @@ from scripted_cluster import Relay, ScriptedCluster, run
 
 from ycsbpy._native.workload import DOMAIN_LOAD, DOMAIN_RUN
 from ycsbpy.config import TikvSettings, make_config
-from ycsbpy.drivers.pd_client import Calls, PdClient
-from ycsbpy.drivers.pd_directory import PdDirectory
+from ycsbpy.drivers.tikv.pd_client import Calls, PdClient
+from ycsbpy.drivers.tikv.pd_directory import PdDirectory
 from ycsbpy.errors import ClusterError
 from ycsbpy.ops import OpKind, Outcome
 

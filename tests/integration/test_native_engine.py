@@ -19,9 +19,9 @@ from ycsbpy.clock import SystemClock
 from ycsbpy.config import WorkloadSettings, make_config
 from ycsbpy.config.shard import Shard
 from ycsbpy.config.stages import parse_stages
-from ycsbpy.drivers import pd_client
 from ycsbpy.drivers.registry import driver_class
-from ycsbpy.drivers.tikv_driver import TikvDriver
+from ycsbpy.drivers.tikv import pd_client
+from ycsbpy.drivers.tikv.tikv_driver import TikvDriver
 from ycsbpy.measure.sinks import Sinks
 from ycsbpy.measure.summary import Accounting, Attempts, LatencyStats
 from ycsbpy.ops import Operation, OpKind, Phase

@@ -13,7 +13,7 @@ from scripted_cluster import ScriptedCluster
 from ycsbpy._native.workload import DOMAIN_LOAD, DOMAIN_RUN, Schedule
 from ycsbpy.clock import SystemClock
 from ycsbpy.config import make_config
-from ycsbpy.drivers.tikv_native import TikvNativeDriver
+from ycsbpy.drivers.tikv.tikv_native import TikvNativeDriver
 from ycsbpy.ops import OpKind, Outcome, Phase
 from ycsbpy.runner.common_start import CommonStart
 from ycsbpy.runner.phases import run_phase

@@ -11,8 +11,8 @@ from scripted_cluster import ScriptedCluster, run
 
 from ycsbpy.clock import SystemClock
 from ycsbpy.config import make_config
-from ycsbpy.drivers.raw_calls import CallFailed
-from ycsbpy.drivers.tikv_native import TikvNativeDriver
+from ycsbpy.drivers.tikv.raw_calls import CallFailed
+from ycsbpy.drivers.tikv.tikv_native import TikvNativeDriver
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.summary import Accounting
 from ycsbpy.ops import Outcome, Phase

@@ -11,7 +11,7 @@ from scripted_cluster import run
 from scripted_transactions import ScriptedTransactions, Settled, locked
 
 from ycsbpy._native.workload import DOMAIN_RUN
-from ycsbpy.drivers.lock_questions import LockAnswer, LockState
+from ycsbpy.drivers.tikv.lock_questions import LockAnswer, LockState
 from ycsbpy.ops import OpKind, Outcome
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 

@@ -15,8 +15,8 @@ import ycsbpy
 from ycsbpy._native.workload import encode_row
 from ycsbpy.config import make_config
 from ycsbpy.config.settings import TikvSettings
-from ycsbpy.drivers.pd_client import PdClient
-from ycsbpy.drivers.pd_directory import PdDirectory
+from ycsbpy.drivers.tikv.pd_client import PdClient
+from ycsbpy.drivers.tikv.pd_directory import PdDirectory
 from ycsbpy.minicluster import NullCluster
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 from ycsbpy.proto import tikvpb_pb2 as tikvpb
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from ycsbpy.config import Config
-    from ycsbpy.drivers.pd_directory import Described
+    from ycsbpy.drivers.tikv.pd_directory import Described
 
 ROW = encode_row({"field0": b"nnnn", "field1": b"nnnn"}, {"field0": 0, "field1": 1})
 

@@ -12,7 +12,7 @@ from click.testing import CliRunner
 from ycsbpy.cli.app import app
 from ycsbpy.config import make_config
 from ycsbpy.drivers.registry import choose_driver, driver_class
-from ycsbpy.drivers.tikv_driver import TikvDriver
+from ycsbpy.drivers.tikv.tikv_driver import TikvDriver
 from ycsbpy.errors import NotSupportedError
 from ycsbpy.minicluster import MiniCluster
 from ycsbpy.ops import Operation, OpKind, Outcome

@@ -8,7 +8,7 @@ import pytest
 from click.testing import CliRunner
 
 from ycsbpy.cli.app import app
-from ycsbpy.drivers.keyspace import memcomparable
+from ycsbpy.drivers.tikv.keyspace import memcomparable
 from ycsbpy.minicluster import MiniCluster
 
 if TYPE_CHECKING:

@@ -10,7 +10,7 @@ import uvloop
 from driverkit import made
 from pdhelp import pd_get, transfer_leader
 
-from ycsbpy.drivers.keyspace import memcomparable
+from ycsbpy.drivers.tikv.keyspace import memcomparable
 from ycsbpy.minicluster import MiniCluster
 from ycsbpy.ops import Outcome
 from ycsbpy.testing.driver_contract import DriverContract

@@ -12,17 +12,17 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from ycsbpy.config import TikvSettings, make_config
-from ycsbpy.drivers.keyspace import KeyCodec, memcomparable
-from ycsbpy.drivers.lock_questions import LockState
-from ycsbpy.drivers.pd_client import PdClient
-from ycsbpy.drivers.pd_directory import PdDirectory
-from ycsbpy.drivers.region_calls import Call, CallFailed, RegionCalls
-from ycsbpy.drivers.tikv_errors import Failure, Proof
-from ycsbpy.drivers.txn.client import TxnClient
-from ycsbpy.drivers.txn.commit import CommitOptions
-from ycsbpy.drivers.txn.lock_thread import LockThread
-from ycsbpy.drivers.txn.pessimistic import PessimisticLocks
-from ycsbpy.drivers.txn.timestamps import ms_between
+from ycsbpy.drivers.tikv.keyspace import KeyCodec, memcomparable
+from ycsbpy.drivers.tikv.lock_questions import LockState
+from ycsbpy.drivers.tikv.pd_client import PdClient
+from ycsbpy.drivers.tikv.pd_directory import PdDirectory
+from ycsbpy.drivers.tikv.region_calls import Call, CallFailed, RegionCalls
+from ycsbpy.drivers.tikv.tikv_errors import Failure, Proof
+from ycsbpy.drivers.tikv.txn.client import TxnClient
+from ycsbpy.drivers.tikv.txn.commit import CommitOptions
+from ycsbpy.drivers.tikv.txn.lock_thread import LockThread
+from ycsbpy.drivers.tikv.txn.pessimistic import PessimisticLocks
+from ycsbpy.drivers.tikv.txn.timestamps import ms_between
 from ycsbpy.errors import ClusterError
 from ycsbpy.minicluster import MiniCluster
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb

@@ -14,7 +14,7 @@ from unrest import CHANGES, Unrest
 
 import ycsbpy
 from ycsbpy.config import make_config
-from ycsbpy.drivers import tikv_driver
+from ycsbpy.drivers.tikv import tikv_driver
 from ycsbpy.minicluster import MiniCluster
 from ycsbpy.ops import Operation, OpKind, Outcome, Phase
 from ycsbpy.workload.core import CoreWorkload

@@ -10,8 +10,8 @@ from pdhelp import pd_get, transfer_leader
 
 from ycsbpy.commands.pre_split import split_and_scatter
 from ycsbpy.config import TikvSettings, make_config
-from ycsbpy.drivers.keyspace import KeyCodec
-from ycsbpy.drivers.pd_directory import PdDirectory
+from ycsbpy.drivers.tikv.keyspace import KeyCodec
+from ycsbpy.drivers.tikv.pd_directory import PdDirectory
 from ycsbpy.errors import ClusterError
 
 if TYPE_CHECKING:

@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 
 from ycsbpy.config import TikvSettings
-from ycsbpy.drivers.pd_client import PdClient
-from ycsbpy.drivers.region_calls import connect
+from ycsbpy.drivers.tikv.pd_client import PdClient
+from ycsbpy.drivers.tikv.region_calls import connect
 from ycsbpy.processes.open_files import raise_file_limit
 
 NO_LIMIT = resource.RLIM_INFINITY

@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from ycsbpy.drivers.keyspace import MAX_KEYSPACE, KeyCodec, from_memcomparable, memcomparable
+from ycsbpy.drivers.tikv.keyspace import MAX_KEYSPACE, KeyCodec, from_memcomparable, memcomparable
 
 keys = st.binary(max_size=40) | st.lists(st.sampled_from([b"\0", b"\xff", b"a"]), max_size=24).map(b"".join)
 

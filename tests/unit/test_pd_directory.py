@@ -9,7 +9,7 @@ import pytest
 
 from ycsbpy.commands.pre_split import split_and_scatter
 from ycsbpy.config import TikvSettings
-from ycsbpy.drivers.pd_directory import PdDirectory
+from ycsbpy.drivers.tikv.pd_directory import PdDirectory
 from ycsbpy.proto import metapb_pb2 as metapb
 from ycsbpy.proto import pdpb_pb2 as pdpb
 

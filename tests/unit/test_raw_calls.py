@@ -8,14 +8,14 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from ycsbpy.drivers.keyspace import KeyCodec
-from ycsbpy.drivers.raw_calls import RawCalls
+from ycsbpy.drivers.tikv.keyspace import KeyCodec
+from ycsbpy.drivers.tikv.raw_calls import RawCalls
 from ycsbpy.errors import ClusterError
 from ycsbpy.proto import errorpb_pb2 as errorpb
 from ycsbpy.proto import metapb_pb2 as metapb
 
 if TYPE_CHECKING:
-    from ycsbpy.drivers.pd_directory import Described
+    from ycsbpy.drivers.tikv.pd_directory import Described
 
 PEERS = [(11, 1, 0), (12, 2, 0)]
 

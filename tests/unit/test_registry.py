@@ -64,7 +64,7 @@ def without_tikv_client(monkeypatch: pytest.MonkeyPatch) -> None:
             raise ModuleNotFoundError("No module named 'tikv_client'", name="tikv_client")
         return real(name, *args, **kwargs)
 
-    monkeypatch.delitem(sys.modules, "ycsbpy.drivers.tikv_client", raising=False)
+    monkeypatch.delitem(sys.modules, "ycsbpy.drivers.tikv.tikv_client", raising=False)
     monkeypatch.setattr(builtins, "__import__", imported)
 
 
@@ -172,7 +172,7 @@ def test_auto_says_why_it_passed_one_over() -> None:
 
 def test_auto_takes_the_one_that_can_do_what_is_asked(certificates: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     pytest.importorskip("tikv_client", reason="its wheels are for CPython 3.11")
-    monkeypatch.setattr("ycsbpy.drivers.tikv_native._has_tls", lambda: False)
+    monkeypatch.setattr("ycsbpy.drivers.tikv.tikv_native._has_tls", lambda: False)
     choice = choose_driver("tikv", make_config({"tikv.ca": certificates / "ca.pem"}))
     assert choice.name == "python"
     assert choice.reason == (

@@ -10,10 +10,10 @@ import pytest
 
 from ycsbpy.config import TikvSettings, load_config, make_config
 from ycsbpy.drivers.access import DONE, Access, Pair
-from ycsbpy.drivers.tikv_driver import OPEN_SECONDS, TikvDriver
-from ycsbpy.drivers.tikv_errors import LOST_ATTEMPT, Failure, Proof, failed
-from ycsbpy.drivers.tikv_native import TikvNativeDriver
-from ycsbpy.drivers.tikv_python import TikvPythonDriver
+from ycsbpy.drivers.tikv.tikv_driver import OPEN_SECONDS, TikvDriver
+from ycsbpy.drivers.tikv.tikv_errors import LOST_ATTEMPT, Failure, Proof, failed
+from ycsbpy.drivers.tikv.tikv_native import TikvNativeDriver
+from ycsbpy.drivers.tikv.tikv_python import TikvPythonDriver
 from ycsbpy.errors import ClusterError, NotSupportedError, PropertyError
 from ycsbpy.ops import Outcome, Result
 from ycsbpy.testing import VirtualClock

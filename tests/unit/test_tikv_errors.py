@@ -6,7 +6,7 @@ import itertools
 
 import pytest
 
-from ycsbpy.drivers.tikv_errors import (
+from ycsbpy.drivers.tikv.tikv_errors import (
     LOST_ATTEMPT,
     REGION_ERRORS,
     Failure,
@@ -81,7 +81,7 @@ RUST_TEXTS = [
 @pytest.mark.parametrize(("text", "name", "proof"), RUST_TEXTS, ids=[row[1] for row in RUST_TEXTS])
 def test_texts_of_the_rust_client(text: str, name: str, proof: Proof) -> None:
     pytest.importorskip("tikv_client", reason="its wheels are for CPython 3.11")
-    from ycsbpy.drivers.tikv_client import text_failure
+    from ycsbpy.drivers.tikv.tikv_client import text_failure
 
     failure = text_failure(text)
     assert (failure.name, failure.proof) == (name, proof)

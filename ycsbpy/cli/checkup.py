@@ -167,7 +167,7 @@ def drivers(config: Config) -> list[Check]:
 
 def _driver(name: str, config: Config) -> Check:
     from ycsbpy.drivers.registry import driver_class
-    from ycsbpy.drivers.tikv_driver import TikvDriver
+    from ycsbpy.drivers.tikv.tikv_driver import TikvDriver
 
     try:
         driver = driver_class(name)

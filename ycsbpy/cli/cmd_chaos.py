@@ -20,7 +20,7 @@ from ycsbpy.cluster.topology import Spec
 from ycsbpy.commands.bench import Job, perform, verdict
 from ycsbpy.commands.chaos import disturbed, planned_faults, together, with_proofs
 from ycsbpy.commands.verify_economy import count_money
-from ycsbpy.drivers.keyspace import KeyCodec
+from ycsbpy.drivers.tikv.keyspace import KeyCodec
 from ycsbpy.errors import ClusterError
 from ycsbpy.observe.pd_http import PdHttp
 from ycsbpy.observe.verification import verify_replication

@@ -10,7 +10,7 @@ import time
 from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.rowcodec import record_key
-from ycsbpy.drivers.tikv_python import TikvPythonDriver
+from ycsbpy.drivers.tikv.tikv_python import TikvPythonDriver
 from ycsbpy.errors import NotSupportedError
 from ycsbpy.runner.blocking import to_its_end
 from ycsbpy.wording import counted
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
     from ycsbpy.drivers.base import DriverBase
-    from ycsbpy.drivers.pd_directory import PdDirectory
+    from ycsbpy.drivers.tikv.pd_directory import PdDirectory
     from ycsbpy.workload.base import Workload
 
 __all__ = ["pre_split", "split_and_scatter"]

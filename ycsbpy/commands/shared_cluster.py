@@ -8,9 +8,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ycsbpy.drivers.keyspace import from_memcomparable
 from ycsbpy.drivers.rowcodec import record_key
-from ycsbpy.drivers.tikv_driver import TikvDriver
+from ycsbpy.drivers.tikv.keyspace import from_memcomparable
+from ycsbpy.drivers.tikv.tikv_driver import TikvDriver
 from ycsbpy.errors import ClusterError, PropertyError
 from ycsbpy.runner.blocking import to_its_end
 

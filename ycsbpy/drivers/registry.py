@@ -41,9 +41,9 @@ DATABASE_TIKV = "tikv"
 
 _BUILT_IN: Mapping[str, str] = {
     "memory": "ycsbpy.drivers.memory:MemoryDriver",
-    "native": "ycsbpy.drivers.tikv_native:TikvNativeDriver",
-    "python": "ycsbpy.drivers.tikv_python:TikvPythonDriver",
-    "tikv-client": "ycsbpy.drivers.tikv_client:TikvClientDriver",
+    "native": "ycsbpy.drivers.tikv.tikv_native:TikvNativeDriver",
+    "python": "ycsbpy.drivers.tikv.tikv_python:TikvPythonDriver",
+    "tikv-client": "ycsbpy.drivers.tikv.tikv_client:TikvClientDriver",
 }
 _TIKV_DRIVERS = {"raw": ("native", "tikv-client", "python"), "txn": ("native", "python")}
 """The drivers that ``tikv.driver=auto`` tries, the fastest first. The transactions of tikv-client always need two
@@ -171,7 +171,7 @@ def checked_driver(database: str, config: Config, *, natively_drawn: bool) -> tu
 
 def create_driver(chosen: type[DriverBase], config: Config, tikv: TikvSettings | None) -> Driver | SyncDriver:
     """Create a driver, not yet connected. Raises ``NotSupportedError`` if it does not support the properties."""
-    from ycsbpy.drivers.tikv_driver import TikvDriver
+    from ycsbpy.drivers.tikv.tikv_driver import TikvDriver
 
     if tikv is not None and issubclass(chosen, TikvDriver):
         return chosen.from_settings(tikv, config)
@@ -194,7 +194,7 @@ def not_native(config: Config, *, natively_drawn: bool) -> str:
 def _refusals(chosen: type[DriverBase], tikv: TikvSettings | None) -> Mapping[str, str]:
     if tikv is None:
         return {}
-    from ycsbpy.drivers.tikv_driver import TikvDriver
+    from ycsbpy.drivers.tikv.tikv_driver import TikvDriver
 
     return chosen.refusals(tikv) if issubclass(chosen, TikvDriver) else {}
 

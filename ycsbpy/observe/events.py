@@ -14,7 +14,7 @@ from contextlib import contextmanager
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ycsbpy.drivers.tikv_errors import WRITE_CONFLICT
+from ycsbpy.drivers.tikv.tikv_errors import WRITE_CONFLICT
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.events import ClusterEvent
 from ycsbpy.measure.progress import Observers

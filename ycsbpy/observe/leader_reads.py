@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Any
 
 import grpc
 
-from ycsbpy.drivers.keyspace import from_memcomparable, memcomparable
+from ycsbpy.drivers.tikv.keyspace import from_memcomparable, memcomparable
 from ycsbpy.observe.grpc_channel import call_problem, open_channel
 from ycsbpy.observe.health import LeaderReads
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb

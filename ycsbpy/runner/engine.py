@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from ycsbpy._native.recording import CoarseCounts
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.drivers.rowcodec import table_range
-from ycsbpy.drivers.tikv_native import TikvNativeDriver
+from ycsbpy.drivers.tikv.tikv_native import TikvNativeDriver
 from ycsbpy.errors import DriverError, RunError
 from ycsbpy.measure.summary import Attempts, ClientLoad, LostStore
 from ycsbpy.measure.windows import StoreWindow

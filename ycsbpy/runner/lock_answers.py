@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from concurrent.futures import Future
 
     from ycsbpy._native.engine import Engine
-    from ycsbpy.drivers.lock_questions import LockAnswer, LockResolver
+    from ycsbpy.drivers.tikv.lock_questions import LockAnswer, LockResolver
 
 __all__ = ["LockAnswers"]
 

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
     from ycsbpy._native.engine import Engine
-    from ycsbpy.drivers.pd_directory import PdDirectory
+    from ycsbpy.drivers.tikv.pd_directory import PdDirectory
 
 __all__ = ["Lookups"]
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.drivers.tikv_errors import WRITE_CONFLICT
+from ycsbpy.drivers.tikv.tikv_errors import WRITE_CONFLICT
 from ycsbpy.errors import DataIntegrityError, Interrupted, RunError
 from ycsbpy.measure.problems import TARGET_MISSED, Problem, worst_first
 from ycsbpy.measure.summary import TOTAL, Accounting

@@ -12,16 +12,16 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, ClassVar
 
 from ycsbpy.drivers.access import DONE, Access, Pair, TransactionAccess
-from ycsbpy.drivers.data_kind import check_data_kind
-from ycsbpy.drivers.keyspace import KeyCodec
-from ycsbpy.drivers.pd_client import PdClient, credentials
-from ycsbpy.drivers.pd_directory import PdDirectory
-from ycsbpy.drivers.raw_calls import CallFailed, RawCalls
-from ycsbpy.drivers.tikv_driver import TikvDriver
-from ycsbpy.drivers.tikv_errors import Failure, Proof, failed, snake_case
-from ycsbpy.drivers.txn.client import TxnClient
-from ycsbpy.drivers.txn.commit import CommitOptions
-from ycsbpy.drivers.txn.lock_thread import LockThread
+from ycsbpy.drivers.tikv.data_kind import check_data_kind
+from ycsbpy.drivers.tikv.keyspace import KeyCodec
+from ycsbpy.drivers.tikv.pd_client import PdClient, credentials
+from ycsbpy.drivers.tikv.pd_directory import PdDirectory
+from ycsbpy.drivers.tikv.raw_calls import CallFailed, RawCalls
+from ycsbpy.drivers.tikv.tikv_driver import TikvDriver
+from ycsbpy.drivers.tikv.tikv_errors import Failure, Proof, failed, snake_case
+from ycsbpy.drivers.tikv.txn.client import TxnClient
+from ycsbpy.drivers.tikv.txn.commit import CommitOptions
+from ycsbpy.drivers.tikv.txn.lock_thread import LockThread
 from ycsbpy.errors import DriverError
 from ycsbpy.version import __version__
 
@@ -30,8 +30,8 @@ if TYPE_CHECKING:
 
     from ycsbpy.clock import Clock
     from ycsbpy.config import TikvSettings
-    from ycsbpy.drivers.lock_questions import LockResolver
-    from ycsbpy.drivers.txn.client import Transaction
+    from ycsbpy.drivers.tikv.lock_questions import LockResolver
+    from ycsbpy.drivers.tikv.txn.client import Transaction
     from ycsbpy.ops import Result
 
 __all__ = ["TikvPythonDriver", "check_table", "new_calls"]

@@ -17,17 +17,17 @@ import asyncio
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.drivers.lock_questions import LockState
-from ycsbpy.drivers.region_calls import Call, CallFailed, KeysSplitError
-from ycsbpy.drivers.tikv_errors import LOST_ATTEMPT, WRITE_CONFLICT, Failure, Proof, key_failure
-from ycsbpy.drivers.txn.locks import Pauses
-from ycsbpy.drivers.txn.timestamps import after_ms
+from ycsbpy.drivers.tikv.lock_questions import LockState
+from ycsbpy.drivers.tikv.region_calls import Call, CallFailed, KeysSplitError
+from ycsbpy.drivers.tikv.tikv_errors import LOST_ATTEMPT, WRITE_CONFLICT, Failure, Proof, key_failure
+from ycsbpy.drivers.tikv.txn.locks import Pauses
+from ycsbpy.drivers.tikv.txn.timestamps import after_ms
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
-    from ycsbpy.drivers.txn.locks import Locks
+    from ycsbpy.drivers.tikv.txn.locks import Locks
 
 __all__ = ["Commit", "CommitOptions", "lock_ttl_ms", "wait_for_locks"]
 

@@ -7,8 +7,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ycsbpy.drivers.region_calls import Call, CallFailed, RegionCalls
-from ycsbpy.drivers.tikv_errors import store_failure
+from ycsbpy.drivers.tikv.region_calls import Call, CallFailed, RegionCalls
+from ycsbpy.drivers.tikv.tikv_errors import store_failure
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 
 if TYPE_CHECKING:
@@ -16,8 +16,8 @@ if TYPE_CHECKING:
 
     import grpc
 
-    from ycsbpy.drivers.keyspace import KeyCodec
-    from ycsbpy.drivers.pd_directory import PdDirectory
+    from ycsbpy.drivers.tikv.keyspace import KeyCodec
+    from ycsbpy.drivers.tikv.pd_directory import PdDirectory
 
 __all__ = ["CallFailed", "RawCalls"]
 

@@ -8,15 +8,15 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ycsbpy.drivers.region_calls import Call
-from ycsbpy.drivers.txn.commit import lock_ttl_ms, wait_for_locks
-from ycsbpy.drivers.txn.locks import Pauses
+from ycsbpy.drivers.tikv.region_calls import Call
+from ycsbpy.drivers.tikv.txn.commit import lock_ttl_ms, wait_for_locks
+from ycsbpy.drivers.tikv.txn.locks import Pauses
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-    from ycsbpy.drivers.txn.locks import Locks
+    from ycsbpy.drivers.tikv.txn.locks import Locks
 
 __all__ = ["PessimisticLocks"]
 

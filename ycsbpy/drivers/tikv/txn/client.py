@@ -9,22 +9,22 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING
 
-from ycsbpy.drivers.region_calls import CallFailed, RegionCalls
-from ycsbpy.drivers.tikv_errors import Proof
-from ycsbpy.drivers.txn.commit import Commit, CommitOptions
-from ycsbpy.drivers.txn.locks import Locks
-from ycsbpy.drivers.txn.pessimistic import PessimisticLocks
-from ycsbpy.drivers.txn.snapshot import Snapshot
-from ycsbpy.drivers.txn.timestamps import Timestamps
+from ycsbpy.drivers.tikv.region_calls import CallFailed, RegionCalls
+from ycsbpy.drivers.tikv.tikv_errors import Proof
+from ycsbpy.drivers.tikv.txn.commit import Commit, CommitOptions
+from ycsbpy.drivers.tikv.txn.locks import Locks
+from ycsbpy.drivers.tikv.txn.pessimistic import PessimisticLocks
+from ycsbpy.drivers.tikv.txn.snapshot import Snapshot
+from ycsbpy.drivers.tikv.txn.timestamps import Timestamps
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
     import grpc
 
-    from ycsbpy.drivers.keyspace import KeyCodec
-    from ycsbpy.drivers.pd_client import PdClient
-    from ycsbpy.drivers.pd_directory import PdDirectory
+    from ycsbpy.drivers.tikv.keyspace import KeyCodec
+    from ycsbpy.drivers.tikv.pd_client import PdClient
+    from ycsbpy.drivers.tikv.pd_directory import PdDirectory
 
 __all__ = ["CallFailed", "Transaction", "TxnClient"]
 

@@ -26,10 +26,10 @@ from ycsbpy.config import TikvSettings
 from ycsbpy.config.tls import connection_problem
 from ycsbpy.drivers.access import DONE, Access
 from ycsbpy.drivers.base import Driver, modified
-from ycsbpy.drivers.keyspace import DEFAULT_KEYSPACE
-from ycsbpy.drivers.pd_directory import PdDirectory
 from ycsbpy.drivers.rowcodec import RowCodec, field_names, record_key, table_prefix, table_range
-from ycsbpy.drivers.tikv_errors import LOST_ATTEMPT, WRITE_CONFLICT, Failure, Proof, failed
+from ycsbpy.drivers.tikv.keyspace import DEFAULT_KEYSPACE
+from ycsbpy.drivers.tikv.pd_directory import PdDirectory
+from ycsbpy.drivers.tikv.tikv_errors import LOST_ATTEMPT, WRITE_CONFLICT, Failure, Proof, failed
 from ycsbpy.errors import ClusterError, NotSupportedError, PropertyError, YcsbpyError
 from ycsbpy.ops import Outcome, Result
 from ycsbpy.processes.open_files import raise_file_limit

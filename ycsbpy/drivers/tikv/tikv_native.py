@@ -10,8 +10,8 @@ from __future__ import annotations
 from importlib.util import find_spec
 from typing import TYPE_CHECKING, ClassVar
 
-from ycsbpy.drivers.pd_client import read_pem
-from ycsbpy.drivers.tikv_python import TikvPythonDriver
+from ycsbpy.drivers.tikv.pd_client import read_pem
+from ycsbpy.drivers.tikv.tikv_python import TikvPythonDriver
 from ycsbpy.processes.cpus import usable_cpus
 from ycsbpy.version import __version__
 

@@ -42,10 +42,10 @@ from typing import TYPE_CHECKING, Any, ClassVar
 from tikv_client.asynchronous import RawClient, TransactionClient
 
 from ycsbpy.drivers.access import DONE, Access, Pair, TransactionAccess
-from ycsbpy.drivers.keyspace import KeyCodec
-from ycsbpy.drivers.raw_calls import CallFailed, RawCalls
-from ycsbpy.drivers.tikv_driver import TikvDriver
-from ycsbpy.drivers.tikv_errors import (
+from ycsbpy.drivers.tikv.keyspace import KeyCodec
+from ycsbpy.drivers.tikv.raw_calls import CallFailed, RawCalls
+from ycsbpy.drivers.tikv.tikv_driver import TikvDriver
+from ycsbpy.drivers.tikv.tikv_errors import (
     LOST_ATTEMPT,
     UNREACHABLE_PD,
     WRITE_CONFLICT,
@@ -57,7 +57,7 @@ from ycsbpy.drivers.tikv_errors import (
     snake_case,
     store_failure,
 )
-from ycsbpy.drivers.tikv_python import check_table, new_calls
+from ycsbpy.drivers.tikv.tikv_python import check_table, new_calls
 from ycsbpy.errors import DriverError
 from ycsbpy.ops import Outcome
 from ycsbpy.wording import counted

@@ -21,8 +21,8 @@ from typing import TYPE_CHECKING, Any, Generic, TypeVar
 import grpc
 from google.protobuf.message import Message
 
-from ycsbpy.drivers.pd_client import CHANNEL_OPTIONS, PdAnswerError
-from ycsbpy.drivers.tikv_errors import (
+from ycsbpy.drivers.tikv.pd_client import CHANNEL_OPTIONS, PdAnswerError
+from ycsbpy.drivers.tikv.tikv_errors import (
     UNREACHABLE_PD,
     Failure,
     Proof,
@@ -37,8 +37,8 @@ from ycsbpy.proto import metapb_pb2 as metapb
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterable, Sequence
 
-    from ycsbpy.drivers.keyspace import KeyCodec
-    from ycsbpy.drivers.pd_directory import Described, PdDirectory
+    from ycsbpy.drivers.tikv.keyspace import KeyCodec
+    from ycsbpy.drivers.tikv.pd_directory import Described, PdDirectory
 
 __all__ = ["Call", "CallFailed", "KeysSplitError", "RegionCalls", "connect"]
 

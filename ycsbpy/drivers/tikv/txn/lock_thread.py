@@ -10,15 +10,15 @@ import threading
 from concurrent.futures import Future
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from ycsbpy.drivers.region_calls import CallFailed
+from ycsbpy.drivers.tikv.region_calls import CallFailed
 from ycsbpy.errors import ClusterError
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Coroutine, Sequence
 
-    from ycsbpy.drivers.lock_questions import LockAnswer
-    from ycsbpy.drivers.txn.client import TxnClient
+    from ycsbpy.drivers.tikv.lock_questions import LockAnswer
+    from ycsbpy.drivers.tikv.txn.client import TxnClient
 
 __all__ = ["LockThread"]
 

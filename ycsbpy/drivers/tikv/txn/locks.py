@@ -13,17 +13,17 @@ from collections import OrderedDict
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ycsbpy.drivers.lock_questions import LockAnswer, LockState
-from ycsbpy.drivers.region_calls import Call, CallFailed
-from ycsbpy.drivers.tikv_errors import Failure, Proof, key_failure
-from ycsbpy.drivers.txn.timestamps import MAX_TS, ms_between
+from ycsbpy.drivers.tikv.lock_questions import LockAnswer, LockState
+from ycsbpy.drivers.tikv.region_calls import Call, CallFailed
+from ycsbpy.drivers.tikv.tikv_errors import Failure, Proof, key_failure
+from ycsbpy.drivers.tikv.txn.timestamps import MAX_TS, ms_between
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 
 if TYPE_CHECKING:
     from collections.abc import Coroutine, Iterable, Sequence
 
-    from ycsbpy.drivers.region_calls import RegionCalls
-    from ycsbpy.drivers.txn.timestamps import Timestamps
+    from ycsbpy.drivers.tikv.region_calls import RegionCalls
+    from ycsbpy.drivers.tikv.txn.timestamps import Timestamps
 
 __all__ = ["Locks", "Pauses", "check_key_error"]
 

@@ -11,14 +11,14 @@ from typing import TYPE_CHECKING, Any
 
 import grpc
 
-from ycsbpy.drivers.pd_client import Calls
-from ycsbpy.drivers.region_calls import CallFailed, connect
-from ycsbpy.drivers.tikv_errors import Failure, Proof
+from ycsbpy.drivers.tikv.pd_client import Calls
+from ycsbpy.drivers.tikv.region_calls import CallFailed, connect
+from ycsbpy.drivers.tikv.tikv_errors import Failure, Proof
 from ycsbpy.errors import ClusterError
 from ycsbpy.proto import pdpb_pb2 as pdpb
 
 if TYPE_CHECKING:
-    from ycsbpy.drivers.pd_client import PdClient
+    from ycsbpy.drivers.tikv.pd_client import PdClient
 
 __all__ = ["MAX_TS", "Timestamps", "after_ms", "ms_between"]
 

@@ -4,17 +4,17 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.drivers.lock_questions import LockState
-from ycsbpy.drivers.region_calls import Call, CallFailed
-from ycsbpy.drivers.tikv_errors import key_failure
-from ycsbpy.drivers.txn.locks import Pauses
+from ycsbpy.drivers.tikv.lock_questions import LockState
+from ycsbpy.drivers.tikv.region_calls import Call, CallFailed
+from ycsbpy.drivers.tikv.tikv_errors import key_failure
+from ycsbpy.drivers.tikv.txn.locks import Pauses
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-    from ycsbpy.drivers.pd_directory import Described
-    from ycsbpy.drivers.txn.locks import Locks
+    from ycsbpy.drivers.tikv.pd_directory import Described
+    from ycsbpy.drivers.tikv.txn.locks import Locks
 
 __all__ = ["Snapshot"]
 

@@ -14,8 +14,8 @@ from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from typing import TYPE_CHECKING, TypeAlias
 
-from ycsbpy.drivers.keyspace import DEFAULT_KEYSPACE, KeyCodec
-from ycsbpy.drivers.pd_client import Calls, PdAnswerError, PdClient, UnimplementedError, Unread
+from ycsbpy.drivers.tikv.keyspace import DEFAULT_KEYSPACE, KeyCodec
+from ycsbpy.drivers.tikv.pd_client import Calls, PdAnswerError, PdClient, UnimplementedError, Unread
 from ycsbpy.errors import ClusterError, PropertyError
 from ycsbpy.proto import keyspacepb_pb2 as keyspacepb
 from ycsbpy.proto import metapb_pb2 as metapb

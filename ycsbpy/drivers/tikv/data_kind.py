@@ -9,13 +9,13 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
-from ycsbpy.drivers.keyspace import from_memcomparable, memcomparable
-from ycsbpy.drivers.region_calls import CallFailed
 from ycsbpy.drivers.rowcodec import table_range
+from ycsbpy.drivers.tikv.keyspace import from_memcomparable, memcomparable
+from ycsbpy.drivers.tikv.region_calls import CallFailed
 from ycsbpy.errors import PropertyError
 
 if TYPE_CHECKING:
-    from ycsbpy.drivers.raw_calls import RawCalls
+    from ycsbpy.drivers.tikv.raw_calls import RawCalls
 
 __all__ = ["check_data_kind"]
 

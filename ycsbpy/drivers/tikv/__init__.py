@@ -1,0 +1,1 @@
+"""The client of PD and TiKV, and the drivers that are built on it."""
