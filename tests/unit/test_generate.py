@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from ycsbpy.config import PROPERTIES, load_config
-from ycsbpy.config.generate import GENERATED, main, properties_page, workload_template
+from ycsbpy.docgen.properties import GENERATED, main, properties_page, workload_template
 
 if TYPE_CHECKING:
     import pytest

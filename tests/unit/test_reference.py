@@ -5,9 +5,9 @@ from __future__ import annotations
 from pathlib import Path
 
 import ycsbpy
-from ycsbpy.cli import api_reference
 from ycsbpy.cli.app import COMMANDS
-from ycsbpy.cli.reference import page
+from ycsbpy.docgen import api_reference
+from ycsbpy.docgen.reference import page
 
 WRITTEN = Path(__file__).parents[2] / "docs" / "cli.md"
 

@@ -14,7 +14,7 @@ __all__ = ["page"]
 
 HEAD = """# Python
 
-The public classes and functions. This page is generated from their docstrings by `python -m ycsbpy.cli.reference`.
+The public classes and functions. This page is generated from their docstrings by `python -m ycsbpy.docgen.reference`.
 Examples are in [the library](library.md) and in the folder `examples/`.
 """
 SECTIONS = (
