@@ -1,6 +1,6 @@
 """Fixtures and settings for all tests. ``_isolate`` keeps tests away from the user's files and settings.
 
-pytest adds this folder to the path, so tests can import the modules in it.
+Tests import the modules in ``support/`` by their names.
 """
 
 from __future__ import annotations

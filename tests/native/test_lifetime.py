@@ -19,7 +19,7 @@ ROOT = TESTS.parent
 
 
 def run(program: str) -> str:
-    path = os.pathsep.join([str(ROOT), str(TESTS), os.environ.get("PYTHONPATH", "")])
+    path = os.pathsep.join([str(ROOT), str(TESTS / "support"), os.environ.get("PYTHONPATH", "")])
     result = subprocess.run(
         [sys.executable, "-X", "faulthandler", "-W", "error", "-c", textwrap.dedent(program)],
         capture_output=True,

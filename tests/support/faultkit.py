@@ -242,7 +242,7 @@ def slow_dns(rate: float, clients: int, hold_s: float) -> SlowDns:
 
     Its operations have a time limit of one second. This runs in a new process, in which a library delays the lookup.
     """
-    library = compiled(Path(__file__).parent / "native" / "slow_localhost.cpp", flags=("-shared", "-fPIC"))
+    library = compiled(Path(__file__).parents[1] / "native" / "slow_localhost.cpp", flags=("-shared", "-fPIC"))
     with patch.dict(os.environ, LD_PRELOAD=str(library)), ProcessPoolExecutor(1, get_context("spawn")) as process:
         return process.submit(_slow_dns, rate, clients, hold_s).result()
 

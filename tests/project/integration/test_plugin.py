@@ -13,7 +13,7 @@ import pytest
 from ycsbpy.processes.child import python_environment
 
 pytestmark = pytest.mark.long
-EXAMPLE = Path(__file__).parents[2] / "examples" / "plugin"
+EXAMPLE = Path(__file__).parents[3] / "examples" / "plugin"
 
 
 @pytest.fixture(scope="module")

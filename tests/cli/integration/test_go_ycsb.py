@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from ycsbpy.minicluster import MiniCluster
 
 GO_YCSB = os.environ.get("YCSBPY_GO_YCSB", "")
-WORKLOADS = Path(__file__).parents[2] / "workloads"
+WORKLOADS = Path(__file__).parents[3] / "workloads"
 RECORDS = 2_000
 
 pytestmark = pytest.mark.skipif(not GO_YCSB, reason="YCSBPY_GO_YCSB does not name go-ycsb")

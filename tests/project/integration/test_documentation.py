@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 
 pytestmark = pytest.mark.long
 
-PROJECT = Path(__file__).parents[2]
+PROJECT = Path(__file__).parents[3]
 PAGES = [PROJECT / "README.md", *sorted((PROJECT / "docs").glob("*.md")), PROJECT / "examples" / "plugin" / "README.md"]
 SHELLS = {"sh": ["bash", "-euo", "pipefail", "-c"], "bash": ["bash", "-euo", "pipefail", "-c"],
           "zsh": ["zsh", "-f", "-e", "-c"], "fish": ["fish", "--no-config", "-c"]}  # fmt: skip
@@ -62,7 +62,7 @@ INSTEAD = {
 
 ELSEWHERE = {
     "docs/kubernetes.md": "it needs a Kubernetes cluster",
-    "docs/machines.md": "it needs several machines; tests/integration/test_workers.py has a scheduler and workers",
+    "docs/machines.md": "it needs several machines; tests/fleet/integration/test_workers.py has a scheduler and workers",
 }
 """Pages whose commands are not run."""
 
@@ -72,12 +72,12 @@ NOT_RUN = {
     "python3 -m venv .venv && .venv/bin/python -m pip install -e '.[test]' && .venv/bin/python -m pytest":
         "it would run the tests that run it; .ci/run runs this line as it is",
     ".venv/bin/ycsbpy walk --more-records 100000 --region-split-size 4MB --report walk.html":
-        "a minute by itself; tests/integration/test_walk.py walks with fewer records",
+        "a minute by itself; tests/commands/integration/test_walk.py walks with fewer records",
     "ycsbpy walk --more-records 100000 --region-split-size 4MB --report walk.html": "the same",
     "ycsbpy playground                                     # three stores, until Ctrl-C":
-        "it does not end; tests/integration/test_playground.py ends it by Ctrl-C",
+        "it does not end; tests/cluster/integration/test_playground.py ends it by Ctrl-C",
     "ycsbpy chaos --backend minicluster                # one minute on the embedded cluster":
-        "tests/integration/test_chaos.py runs it for a shorter time",
+        "tests/commands/integration/test_chaos.py runs it for a shorter time",
     "ycsbpy chaos --transactions                       # the same with transactions":
         "the same",
     "ycsbpy chaos --backend binaries --seconds 600     # with pd-server and tikv-server from PATH":

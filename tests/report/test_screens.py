@@ -1,6 +1,6 @@
 """What ``run`` prints, kept as files in ``tests/screens``: look at them when they change.
 
-``python tests/unit/test_screens.py`` writes them again.
+``python tests/report/test_screens.py`` writes them again.
 """
 
 from __future__ import annotations

@@ -11,7 +11,7 @@ import pytest
 
 from ycsbpy.processes.child import python_environment
 
-PROJECT = Path(__file__).parents[2]
+PROJECT = Path(__file__).parents[3]
 EXAMPLES = sorted((PROJECT / "examples").glob("*.py"))
 
 
