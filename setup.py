@@ -6,13 +6,11 @@
 ``YCSBPY_TLS=0``       an engine without TLS, although OpenSSL is there
 ``YCSBPY_STATIC=1``    OpenSSL and the C++ library become part of the modules, for wheels
 ``YCSBPY_PORTABLE=1``  only system calls that macOS has too, to test that version on Linux
-``YCSBPY_ABI3=1``      modules for all versions of CPython; drawing operations as Python objects is slower
 
 The native engine supports TLS if OpenSSL's headers are found. Everything else about the package is in
 ``pyproject.toml``.
 """
 
-import functools
 import os
 import shlex
 import shutil
@@ -65,17 +63,6 @@ if switch("STATIC"):
     OPENSSL = ["-l:libssl.a", "-l:libcrypto.a"]
 if switch("PORTABLE"):
     COMPILE += ["-DYCSBPY_PORTABLE=1"]
-if switch("ABI3"):
-    COMPILE += ["-DPy_LIMITED_API=0x030B0000"]
-    COMPILE += ["-DPyBytes_AS_STRING(o)=PyBytes_AsString(o)", "-DPyBytes_GET_SIZE(o)=PyBytes_Size(o)"]
-
-
-# What GCC's -O2 adds to -O1 and makes drawing and sending operations faster. They are as fast as with -O2, and compile
-# in less time.
-USEFUL = ["-finline-functions", "-finline-small-functions", "-findirect-inlining", "-fpartial-inlining", "-fipa-cp",
-          "-fipa-sra", "-fdevirtualize", "-fstrict-aliasing", "-fexpensive-optimizations", "-fcaller-saves",
-          "-foptimize-strlen", "-fpeephole2", "-fthread-jumps", "-fcrossjumping", "-freorder-functions",
-          "-freorder-blocks-and-partition", "-falign-functions"]  # fmt: skip
 
 
 def compiles(program: str, *libraries: str) -> bool:
@@ -133,21 +120,6 @@ def check_compiler() -> bool:
     )
 
 
-@functools.cache
-def is_gcc() -> bool:
-    return bool(BUILDS) and compiles("#ifdef __clang__\n#error Clang\n#endif\nint main() {}\n")
-
-
-def optimisation(source: str) -> list[str]:
-    """How much a source is optimised. The bindings of the engine and of the recorder need little: calling them from
-    Python takes longer than what they do."""
-    if "-O2" not in COMPILE:
-        return []
-    if Path(source).name not in ("engine.cpp", "nullstore.pyx", "workload.pyx"):
-        return ["-O1"]
-    return ["-O1", *USEFUL] if is_gcc() else []
-
-
 def flags_stamp() -> str:
     """A file that is newer than the modules whenever they were built with other switches."""
     stamp = ROOT / "build" / "flags"
@@ -172,7 +144,6 @@ def extension(name: str, *folders: str, native: tuple[str, ...] = (), tls: bool 
         extra_link_args=[*LINK, *(OPENSSL if tls else [])],
         define_macros=[("YCSBPY_TLS", "1")] if tls else [],
         undef_macros=UNDEFINE,
-        py_limited_api=switch("ABI3"),
     )
 
 
@@ -194,7 +165,7 @@ class BuildExt(build_ext):
                 self.build_extension(ext)  # links them
 
     def _compile(self, ext: Extension, source: str) -> str:
-        flags = [*ext.extra_compile_args, *optimisation(source)]
+        flags = ext.extra_compile_args
         if source.endswith(".pyx"):
             module = Extension(ext.name, [source], language=ext.language)
             with self._translation:
@@ -240,5 +211,4 @@ extensions = [  # those that take longest first
 setup(
     ext_modules=extensions,
     cmdclass={"build_ext": BuildExt, "build_py": BuildPy},
-    options={"bdist_wheel": {"py_limited_api": "cp311"}} if switch("ABI3") else {},
 )
