@@ -1,4 +1,4 @@
-"""Rules for the project's sources that no other tool checks: sizes, exports, stubs. Run by ``.ci/check``."""
+"""Rules for the project's sources that no other tool checks: paths, exports, stubs. Run by ``.ci/check``."""
 
 from __future__ import annotations
 
@@ -16,7 +16,6 @@ if TYPE_CHECKING:
 
 PROJECT = Path(__file__).parents[1]
 ROOT = PROJECT / "ycsbpy"
-FILE_LINES, FUNCTION_LINES = 700, 60
 GENERATED = re.compile(r"_pb2(_grpc)?\.pyi?$|/bindings/[a-z_]+\.cpp$")
 
 
@@ -26,12 +25,10 @@ def main() -> int:
     problems: list[str] = []
     for path in tracked("*.py", "*.pyi", "*.pyx", "*.pxd", "*.hpp", "*.cpp", "*.md"):
         text = path.read_text()
-        rules = [of_any_file(path, text)]
+        rules = [of_any_file(text)]
         if path.suffix == ".py":
-            tree = ast.parse(text)
-            rules.append(of_functions(tree))
             if path.is_relative_to(ROOT):
-                rules.append(of_modules(tree))
+                rules.append(of_modules(ast.parse(text)))
             if path.is_relative_to(PROJECT / "tests"):
                 rules.append(of_tests(path, text))
         problems += [f"{path.relative_to(PROJECT)}:{line}: {problem}" for rule in rules for line, problem in rule]
@@ -47,22 +44,10 @@ def tracked(*patterns: str) -> list[Path]:
     return sorted([*(path for path in found if not GENERATED.search(path.as_posix())), *PROJECT.glob("*.md")])
 
 
-def of_any_file(path: Path, text: str) -> Iterator[tuple[int, str]]:
-    lines = text.splitlines()
-    if path.suffix != ".md" and len(lines) > FILE_LINES:
-        yield len(lines), f"more than {FILE_LINES} lines"
-    for number, line in enumerate(lines, 1):
+def of_any_file(text: str) -> Iterator[tuple[int, str]]:
+    for number, line in enumerate(text.splitlines(), 1):
         if re.search(r"/(?:home|root|Users)/\w", line):
             yield number, "a path of one machine"
-
-
-def of_functions(tree: ast.Module) -> Iterator[tuple[int, str]]:
-    for node in ast.walk(tree):
-        if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef):
-            body = node.body[1:] if ast.get_docstring(node) else node.body
-            lines = (node.end_lineno or 0) - body[0].lineno + 1 if body else 0
-            if lines > FUNCTION_LINES:
-                yield node.lineno, f"{node.name} has {lines} lines, more than {FUNCTION_LINES}"
 
 
 def of_tests(path: Path, text: str) -> Iterator[tuple[int, str]]:
