@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 from ycsbpy._native.workload import DOMAIN_LOAD, DOMAIN_RUN, DOMAIN_WARMUP, Operation
 
-__all__ = ["TOTAL", "OpKind", "Operation", "Outcome", "Phase", "Result", "Row"]
+__all__ = ["KIND_NAMES", "TOTAL", "OpKind", "Operation", "Outcome", "Phase", "Result", "Row"]
 
 Row = Mapping[str, bytes]
 """A record: field name → value, in field order."""
@@ -41,6 +41,10 @@ class OpKind(enum.IntEnum):
     def batch(self) -> OpKind:
         """What a batch of this is. Raises ``KeyError`` for a scan, of which there is none."""
         return OpKind[f"BATCH_{self.name}"]
+
+
+KIND_NAMES = tuple(kind.name for kind in OpKind)
+"""The name of each kind, by its number. The kinds that a workload defines itself have the numbers after these."""
 
 
 class Outcome(enum.IntEnum):

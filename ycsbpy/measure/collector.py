@@ -20,7 +20,7 @@ from ycsbpy.measure.summary import (
     series_name,
 )
 from ycsbpy.measure.windows import Window, WindowLog, WindowSeries
-from ycsbpy.ops import OpKind, Outcome
+from ycsbpy.ops import KIND_NAMES, OpKind, Outcome
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
@@ -35,15 +35,16 @@ type_key = tuple[int, int, bool]
 Counts = dict[type_key, LatencyCounts]
 
 
-def new_recorder(*, paced: bool, samples: SampleQueue | None = None) -> Recorder:
+def new_recorder(*, paced: bool, samples: SampleQueue | None = None, names: Sequence[str] = KIND_NAMES) -> Recorder:
     """Create a recorder for all kinds and outcomes. If the phase has a target, it also records response times."""
-    return Recorder(len(OpKind), len(Outcome), response=paced, samples=samples)
+    return Recorder(len(names), len(Outcome), response=paced, samples=samples)
 
 
 class ErrorLog:
     """Counts errors by name, and keeps one example message for each."""
 
-    def __init__(self) -> None:
+    def __init__(self, names: Sequence[str] = KIND_NAMES) -> None:
+        self._names = names
         self._counts: dict[tuple[int, int, str], int] = {}
         self._examples: dict[tuple[int, int, str], str] = {}
 
@@ -66,7 +67,7 @@ class ErrorLog:
         """Return the errors, the most frequent first."""
         ordered = sorted(self._counts.items(), key=lambda item: (-item[1], item[0]))
         return tuple(
-            ErrorCount(OpKind(kind).name, Outcome(outcome).name, error, count, self._examples[kind, outcome, error])
+            ErrorCount(self._names[kind], Outcome(outcome).name, error, count, self._examples[kind, outcome, error])
             for (kind, outcome, error), count in ordered
         )
 
@@ -83,7 +84,9 @@ class Collector:
         paced: bool,
         sinks: Sequence[WindowSink] = (),
         inner: Recorder | None = None,
+        names: Sequence[str] = KIND_NAMES,
     ) -> None:
+        self._names = names
         self._recorders = recorders
         self._inner = inner
         self._inner_totals: Counts = {}
@@ -177,7 +180,7 @@ class Collector:
             if not response:
                 ended.setdefault(kind, [0] * len(Outcome))[outcome] += counts.total
         return {
-            OpKind(kind).name: Accounting(
+            self._names[kind]: Accounting(
                 sum(by), by[Outcome.OK], by[Outcome.NOT_FOUND], by[Outcome.FAILED], by[Outcome.UNKNOWN]
             )
             for kind, by in sorted(ended.items())
@@ -200,7 +203,7 @@ class Collector:
         series: dict[str, Series] = {}
         for kind, outcome in sorted({key[:2] for key in counts}):
             service = counts.get((kind, outcome, False)) or LatencyCounts()  # empty if all due operations were dropped
-            name = series_name(kind, outcome)
+            name = series_name(kind, outcome, self._names)
             series[name] = Series(service, counts.get((kind, outcome, True)) if self._paced else None)
         return series
 

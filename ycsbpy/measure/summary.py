@@ -22,7 +22,7 @@ from ycsbpy.measure.histogram import percentiles
 from ycsbpy.measure.overview import Glance, over_time
 from ycsbpy.measure.problems import Problem, worst_first
 from ycsbpy.measure.windows import WindowSeries, added, merged_windows, without_short_end
-from ycsbpy.ops import TOTAL, OpKind, Outcome
+from ycsbpy.ops import KIND_NAMES, TOTAL, OpKind, Outcome
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping, Sequence
@@ -57,9 +57,9 @@ INTENDED = "Intended-"
 """Prefix for series of response times in lists that also have service times, as in Java YCSB."""
 
 
-def series_name(kind: int, outcome: int) -> str:
+def series_name(kind: int, outcome: int, names: Sequence[str] = KIND_NAMES) -> str:
     """``READ``, ``READ-FAILED``, …"""
-    name = OpKind(kind).name
+    name = names[kind]
     return name if outcome == Outcome.OK else f"{name}-{Outcome(outcome).name}"
 
 
@@ -372,7 +372,8 @@ class Summary:
         due = (self.accounting.done + self.accounting.dropped) * self.batch - self.short_batch
         last = [part.service for window in self.windows[-2:] for part in window.series.values()]
         mean_ns = sum(counts.sum_ns for counts in last) / max(1, sum(counts.total for counts in last))
-        return self.records / max(due, self.due_rate * (self.elapsed_ns - mean_ns) / NS_PER_SECOND)
+        answered = max(0, (self.accounting.ok + self.accounting.not_found) * self.batch - self.short_batch)
+        return answered / max(due, self.due_rate * (self.elapsed_ns - mean_ns) / NS_PER_SECOND)
 
     @property
     def last_service_ns(self) -> int:

@@ -11,7 +11,7 @@ import json
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import Latency
-from ycsbpy.measure.summary import INTENDED, TOTAL, LatencyStats, series_name, with_inner
+from ycsbpy.measure.summary import INTENDED, TOTAL, LatencyStats, with_inner
 from ycsbpy.ops import OpKind, Outcome
 from ycsbpy.report.styles import java_name, rows
 
@@ -74,7 +74,7 @@ def _returns(series: Mapping[str, Series]) -> dict[str, list[Figure]]:
     kinds = sorted({name.partition("-")[0] for name in series} - {OpKind.READ_MODIFY_WRITE.name})
     for kind in kinds:
         for outcome, status in _RETURNS.items():
-            name = series_name(OpKind[kind], outcome)
+            name = kind if outcome is Outcome.OK else f"{kind}-{outcome.name}"
             if name in series:
                 by_kind.setdefault(kind, []).append((kind, f"Return={status}", series[name].count))
     return by_kind

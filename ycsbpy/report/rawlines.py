@@ -11,15 +11,18 @@ import sys
 from functools import partial
 from itertools import chain
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from ycsbpy._native.recording import SampleQueue
 from ycsbpy.errors import RunError
 from ycsbpy.measure.summary import series_name
-from ycsbpy.ops import OpKind, Outcome
+from ycsbpy.ops import KIND_NAMES, OpKind, Outcome
 from ycsbpy.report.files import open_for_writing
 from ycsbpy.report.styles import go_ycsb_name
 from ycsbpy.report.writing_thread import WritingThread
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
 
 __all__ = ["RawLines"]
 
@@ -35,9 +38,9 @@ class RawLines:
     each operation that counts in it.
     """
 
-    def __init__(self, path: str, *, as_go_ycsb: bool) -> None:
+    def __init__(self, path: str, *, as_go_ycsb: bool, names: Sequence[str] = KIND_NAMES) -> None:
         """Raises ``UsageError`` if the file cannot be written."""
-        self.queue = SampleQueue(_names(as_go_ycsb=as_go_ycsb), wide=not as_go_ycsb, totals=as_go_ycsb)
+        self.queue = SampleQueue(_names(names, as_go_ycsb=as_go_ycsb), wide=not as_go_ycsb, totals=as_go_ycsb)
         self._path = path
         self._file: Any = getattr(sys.stdout.buffer, "raw", sys.stdout.buffer)
         if path:
@@ -69,19 +72,19 @@ class RawLines:
             raise RunError(f"{self._path or 'stdout'}: some lines were not written: {self._thread.problem.strerror}")
 
 
-def _names(*, as_go_ycsb: bool) -> list[list[tuple[str, str, bool]]]:
+def _names(kinds: Sequence[str], *, as_go_ycsb: bool) -> list[list[tuple[str, str, bool]]]:
     """For each kind and outcome: the first column, the last column, and whether the operation counts in the total."""
     name = _go_ycsb_name if as_go_ycsb else _own_name
-    return [[name(kind, outcome) for outcome in Outcome] for kind in OpKind]
+    return [[name(kind, outcome) for outcome in Outcome] for kind in kinds]
 
 
-def _own_name(kind: OpKind, outcome: Outcome) -> tuple[str, str, bool]:
-    return kind.name, outcome.name, outcome is Outcome.OK
+def _own_name(kind: str, outcome: Outcome) -> tuple[str, str, bool]:
+    return kind, outcome.name, outcome is Outcome.OK
 
 
-def _go_ycsb_name(kind: OpKind, outcome: Outcome) -> tuple[str, str, bool]:
+def _go_ycsb_name(kind: str, outcome: Outcome) -> tuple[str, str, bool]:
     """Return the names in go-ycsb's output. A failed read-modify-write has the same name as a successful one. The total
     contains its read and its update, but not the read-modify-write itself."""
-    if kind is OpKind.READ_MODIFY_WRITE:
-        return kind.name, outcome.name, False
-    return go_ycsb_name(series_name(kind, outcome)), outcome.name, outcome is Outcome.OK
+    if kind == OpKind.READ_MODIFY_WRITE.name:
+        return kind, outcome.name, False
+    return go_ycsb_name(series_name(0, outcome, [kind])), outcome.name, outcome is Outcome.OK

@@ -6,9 +6,8 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.drivers.base import Driver
 from ycsbpy.errors import NotSupportedError
-from ycsbpy.ops import Operation, OpKind, Outcome, Result
+from ycsbpy.ops import Operation, OpKind, Outcome, Phase, Result
 from ycsbpy.runner.batches import BatchedWorkload
-from ycsbpy.workload.closed_economy import ClosedEconomy
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Sequence
@@ -16,7 +15,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import SyncDriver
     from ycsbpy.workload.base import Workload
 
-__all__ = ["INTERRUPTED", "Methods", "abandoned", "checked", "method_table", "raised"]
+__all__ = ["INTERRUPTED", "Methods", "abandoned", "checked", "method_table", "raised", "with_own_calls"]
 
 INTERRUPTED = "interrupted"
 """The error name of operations that were interrupted in flight."""
@@ -35,21 +34,23 @@ def method_table(driver: Driver | SyncDriver, workload: Workload) -> Methods:
     table = workload.table
     read, update, insert, scan = driver.read, driver.update, driver.insert, driver.scan
     modify, delete = driver.read_modify_write, driver.delete
-    transfer = _transfer(driver, workload) if isinstance(workload, ClosedEconomy) else None
     return (
         lambda op: read(table, op.key, op.fields),
         lambda op: update(table, op.key, op.values or {}),
         lambda op: insert(table, op.key, op.values or {}),
         _checked_scan(driver, lambda op: scan(table, op.key, op.scan_length, op.fields)),
-        transfer or (lambda op: modify(table, op.key, op.fields, op.values or {})),
+        lambda op: modify(table, op.key, op.fields, op.values or {}),
         lambda op: delete(table, op.key),
     )
 
 
-def _transfer(driver: Driver | SyncDriver, workload: ClosedEconomy) -> Callable[[Operation], Any]:
-    if not isinstance(driver, Driver):
-        raise NotSupportedError(f"closedeconomy: {driver.name} cannot change two records together")
-    return lambda op: driver.change(workload.table, *workload.transfer(op))
+def with_own_calls(methods: Methods, driver: Driver | SyncDriver, workload: Workload, phase: Phase) -> Methods:
+    """Return the methods, with those that the workload provides itself."""
+    own = workload.own_calls(driver, phase)
+    if own and not isinstance(driver, Driver):
+        raise NotSupportedError(f"the calls of {driver.name} block, and this workload needs coroutines")
+    by_kind = {**dict(enumerate(methods)), **own}
+    return tuple(by_kind.get(kind, _never) for kind in range(len(workload.kind_names)))
 
 
 def _checked_scan(driver: Driver | SyncDriver, scan: Callable[[Operation], Any]) -> Callable[[Operation], Any]:
@@ -91,7 +92,7 @@ def _batch_methods(driver: Driver | SyncDriver, workload: BatchedWorkload) -> Me
 
 
 def _never(op: Operation) -> Any:
-    raise AssertionError(f"no batch is of kind {op.kind}")
+    raise AssertionError(f"no call does operations of kind {op.kind}")
 
 
 def checked(answer: object) -> Result:

@@ -8,7 +8,7 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING
 
-from ycsbpy.runner.calls import abandoned, checked, method_table, raised
+from ycsbpy.runner.calls import abandoned, checked, method_table, raised, with_own_calls
 from ycsbpy.runner.phase_state import NOT_STARTED, AnswerChecks, ClientsResult
 from ycsbpy.runner.read_modify_write import with_inner_times
 
@@ -30,6 +30,7 @@ async def run_coroutines(phase: PhaseState, driver: Driver) -> ClientsResult:
     A stop wakes the clients that wait for their next operation. A second stop also cancels the operations in flight.
     """
     methods = with_inner_times(method_table(driver, phase.workload), phase)
+    methods = with_own_calls(methods, driver, phase.workload, phase.plan.phase)
     if phase.retries is not None:
         methods = phase.retries.coroutines(methods)
     clients = _Clients(phase, methods)

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.drivers.base import SyncDriver
     from ycsbpy.ops import Result
-    from ycsbpy.workload.core import CoreWorkload
+    from ycsbpy.workload.base import Workload
 
 __all__ = ["GAP", "first_free"]
 
@@ -38,7 +38,7 @@ AHEAD = [*range(GAP), *_FAR]
 """The numbers that must be free, counted from the first one. The last ones are 60 million records ahead."""
 
 
-async def first_free(driver: Driver | SyncDriver, workload: CoreWorkload, start: int) -> int:
+async def first_free(driver: Driver | SyncDriver, workload: Workload, start: int) -> int:
     """Return the first free record number from ``start`` on. Raises ``ClusterError`` if a read fails.
 
     A null store returns a record for every key; the result is then ``start``.
@@ -54,7 +54,7 @@ async def first_free(driver: Driver | SyncDriver, workload: CoreWorkload, start:
         free += max(ahead for ahead, exists in zip(AHEAD, existing, strict=True) if exists) + 1
 
 
-async def _end_of_records(driver: Driver | SyncDriver, workload: CoreWorkload, start: int) -> int:
+async def _end_of_records(driver: Driver | SyncDriver, workload: Workload, start: int) -> int:
     """Return the first free number from ``start`` on, assuming that the records have no gaps."""
     step = 1
     while start + step < MAX_COUNT and (await _exist(driver, workload, [start + step - 1]))[0]:
@@ -69,15 +69,14 @@ async def _end_of_records(driver: Driver | SyncDriver, workload: CoreWorkload, s
     return low
 
 
-async def _exist(driver: Driver | SyncDriver, workload: CoreWorkload, numbers: Iterable[int]) -> list[bool]:
+async def _exist(driver: Driver | SyncDriver, workload: Workload, numbers: Iterable[int]) -> list[bool]:
     keys = [workload.key(number) for number in numbers]
-    fields = [workload.settings.fieldnames[0]]
     if isinstance(driver, Driver):
-        results = await asyncio.gather(*(driver.read(workload.table, key, fields) for key in keys))
+        results = await asyncio.gather(*(driver.read(workload.table, key, None) for key in keys))
     else:
         given_up = threading.Event()
         results = await to_its_end(
-            lambda: [driver.read(workload.table, key, fields) for key in keys if not given_up.is_set()],
+            lambda: [driver.read(workload.table, key, None) for key in keys if not given_up.is_set()],
             cancel=given_up.set,
         )
     return [_exists(result) for result in results]

@@ -81,12 +81,12 @@ class PhaseState:
         self.dispenser = Dispenser(plan.operations, schedule, deadline, plan.shard, plan.catch_up)
         paced = schedule is not None
         sinks.begin(self.started_wall_ns, self.origin_ns, paced=paced)
-        self.recorder: Recorder = new_recorder(paced=paced, samples=sinks.samples)
+        self.recorder: Recorder = new_recorder(paced=paced, samples=sinks.samples, names=workload.kind_names)
         self.inner_recorder: Recorder = new_recorder(
             paced=paced, samples=sinks.samples if sinks.samples_inner else None
         )
         """Records the reads and updates inside of read-modify-writes."""
-        self.errors = ErrorLog()
+        self.errors = ErrorLog(workload.kind_names)
         self.retries: InsertRetries | None = None
         if plan.insert_retries.limit:
             self.retries = InsertRetries(plan.insert_retries, clock, repeats_lost=plan.phase == Phase.LOAD)

@@ -29,7 +29,6 @@ from ycsbpy.runner.phase_state import PhaseState
 from ycsbpy.runner.run_monitor import Watch
 from ycsbpy.runner.run_problems import problems_of, started_late
 from ycsbpy.runner.stop import StopSignal
-from ycsbpy.workload.core import CoreWorkload
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -74,7 +73,7 @@ async def run_phase(
             from ycsbpy.runner.engine import ready_engine
 
             engine = await stack.enter_async_context(ready_engine(plan, workload, driver, stop, sinks))
-        elif isinstance(workload, CoreWorkload) and workload.strict_data is not None:
+        elif workload.strict_data is not None:
             reason = f"strict needs the native engine, which does not run this phase (driver {driver.name})"
             raise NotSupportedError(f"dataintegrity: {reason}")
         origin_ns, late_ns = await _beginning(start, plan, clock, stop, engine)
@@ -127,6 +126,7 @@ class _PhaseRun:
             paced=state.dispenser.schedule is not None,
             sinks=(*sinks.windows, *followers),
             inner=state.inner_recorder,
+            names=state.workload.kind_names,
         )
 
     async def run(self) -> Summary:

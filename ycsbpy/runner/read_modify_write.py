@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.drivers.base import Driver
 from ycsbpy.ops import Operation, OpKind, Outcome, Result
-from ycsbpy.workload.closed_economy import ClosedEconomy
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -29,8 +28,7 @@ def with_inner_times(methods: Methods, phase: PhaseState) -> Methods:
     If the driver reads and writes in one call, the methods are unchanged, because its read cannot be measured.
     """
     driver = phase.driver
-    in_one_call = not driver.modifies_in_two_calls or isinstance(phase.workload, ClosedEconomy)
-    if in_one_call or phase.plan.batch > 1:
+    if not driver.modifies_in_two_calls or phase.plan.batch > 1:
         return methods
     modify = _coroutine(driver, phase) if isinstance(driver, Driver) else _blocking(driver, phase)
     return tuple(modify if kind == OpKind.READ_MODIFY_WRITE else method for kind, method in enumerate(methods))

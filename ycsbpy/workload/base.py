@@ -1,7 +1,8 @@
 """The base class of workloads. A workload creates an operation for each operation number.
 
 It does no I/O and uses no clock. Its only state is which keys have been inserted. Subclass ``Workload`` to create each
-operation in Python.
+operation in Python. Only ``draw`` is required. With the other members a workload says what it does, and commands ask
+nothing else: the built-in workloads have no powers that yours cannot have.
 """
 
 from __future__ import annotations
@@ -11,11 +12,15 @@ from inspect import signature
 from typing import TYPE_CHECKING
 
 from ycsbpy.errors import NotSupportedError, UsageError
+from ycsbpy.ops import KIND_NAMES
 
 if TYPE_CHECKING:
+    from collections.abc import Awaitable, Callable, Mapping, Sequence
     from typing import Self
 
+    from ycsbpy._native.workload import OperationSource, StrictData
     from ycsbpy.config import Config
+    from ycsbpy.drivers.base import DriverBase
     from ycsbpy.ops import Operation, OpKind, Phase, Result
 
 __all__ = ["Workload"]
@@ -31,6 +36,22 @@ class Workload(ABC):
     """Whether ``draw_as`` is implemented, which ``batch.size`` needs."""
     checks: bool = False
     """Whether the data of answers are checked by ``check``."""
+    seed: int | None = None
+    """The seed of its random choices, if it has ``with_seed``."""
+    kind_names: Sequence[str] = KIND_NAMES
+    """The name of each ``Operation.kind`` in results. Append names for kinds that ``own_calls`` does."""
+    finds_all: bool = False
+    """Whether each record that a run asks for must exist, unless records expire. A run that misses many then fails."""
+    appends_from: int = 0
+    """If a run inserts numbered records after the loaded ones: the first number. With ``key`` and
+    ``with_inserts_from``, it then begins after the records of earlier runs."""
+    describes_table: bool = False
+    """Whether a load stores its properties and its progress in the database, for later commands and ``--resume``. Its
+    operation 0 must then write the record ``insertstart``, and it needs ``loaded_operations``."""
+    native_source: OperationSource | None = None
+    """If set, the native engine may draw from this, and call no method of the workload."""
+    strict_data: StrictData | None = None
+    """Stamps, logs and checks what the native engine writes and reads, with ``dataintegrity=strict``."""
 
     @classmethod
     def from_config(cls, config: Config, seed: int) -> Self:
@@ -62,3 +83,36 @@ class Workload(ABC):
     def for_thread(self) -> Self:
         """Return a workload for another thread that shares the inserted keys. A thread-safe one returns itself."""
         return self
+
+    def operation_names(self, phase: Phase) -> Sequence[str]:
+        """The names of the operations that can occur in a phase. A workload without a load has none for it."""
+        return self.kind_names
+
+    def own_calls(self, driver: DriverBase, phase: Phase) -> Mapping[int, Callable[[Operation], Awaitable[Result]]]:
+        """The kinds of operations that are not the driver's method of that name, each with the function that does it.
+        Raises ``NotSupportedError`` if the driver lacks what they need."""
+        return {}
+
+    def with_seed(self, seed: int) -> Self:
+        """Return this workload with other random choices, so that the steps of a search do not repeat their keys."""
+        return self
+
+    def key(self, number: int) -> bytes:
+        """Return the key of a record, without the table's name."""
+        raise NotSupportedError(f"{type(self).__name__} does not number its records; define key")
+
+    def with_inserts_from(self, number: int) -> Self:
+        """Return this workload with ``number`` as the first record that a run inserts."""
+        raise NotSupportedError(f"{type(self).__name__} has appends_from; define with_inserts_from")
+
+    def loaded_operations(self) -> int:
+        """How many of this load generator's first records are loaded, up to the first one that may be missing."""
+        return 0
+
+    def load_keys(self) -> Sequence[bytes]:
+        """An even sample of the keys that a load writes, without the table's name. ``--pre-split`` needs it."""
+        return ()
+
+    def load_bytes(self) -> int:
+        """About how many bytes of keys and values the whole load writes; 0 if that is not known."""
+        return 0

@@ -10,16 +10,18 @@ from __future__ import annotations
 import random
 from typing import TYPE_CHECKING
 
-from ycsbpy.errors import UsageError
+from ycsbpy.drivers.base import Driver
+from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.ops import Operation, OpKind, Phase
 from ycsbpy.workload.core import CoreWorkload
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
+    from collections.abc import Awaitable, Callable, Mapping, Sequence
 
     from ycsbpy._native.workload import OperationSource
     from ycsbpy.config.settings import WorkloadSettings
-    from ycsbpy.ops import Row
+    from ycsbpy.drivers.base import DriverBase
+    from ycsbpy.ops import Result, Row
 
 __all__ = ["BALANCE", "ClosedEconomy", "balance_of"]
 
@@ -34,6 +36,7 @@ class ClosedEconomy(CoreWorkload):
     """Accounts are drawn like the records of the core workload. The balance is in the first field."""
 
     batches = False
+    finds_all = True
 
     def __init__(self, settings: WorkloadSettings, seed: int, *, _source: OperationSource | None = None) -> None:
         others = (OpKind.UPDATE, OpKind.INSERT, OpKind.DELETE)
@@ -49,6 +52,14 @@ class ClosedEconomy(CoreWorkload):
             return drawn
         values = {self.settings.fieldnames[0]: b"%d" % BALANCE}
         return Operation(drawn.number, drawn.kind, drawn.key, key_number=drawn.key_number, values=values)
+
+    def operation_names(self, phase: Phase) -> Sequence[str]:
+        return self._names_in_mix(phase)
+
+    def own_calls(self, driver: DriverBase, phase: Phase) -> Mapping[int, Callable[[Operation], Awaitable[Result]]]:
+        if not isinstance(driver, Driver):
+            raise NotSupportedError(f"closedeconomy: {driver.name} cannot change two records together")
+        return {OpKind.READ_MODIFY_WRITE: lambda operation: driver.change(self.table, *self.transfer(operation))}
 
     def transfer(self, operation: Operation) -> tuple[Sequence[bytes], Callable[[Sequence[Row]], Sequence[Row]]]:
         """The two accounts of a read-modify-write, and a function from their old rows to their new ones. The first

@@ -2,16 +2,18 @@
 
 from __future__ import annotations
 
+from copy import copy
 from secrets import randbits
 from time import monotonic_ns
 from typing import TYPE_CHECKING
 
-from ycsbpy._native.workload import OperationSource, StrictData, key_name
+from ycsbpy._native.workload import OperationSource, StrictData, encode_row, key_name
 from ycsbpy.config.settings import WorkloadSettings
 from ycsbpy.ops import OpKind, Outcome, Phase
 from ycsbpy.workload.base import Workload
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
     from typing import Self
 
     from ycsbpy.config import Config
@@ -20,6 +22,11 @@ if TYPE_CHECKING:
 __all__ = ["CoreWorkload"]
 
 _WRITER_BITS = 32
+_DONE_BY_ENGINE = ("draw", "draw_as", "completed", "check", "for_thread", "own_calls")
+"""If a subclass overrides one of these, the settings no longer say what it does."""
+_SAMPLE_KEYS = 100_000
+_SAMPLE_ROWS = 1000
+_SAMPLE_BYTES = 1 << 24
 
 
 class CoreWorkload(Workload):
@@ -29,6 +36,8 @@ class CoreWorkload(Workload):
     """
 
     batches = True
+    describes_table = True
+    seed: int
 
     def __init__(
         self,
@@ -43,11 +52,20 @@ class CoreWorkload(Workload):
         self.table = settings.table
         self.checks = settings.dataintegrity
         self.strict_data = strict_data or (_new_strict_data(settings) if settings.strict else None)
-        """Stamps, logs and checks what the native engine writes and reads, with ``dataintegrity=strict``."""
         self.warnings = settings.warnings
         self._deletes = settings.proportions[OpKind.DELETE] > 0
-        self._source = _source or OperationSource(seed=seed, **settings.source_arguments())
-        self._draw = self._source.draw
+        self._follows_settings = all(
+            getattr(type(self), name) is getattr(CoreWorkload, name) for name in _DONE_BY_ENGINE
+        )
+        if self._follows_settings:
+            self.finds_all = not self._deletes
+            self.appends_from = settings.recordcount if settings.proportions[OpKind.INSERT] else 0
+        self._use(_source or OperationSource(seed=seed, **settings.source_arguments()))
+
+    def _use(self, source: OperationSource) -> Self:
+        self._source, self._draw = source, source.draw
+        self.native_source = source if self._follows_settings else None
+        return self
 
     @property
     def source(self) -> OperationSource:
@@ -66,11 +84,40 @@ class CoreWorkload(Workload):
         settings = self.settings
         return key_name(number, prefix=settings.keyprefix, zeropadding=settings.zeropadding, order=settings.insertorder)
 
-    def with_inserts_from(self, number: int) -> CoreWorkload:
+    def with_inserts_from(self, number: int) -> Self:
         """Return this workload with ``number`` as the first record that a run inserts. The run does not read the
         records that earlier runs inserted, so each run reads the same records."""
         source = OperationSource(seed=self.seed, firstinsert=number, **self.settings.source_arguments())
-        return CoreWorkload(self.settings, self.seed, strict_data=self.strict_data, _source=source)
+        return copy(self)._use(source)  # noqa: SLF001  of this class
+
+    def with_seed(self, seed: int) -> Self:
+        other = copy(self)
+        other.seed = seed
+        return other._use(OperationSource(seed=seed, **self.settings.source_arguments()))  # noqa: SLF001
+
+    def operation_names(self, phase: Phase) -> Sequence[str]:
+        return self._names_in_mix(phase) if self._follows_settings else self.kind_names
+
+    def _names_in_mix(self, phase: Phase) -> Sequence[str]:
+        mix = [OpKind(kind) for kind, share in enumerate(self.settings.proportions) if share]
+        kinds = [OpKind.INSERT] if phase == Phase.LOAD else mix
+        return [(kind if self.settings.batchsize == 1 or kind is OpKind.SCAN else kind.batch).name for kind in kinds]
+
+    def loaded_operations(self) -> int:
+        return self._source.loaded
+
+    def load_keys(self) -> Sequence[bytes]:
+        first, count = self.settings.insertstart, self.settings.insertcount
+        return [self.key(number) for number in range(first, first + count, max(1, count // _SAMPLE_KEYS))]
+
+    def load_bytes(self) -> int:
+        columns = {name: place for place, name in enumerate(self.settings.fieldnames)}
+        count, size, rows = self.settings.insertcount, 0, 0
+        while rows < min(count, _SAMPLE_ROWS) and size < _SAMPLE_BYTES:
+            row = self._draw(Phase.LOAD, rows)
+            size += len(self.table) + 1 + len(row.key) + len(encode_row(row.values or {}, columns))
+            rows += 1
+        return size * count // max(1, rows)
 
     def draw_as(self, kind: OpKind, phase: Phase, number: int) -> Operation:
         return self._source.draw_as(kind, phase, number)
