@@ -172,7 +172,7 @@ BAD = [
     ("threadcount=1.5", PropertyError, 'threadcount: "1.5" is not a whole number'),
     ("target=-1", PropertyError, "target: -1 is too small; the least is 0"),
     ("target=fast", PropertyError, 'target: "fast" is not a number'),
-    ("maxexecutiontime=60s", PropertyError, 'maxexecutiontime: "60s" is not a number'),
+    ("maxexecutiontime=60x", PropertyError, 'maxexecutiontime: "60x" is not a time; write for example 30s, 5m or 1h'),
     ("warmuptime=-5", PropertyError, "warmuptime: -5 is too small; the least is 0"),
     ("readproportion=95", PropertyError, "readproportion: 95 is too large; the most is 1; write 0.95 for 95 %"),
     ("readproportion=-0.1", PropertyError, "readproportion: -0.1 is too small; the least is 0"),
@@ -208,7 +208,7 @@ BAD = [
     ("something.else=1", PropertyError, "something.else: unknown property"),
     ("tikv.type=coprocessor", NotSupportedError,
      "tikv.type=coprocessor: the coprocessor interface is not supported; use raw or txn"),
-    ("tikv.ttl=1m", PropertyError, 'tikv.ttl: "1m" is not a whole number; write 1000000'),
+    ("tikv.ttl=1ms", PropertyError, 'tikv.ttl: "1ms" is not a whole number of seconds'),
     ("tikv.cf=raft", PropertyError, 'tikv.cf: "raft" is not one of its choices; choose from default, lock, write'),
     ("batch.size=0", PropertyError, "batch.size: 0 is too small; the least is 1"),
     ("batch.size=many", PropertyError, 'batch.size: "many" is not a whole number'),
@@ -223,7 +223,7 @@ BAD = [
     ("core_workload_insertion_retry_limit=-1", PropertyError,
      "core_workload_insertion_retry_limit: -1 is too small; the least is 0"),
     ("core_workload_insertion_retry_interval=soon", PropertyError,
-     'core_workload_insertion_retry_interval: "soon" is not a number'),
+     'core_workload_insertion_retry_interval: "soon" is not a time; write for example 30s, 5m or 1h'),
 ]  # fmt: skip
 
 

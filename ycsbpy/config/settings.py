@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any, Literal
 
 from ycsbpy._native.workload import STAMP_SIZE
 from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.config.config import Rank
 from ycsbpy.config.lengths import LengthHistogram, read_length_histogram
 from ycsbpy.config.shard import WHOLE, Shard, start_time_ns
 from ycsbpy.config.stages import Stage, parse_stages
@@ -384,7 +385,9 @@ def _operations_to_run(config: Config, *, staged: bool) -> int | None:
     if asks and insertcount == 0:
         raise clash(config, "there are no records to read", "insertcount", "insertstart", "recordcount")
     is_timed = config.number("maxexecutiontime") > 0
-    count = 0 if staged or (is_timed and config.is_example("operationcount")) else config.integer("operationcount")
+    by_flag = config.rank("maxexecutiontime") is Rank.FLAG and config.rank("operationcount") <= Rank.FILE
+    only_time = is_timed and (by_flag or config.is_example("operationcount"))
+    count = 0 if staged or only_time else config.integer("operationcount")
     if not staged and count == 0 and not is_timed:
         reason = "and there is no time limit; write operationcount=N or maxexecutiontime=SECONDS"
         raise config.error("operationcount", f"{_zero(config, 'operationcount')} {reason}")

@@ -11,7 +11,7 @@ import enum
 import math
 import re
 from dataclasses import dataclass
-from decimal import Decimal, InvalidOperation
+from decimal import Decimal
 from typing import TYPE_CHECKING
 
 from ycsbpy.errors import did_you_mean
@@ -46,6 +46,7 @@ class Kind(enum.Enum):
     INTERVAL = "seconds, or op, intended or both"
     ERRORS = "N or N%"
     DURATION = "time, such as 10s or 2m"
+    SECONDS = "time in whole seconds, such as 90 or 2h"
 
 
 class Latency(enum.StrEnum):
@@ -98,9 +99,9 @@ _GROUPED = re.compile(r"[0-9]{1,3}([,_' ][0-9]{3})+|[0-9]+(_[0-9]+)+")
 _SUFFIXED = re.compile(r"([0-9]+(?:\.[0-9]+)?) ?([kKmMgG])")
 _SUFFIX = {"k": 10**3, "m": 10**6, "g": 10**9}
 _BOOLEANS = {"true": True, "yes": True, "on": True, "1": True, "false": False, "no": False, "off": False, "0": False}
-_DURATION = re.compile(r"(?:([0-9]+(?:\.[0-9]+)?) ?(h|m|s|ms) ?)+", re.ASCII)
-_DURATION_PART = re.compile(r"([0-9.]+) ?(ms|h|m|s)")
-_SECONDS = {"h": 3600.0, "m": 60.0, "s": 1.0, "ms": 0.001}
+_SECONDS = {"d": 86400.0, "h": 3600.0, "min": 60.0, "ms": 1e-3, "m": 60.0, "sec": 1.0, "s": 1.0, "us": 1e-6, "µs": 1e-6}
+_DURATION_PART = re.compile(rf"([0-9]+(?:\.[0-9]+)?|\.[0-9]+) ?({'|'.join(_SECONDS)}) ?")
+_DURATION = re.compile(f"(?:{_DURATION_PART.pattern})+")
 _LONGEST_TIME = 1e8  # seconds
 _LONGEST_NUMBER = 64  # characters; int() has a limit as well
 
@@ -180,7 +181,7 @@ def _meant_integer(text: str) -> int | None:
         return None
     try:
         exact = Decimal(text) * scale
-    except InvalidOperation:
+    except ArithmeticError:
         return None
     if exact.adjusted() > 20 or exact != exact.to_integral_value():
         return None
@@ -235,12 +236,24 @@ def _choice(text: str, bounds: Bounds) -> str:
     raise ValueError(f"{_quoted(text)} is not one of its choices{hint}")
 
 
+def _time(text: str, bounds: Bounds) -> float:
+    seconds = float(text) if _NUMBER.fullmatch(text) else parse_duration(text)
+    _check_range(seconds, Bounds(minimum=bounds.minimum or 0, maximum=bounds.maximum or _LONGEST_TIME))
+    return seconds
+
+
+def _whole_seconds(text: str, bounds: Bounds) -> int:
+    if not (seconds := _time(text, bounds)).is_integer():
+        raise ValueError(f"{_quoted(text)} is not a whole number of seconds")
+    return int(seconds)
+
+
 def _interval(text: str, bounds: Bounds) -> MeasurementInterval:
     for latency in Latency:
         if latency.value == text.lower():
             return MeasurementInterval(latency=latency)
     try:
-        return MeasurementInterval(seconds=_number(text, bounds))
+        return MeasurementInterval(seconds=(_number if _NUMBER.fullmatch(text) else _time)(text, bounds))
     except ValueError as error:
         if _NUMBER.fullmatch(text):
             raise
@@ -292,5 +305,6 @@ _PARSERS: dict[Kind, Callable[[str, Bounds], Value]] = {
     Kind.LIST: _items,
     Kind.INTERVAL: _interval,
     Kind.ERRORS: _errors,
-    Kind.DURATION: lambda text, _bounds: parse_duration(text),
+    Kind.DURATION: _time,
+    Kind.SECONDS: _whole_seconds,
 }

@@ -1,0 +1,87 @@
+"""People's files: compressed, in other encodings, damaged or too large."""
+
+import bz2
+import gzip
+import io
+import json
+import lzma
+import sys
+from contextlib import suppress
+
+import pytest
+from hypothesis import given, seed, settings
+from hypothesis import strategies as st
+
+from ycsbpy.config.input_files import MAX_NESTING, MIB, numbered_lines, parse_json, read_json, read_text
+from ycsbpy.errors import UsageError
+
+if sys.version_info >= (3, 14):
+    from compression import zstd
+else:
+    from backports import zstd
+
+PACKERS = [gzip.compress, bz2.compress, lzma.compress, zstd.compress]
+
+
+@pytest.fixture(scope="module")
+def file(tmp_path_factory):
+    return tmp_path_factory.mktemp("files") / "input"
+
+
+@seed(1)
+@settings(max_examples=60, deadline=None)
+@given(
+    lines=st.lists(st.text("aé日😀 ,\x85")),
+    end=st.sampled_from(["\n", "\r\n", "\r"]),
+    encoding=st.sampled_from(["utf-8", "utf-8-sig", "utf-16", "utf-32"]),
+    pack=st.sampled_from([bytes, *PACKERS]),
+)
+def test_the_way_of_saving_changes_nothing(file, lines, end, encoding, pack):
+    file.write_bytes(pack(end.join(lines).encode(encoding)))
+    assert read_text(file, MIB) == "\n".join(lines)
+    read = [(number, line.removesuffix("\n")) for number, line in numbered_lines(file, MIB)]
+    assert read == [(number, line) for number, line in enumerate(lines, 1) if line.strip()]
+
+
+@seed(2)
+@settings(max_examples=60, deadline=None)
+@given(pack=st.sampled_from(PACKERS), cut=st.integers(6, 20), rest=st.binary(max_size=30))
+def test_damaged_files_are_bad_input(file, pack, cut, rest):
+    file.write_bytes(pack(json.dumps(list(range(100))).encode())[:cut] + rest)
+    with pytest.raises(UsageError, match=r"input: .*(damaged or cut short|not )"):
+        read_json(file, MIB)
+
+
+def test_standard_input_may_arrive_byte_by_byte(monkeypatch):
+    class Slow(io.BytesIO):
+        def read1(self, size=-1):
+            return super().read1(1)
+
+    monkeypatch.setattr(sys, "stdin", io.TextIOWrapper(Slow(gzip.compress("é\r\nb".encode("utf-16")))))
+    assert list(numbered_lines("-", MIB)) == [(1, "é\n"), (2, "b")]
+    assert not sys.stdin.closed
+
+
+@pytest.mark.parametrize("packed", [False, True])
+def test_sizes_are_limited(tmp_path, packed):
+    with (tmp_path / "large").open("wb") as large:
+        large.write(gzip.compress(b"x" * 2 * MIB)) if packed else large.truncate(2**32)
+    with pytest.raises(UsageError, match="large: is too large; the limit is 1 MiB"):
+        read_text(large.name, MIB)
+    with pytest.raises(UsageError, match="large:1: the line is too long; the limit is 1 MiB"):
+        list(numbered_lines(large.name, MIB))
+
+
+@pytest.mark.parametrize("text", ["NaN", "[-Infinity]", '{"a": 1e999}', "9" * 5000], ids=lambda text: text[:12])
+def test_numbers_are_finite(text):
+    with pytest.raises(ValueError, match=r"not a finite number|the limit is 40 digits"):
+        parse_json(text)
+
+
+def test_nesting_is_limited():
+    accepted = []
+    for depth in (1, MAX_NESTING, MAX_NESTING + 1, 100_000):
+        with suppress(ValueError):
+            parse_json("[" * depth + '"[{"' + "]" * depth)
+            accepted.append(depth)
+    assert accepted == [1, MAX_NESTING]

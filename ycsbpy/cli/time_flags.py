@@ -1,0 +1,35 @@
+"""The type of flags whose value is a time."""
+
+from __future__ import annotations
+
+import math
+from typing import Any
+
+import click
+
+__all__ = ["TimeRange"]
+
+
+class TimeRange(click.FloatRange):
+    """A time such as ``30s`` or ``1m30s``. The result, the limits and a number without a unit count ``unit``
+    seconds."""
+
+    name = "time"
+
+    def __init__(self, least: float = 0, most: float | None = None, *, unit: float = 1) -> None:
+        super().__init__(least, most)
+        self._unit = unit
+
+    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Any:
+        from ycsbpy.config.values import parse_duration
+
+        try:
+            number = float(value)
+        except ValueError:
+            number = math.nan
+        if math.isnan(number):
+            try:
+                number = parse_duration(str(value)) / self._unit
+            except ValueError as error:
+                self.fail(str(error), param, ctx)
+        return super().convert(number, param, ctx)

@@ -1,0 +1,178 @@
+"""Reads the files that people give us, whatever program has saved them.
+
+A file can be compressed with gzip, zstd, xz or bzip2, whatever its name is; ``-`` is standard input. Text is UTF-8, or
+what its byte order mark says, and lines end with LF, CR LF or CR. Bytes that are not UTF-8 become lone surrogates, so
+``text.encode(errors="surrogateescape")`` gives them back. Sizes and nesting are limited.
+"""
+
+from __future__ import annotations
+
+import codecs
+import io
+import json
+import math
+import sys
+from contextlib import ExitStack, contextmanager
+from importlib import import_module
+from pathlib import Path
+from typing import IO, TYPE_CHECKING, Any
+
+from ycsbpy.config.values import printable
+from ycsbpy.errors import UsageError
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from os import PathLike
+
+__all__ = ["MAX_NESTING", "MIB", "file_name", "numbered_lines", "parse_json", "read_json", "read_text"]
+
+MIB = 2**20
+MAX_NESTING = 32
+"""The most arrays and objects of JSON that can be inside each other."""
+
+_MAX_DIGITS = 40
+_BLOCK = 2**16
+_ZSTD = "compression.zstd" if sys.version_info >= (3, 14) else "backports.zstd"
+_COMPRESSIONS = {
+    b"\x1f\x8b": "gzip",
+    b"\x28\xb5\x2f\xfd": _ZSTD,
+    b"\x50\x2a\x4d\x18": _ZSTD,  # a frame to skip, with which pzstd begins
+    b"\xfd7zXZ\0": "lzma",
+    b"BZh": "bz2",
+}
+_ENCODINGS = {
+    codecs.BOM_UTF32_LE: "utf-32",
+    codecs.BOM_UTF32_BE: "utf-32",
+    codecs.BOM_UTF16_LE: "utf-16",
+    codecs.BOM_UTF16_BE: "utf-16",
+}
+_MARK = "\ufeff"
+
+
+def file_name(path: str | PathLike[str]) -> str:
+    """The name of a file in messages."""
+    return "standard input" if str(path) == "-" else printable(str(path))
+
+
+def read_text(path: str | PathLike[str], limit: int, shown: str = "") -> str:
+    """Read a whole file of at most ``limit`` characters. ``shown`` is its name in messages. Raises ``UsageError``."""
+    shown = shown or file_name(path)
+    too_large = UsageError(f"{shown}: is too large; the limit is {limit / MIB:,g} MiB")
+    blocks, size = [], 0
+    with _opened(path, shown) as file:
+        if str(path) != "-" and Path(path).stat().st_size > limit:
+            raise too_large
+        while block := file.read(_BLOCK):
+            size += len(block)
+            if size > limit:
+                raise too_large
+            if "\0" in block:
+                raise UsageError(f"{shown}: is not a text file")
+            blocks.append(block)
+    return "".join(blocks).removeprefix(_MARK)
+
+
+def numbered_lines(path: str | PathLike[str], longest: int) -> Iterator[tuple[int, str]]:
+    """The lines of a file that are not blank, each with its number and, if it has one, its newline. Only one line is in
+    memory. Raises ``UsageError``, also for a line of more than ``longest`` characters."""
+    shown, number = file_name(path), 0
+    with _opened(path, shown) as file:
+        while line := file.readline(longest + 1):
+            number += 1
+            if len(line) > longest and line[-1] != "\n":
+                raise UsageError(f"{shown}:{number}: the line is too long; the limit is {longest / MIB:,g} MiB")
+            line = line.removeprefix(_MARK)  # files that were joined have several
+            if line and not line.isspace():
+                yield number, line
+
+
+def read_json(path: str | PathLike[str], limit: int) -> Any:
+    """Read a file of at most ``limit`` characters with ``parse_json``. Raises ``UsageError``."""
+    try:
+        return parse_json(read_text(path, limit))
+    except ValueError as error:
+        raise UsageError(f"{file_name(path)}: {error}") from None
+
+
+def parse_json(text: str) -> Any:
+    """Parse JSON with finite numbers and limited nesting. Raises ``ValueError`` with a reason for the user."""
+    try:
+        value = _DECODER.decode(text)
+        too_deep = text.count("[") + text.count("{") > MAX_NESTING and _is_too_deep(value)
+    except RecursionError:
+        too_deep = True
+    except json.JSONDecodeError as error:
+        place = f"line {error.lineno}, column {error.colno}" if "\n" in text.strip() else f"column {error.pos + 1}"
+        raise ValueError(f"not JSON: {error.msg.lower().removesuffix(' at')} at {place}") from None
+    if too_deep:
+        raise ValueError(f"arrays and objects are nested too deeply; the limit is {MAX_NESTING} levels")
+    return value
+
+
+def _is_too_deep(value: object) -> bool:
+    level = [value] if isinstance(value, (list, dict)) else []
+    for _ in range(MAX_NESTING):
+        contents = (outer.values() if isinstance(outer, dict) else outer for outer in level)
+        level = [inner for content in contents for inner in content if isinstance(inner, (list, dict))]
+    return bool(level)
+
+
+def _finite(text: str) -> float:
+    if not math.isfinite(number := float(text)):
+        raise ValueError(f"{printable(text, 20)} is not a finite number")
+    return number
+
+
+def _whole(text: str) -> int:
+    if len(text) > _MAX_DIGITS:
+        raise ValueError(f"the number {printable(text, 20)} is too long; the limit is {_MAX_DIGITS} digits")
+    return int(text)
+
+
+_DECODER = json.JSONDecoder(parse_float=_finite, parse_constant=_finite, parse_int=_whole)
+
+
+class _Source(io.RawIOBase):
+    """A stream whose first bytes say what it contains, and are then read as usual. This also works for pipes. Closing
+    it leaves the stream open."""
+
+    def __init__(self, stream: Any, marks: dict[bytes, str]) -> None:
+        self._stream = stream
+        self._first = b""
+        while any(mark.startswith(self._first) for mark in marks) and (more := self._read(_BLOCK)):
+            self._first += more
+        self.content = next((name for mark, name in marks.items() if self._first.startswith(mark)), "")
+
+    def readable(self) -> bool:
+        return True
+
+    def readinto(self, buffer: Any) -> int:
+        data = self._first or self._read(len(buffer))
+        data, self._first = data[: len(buffer)], data[len(buffer) :]
+        buffer[: len(data)] = data
+        return len(data)
+
+    def _read(self, size: int) -> bytes:
+        try:
+            return bytes(self._stream.read1(size))
+        except Exception as error:  # each decompressor has errors of its own
+            if getattr(error, "strerror", None):
+                raise
+            raise OSError(0, "the compressed data are damaged or cut short") from error
+
+
+@contextmanager
+def _opened(path: str | PathLike[str], shown: str) -> Iterator[IO[str]]:
+    try:
+        with ExitStack() as stack:
+            raw = sys.stdin.buffer if str(path) == "-" else stack.enter_context(Path(path).open("rb"))
+            source = _Source(raw, _COMPRESSIONS)
+            data = io.BufferedReader(source, _BLOCK)
+            if source.content:
+                data = stack.enter_context(import_module(source.content).open(data))
+            source = _Source(data, _ENCODINGS)
+            yield io.TextIOWrapper(io.BufferedReader(source, _BLOCK), source.content or "utf-8", "surrogateescape")
+    except UnicodeError:
+        raise UsageError(f"{shown}: is not a text file") from None
+    except (OSError, ValueError, ImportError) as error:  # also a NUL in the name, or a Python without lzma
+        raise UsageError(f"{shown}: cannot be read: {getattr(error, 'strerror', None) or error}") from error
