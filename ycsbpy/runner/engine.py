@@ -25,7 +25,6 @@ from ycsbpy.runner.lock_answers import LockAnswers
 from ycsbpy.runner.lookups import Lookups
 from ycsbpy.runner.pacing import CATCH_UP, due_times
 from ycsbpy.runner.phase_state import ClientsResult
-from ycsbpy.workload.core import CoreWorkload
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable, Coroutine, Mapping, Sequence
@@ -56,7 +55,7 @@ def runs_natively(driver: DriverBase, workload: Workload) -> bool:
     """Whether the engine can run a phase of this workload by itself."""
     if not isinstance(driver, TikvNativeDriver) or driver.settings.pessimistic:
         return False
-    return type(workload) is CoreWorkload
+    return workload.native_source is not None
 
 
 @asynccontextmanager
@@ -72,7 +71,6 @@ async def ready_engine(
     A stop ends the preparation. The phase then begins no operation.
     """
     assert isinstance(driver, TikvNativeDriver)
-    assert isinstance(workload, CoreWorkload)
     start, end = map(driver.codec.key, table_range(workload.table, b""))
     engine = _make_engine(plan, driver, workload, start, end, sinks)
     lookups = Lookups(engine, driver.directory(), needs_timestamps=driver.codec.is_txn)
@@ -200,7 +198,7 @@ def _clients_result(engine: Engine, origin_ns: int) -> ClientsResult:
 def _make_engine(
     plan: PhasePlan,
     driver: TikvNativeDriver,
-    workload: CoreWorkload,
+    workload: Workload,
     start: bytes,
     end: bytes,
     sinks: Sinks,
@@ -208,10 +206,11 @@ def _make_engine(
     """``start`` and ``end`` are the bounds of the table's keys on TiKV."""
     from ycsbpy._native.engine import Engine
 
+    assert workload.native_source is not None
     settings = driver.settings
     try:
         return Engine(
-            workload.source,
+            workload.native_source,
             threads=driver.threads,
             clients_per_store=1 if settings.native_threads else _CLIENTS_PER_STORE,
             clients=plan.busy_clients,
