@@ -24,14 +24,15 @@ from typing import TYPE_CHECKING
 
 import uvloop
 
-from ycsbpy.commands.bench import Job, perform, perform_async
-from ycsbpy.commands.saving import format_of, saved
+from ycsbpy.commands.bench import perform, perform_async
+from ycsbpy.commands.conclusion import concluded, with_reports
+from ycsbpy.commands.event_loop import run_and_close
+from ycsbpy.commands.job import Job
 from ycsbpy.config import load_config
 from ycsbpy.drivers.base import Driver, SyncDriver
 from ycsbpy.drivers.registry import DATABASE_TIKV, driver_class
 from ycsbpy.errors import Interrupted, UsageError
 from ycsbpy.measure.problems import Problem
-from ycsbpy.report.document import check_writable
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.workload.base import Workload
 
@@ -39,7 +40,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
     from typing import Any
 
-    from ycsbpy.commands.bench import Perform
+    from ycsbpy.commands.job import Perform
     from ycsbpy.config import Command
     from ycsbpy.measure.summary import Summary
     from ycsbpy.report.document import Document
@@ -72,7 +73,7 @@ def load(
     then. The summary's ``stopped_by`` is then ``interrupt``.
     """
     job = _job("load", files, database, driver, workload, {**(properties or {}), **more}, save)
-    return _summary(_perform(job, _how(workers)), save)
+    return _summary(_concluded(job, _perform(job, _how(workers))))
 
 
 def run(
@@ -88,7 +89,7 @@ def run(
 ) -> Summary:
     """Run the operations of a workload and return a summary. The arguments are those of ``load``."""
     job = _job("run", files, database, driver, workload, {**(properties or {}), **more}, save)
-    return _summary(_perform(job, _how(workers)), save)
+    return _summary(_concluded(job, _perform(job, _how(workers))))
 
 
 async def load_async(
@@ -107,7 +108,7 @@ async def load_async(
 
     ``stop.request()`` ends the load, and you get the results until then. The other arguments are those of ``load``."""
     job = _job("load", files, database, driver, workload, {**(properties or {}), **more}, save)
-    return _summary(await _how(workers)(job, stop=stop), save)
+    return _summary(_concluded(job, await _how(workers)(job, stop=stop)))
 
 
 async def run_async(
@@ -124,7 +125,7 @@ async def run_async(
 ) -> Summary:
     """Run the operations of a workload on the running event loop. The arguments are those of ``load_async``."""
     job = _job("run", files, database, driver, workload, {**(properties or {}), **more}, save)
-    return _summary(await _how(workers)(job, stop=stop), save)
+    return _summary(_concluded(job, await _how(workers)(job, stop=stop)))
 
 
 def _perform(job: Job, how: Perform) -> Document:
@@ -137,13 +138,8 @@ def _perform(job: Job, how: Perform) -> Document:
     if isinstance(job.driver, Driver) and not job.driver.any_loop:
         raise UsageError(f"this driver belongs to the running event loop: write await ycsbpy.{job.command}_async(...)")
     loop, stop = uvloop.new_event_loop(), StopSignal()
-
-    def work() -> Document:
-        with asyncio.Runner(loop_factory=lambda: loop) as runner:
-            return runner.run(how(job, stop=stop))
-
     with ThreadPoolExecutor(1, "ycsbpy") as thread:
-        done = thread.submit(work)
+        done = thread.submit(run_and_close, loop, how(job, stop=stop))
         while True:
             try:
                 return done.result()
@@ -160,11 +156,13 @@ def _how(workers: str | int | None) -> Perform:
     return on_workers(str(workers))
 
 
-def _summary(document: Document, save: str | Path | None) -> Summary:
-    """Save a document, and return its last phase with all problems and warnings of the document."""
-    if save is not None:
-        own = {**document.environment, "arguments": []}  # sys.argv belongs to the program that uses the library
-        document = saved(replace(document, environment=own), str(save), format_of(str(save)))
+def _concluded(job: Job, document: Document) -> Document:
+    own = {**document.environment, "arguments": []}  # sys.argv belongs to the program that uses the library
+    return concluded(job, replace(document, environment=own))[0]
+
+
+def _summary(document: Document) -> Summary:
+    """Return the last phase of a document with all its problems and warnings."""
     if not document.phases:
         raise Interrupted("interrupted before the first operation")
     problems = list(document.headlines)
@@ -196,12 +194,12 @@ def _job(
     if workload is not None and not isinstance(workload, Workload):
         to_name = 'write properties={"workload": "closedeconomy"}'
         raise UsageError(f"workload: pass a Workload object, not {workload!r:.80}; to name one, {to_name}")
-    if save is not None:
-        check_writable(str(save))
     names = [str(file) for file in ((files,) if isinstance(files, str | Path) else files)]
     if driver is not None:
         extra = type(driver).properties
     else:
         extra = driver_class(database).properties if database != DATABASE_TIKV else ()
     config = load_config(names, arguments=values, extra=extra)
-    return Job.of(command, database if driver is None else driver.name, config, driver=driver, workload=workload)
+    job = Job.of(command, database if driver is None else driver.name, config, driver=driver, workload=workload)
+    file = "" if save is None else str(save)
+    return with_reports(job, html_file=file) if file.endswith(".html") else with_reports(job, file)

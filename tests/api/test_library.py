@@ -39,7 +39,7 @@ def test_a_run_is_saved_as_a_document_or_as_a_page(tmp_path: Path) -> None:
 def test_a_file_that_cannot_be_written(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     with pytest.raises(ycsbpy.errors.UsageError, match="cannot be written: No such file"):
         run(save=tmp_path / "missing" / "run.json")
-    monkeypatch.setattr(api, "check_writable", lambda path: None)
+    monkeypatch.setattr("ycsbpy.commands.conclusion.check_writable", lambda path: None)
     assert [problem.title for problem in run(save=tmp_path).problems] == ["File not written"]
 
 
@@ -128,6 +128,6 @@ def test_a_misspelt_name_is_an_error_for_type_checkers_too() -> None:
 
 def test_the_summary_has_what_the_command_would_say() -> None:
     document = replace(reportkit.document(), warnings=("the table is small",), cluster={"kind": "embedded"})
-    problems = api._summary(document, None).problems
+    problems = api._summary(document).problems
     assert [problem.title for problem in problems] == ["Store unreachable", "Not a benchmark", "Warning"]
     assert str(problems[-1]) == "Warning: the table is small"

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Iterator, Mapping, Sequence
     from types import FrameType
 
-    from ycsbpy.commands.bench import Say
+    from ycsbpy.commands.job import Say
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import Driver
 

@@ -11,8 +11,8 @@ import pytest
 import reportkit
 
 from ycsbpy.commands import existing_table
-from ycsbpy.commands.bench import Job
 from ycsbpy.commands.existing_table import with_advice
+from ycsbpy.commands.job import Job
 from ycsbpy.commands.table_description import completed, description_of
 from ycsbpy.config import load_config, make_config
 from ycsbpy.drivers.memory import MemoryDriver, MemoryTables

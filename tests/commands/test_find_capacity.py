@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING
 import pytest
 from phasekit import OK, SECOND, Numbered, Scripted
 
-from ycsbpy.commands.bench import Job
 from ycsbpy.commands.find_capacity import RateSearch, capacity_search, check_objectives
+from ycsbpy.commands.job import Job
 from ycsbpy.config import make_config
 from ycsbpy.errors import UsageError
 from ycsbpy.measure.capacity import Capacity, Limit

@@ -12,10 +12,10 @@ import ycsbpy.commands.bench
 import ycsbpy.minicluster
 from ycsbpy.cli.app import app
 from ycsbpy.cluster.locate import Kind, Located
-from ycsbpy.commands.bench import phase_plans
+from ycsbpy.commands.plans import phase_plans
 
 if TYPE_CHECKING:
-    from ycsbpy.commands.bench import Job
+    from ycsbpy.commands.job import Job
     from ycsbpy.report.document import Document
 
 

@@ -13,7 +13,8 @@ from phasekit import SECOND, Numbered
 
 from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.clock import SystemClock
-from ycsbpy.commands.bench import Job, perform_async
+from ycsbpy.commands.bench import perform_async
+from ycsbpy.commands.job import Job
 from ycsbpy.config import make_config
 from ycsbpy.config.shard import Shard
 from ycsbpy.drivers.memory import MemoryDriver, MemoryTables

@@ -16,7 +16,8 @@ from phasekit import SECOND
 import ycsbpy
 from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.cli.app import app
-from ycsbpy.commands.bench import Job, perform
+from ycsbpy.commands.bench import perform
+from ycsbpy.commands.job import Job
 from ycsbpy.config import make_config
 from ycsbpy.drivers.memory import MemoryDriver, MemoryTables
 from ycsbpy.errors import UsageError

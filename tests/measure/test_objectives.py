@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from phasekit import MS, OK, SECOND, Numbered, go
 
-from ycsbpy.commands.bench import Job
+from ycsbpy.commands.job import Job
 from ycsbpy.config import Command, make_config
 from ycsbpy.errors import PropertyError
 from ycsbpy.measure.objectives import Objective, objectives_of

@@ -11,7 +11,7 @@ from click.testing import CliRunner
 from phasekit import MS, OK, SECOND, go
 
 from ycsbpy.cli.app import app
-from ycsbpy.cli.baseline import Baseline
+from ycsbpy.commands.baseline import Baseline
 from ycsbpy.errors import ObjectiveMissed
 from ycsbpy.measure.capacity import Capacity, Limit
 from ycsbpy.measure.problems import Problem

@@ -19,7 +19,7 @@ import reportkit
 
 from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.cli.printers import ForPeople, ForPrograms, Printer, printer_for
-from ycsbpy.commands.bench import Job
+from ycsbpy.commands.job import Job
 from ycsbpy.config import make_config
 from ycsbpy.measure.problems import Problem
 from ycsbpy.measure.summary import (

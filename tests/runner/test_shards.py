@@ -11,7 +11,8 @@ from typing import TYPE_CHECKING, Any
 import pytest
 from phasekit import MS, OK, SECOND, Scripted, go, taking
 
-from ycsbpy.commands.bench import Job, perform, perform_async
+from ycsbpy.commands.bench import perform, perform_async
+from ycsbpy.commands.job import Job
 from ycsbpy.config import RunSettings, make_config
 from ycsbpy.config.shard import Shard, start_time_ns
 from ycsbpy.drivers.memory import MemoryDriver, MemoryTables

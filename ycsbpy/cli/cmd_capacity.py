@@ -8,13 +8,13 @@ import click
 
 from ycsbpy.cli.cmd_load_run import report
 from ycsbpy.cli.options import bench_options, set_help, without_options, workers_option
-from ycsbpy.commands.bench import Job
 from ycsbpy.commands.existing_table import described
 from ycsbpy.commands.find_capacity import capacity_search, check_objectives
+from ycsbpy.commands.job import Job
 
 if TYPE_CHECKING:
     from ycsbpy.cli.options import BenchArguments
-    from ycsbpy.commands.bench import Perform
+    from ycsbpy.commands.job import Perform
 
 _ONLY_FOR_RUNS = {"target", "stages", "catchup", "interval", "slo_abort", "shard", "start_at", "exporter", "hlog",
                   "hgrm"}  # fmt: skip

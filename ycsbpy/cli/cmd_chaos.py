@@ -17,8 +17,9 @@ from ycsbpy.cli.cmd_verify import check_history, check_logs
 from ycsbpy.cli.options import FILE, BenchArguments, playground_options, report_option
 from ycsbpy.cluster.playground import Playground
 from ycsbpy.cluster.topology import Spec
-from ycsbpy.commands.bench import Job, perform, verdict
+from ycsbpy.commands.bench import perform, verdict
 from ycsbpy.commands.chaos import disturbed, planned_faults, together, with_proofs
+from ycsbpy.commands.job import Job
 from ycsbpy.commands.verify_economy import count_money
 from ycsbpy.drivers.tikv.keyspace import KeyCodec
 from ycsbpy.errors import ClusterError

@@ -16,7 +16,8 @@ from ycsbpy.cli.options import (
     set_help,
     without_options,
 )
-from ycsbpy.commands.bench import Job, driver_of
+from ycsbpy.commands.connection import driver_of
+from ycsbpy.commands.job import Job
 from ycsbpy.config.stages import mean_rate
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.report.document import check_writable, write_whole

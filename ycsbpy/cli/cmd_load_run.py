@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING
 
 import click
 
-from ycsbpy.cli.baseline import Baseline
 from ycsbpy.cli.options import (
     FILE,
     BenchArguments,
@@ -23,19 +22,20 @@ from ycsbpy.cli.options import (
 from ycsbpy.cli.output import output_may_be_lost
 from ycsbpy.cli.printers import printer_for
 from ycsbpy.cli.signals import end_at_once, saving_first, stopped_by_sigterm
-from ycsbpy.commands.bench import Job, not_written, perform, verdict
+from ycsbpy.commands.baseline import Baseline
+from ycsbpy.commands.bench import perform, verdict
+from ycsbpy.commands.conclusion import concluded, with_reports
 from ycsbpy.commands.existing_table import described, rest_of_load, with_advice
-from ycsbpy.commands.saving import saved
+from ycsbpy.commands.job import Job
+from ycsbpy.commands.running_job import not_written
 from ycsbpy.errors import UsageError
-from ycsbpy.report.document import check_writable, write_document
 from ycsbpy.report.live import live_line
-from ycsbpy.report.page.run_report import write_page
 from ycsbpy.runner.stop import StopSignal
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from ycsbpy.commands.bench import Perform
+    from ycsbpy.commands.job import Perform
     from ycsbpy.config import Command
     from ycsbpy.report.document import Document
 
@@ -129,10 +129,7 @@ def report(
     """Do a job, show its progress and its result, and write the report. ``how`` is the argument of ``perform``.
     ``checked`` adds the results of checks after the run. Raises the job's worst problem, which can be a change since
     the ``baseline``."""
-    writers = {arguments.json_file: write_document, arguments.html_file: write_page}
-    writers.pop("", None)
-    for file in writers:
-        check_writable(file)
+    job = with_reports(job, arguments.json_file, arguments.html_file, baseline)
     line = live_line()
     printer = printer_for(job, line, verbose=arguments.verbose)
     for warning in job.warnings:
@@ -150,12 +147,8 @@ def report(
         with line or nullcontext():
             document = perform(job, observer=printer, say=printer.notify, stop=stop, how=how)
         document = checked(document)
-        comparison: list[str] = []
-        if baseline is not None:
-            document, comparison = baseline.compare(document)
         with saving_first():  # before anything else, so that problems with standard output cannot prevent it
-            for file, write in writers.items():
-                document = saved(document, file, write)
+            document, comparison = concluded(job, document)
         printer.result(document)
         if comparison:
             click.echo("\n" + "\n".join(comparison), err=not printer.shows_problems)

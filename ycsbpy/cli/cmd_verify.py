@@ -35,7 +35,7 @@ from ycsbpy.wording import counted
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from ycsbpy.commands.bench import Perform
+    from ycsbpy.commands.job import Perform
     from ycsbpy.config import Config
     from ycsbpy.config.tls import TlsFiles
     from ycsbpy.history.calls import Call
@@ -214,7 +214,8 @@ def _read_all(
     config: Config, arguments: BenchArguments, *, workload: CoreWorkload | None = None, how: Perform | None = None
 ) -> tuple[Document, int]:
     """Read every record once. Return the result, and the number of records."""
-    from ycsbpy.commands.bench import Job, perform
+    from ycsbpy.commands.bench import perform
+    from ycsbpy.commands.job import Job
     from ycsbpy.report.document import check_writable, write_document
 
     count = WorkloadSettings.from_config(config).insertcount

@@ -19,7 +19,7 @@ from ycsbpy.report.text import headlines, interval_lines, properties_lines
 from ycsbpy.wording import per_second
 
 if TYPE_CHECKING:
-    from ycsbpy.commands.bench import Job
+    from ycsbpy.commands.job import Job
     from ycsbpy.measure.problems import Problem
     from ycsbpy.measure.progress import Progress
     from ycsbpy.measure.summary import Interval

@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.cluster.playground import Playground
     from ycsbpy.cluster.topology import Instance
-    from ycsbpy.commands.bench import Job, Say
+    from ycsbpy.commands.job import Job, Say
     from ycsbpy.drivers.tikv.keyspace import KeyCodec
     from ycsbpy.observe.snapshot import RegionFacts
     from ycsbpy.report.document import Document

@@ -8,22 +8,38 @@ from contextlib import AsyncExitStack
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ycsbpy.commands.bench import connected
+from ycsbpy.commands.connection import connected
+from ycsbpy.commands.job import Job
 from ycsbpy.commands.load_progress import load_name, rest_after
 from ycsbpy.commands.table_description import completed, read_stored
-from ycsbpy.drivers.base import Driver
+from ycsbpy.drivers.base import Driver, DriverBase
 from ycsbpy.drivers.registry import DATABASE_TIKV
 from ycsbpy.errors import ClusterError, DriverError, NoClusterError, NotSupportedError
 from ycsbpy.workload.registry import CLOSED_ECONOMY, CORE_NAMES
 
 if TYPE_CHECKING:
-    from ycsbpy.commands.bench import Job
-    from ycsbpy.config import Config
+    from ycsbpy.config import Command, Config
     from ycsbpy.report.document import Document
+    from ycsbpy.workload.base import Workload
 
-__all__ = ["described", "rest_of_load", "with_advice"]
+__all__ = ["described", "job_for", "rest_of_load", "with_advice"]
 
 _ADVICE = "Load can continue: --resume starts at the first missing record"
+
+
+def job_for(
+    command: Command,
+    database: str,
+    config: Config,
+    *,
+    driver: DriverBase | None = None,
+    workload: Workload | None = None,
+    on_workers: bool = False,
+) -> Job:
+    """Like ``Job.of``, with what the database knows about the table. The command line and the library begin here."""
+    if command == "run" and workload is None:
+        config = described(database, config, on_workers=on_workers)
+    return Job.of(command, database, config, driver=driver, workload=workload)
 
 
 def described(database: str, config: Config, *, on_workers: bool = False) -> Config:

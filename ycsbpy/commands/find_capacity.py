@@ -23,7 +23,6 @@ from ycsbpy.measure.problems import Problem, worst_first
 from ycsbpy.measure.progress import Silent
 from ycsbpy.measure.sinks import Sinks
 from ycsbpy.measure.summary import TOTAL
-from ycsbpy.ops import OpKind
 from ycsbpy.runner.client_estimate import needed
 from ycsbpy.runner.insert_position import first_free
 from ycsbpy.runner.phases import run_phase
@@ -31,13 +30,12 @@ from ycsbpy.runner.run_problems import client_is_limit, failed_operations
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.statistics.capacity_search import CapacitySearch, Ending
 from ycsbpy.wording import counted, duration
-from ycsbpy.workload.core import CoreWorkload
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Coroutine, Iterable, Iterator, Mapping, Sequence
 
     from ycsbpy.clock import Clock
-    from ycsbpy.commands.bench import Job, Perform, Say
+    from ycsbpy.commands.job import Job, Perform, Say
     from ycsbpy.drivers.base import Driver
     from ycsbpy.measure.objectives import Objective
     from ycsbpy.measure.progress import Observer, Progress
@@ -251,13 +249,10 @@ class _Steps:
         """The workload with other random choices, because caches know the keys of the step before. It inserts after all
         existing records."""
         workload = self._workload
-        if type(workload) is not CoreWorkload:
-            return workload
-        fresh = CoreWorkload(workload.settings, workload.seed + self._begun)
-        inserts = workload.settings.proportions[OpKind.INSERT] and workload.settings.recordcount
-        if self._driver is None or not inserts:
+        fresh = workload if workload.seed is None else workload.with_seed(workload.seed + self._begun)
+        if self._driver is None or not fresh.appends_from:
             return fresh
-        return fresh.with_inserts_from(await first_free(self._driver, fresh, workload.settings.recordcount))
+        return fresh.with_inserts_from(await first_free(self._driver, fresh, fresh.appends_from))
 
 
 class RateSearch:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ycsbpy.commands.bench import connected
+from ycsbpy.commands.connection import connected
 from ycsbpy.drivers.base import Driver
 from ycsbpy.errors import ClusterError, DataIntegrityError, NotSupportedError, UsageError
 from ycsbpy.ops import Outcome

@@ -24,7 +24,8 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.cluster.playground import Playground
 from ycsbpy.cluster.topology import Spec
-from ycsbpy.commands.bench import Job, perform, verdict
+from ycsbpy.commands.bench import perform, verdict
+from ycsbpy.commands.job import Job
 from ycsbpy.commands.verify_data import READ_EVERY_RECORD, count_records
 from ycsbpy.config import load_config
 from ycsbpy.errors import ClusterError, YcsbpyError

@@ -5,17 +5,16 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.commands.bench import Job
+from ycsbpy.commands.job import Job
 from ycsbpy.config.config import Rank, Setting
 from ycsbpy.errors import Interrupted
 from ycsbpy.fleet.live import Live
-from ycsbpy.workload.core import CoreWorkload
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Coroutine
 
     from ycsbpy.clock import Clock
-    from ycsbpy.commands.bench import Say
+    from ycsbpy.commands.job import Say
     from ycsbpy.measure.progress import Observer
     from ycsbpy.measure.sinks import Sinks
     from ycsbpy.measure.summary import Summary
@@ -51,7 +50,7 @@ class SearchPhases:
         config = self._job.config
         config = replace(config, settings={**config.settings, "slo": Setting(None, "default", Rank.DEFAULT)})
         values = {
-            "seed": str(workload.seed if isinstance(workload, CoreWorkload) else self._job.seed),
+            "seed": str(self._job.seed if workload.seed is None else workload.seed),
             "threadcount": str(plan.clients),
             "target": str(plan.target or 0),
             "maxexecutiontime": str(plan.seconds),

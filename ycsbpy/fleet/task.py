@@ -21,7 +21,8 @@ from typing import TYPE_CHECKING, Any
 
 import uvloop
 
-from ycsbpy.commands.bench import Job, perform_async
+from ycsbpy.commands.bench import perform_async
+from ycsbpy.commands.job import Job
 from ycsbpy.errors import YcsbpyError
 from ycsbpy.measure.histogram import decode, encode
 from ycsbpy.measure.progress import Progress

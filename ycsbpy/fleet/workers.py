@@ -26,7 +26,11 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.clock import NS_PER_SECOND, SystemClock
-from ycsbpy.commands.bench import Job, cluster_for, not_written, phase_plans, shown_by_playground, with_metrics
+from ycsbpy.commands.connection import cluster_for
+from ycsbpy.commands.job import Job
+from ycsbpy.commands.plans import phase_plans
+from ycsbpy.commands.running_job import not_written
+from ycsbpy.commands.watchers import shown_by_playground, with_metrics
 from ycsbpy.config.config import Rank, Setting
 from ycsbpy.config.property_class import Section
 from ycsbpy.config.shard import MAX_SHARDS, Shard
@@ -45,13 +49,12 @@ from ycsbpy.runner.common_start import PAUSE_NS
 from ycsbpy.runner.phases import run_phase
 from ycsbpy.runner.stop import INTERRUPT, StopSignal
 from ycsbpy.version import __version__
-from ycsbpy.workload.core import CoreWorkload
 from ycsbpy.workload.registry import CORE_NAMES
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable
 
-    from ycsbpy.commands.bench import Perform, Say
+    from ycsbpy.commands.job import Perform, Say
     from ycsbpy.config import Config
     from ycsbpy.measure.progress import Observer
     from ycsbpy.report.document import Document
@@ -93,7 +96,7 @@ def _check(job: Job) -> None:
     """Raise ``UsageError`` for what workers cannot do."""
     if job.driver is not None:
         raise UsageError("workers: they cannot use an open driver of this process; name a database instead")
-    if type(job.workload) is not CoreWorkload and job.config.text("workload") in CORE_NAMES:
+    if job.has_own_workload and job.config.text("workload") in CORE_NAMES:
         raise UsageError("workers: they cannot use a workload of this process; name it as workload=MODULE:CLASS")
     if not job.settings.shard.is_whole:
         raise job.config.error("shard", "--workers divides the work itself; use only one of the two")

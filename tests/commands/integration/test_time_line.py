@@ -10,7 +10,8 @@ from typing import TYPE_CHECKING
 import pytest
 from faultkit import stopped
 
-from ycsbpy.commands.bench import Job, perform
+from ycsbpy.commands.bench import perform
+from ycsbpy.commands.job import Job
 from ycsbpy.config import make_config
 from ycsbpy.minicluster import MiniCluster
 

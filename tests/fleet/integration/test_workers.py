@@ -17,7 +17,8 @@ import pytest
 from hdrh.histogram import HdrHistogram
 from processes import until
 
-from ycsbpy.commands.bench import Job, perform
+from ycsbpy.commands.bench import perform
+from ycsbpy.commands.job import Job
 from ycsbpy.config import make_config
 from ycsbpy.measure.progress import Silent
 from ycsbpy.minicluster import NullCluster

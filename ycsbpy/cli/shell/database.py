@@ -16,14 +16,14 @@ from typing import TYPE_CHECKING, Self
 
 import uvloop
 
-from ycsbpy.commands.bench import connected
+from ycsbpy.commands.connection import connected
 from ycsbpy.drivers.base import SyncDriver
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterator
     from typing import Any
 
-    from ycsbpy.commands.bench import Say
+    from ycsbpy.commands.job import Say
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import Driver
     from ycsbpy.ops import Result

@@ -1,0 +1,179 @@
+"""Finds or starts the cluster of a command, and opens a driver on it."""
+
+from __future__ import annotations
+
+import asyncio
+import threading
+from concurrent.futures import Future
+from contextlib import asynccontextmanager
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING
+
+from ycsbpy.config.settings import TikvSettings
+from ycsbpy.drivers.base import Driver, SyncDriver
+from ycsbpy.drivers.registry import DriverChoice, checked_driver, create_driver, not_native
+from ycsbpy.errors import (
+    DriverError,
+    NoClusterError,
+    NotSupportedError,
+)
+from ycsbpy.runner.blocking import to_its_end
+
+if TYPE_CHECKING:
+    from collections.abc import AsyncIterator, Callable
+
+    from ycsbpy.commands.job import Job, Say
+    from ycsbpy.commands.running_job import RunningJob
+    from ycsbpy.config import Config
+
+__all__ = ["Cluster", "chosen_for", "cluster_for", "connected", "driver_for", "driver_of"]
+
+CLOSE_S = 5.0
+"""How long a driver may take to close."""
+
+
+@dataclass(slots=True)
+class Cluster:
+    """The cluster that a job uses. ``fresh`` is True if it has no records yet; ``tikv`` is None without TiKV."""
+
+    facts: dict[str, str]
+    config: Config
+    tikv: TikvSettings | None = None
+    fresh: bool = False
+
+
+@asynccontextmanager
+async def connected(
+    database: str, config: Config, say: Say, *, may_start: bool = True
+) -> AsyncIterator[Driver | SyncDriver]:
+    """Open a driver for single calls, on the cluster that ``perform`` would use. At the end, close the driver and stop
+    the cluster if it was started here.
+
+    Raises ``YcsbpyError`` if there is no such driver or no cluster, and ``NoClusterError`` instead of starting one
+    without ``may_start``.
+    """
+    choice, tikv = checked_driver(database, config, natively_drawn=False)
+    async with cluster_for(config, tikv, say, may_start=may_start) as cluster:
+        driver = create_driver(choice.driver_class, cluster.config, cluster.tikv)
+        try:
+            await _open(driver)
+            yield driver
+        finally:
+            await _close(driver, lambda line: say(f"warning: {line}"))
+
+
+@asynccontextmanager
+async def cluster_for(
+    config: Config, tikv: TikvSettings | None, say: Say, *, may_start: bool = True
+) -> AsyncIterator[Cluster]:
+    """Find the cluster that the user names or that runs on this machine, or start one for the job."""
+    if tikv is None:
+        yield Cluster({"kind": "none"}, config)
+        return
+    from ycsbpy.cluster.locate import Kind, locate
+
+    located = await locate(tikv.pd, tls=tikv.tls_files)
+    facts = {"kind": located.kind.value, "why": located.why, "pd": ",".join(located.endpoints)}
+    facts |= {name: str(fact) for name, fact in located.facts.items()}
+    if located.kind is not Kind.EMBEDDED:
+        if located.kind is not Kind.GIVEN:
+            say(located.why)
+        config = config.with_value("tikv.pd", ",".join(located.endpoints), located.kind.value)
+        yield Cluster(facts, config, replace(tikv, pd=located.endpoints))
+        return
+    if not may_start:
+        raise NoClusterError(f"{located.why}; name yours with --pd HOST:PORT")
+    if tikv.apiversion == "V2":
+        reason = "the embedded cluster has no keyspaces; set -p tikv.pd= to a cluster with API V2"
+        raise NotSupportedError(f"tikv.apiversion=V2: {located.why}, and {reason}")
+    from ycsbpy.minicluster import MiniCluster
+
+    async with MiniCluster() as cluster:
+        await asyncio.to_thread(cluster.wait_replicated)
+        say(f"{located.why}: started {cluster.describe()} (not a benchmark)")
+        config = config.with_value("tikv.pd", ",".join(cluster.endpoints), located.kind.value)
+        facts |= {"pd": ",".join(cluster.endpoints), "stores": str(len(cluster.stores)), "note": "not a benchmark"}
+        yield Cluster(facts, config, replace(tikv, pd=tuple(cluster.endpoints)), fresh=True)
+
+
+def driver_of(job: Job) -> tuple[DriverChoice, TikvSettings | None]:
+    """Like ``checked_driver``, for a job. Raises ``PropertyError`` if the job needs another driver."""
+    choice, tikv = checked_driver(job.database, job.config, natively_drawn=job.natively_drawn)
+    if job.workload.strict_data is not None:
+        why = not_native(job.config, natively_drawn=job.natively_drawn)
+        if why or choice.name != "native":
+            reason = f"strict needs the driver native, but {why or f'the driver is {choice.name}'}"
+            raise job.config.error("dataintegrity", reason)
+    return choice, tikv
+
+
+def chosen_for(job: Job) -> tuple[DriverChoice | None, TikvSettings | None]:
+    """Like ``driver_of``, but there is no choice if the job has an open driver."""
+    if job.driver is None:
+        return driver_of(job)
+    return None, TikvSettings.from_config(job.config) if job.driver.needs_tikv else None
+
+
+@asynccontextmanager
+async def driver_for(
+    running: RunningJob, choice: DriverChoice | None, cluster: Cluster
+) -> AsyncIterator[Driver | SyncDriver]:
+    """Open the driver of a job, and close it at the end. It may not be open if the job was stopped meanwhile."""
+    running.cluster = cluster.facts
+    driver, own = _make_driver(running.job, choice, cluster, running.say)
+    try:
+        if own:
+            await running.stop.unless_requested(_open(driver))
+        if not running.stop.reason:
+            running.driver = {"name": driver.name} | {name: str(fact) for name, fact in driver.describe().items()}
+        yield driver
+    finally:
+        if own:
+            await _close(driver, running.warn)
+
+
+def _make_driver(job: Job, choice: DriverChoice | None, cluster: Cluster, say: Say) -> tuple[Driver | SyncDriver, bool]:
+    """Return the driver, and True if it must be opened and closed here."""
+    driver = job.driver
+    if choice is None:
+        if not isinstance(driver, Driver | SyncDriver):
+            raise DriverError(f"{type(driver).__name__} is neither a Driver nor a SyncDriver")
+        return driver, False
+    created = create_driver(choice.driver_class, cluster.config, cluster.tikv)
+    if choice.reason:
+        say(f"driver {choice.name}: {choice.reason}")
+    elif choice.name == "native" and (why := not_native(job.config, natively_drawn=job.natively_drawn)):
+        say(f"driver native: {why}, so the operations run in Python, which is slower")
+    return created, True
+
+
+async def _open(driver: Driver | SyncDriver) -> None:
+    if isinstance(driver, SyncDriver):
+        await to_its_end(driver.open)
+    else:
+        await driver.open()
+
+
+async def _close(driver: Driver | SyncDriver, warn: Say) -> None:
+    """Close a driver. One that hangs or fails costs a warning, and not the results."""
+    closing = _on_daemon(driver.close) if isinstance(driver, SyncDriver) else asyncio.ensure_future(driver.close())
+    await asyncio.wait([closing], timeout=CLOSE_S)
+    if closing.cancel():
+        warn(f"driver {driver.name}: close() did not return within {CLOSE_S:g} s")
+    elif not closing.cancelled() and (error := closing.exception()) is not None:
+        warn(f"driver {driver.name}: close() raised {type(error).__name__}")
+
+
+def _on_daemon(call: Callable[[], None]) -> asyncio.Future[None]:
+    """Run a call on a thread for which the process does not wait at its end."""
+    done: Future[None] = Future()
+    done.set_running_or_notify_cancel()
+
+    def work() -> None:
+        try:
+            done.set_result(call())
+        except Exception as error:  # noqa: BLE001  the future passes it on
+            done.set_exception(error)
+
+    threading.Thread(target=work, name="closing driver", daemon=True).start()
+    return asyncio.wrap_future(done)

@@ -1,0 +1,79 @@
+"""Runs the event loop of a job, and turns signals into requests to stop."""
+
+from __future__ import annotations
+
+import asyncio
+import signal
+import threading
+from contextlib import contextmanager, suppress
+from typing import TYPE_CHECKING, Any, TypeVar
+
+if TYPE_CHECKING:
+    from collections.abc import Coroutine, Iterator
+
+    from ycsbpy.commands.job import Say
+    from ycsbpy.runner.stop import StopSignal
+
+__all__ = ["run_and_close", "stopped_by_signals"]
+
+Answer = TypeVar("Answer")
+
+_CLEAN_UP_S = 2.0
+
+
+def run_and_close(loop: asyncio.AbstractEventLoop, work: Coroutine[Any, Any, Answer]) -> Answer:
+    """Like ``asyncio.run``, but do not wait for tasks and threads that never end, such as those of a broken driver."""
+    try:
+        return loop.run_until_complete(work)
+    finally:
+        if left := asyncio.all_tasks(loop):
+            for task in left:
+                task.cancel()
+            loop.run_until_complete(asyncio.wait(left, timeout=_CLEAN_UP_S))
+        loop.run_until_complete(loop.shutdown_asyncgens())
+        loop.close()
+
+
+@contextmanager
+def stopped_by_signals(loop: asyncio.AbstractEventLoop, stop: StopSignal, say: Say) -> Iterator[None]:
+    """Request a stop on Ctrl-C, SIGTERM, or when the terminal closes, while the block runs. Then restore the previous
+    handlers. Under ``nohup``, closing the terminal does not stop the job.
+
+    The block includes the start and the end of the event loop, which an exception in a signal handler would break.
+    """
+    if threading.current_thread() is not threading.main_thread():
+        yield
+        return
+    received: list[int] = []
+
+    def stop_requested(number: int) -> None:
+        if number == signal.SIGHUP and stop.reason:  # closing a terminal may send several
+            return
+        received.append(number)
+        if len(received) > 2 and stop.last_resort:
+            stop.last_resort()
+        again = bool(stop.reason)
+        stop.request()
+        with suppress(OSError):  # the terminal may be gone
+            say(
+                f"giving up the operations in flight{' (repeat to end without a report)' if stop.last_resort else ''} …"
+                if again
+                else "stopping; waiting for the operations in flight (repeat to give them up) …"
+            )
+
+    previous = {number: signal.getsignal(number) for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)}
+    if previous[signal.SIGHUP] is signal.SIG_IGN:
+        del previous[signal.SIGHUP]
+
+    def handle(number: int, _frame: object) -> None:
+        with suppress(RuntimeError):  # the event loop is closed, so the job has ended
+            loop.call_soon_threadsafe(stop_requested, number)
+
+    for number in previous:
+        signal.signal(number, handle)
+    try:
+        yield
+    finally:
+        for number, handler in previous.items():
+            with suppress(TypeError, ValueError):  # a handler that was not set from Python
+                signal.signal(number, handler)

@@ -1,0 +1,141 @@
+"""What a command has to do: its settings, its workload and its files, checked as far as possible without a cluster."""
+
+from __future__ import annotations
+
+import secrets
+from collections.abc import Callable, Coroutine
+from dataclasses import dataclass, field, replace
+from datetime import UTC, datetime
+from typing import TYPE_CHECKING, Any
+
+from ycsbpy.config.outputs import OutputSettings
+from ycsbpy.config.settings import Command, RunSettings
+from ycsbpy.history.recorder import check_history_settings
+from ycsbpy.measure.objectives import Objective, objectives_of
+from ycsbpy.report.document import Document, environment
+from ycsbpy.runner.phases import run_phase
+from ycsbpy.workload.registry import make_workload
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping
+
+    from ycsbpy.commands.baseline import Baseline
+    from ycsbpy.config import Config
+    from ycsbpy.drivers.base import DriverBase
+    from ycsbpy.measure.events import ClusterEvent
+    from ycsbpy.measure.problems import Problem
+    from ycsbpy.measure.summary import Summary
+    from ycsbpy.workload.base import Workload
+
+__all__ = ["Job", "Perform", "Say"]
+
+Say = Callable[[str], None]
+"""Shows a line to the user that is not a result."""
+
+Perform = Callable[..., Coroutine[Any, Any, "Document"]]
+"""Does a job, with the arguments of ``perform_async``: in this process, or on other machines."""
+
+_SEED_BITS = 53
+"""Tools like jq change larger numbers in a JSON document."""
+
+
+@dataclass(frozen=True, slots=True)
+class Job:
+    """What a command does. The same object is run, shown, and saved with the report.
+
+    ``driver`` is a driver that is already open, for users of the library; without it the configuration names one.
+    ``warnings`` are lines about settings that work but are probably not intended. With ``existing_data`` the job starts
+    no cluster and loads no data; it raises ``ClusterError`` if there are none. ``measure`` runs the measured phase; it
+    has the arguments of ``run_phase``. At the end, ``concluded`` compares the result with the ``baseline``, and
+    writes ``json_file`` and ``html_file``.
+    """
+
+    command: Command
+    database: str
+    config: Config
+    settings: RunSettings
+    seed: int
+    workload: Workload
+    driver: DriverBase | None = None
+    outputs: OutputSettings = field(default_factory=OutputSettings)
+    warnings: tuple[str, ...] = ()
+    objectives: tuple[Objective, ...] = ()
+    existing_data: bool = False
+    measure: Callable[..., Coroutine[Any, Any, Summary]] = run_phase
+    json_file: str = ""
+    html_file: str = ""
+    baseline: Baseline | None = None
+    has_own_workload: bool = False
+    """Whether the workload was passed as an object, so that the configuration may not describe it."""
+    preload: int | None = None
+    """How many records a run loads first, unmeasured. By default it loads all, and only into a new database."""
+
+    @classmethod
+    def of(
+        cls,
+        command: Command,
+        database: str,
+        config: Config,
+        *,
+        driver: DriverBase | None = None,
+        workload: Workload | None = None,
+        paced: bool = False,
+    ) -> Job:
+        """Check everything that needs no cluster, and draw a seed if none is set. ``paced`` is the argument of
+        ``RunSettings.from_config``. Raises ``UsageError``."""
+        if config.text("history"):
+            config = check_history_settings(config)
+        objectives = objectives_of(config)
+        if command == "run" and not config.was_set("allowerrors") and any(one.name == "errors" for one in objectives):
+            config = config.with_value("allowerrors", "100%", "the objective for errors")  # which sets the limit
+        settings = RunSettings.from_config(config, command, paced=paced)
+        seed = secrets.randbits(_SEED_BITS) if settings.seed is None else settings.seed
+        is_own = workload is not None
+        workload = make_workload(config, seed) if workload is None else workload
+        warnings = dict.fromkeys((*config.warnings, *settings.warnings, *workload.warnings))
+        outputs = OutputSettings.from_config(config)
+        job = cls(command, database, config, settings, seed, workload, driver, outputs, tuple(warnings), objectives)
+        return replace(job, has_own_workload=is_own)
+
+    @property
+    def natively_drawn(self) -> bool:
+        """Whether the native engine can draw the operations. It ignores what a subclass changes in Python."""
+        return self.workload.native_source is not None
+
+    @property
+    def finds_all(self) -> bool:
+        """Whether every record that a run reads must exist: no operation deletes records, and they do not expire."""
+        return self.command == "run" and self.workload.finds_all and not self.config.integer("tikv.ttl")
+
+    def shown_properties(self, *, all_of_them: bool = False) -> dict[str, str]:
+        """The properties that differ from their defaults, the seed and the profile; or all properties."""
+        shown = self.config.everything() if all_of_them else self.config.non_default()
+        return {**shown, "command": self.command, "profile": self.config.text("profile"), "seed": str(self.seed)}
+
+    def document(
+        self,
+        phases: Iterable[Summary],
+        *,
+        cluster: Mapping[str, str] | None = None,
+        driver: Mapping[str, str] | None = None,
+        warnings: Iterable[str] = (),
+        problems: Iterable[Problem] = (),
+        events: Iterable[ClusterEvent] = (),
+    ) -> Document:
+        """The document of this job with its results."""
+        return Document(
+            command=self.command,
+            database=self.database,
+            profile=self.config.text("profile"),
+            seed=self.seed,
+            config=self.config.non_default(),
+            everything=self.config.everything(),
+            cluster=cluster or {},
+            driver=driver or {},
+            phases=tuple(phases),
+            warnings=tuple(warnings),
+            problems=tuple(problems),
+            events=tuple(events),
+            environment=environment(self.config.secret_names()),
+            written_at=datetime.now(UTC).isoformat(timespec="seconds"),
+        )

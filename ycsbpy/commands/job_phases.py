@@ -1,0 +1,106 @@
+"""Runs the phases of a job on an open driver."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from contextlib import closing
+from typing import TYPE_CHECKING
+
+from ycsbpy.clock import SystemClock
+from ycsbpy.commands.load_progress import ProgressKeeper
+from ycsbpy.commands.plans import phase_plans
+from ycsbpy.commands.running_job import not_written
+from ycsbpy.commands.strict_checks import save_log
+from ycsbpy.drivers.base import Driver, SyncDriver
+from ycsbpy.errors import (
+    ClusterError,
+)
+from ycsbpy.measure.progress import Observers
+from ycsbpy.ops import Phase
+from ycsbpy.runner.phases import run_phase
+from ycsbpy.workload.core import CoreWorkload
+
+if TYPE_CHECKING:
+    from ycsbpy.commands.running_job import RunningJob
+    from ycsbpy.measure.summary import Summary
+    from ycsbpy.report.recording import Recording
+    from ycsbpy.runner.plan import PhasePlan
+    from ycsbpy.workload.base import Workload
+
+__all__ = ["run_phases"]
+
+
+async def run_phases(
+    running: RunningJob, workload: Workload, driver: Driver | SyncDriver, files: Recording, *, is_new: bool
+) -> None:
+    """Run all phases. If the database ``is_new``, a run loads the records first. Only the measured phase is recorded in
+    files."""
+    job, stop, began_ns = running.job, running.stop, time.time_ns()
+    *unmeasured, measured = phase_plans(job, load_first=is_new and job.command == "run")
+    with closing(SystemClock()) as clock:
+        for plan in unmeasured:
+            if not stop.reason:
+                await _run_unmeasured(running, plan, workload, driver, clock)
+        if not stop.reason:
+            client = driver if files.history is None else files.history.recorded(driver)
+            keeper = None if is_new else await _keeper(running, workload, driver)
+            observer = running.observer if keeper is None else Observers(running.observer, keeper)
+            summary = await job.measure(
+                measured, workload, client, clock, stop=stop, observer=observer, sinks=files.sinks, start=running.start
+            )
+            running.phases.append(summary)
+            running.ran = True
+            if keeper is not None:
+                await keeper.end(summary)
+            await _finish_files(running, files, summary)
+    if job.outputs.write_log and isinstance(workload, CoreWorkload):
+        running.problems += map(not_written, save_log(workload, job.outputs.write_log, began_ns))
+
+
+async def _run_unmeasured(
+    running: RunningJob, plan: PhasePlan, workload: Workload, driver: Driver | SyncDriver, clock: SystemClock
+) -> None:
+    """Run a phase that is not measured. Failures end the job after a load, and cause a warning after a warm-up."""
+    is_load = plan.phase == Phase.LOAD
+    if is_load:
+        running.say(f"loading {plan.count:,} records first, unmeasured")
+    start = None if is_load else running.start
+    summary = await run_phase(plan, workload, driver, clock, stop=running.stop, observer=running.observer, start=start)
+    if running.stop.reason:
+        running.phases.append(summary)
+    elif bad := summary.accounting.failed + summary.accounting.unknown:
+        most, done = summary.errors[0], summary.accounting.done
+        line = f"{bad} of {done} operations failed in the {summary.phase}; {most.error}: {most.example}"
+        if is_load:
+            raise ClusterError(line)
+        running.warn(line)
+
+
+async def _keeper(running: RunningJob, workload: Workload, driver: Driver | SyncDriver) -> ProgressKeeper | None:
+    """If the job loads a table that stays in TiKV: describe the table, and return what stores the progress there."""
+    job = running.job
+    if job.command != "load" or not isinstance(workload, CoreWorkload) or job.config.boolean("ignoremanifest"):
+        return None
+    if not driver.needs_tikv or not isinstance(driver, Driver):
+        return None
+    keeper = ProgressKeeper(driver, job.config, workload)
+    records = await running.stop.unless_requested(keeper.begin(job.seed)) or 0
+    if records > (loaded := job.config.integer("recordcount")):
+        running.say(
+            f"the table has {records:,} records from an earlier load; later commands use the first {loaded:,}, "
+            f"and all with -p recordcount={records}"
+        )
+    return keeper
+
+
+async def _finish_files(running: RunningJob, files: Recording, summary: Summary) -> None:
+    """Finish the files of a phase. Errors are reported at the end, after the figures. A second stop ends the wait for a
+    pipe that nobody reads."""
+    with running.stop.listening(lambda: files.give_up() if running.stop.forced else None):
+        finished = await asyncio.to_thread(files.finish, summary)
+    for line in finished.written:
+        running.say(line)
+    for line in finished.warnings:
+        running.warn(line)
+    running.problems += map(not_written, finished.problems)

@@ -1,0 +1,75 @@
+"""Plans the phases of a job."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.config.settings import RunSettings
+from ycsbpy.ops import Phase
+from ycsbpy.runner.pacing import due_times
+from ycsbpy.runner.plan import PhasePlan, Retries
+
+if TYPE_CHECKING:
+    from ycsbpy.commands.job import Job
+
+__all__ = ["phase_plans"]
+
+
+def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
+    """The phases of a job. The last one is measured."""
+    settings = job.settings
+    shard = settings.shard
+    measured = PhasePlan(
+        phase=Phase.LOAD if job.command == "load" else Phase.RUN,
+        count=settings.operations,
+        clients=max(1, shard.share(settings.threadcount)),
+        target=settings.target,
+        seconds=settings.max_seconds,
+        interval=settings.interval_seconds,
+        batch=settings.batch,
+        insert_retries=Retries(settings.insert_retries, settings.insert_retry_seconds),
+        give_up_after=settings.give_up_seconds,
+        allowed_errors=settings.allowed_errors,
+        finds_all=job.finds_all,
+        objectives=tuple(one for one in job.objectives if shard.is_whole or one.of_target or one.figure != "rate"),
+        shard=shard,
+        abort_after=settings.abort_seconds,
+        stages=settings.stages,
+        arrival_seed=job.seed if settings.arrivals == "poisson" else None,
+        catch_up=settings.catch_up,
+    )
+    if settings.stages:
+        times = due_times(measured)
+        assert times is not None
+        length = times.end_ns / NS_PER_SECOND
+        planned = times.due_before(times.end_ns) * settings.batch
+        measured = replace(measured, count=planned, seconds=min(length, settings.max_seconds or length))
+    plans = []
+    if records := _loaded_first(job, is_needed=load_first):
+        clients = max(settings.threadcount, 16)
+        plans.append(
+            PhasePlan(
+                phase=Phase.LOAD,
+                count=records,
+                clients=clients,
+                insert_retries=measured.insert_retries,
+                give_up_after=measured.give_up_after,
+            )
+        )
+    if settings.warmup_seconds:
+        warmup = replace(measured, phase=Phase.WARMUP, count=None, seconds=settings.warmup_seconds, interval=0.0)
+        rates = (max(stage.start, stage.end) for stage in settings.stages)
+        target = next((rate for rate in rates if rate), settings.target)
+        plans.append(replace(warmup, objectives=(), stages=(), target=target))
+    plans.append(measured)
+    return plans
+
+
+def _loaded_first(job: Job, *, is_needed: bool) -> int | None:
+    if job.preload is not None:
+        return job.preload
+    if is_needed and job.workload.operation_names(Phase.LOAD):
+        return RunSettings.from_config(job.config, "load").operations
+    return 0

@@ -1,0 +1,70 @@
+"""A job while it runs: who follows it, and what it has found so far."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
+
+from ycsbpy.errors import (
+    Interrupted,
+    RunError,
+)
+from ycsbpy.measure.problems import Problem
+from ycsbpy.observe.events import with_recovery
+
+if TYPE_CHECKING:
+    from ycsbpy.commands.job import Job, Say
+    from ycsbpy.measure.events import ClusterEvent
+    from ycsbpy.measure.progress import Observer
+    from ycsbpy.measure.summary import Summary
+    from ycsbpy.report.document import Document
+    from ycsbpy.runner.common_start import CommonStart
+    from ycsbpy.runner.stop import StopSignal
+
+__all__ = ["RunningJob", "not_written"]
+
+
+def not_written(reason: str) -> Problem:
+    """The problem of a file that could not be written; ``reason`` names it."""
+    return Problem("File not written", reason, RunError.exit_code)
+
+
+@dataclass(slots=True)
+class RunningJob:
+    """What the steps of a job share. ``start`` is the start that it has in common with other load generators.
+    ``cluster`` and ``driver`` are facts for the report."""
+
+    job: Job
+    observer: Observer
+    say: Say
+    stop: StopSignal
+    start: CommonStart | None = None
+    phases: list[Summary] = field(default_factory=list)
+    ran: bool = False
+    """Whether the measured phase has run."""
+    cluster: dict[str, str] = field(default_factory=dict)
+    driver: dict[str, str] = field(default_factory=dict)
+    warnings: list[str] = field(default_factory=list)
+    problems: list[Problem] = field(default_factory=list)
+    events: list[ClusterEvent] = field(default_factory=list)
+
+    def warn(self, line: str) -> None:
+        """Show a warning now, and keep it for the report."""
+        self.warnings.append(line)
+        self.say(f"warning: {line}")
+
+    def document(self) -> Document:
+        """The document with the results so far."""
+        problems = list(self.problems)
+        if self.stop.reason and not self.ran and not any(phase.stopped_by for phase in self.phases):
+            problems.append(Problem("Interrupted", "nothing was measured yet", Interrupted.exit_code))
+        phases = [with_recovery(phase, self.events) for phase in self.phases]
+        of_phases = [str(problem) for phase in phases for problem in phase.problems if not problem.exit_code]
+        return self.job.document(
+            phases,
+            cluster=self.cluster,
+            driver=self.driver,
+            warnings=(*self.job.warnings, *self.warnings, *of_phases),
+            problems=problems,
+            events=self.events,
+        )
