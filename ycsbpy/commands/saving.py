@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ycsbpy.commands.bench import not_written
+from ycsbpy.commands.running_job import not_written
 from ycsbpy.errors import RunError
 from ycsbpy.report.document import write_document
 from ycsbpy.report.page.run_report import write_page
