@@ -105,7 +105,7 @@ def test_files(tmp_path: Path) -> None:
     path = write_toml(tmp_path / "t.toml", tikv_config({}, 1 << 20))
     assert read_toml(path) == tomllib.loads(path.read_text()) == tikv_config({}, 1 << 20)
     assert read_toml(None) == {}
-    with pytest.raises(UsageError, match="cannot read"):
+    with pytest.raises(UsageError, match="cannot be read"):
         read_toml(tmp_path / "nothing")
     path.write_text("\ufeffa = 1\n")
     assert read_toml(path) == {"a": 1}

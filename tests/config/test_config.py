@@ -164,17 +164,17 @@ def test_a_name_that_no_file_can_have() -> None:
 
 BAD = [
     ("recordcount=1e3", PropertyError, 'recordcount: "1e3" is not a whole number; write 1000'),
-    ("recordcount=", PropertyError, "recordcount: is empty; write a whole number"),
+    ("seed=", PropertyError, "seed: is empty; write a whole number"),
     ("recordcount=-1", PropertyError, "recordcount: -1 is too small; the least is 0"),
     (f"recordcount={2**60 + 1}", PropertyError, f"recordcount: {2**60 + 1} is too large; the most is {2**60}"),
     ("operationcount=many", PropertyError, 'operationcount: "many" is not a whole number'),
     ("threadcount=0", PropertyError, "threadcount: 0 is too small; the least is 1"),
     ("threadcount=1.5", PropertyError, 'threadcount: "1.5" is not a whole number'),
-    ("target=-1", PropertyError, "target: -1 is too small; the least is 0"),
+    ("target=-0.5", PropertyError, "target: -0.5 is too small; the least is 0"),
     ("target=fast", PropertyError, 'target: "fast" is not a number'),
     ("maxexecutiontime=60x", PropertyError, 'maxexecutiontime: "60x" is not a time; write for example 30s, 5m or 1h'),
-    ("warmuptime=-5", PropertyError, "warmuptime: -5 is too small; the least is 0"),
-    ("readproportion=95", PropertyError, "readproportion: 95 is too large; the most is 1; write 0.95 for 95 %"),
+    ("giveupafter=-5", PropertyError, "giveupafter: -5 is too small; the least is 0"),
+    ("exponential.frac=95", PropertyError, "exponential.frac: 95 is too large; the most is 1; write 0.95 for 95 %"),
     ("readproportion=-0.1", PropertyError, "readproportion: -0.1 is too small; the least is 0"),
     ("readproportion=95%", PropertyError, 'readproportion: "95%" is not a number; write 0.95'),
     ("readproportion=nan", PropertyError, 'readproportion: "nan" is not a number'),
@@ -190,7 +190,7 @@ BAD = [
     ("fieldcount=0", PropertyError, "fieldcount: 0 is too small; the least is 1"),
     ("fieldlength=-1", PropertyError, "fieldlength: -1 is too small; the least is 0"),
     ("zeropadding=5000", PropertyError, "zeropadding: 5000 is too large; the most is 4096"),
-    ("minscanlength=0", PropertyError, "minscanlength: 0 is too small; the least is 1"),
+    ("minscanlength=-1", PropertyError, "minscanlength: -1 is too small; the least is 1"),
     ("table=", PropertyError, "table: is empty"),
     ("table=\udcff", PropertyError, "table: is not UTF-8"),
     ("seed=-1", PropertyError, "seed: -1 is too small; the least is 0"),
@@ -210,7 +210,7 @@ BAD = [
      "tikv.type=coprocessor: the coprocessor interface is not supported; use raw or txn"),
     ("tikv.ttl=1ms", PropertyError, 'tikv.ttl: "1ms" is not a whole number of seconds'),
     ("tikv.cf=raft", PropertyError, 'tikv.cf: "raft" is not one of its choices; choose from default, lock, write'),
-    ("batch.size=0", PropertyError, "batch.size: 0 is too small; the least is 1"),
+    ("batch.size=65537", PropertyError, "batch.size: 65537 is too large; the most is 65536"),
     ("batch.size=many", PropertyError, 'batch.size: "many" is not a whole number'),
     ("insertfrom=end", PropertyError, 'insertfrom: "end" is not one of its choices; choose from found, recordcount'),
     ("measurementtype=timeseries", NotSupportedError,
@@ -241,8 +241,8 @@ def test_bad_values(written: str, kind: type[UsageError], message: str) -> None:
 
 
 def test_errors_say_where() -> None:
-    Path("file").write_text("table=t\ntarget=-1\n")
-    assert str(refused(["file"])) == "file:2: target: -1 is too small; the least is 0"
+    Path("file").write_text("table=t\nseed=-1\n")
+    assert str(refused(["file"])) == "file:2: seed: -1 is too small; the least is 0"
     assert str(refused(flags={"target": "x"})) == '--target: target: "x" is not a number'
     assert str(refused(flags={"keyprefx": "x"})) == '--keyprefx: keyprefx: unknown property; did you mean "keyprefix"?'
     Path("file").write_text("\n\\u00e\n")
@@ -257,8 +257,8 @@ def test_options_without_a_name_or_a_value(override: str) -> None:
 
 def test_the_error_for_a_file_of_several_databases_names_the_way_out(tmp_path: Path) -> None:
     path = tmp_path / "workload"
-    path.write_text("table=t\nmongodb.url=mongodb://127.0.0.1\n")
-    assert str(refused([str(path)])) == f"{path}:2: mongodb.url: unknown property; --lenient ignores it"
+    path.write_text("table=t\ncouchdb.url=http://127.0.0.1\n")
+    assert str(refused([str(path)])) == f"{path}:2: couchdb.url: unknown property; --lenient ignores it"
 
 
 @pytest.mark.parametrize(
@@ -314,8 +314,8 @@ def test_white_space_around_the_name_of_a_workload_does_not_matter() -> None:
 
 def test_texts_that_are_probably_not_meant_so() -> None:
     assert load_config(overrides=["table=t "]).warnings == ("-p: table: the value begins or ends with white space",)
-    assert load_config(overrides=["table=${name}"]).warnings == (
-        "-p: table: ${…} is not replaced here, unlike in go-ycsb",
+    assert load_config(overrides=["table=t${no.name}"]).warnings == (
+        "-p: table: ${no.name} is not set, so it is empty",
     )
     assert load_config(overrides=['table="t"']).warnings == ("-p: table: the quotes are part of the value",)
     assert load_config(overrides=["table=t # mine"]).warnings == (

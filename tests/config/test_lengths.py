@@ -40,7 +40,7 @@ HEAD = "the first line has to be BlockSize, a tab and a number of bytes"
         (b"", f": is empty; {HEAD}"),
         (b"\n \n", f": is empty; {HEAD}"),
         (b"0\t1\n", f":1: {HEAD}"),
-        (b"BlockSize 10\n", f":1: {HEAD}"),
+        (b"Size 10\n", f":1: {HEAD}"),
         (b"BlockSize\t\n", ":1: the block size is empty; write a whole number"),
         (b"BlockSize\t0\n", ":1: the block size 0 is too small; the least is 1"),
         (b"BlockSize\t1e3\n", ':1: the block size "1e3" is not a whole number; write 1000'),
@@ -48,7 +48,7 @@ HEAD = "the first line has to be BlockSize, a tab and a number of bytes"
         (b"BlockSize\t10\n0\t0\n", f": its counts sum to 0; write 1 to {2**60}"),
         (b"BlockSize\t10\n0\n", ":2: write a bucket, a tab and a count"),
         (b"BlockSize\t10\n0\t1\t2\n", ":2: write a bucket, a tab and a count"),
-        (b"BlockSize\t10\n0 1\n", ":2: write a bucket, a tab and a count"),
+        (b"BlockSize\t10\n0 1 2\n", ":2: write a bucket, a tab and a count"),
         (b"BlockSize\t10\n-1\t1\n", ":2: the bucket -1 is too small; the least is 0"),
         (b"BlockSize\t10\n1000000\t1\n", ":2: the bucket 1000000 is too large; the most is 999999"),
         (b"BlockSize\t10\n0\t-1\n", ":2: the count -1 is too small; the least is 0"),
@@ -56,7 +56,7 @@ HEAD = "the first line has to be BlockSize, a tab and a number of bytes"
         (b"BlockSize\t10\n0\t1\n\n0\t2\n", ":4: bucket 0 comes twice"),
         (b"BlockSize\t10\n0\t%d\n1\t%d\n" % (2**60, 1), f": its counts sum to {2**60 + 1}; write 1 to {2**60}"),
         (b"BlockSize\t1073741824\n1\t1\n", ": its longest value has 2147483648 bytes; the most is 1073741824"),
-        (b"\xff\xfe\x00", ": is not UTF-8 text"),
+        (b"\xff\xfe\x00", ": is not a text file"),
     ],
 )
 def test_what_is_refused(tmp_path: Path, data: bytes, message: str) -> None:

@@ -54,8 +54,6 @@ BAD = [
     ("recordcount=0", "recordcount",
      ("is 0; a run needs the number of loaded records (YCSB and go-ycsb would assume 2147483647); "
      "write recordcount=N")),
-    ("recordcount=0 insertcount=50 insertstart=100", "recordcount",
-     "is 0, and insertcount=50 (-p) needs it; write recordcount=150"),
     ("recordcount=0 insertstart=100", "recordcount", "is 0, and insertstart=100 (-p) needs it; write recordcount=N"),
     ("operationcount=0", "operationcount",
      "is 0 and there is no time limit; write operationcount=N or maxexecutiontime=SECONDS"),
@@ -94,10 +92,12 @@ BAD = [
     (f"keyprefix={'ü' * 5000}", "keyprefix",
      "keys would have 10029 bytes, but the limit is 8192: the table's name, keyprefix and zeropadding together"),
     ("fieldcount=10 fieldlength=1000000000", "fieldlength",
-     ("records would have up to 10000000000 bytes; the limit is 2147483647: "
+     ("records would have up to 10000000000 bytes; the limit is 67108864: "
      "fieldlength=1000000000 (-p), fieldcount=10 (-p)")),
-    ("fieldlengthdistribution=histogram", "fieldlengthhistogram", "hist.txt: No such file or directory"),
-    ("fieldlengthdistribution=histogram fieldlengthhistogram=.", "fieldlengthhistogram", ".: Is a directory"),
+    ("fieldlengthdistribution=histogram", "fieldlengthhistogram",
+     "hist.txt: cannot be read: No such file or directory"),
+    ("fieldlengthdistribution=histogram fieldlengthhistogram=.", "fieldlengthhistogram",
+     ".: cannot be read: Is a directory"),
     ("fieldlengthdistribution=histogram fieldlengthhistogram=~nobody-here/x", "fieldlengthhistogram",
      "Could not determine home directory."),
     ("measurement.interval=5 status.interval=6", "measurement.interval",
@@ -162,9 +162,6 @@ def test_a_load_needs_records() -> None:
     )
     assert str(refused_by_load(load_config(overrides=["recordcount=0"]))) == (
         "-p: recordcount: is 0, so there is nothing to load; write recordcount=N"
-    )
-    assert str(refused_by_load(load_config(overrides=["insertcount=10"]))) == (
-        "recordcount: is not set, and insertcount=10 (-p) needs it; write recordcount=10"
     )
     assert str(refused_by_load(config_of("insertcount=0"))) == (
         "-p: insertcount: no record is left to load: insertcount=0 (-p), insertstart=0 (default), recordcount=1000 (-p)"

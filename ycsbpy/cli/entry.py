@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import os
 import signal
+import sys
 
 __all__ = ["main"]
 
@@ -21,4 +22,4 @@ def main() -> None:
     output.install()
 
     signal.signal(signal.SIGINT, signal.default_int_handler)
-    app(prog_name="ycsbpy")
+    app(prog_name="go-ycsb" if sys.argv[0].rpartition("/")[2] == "go-ycsb" else "ycsbpy")

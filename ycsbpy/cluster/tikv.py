@@ -21,6 +21,7 @@ import tomllib
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
+from ycsbpy.config.input_files import read_text
 from ycsbpy.errors import UsageError
 
 if TYPE_CHECKING:
@@ -164,10 +165,10 @@ def read_toml(path: Path | None) -> dict[str, Any]:
     if path is None:
         return {}
     try:
-        return tomllib.loads(path.read_text(encoding="utf-8-sig"))
-    except OSError as error:
-        raise UsageError(f"cannot read {path}: {error.strerror}") from None
-    except (tomllib.TOMLDecodeError, UnicodeDecodeError) as error:
+        return tomllib.loads(read_text(path, MIB).encode(errors="surrogateescape").decode())
+    except RecursionError:
+        raise UsageError(f"{path} is not valid TOML: it is nested too deeply") from None
+    except ValueError as error:
         raise UsageError(f"{path} is not valid TOML: {error}") from None
 
 

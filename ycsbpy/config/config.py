@@ -10,14 +10,19 @@ from __future__ import annotations
 
 import dataclasses
 import enum
+import os
 import stat
 from pathlib import Path
 from typing import TYPE_CHECKING, Self
 
+from ycsbpy.config import go_ycsb
+from ycsbpy.config.expansion import expanded, references
+from ycsbpy.config.input_files import file_name
 from ycsbpy.config.masking import MASK, is_secret, masked
-from ycsbpy.config.properties import PROPERTY_TABLE, find_property
+from ycsbpy.config.properties import MAX_COUNT, PROPERTY_TABLE, find_property
 from ycsbpy.config.propsfile import read_properties
 from ycsbpy.config.shipped_workloads import shipped_workload, shipped_workloads
+from ycsbpy.config.unknown_names import hint_for
 from ycsbpy.config.values import AllowedErrors, Kind, MeasurementInterval, Value, printable, shown
 from ycsbpy.errors import DriverError, NotSupportedError, PropertyError, UsageError, did_you_mean
 
@@ -31,6 +36,8 @@ __all__ = ["Config", "Placed", "Rank", "Setting", "load_config", "make_config", 
 
 _SHIPPED = "shipped "
 """The names of shipped workloads begin with this where a value's origin is told."""
+_ARGUMENT = "argument"
+_MOST_WARNINGS = 20
 
 
 class Rank(enum.IntEnum):
@@ -210,6 +217,7 @@ def load_config(
     user_file: Path | None = None,
     lenient: bool = False,
     extra: Sequence[Property] = (),
+    as_go_ycsb: bool = False,
 ) -> Config:
     """Build the configuration of a command.
 
@@ -217,19 +225,21 @@ def load_config(
     flags by the name of the property that each sets. `arguments` are Python values with the rank of overrides;
     ``None`` sets nothing. `user_file` has the lowest rank. Strings may be ``Placed``. With `lenient`, unknown
     properties cause warnings instead of errors. `extra` are properties of the selected driver, or a version of
-    ``tikv.driver`` with more choices.
+    ``tikv.driver`` with more choices. `as_go_ycsb` makes go-ycsb's keys, lines and workload values the defaults.
     Raises ``UsageError``, or its subclasses ``PropertyError`` and ``NotSupportedError``, for the first invalid input,
     and ``DriverError`` if `extra` conflicts with known properties.
     """
     notes: list[str] = []
     written = [
         *_written_by_user(user_file, notes),
-        *_written_in_files(files, notes),
+        *_written_by_name(as_go_ycsb=as_go_ycsb),
+        *_written_in_files(files, notes, as_go_ycsb=as_go_ycsb),
         *_written_as_options(overrides),
         *_written_as_arguments(arguments or {}),
         *_written_as_flags(flags or {}),
     ]
-    return _build(written, notes, lenient=lenient, extra=extra)
+    config = _build(written, notes, lenient=lenient, extra=extra)
+    return _with_note_on_shipped(_with_implied_records(config))
 
 
 def make_config(
@@ -256,12 +266,30 @@ def written_value(
         *_written_as_options(overrides),
         *_written_as_flags(flags or {}),
     ]
-    return next((entry.text for entry in reversed(written) if entry.name == name), None)
+    last = _last(written)
+    return _expanded(last[name.lower()], last)[0].text if name.lower() in last else None
 
 
-def _written_in_files(files: Sequence[str], notes: list[str]) -> Iterator[_Written]:
-    for name in files:
-        yield from _written_in(*_find_file(name), Rank.FILE, notes)
+def _written_by_name(*, as_go_ycsb: bool) -> Iterator[_Written]:
+    for name, text in go_ycsb.PROGRAM_VALUES.items() if as_go_ycsb else ():
+        yield _Written(name, text, f"started as {go_ycsb.PROGRAM}", Rank.USER)
+
+
+def _written_in_files(files: Sequence[str], notes: list[str], *, as_go_ycsb: bool = False) -> Iterator[_Written]:
+    for name in (name for argument in files for name in _file_names(os.fspath(argument))):
+        path, shown_name = _find_file(name)
+        yield from _written_in(path, shown_name, Rank.FILE, notes)
+        if as_go_ycsb and shown_name.startswith(_SHIPPED):
+            for known, text in go_ycsb.WORKLOAD_VALUES.get(path.name, {}).items():
+                yield _Written(known, text, f"go-ycsb's {path.name}", Rank.FILE)
+
+
+def _file_names(argument: str) -> list[str]:
+    """The files of ``-P a,b`` and ``-P=a``, unless a file has just that name."""
+    if os.access(os.path.expanduser(argument.replace("\0", "")), os.F_OK):  # noqa: PTH111  this one raises nothing
+        return [argument]
+    names = [Placed(name, _place(argument, "-P")) for name in argument.removeprefix("=").split(",") if name]
+    return [*names] or [argument]
 
 
 def _written_by_user(path: Path | None, notes: list[str]) -> Iterator[_Written]:
@@ -273,9 +301,9 @@ def _written_in(path: Path, shown_name: str, rank: Rank, notes: list[str]) -> It
     lines: dict[str, int] = {}
     for entry in read_properties(path, shown_name):
         where = f"{shown_name}:{entry.line}"
-        if entry.name in lines:
-            notes.append(f"{where}: {entry.name}: already set in line {lines[entry.name]}; the last value is used")
-        lines[entry.name] = entry.line
+        if (name := entry.name.lower()) in lines:
+            notes.append(f"{where}: {printable(entry.name)}: already set in line {lines[name]}; the last value is used")
+        lines[name] = entry.line
         yield _Written(entry.name, entry.value, where, rank)
 
 
@@ -285,7 +313,9 @@ def _find_file(name: str) -> tuple[Path, str]:
 
     ``workloads/NAME`` also finds a shipped workload, because that is their path in YCSB's repository.
     """
-    shown_name, place = printable(name), _place(name, "-P")
+    shown_name, place = file_name(name), _place(name, "-P")
+    if name == "-":
+        return Path(name), shown_name
     try:
         path = Path(name).expanduser()
         if stat.S_ISDIR(path.stat().st_mode):
@@ -305,7 +335,7 @@ def _find_file(name: str) -> tuple[Path, str]:
 
 def _written_as_options(overrides: Sequence[str]) -> Iterator[_Written]:
     for override in overrides:
-        name, equals, text = override.partition("=")
+        name, equals, text = override.removeprefix("=").partition("=")  # -p=name=value
         name = name.strip()
         place = _place(override, "-p")
         if not equals or not name:
@@ -316,7 +346,7 @@ def _written_as_options(overrides: Sequence[str]) -> Iterator[_Written]:
 def _written_as_arguments(arguments: Mapping[str, object]) -> Iterator[_Written]:
     for name, value in arguments.items():
         if value is not None:
-            yield _Written(name, _text_of(value), "argument", Rank.OPTION)
+            yield _Written(name, _text_of(value), _ARGUMENT, Rank.OPTION)
 
 
 def _written_as_flags(flags: Mapping[str, str]) -> Iterator[_Written]:
@@ -330,29 +360,95 @@ def _place(text: str, otherwise: str) -> str:
     return text.place if isinstance(text, Placed) else otherwise
 
 
-def _build(written: Iterable[_Written], notes: list[str], *, lenient: bool, extra: Sequence[Property]) -> Config:
-    table = _table_with(extra)
-    settings = {name: _default(entry) for name, entry in table.items()}
+def _last(written: Iterable[_Written]) -> dict[str, _Written]:
+    """The values that count, by their names in lower case."""
     last: dict[str, _Written] = {}
     for item in written:
-        last.pop(item.name, None)  # keep the position of the value that counts
-        last[item.name] = item
+        last.pop(item.name.lower(), None)  # keep the position of the value that counts
+        last[item.name.lower()] = item
+    return last
+
+
+def _expanded(item: _Written, last: Mapping[str, _Written]) -> tuple[_Written, dict[str, bool]]:
+    if item.where == _ARGUMENT or not references(item.text):
+        return item, {}
+    try:
+        text, used = expanded(
+            item.text, {spelling: one.text for name, one in last.items() for spelling in (name, one.name)}
+        )
+    except ValueError as error:
+        raise PropertyError(item.name, str(error), item.where) from None
+    return dataclasses.replace(item, text=text), used
+
+
+def _build(written: Sequence[_Written], notes: list[str], *, lenient: bool, extra: Sequence[Property]) -> Config:
+    table = _table_with(extra)
+    settings = {name: _default(entry) for name, entry in table.items()}
+    last, in_lower_case = _last(written), {name.lower(): entry for name, entry in table.items()}
+    variables = {name.lower() for item in written for name in references(item.text)}
+    foreign = go_ycsb.OTHER_DATABASES - {name.partition(".")[0] for name in in_lower_case}
+    secrets = {name for name, entry in in_lower_case.items() if entry.secret}
     for name, item in last.items():
-        entry = find_property(name, table)
+        entry = find_property(printable(name), in_lower_case)
         if entry is None:
-            hint = did_you_mean(name, _real_names(table))
-            if not hint and not lenient and item.rank is Rank.FILE:  # perhaps the file is for several databases
-                hint = "; --lenient ignores it"
-            error = PropertyError(printable(name), f"unknown property{hint}", item.where)
-            if not lenient:
-                raise error
-            notes.append(str(error))
+            if name.partition(".")[0] in foreign:
+                notes.append(f"{item.where}: {printable(item.name)}: has no effect: it is for another database")
+            elif name not in variables:
+                notes.append(_unknown(item, table, lenient=lenient, with_hint=len(notes) < _MOST_WARNINGS))
         elif entry.ignored:
             notes.extend(_note_on_ignored(entry, item))
         else:
-            settings[name] = _checked(entry, item)
-            notes.extend(_notes_on_text(entry, item))
+            final, used = _expanded(item, last)
+            if any(is_secret(one) or one.lower() in secrets for one in used):
+                entry = table[entry.name] = dataclasses.replace(entry, secret=True)
+            unset = [printable(one) for one, is_set in used.items() if not is_set]
+            notes += [f"{item.where}: {item.name}: ${{{one}}} is not set, so it is empty" for one in unset]
+            settings[item.name if entry.name.endswith(".*") else entry.name] = _setting(entry, final, notes)
+    if len(notes) > _MOST_WARNINGS:
+        notes[_MOST_WARNINGS:] = [f"further warnings about properties: {len(notes) - _MOST_WARNINGS:,}"]
     return Config(table, settings, tuple(notes))
+
+
+def _unknown(item: _Written, table: Mapping[str, Property], *, lenient: bool, with_hint: bool) -> str:
+    """Raise the error for an unknown property, or return it as a warning."""
+    name = printable(item.name)
+    hint = hint_for(name, table) if with_hint or not lenient else ""
+    if not hint and not lenient and item.rank is Rank.FILE:  # perhaps the file is for several databases
+        hint = "; --lenient ignores it"
+    error = PropertyError(name, f"unknown property{hint}", item.where)
+    if not lenient:
+        raise error
+    return str(error)
+
+
+def _setting(entry: Property, item: _Written, notes: list[str]) -> Setting:
+    if item.rank is not Rank.FLAG and go_ycsb.means_default(entry, item.text):
+        default = entry.default or entry.unset
+        notes.append(f"{item.where}: {item.name}: is {item.text.strip() or 'empty'}, so its default applies: {default}")
+        return _default(entry)
+    notes.extend(_notes_on_text(entry, item))
+    return _checked(entry, item)
+
+
+def _with_implied_records(config: Config) -> Config:
+    """Without ``recordcount``, the table ends with the records that ``insertcount`` names."""
+    if config.integer("recordcount") or not config.value("insertcount"):
+        return config
+    records = min(config.integer("insertstart") + config.integer("insertcount"), MAX_COUNT)
+    implied = Setting(records, "insertstart + insertcount", Rank.DEFAULT)
+    return dataclasses.replace(config, settings={**config.settings, "recordcount": implied})
+
+
+def _with_note_on_shipped(config: Config) -> Config:
+    """Tell users of go-ycsb's keys or lines if a shipped workload differs from go-ycsb's file of that name."""
+    if "go-ycsb" not in (config.value("profile"), config.non_default().get("outputprofile")):
+        return config
+    for workload, values in go_ycsb.WORKLOAD_VALUES.items():
+        if names := [name for name in values if config.origin(name).startswith(f"{_SHIPPED}{workload}:")]:
+            ours = " and ".join(f"{name}={config.value(name)}" for name in names)
+            theirs = " ".join(f"-p {name}={values[name]}" for name in names)
+            config = config.with_warning(f"the shipped {workload} has {ours}; for go-ycsb's {workload}, add {theirs}")
+    return config
 
 
 def _table_with(extra: Sequence[Property]) -> dict[str, Property]:
@@ -366,17 +462,13 @@ def _table_with(extra: Sequence[Property]) -> dict[str, Property]:
     return table
 
 
-def _real_names(table: Mapping[str, Property]) -> list[str]:
-    return [name for name in table if not name.endswith(".*")]
-
-
 def _default(entry: Property) -> Setting:
     return Setting(entry.default_value, "default", Rank.DEFAULT)
 
 
 def _checked(entry: Property, written: _Written) -> Setting:
     try:
-        value = entry.parse(written.text)
+        value = entry.parse(go_ycsb.meant_text(entry.name, written.text))
     except ValueError as error:
         hidden = entry.secret or is_secret(written.name)
         reason = f"its value is not valid ({entry.kind.value})" if hidden else str(error)
@@ -403,8 +495,6 @@ def _notes_on_text(entry: Property, written: _Written) -> list[str]:
     notes = []
     if written.text != written.text.strip():
         notes.append(f"{written.where}: {written.name}: the value begins or ends with white space")
-    if "${" in written.text:
-        notes.append(f"{written.where}: {written.name}: ${{…}} is not replaced here, unlike in go-ycsb")
     if " # " in written.text:
         reason = "the value includes the text after #; put comments on separate lines"
         notes.append(f"{written.where}: {written.name}: {reason}")

@@ -2,14 +2,16 @@
 
 The format is YCSB's. The first line has ``BlockSize``, a tab and a number of bytes. Each following line has a bucket, a
 tab and a count. Values of bucket b have (b + 1) * BlockSize bytes. As in go-ycsb, buckets can be in any order, and
-missing buckets are empty.
+missing buckets are empty. Spaces, a comma or a semicolon can stand for the tab.
 """
 
 from __future__ import annotations
 
+import re
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from ycsbpy.config.input_files import MIB, read_text
 from ycsbpy.config.properties import MAX_COUNT, MAX_LENGTH
 from ycsbpy.config.values import Bounds, Kind, parse_value
 from ycsbpy.errors import UsageError
@@ -20,6 +22,8 @@ if TYPE_CHECKING:
 __all__ = ["LengthHistogram", "read_length_histogram"]
 
 _MAX_BUCKETS = 1_000_000
+_MAX_SIZE = 16 * MIB
+_CELL = re.compile(r'[^\s,;"]+')
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,15 +41,11 @@ class LengthHistogram:
 
 def read_length_histogram(path: Path) -> LengthHistogram:
     """Read a histogram file. Raises ``UsageError`` if it is missing or malformed."""
-    try:
-        lines = path.read_text(encoding="utf-8-sig").splitlines()
-    except (OSError, UnicodeDecodeError) as error:
-        reason = error.strerror if isinstance(error, OSError) else "is not UTF-8 text"
-        raise UsageError(f"{path}: {reason}") from error
+    lines = read_text(path, _MAX_SIZE).split("\n")
     counts: dict[int, int] = {}
     block_size = 0
     for number, line in enumerate(lines, start=1):
-        if not line.strip():
+        if not _CELL.search(line) or line.startswith("#"):
             continue
         try:
             if not block_size:
@@ -59,14 +59,14 @@ def read_length_histogram(path: Path) -> LengthHistogram:
 
 
 def _block_size(line: str) -> int:
-    title, _, size = line.strip().partition("\t")
-    if title != "BlockSize":
+    title, *size = _CELL.findall(line)
+    if title.lower() != "blocksize":
         raise ValueError("the first line has to be BlockSize, a tab and a number of bytes")
-    return _whole(size, "the block size", minimum=1, maximum=MAX_LENGTH)
+    return _whole(" ".join(size), "the block size", minimum=1, maximum=MAX_LENGTH)
 
 
 def _bucket(line: str, counts: dict[int, int]) -> tuple[int, int]:
-    columns = line.strip().split("\t")
+    columns = _CELL.findall(line)
     if len(columns) != 2:
         raise ValueError("write a bucket, a tab and a count")
     bucket = _whole(columns[0], "the bucket", minimum=0, maximum=_MAX_BUCKETS - 1)

@@ -93,7 +93,7 @@ class Property:
         """Parse `text`. Raises ``ValueError`` with a reason that continues a sentence after the property's name."""
         if self.aliases:
             text = text.strip()
-            text = dict(self.aliases).get(text, text)
+            text = next((value for alias, value in self.aliases if alias.lower() == text.lower()), text)
         return parse_value(self.kind, text, Bounds(self.choices, self.minimum, self.maximum))
 
     @property

@@ -10,9 +10,11 @@ as UTF-8 (as go-ycsb does), as UTF-16 if they begin with its mark, and as Latin-
 from __future__ import annotations
 
 import re
-from codecs import BOM_UTF16_BE, BOM_UTF16_LE
+import sys
+from functools import lru_cache
 from typing import TYPE_CHECKING, NamedTuple
 
+from ycsbpy.config.input_files import MIB, read_text
 from ycsbpy.errors import UsageError
 
 if TYPE_CHECKING:
@@ -21,10 +23,11 @@ if TYPE_CHECKING:
 
 __all__ = ["Entry", "format_properties", "parse_properties", "read_properties"]
 
+_MAX_SIZE = MIB
+_MAX_PROPERTIES = 10_000
 _BLANK = " \t\f"
 _LINE_END = re.compile(r"\r\n|\r|\n")
-_NAME_END = re.compile(r"[=: \t\f]")
-_SEPARATOR = re.compile(r"[ \t\f]*[=:]?[ \t\f]*")
+_NAME_AND_VALUE = re.compile(r"((?:[^\\=: \t\f]|\\.?)*+)[ \t\f]*[=:]?[ \t\f]*(.*)", re.DOTALL)
 _ESCAPE = re.compile(r"\\(?:u([0-9A-Fa-f]{4})|(u)|(.)|\Z)", re.DOTALL)
 _CONTROL = {"t": "\t", "n": "\n", "r": "\r", "f": "\f"}
 _WRITTEN = {"\t": "\\t", "\n": "\\n", "\r": "\\r", "\f": "\\f", "\\": "\\\\"}
@@ -44,15 +47,29 @@ def read_properties(path: Path, shown: str = "") -> list[Entry]:
     Raises ``UsageError`` if the file cannot be read or contains a malformed ``\\uXXXX``.
     """
     shown = shown or str(path)
+    pipe = _pipe(path)
+    text = read_text(path, _MAX_SIZE, shown) if pipe is None else _read_once(path, shown, pipe)
     try:
-        data = path.read_bytes()
-    except OSError as error:
-        raise UsageError(f"{shown}: cannot be read: {error.strerror}") from error
-    try:
-        text = data.decode("utf-16" if data.startswith((BOM_UTF16_LE, BOM_UTF16_BE)) else "utf-8-sig")
-    except UnicodeDecodeError:
-        text = data.decode("latin-1")
+        text.encode()
+    except UnicodeEncodeError:
+        text = text.encode(errors="surrogateescape").decode("latin-1")
     return parse_properties(text, shown)
+
+
+def _pipe(path: Path) -> object:
+    """What identifies a file that can be read only once; None for other files."""
+    if str(path) == "-":
+        return sys.stdin
+    try:
+        return path.stat().st_ino if path.is_fifo() else None
+    except OSError:
+        return None
+
+
+@lru_cache(maxsize=16)
+def _read_once(path: Path, shown: str, _identity: object) -> str:
+    """A command reads its files twice: the driver that they name declares further properties."""
+    return read_text(path, _MAX_SIZE, shown)
 
 
 def parse_properties(text: str, shown: str = "") -> list[Entry]:
@@ -62,6 +79,8 @@ def parse_properties(text: str, shown: str = "") -> list[Entry]:
     """
     entries = []
     for line, logical in _logical_lines(text):
+        if len(entries) == _MAX_PROPERTIES:
+            raise UsageError(f"{shown}:{line}: too many properties; the limit is {_MAX_PROPERTIES:,} in a file")
         try:
             name, value = _split(logical)
             entries.append(Entry(_unescape(name), _unescape(value), line))
@@ -98,15 +117,9 @@ def _logical_lines(text: str) -> Iterator[tuple[int, str]]:
 
 def _split(logical: str) -> tuple[str, str]:
     """Split a line at the first separator that is not escaped by a backslash."""
-    end = 0
-    while (match := _NAME_END.search(logical, end)) is not None:
-        before = logical[: match.start()]
-        if (len(before) - len(before.rstrip("\\"))) % 2 == 0:
-            separator = _SEPARATOR.match(logical, match.start())
-            assert separator is not None  # it matches the empty text too
-            return before, logical[separator.end() :]
-        end = match.end()
-    return logical, ""
+    match = _NAME_AND_VALUE.match(logical)
+    assert match is not None  # it matches the empty text too
+    return match[1], match[2]
 
 
 def _unescape(text: str) -> str:

@@ -41,8 +41,9 @@ PROPORTIONS = (
 
 MAX_KEY_BYTES = 8192
 """TiKV's default ``storage.max-key-size``."""
-MAX_ROW_BYTES = 2**31 - 1
-"""The size limit of a protobuf message."""
+MAX_ROW_BYTES = 64 * 2**20
+"""Eight times what TiKV accepts by default."""
+MAX_BATCH_BYTES = 256 * 2**20
 USUAL_ROW_BYTES = 8 * 2**20
 """TiKV's default ``raftstore.raft-entry-max-size``."""
 _DIGITS = 19  # of 2^63, the largest hash; record numbers are smaller
@@ -96,7 +97,6 @@ class WorkloadSettings:
     def from_config(cls, config: Config) -> WorkloadSettings:
         """Read and check the settings, and read the histogram file if one is set. Raises ``PropertyError``."""
         recordcount, insertstart, insertcount = _records(config)
-        _check_mix(config)
         _check_scan_lengths(config)
         _check_exponential(config)
         _check_integrity(config)
@@ -111,7 +111,7 @@ class WorkloadSettings:
             "recordcount": recordcount,
             "insertstart": insertstart,
             "insertcount": insertcount,
-            "proportions": tuple(config.number(name) for name in PROPORTIONS),
+            "proportions": _proportions(config),
             "requestdistribution": _request_distribution(config),
             "fieldnames": tuple(f"{prefix}{number}" for number in range(config.integer("fieldcount"))),
             "fieldlengths": fieldlengths,
@@ -197,6 +197,7 @@ class RunSettings:
         latency, latency_warnings = _latency(config, paced=paced)
         warnings += [*latency_warnings, *_without_effect(config, paced=paced)]
         if command == "run":
+            _check_mix(config)
             warnings += _mix_warnings(config)
             _check_batches(config)
         return cls(
@@ -334,11 +335,9 @@ def _records(config: Config) -> tuple[int, int, int]:
     """Read recordcount, insertstart and insertcount. They can be 0; each command checks whether it needs records."""
     recordcount, insertstart = config.integer("recordcount"), config.integer("insertstart")
     insertcount = config.optional_integer("insertcount")
-    for name in ("insertcount", "insertstart"):
-        if recordcount == 0 and config.value(name):
-            needed = insertstart + insertcount if insertcount else "N"
-            reason = f"{_zero(config, 'recordcount')}, and {_said(config, name)} needs it; write recordcount={needed}"
-            raise config.error("recordcount", reason)
+    if recordcount == 0 and insertstart:
+        reason = f"{_zero(config, 'recordcount')}, and {_said(config, 'insertstart')} needs it; write recordcount=N"
+        raise config.error("recordcount", reason)
     if insertstart > recordcount:
         raise clash(config, "the first record is after the last", "insertstart", "recordcount")
     if insertcount is None:
@@ -426,6 +425,12 @@ def _start_at_ns(config: Config) -> int | None:
     return start_ns
 
 
+def _proportions(config: Config) -> tuple[float, ...]:
+    """The mix. A load needs none, and a run refuses an empty one, so reads stand in for it."""
+    weights = tuple(config.number(name) for name in PROPORTIONS)
+    return weights if any(weights) else (1.0, *weights[1:])
+
+
 def _check_mix(config: Config) -> None:
     if not any(config.number(name) > 0 for name in PROPORTIONS):
         raise clash(config, "all proportions are 0, so there is nothing to do", *PROPORTIONS)
@@ -504,12 +509,15 @@ def _field_lengths(config: Config) -> LengthHistogram | None:
 
 
 def _row_warnings(config: Config, longest: int) -> list[str]:
-    """Check that rows fit into a message, and warn if they exceed TiKV's default limit."""
+    """Check that rows and batches are within their limits, and warn if they exceed TiKV's default limit."""
     row = config.integer("fieldcount") * longest
     if row > MAX_ROW_BYTES:
         size = f"records would have up to {row} bytes; the limit is {MAX_ROW_BYTES}"
         histogram = config.text("fieldlengthdistribution") == "histogram"
         raise clash(config, size, "fieldlengthhistogram" if histogram else "fieldlength", "fieldcount")
+    if (batch := row * config.integer("batch.size")) > MAX_BATCH_BYTES:
+        size = f"a batch would have up to {batch} bytes; the limit is {MAX_BATCH_BYTES}"
+        raise clash(config, size, "batch.size", "fieldlength", "fieldcount")
     if row > USUAL_ROW_BYTES:
         mib = shown(round(row / 2**20, 1))
         return [f"records have up to {mib} MiB; TiKV refuses those above 8 MiB unless raft-entry-max-size is raised"]

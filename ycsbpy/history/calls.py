@@ -13,7 +13,11 @@ import math
 from hashlib import blake2b
 from typing import TYPE_CHECKING, Any, NamedTuple, TextIO
 
+from ycsbpy.config.input_files import MIB, file_name, numbered_lines
+from ycsbpy.config.json_lines import json_object, member, word
+from ycsbpy.config.memory_limit import memory_limit
 from ycsbpy.errors import UsageError
+from ycsbpy.formats import Format
 from ycsbpy.ops import Outcome
 
 if TYPE_CHECKING:
@@ -25,6 +29,10 @@ __all__ = ["Call", "read_history", "value_of", "write_call", "write_end"]
 
 
 _END = '{"kind": "end"}\n'
+_FORMAT = Format("history")
+_KINDS = {"read": False, "write": True}
+_OUTCOMES = {outcome.name.lower(): outcome for outcome in Outcome}
+_BYTES_PER_CALL = 1000  # in memory during the check, with room to spare
 
 
 class Call(NamedTuple):
@@ -58,7 +66,7 @@ def write_call(
 ) -> None:
     """Append a call to a history. ``kind`` is ``read`` or ``write``."""
     line: dict[str, object] = {"kind": kind, "key": key.decode("utf-8", "backslashreplace"), "value": value}
-    line |= {"began_ns": began_ns, "ended_ns": ended_ns, "outcome": outcome.name.lower()}
+    line |= {"began_ns": began_ns, "ended_ns": ended_ns, "outcome": outcome.name.lower(), **_FORMAT.marker}
     file.write(json.dumps(line) + "\n")
 
 
@@ -71,38 +79,39 @@ def read_history(path: Path) -> tuple[list[Call], bool]:
     """Read the calls that say something about the data; failed reads do not. Return them, and whether the history is
     complete. If not, reads whose write is missing are left out. Raises ``UsageError`` if the file is not a history."""
     calls: list[Call] = []
-    try:
-        with path.open(encoding="utf-8") as file:
-            for number, line in enumerate(file, 1):
-                if line == _END:
-                    if next(file, ""):
-                        reason = "the history ends before this line; check each history by itself"
-                        raise UsageError(f"{path}:{number + 1}: {reason}")
-                    return calls, True
-                if not line.endswith("\n"):
-                    break  # the recording process was killed while it wrote this line
-                try:
-                    call = _parsed(json.loads(line))
-                except (ValueError, KeyError, TypeError) as error:
-                    reason = f"not a call of a history: {type(error).__name__}: {error}"
-                    raise UsageError(f"{path}:{number}: {reason}") from None
-                if call is not None:
-                    calls.append(call)
-    except UnicodeDecodeError:
-        raise UsageError(f"{path}: not a history: it is not text") from None
-    except OSError as error:
-        raise UsageError(f"{path}: cannot be read: {error.strerror}") from error
+    name, most, lines = file_name(path), memory_limit() // _BYTES_PER_CALL, numbered_lines(path, MIB)
+    for number, line in lines:
+        members = None
+        try:
+            members = json_object(line)
+            _FORMAT.version_of(members, f"{name}:{number}")
+            if str(members.get("kind")).lower() == "end":
+                for later, _ in lines:
+                    raise UsageError(f"{name}:{later}: the history ends before this line; check each history by itself")
+                return calls, True
+            call = _parsed(members)
+        except ValueError as error:
+            if members is None and calls and not line.endswith("\n"):
+                break  # the recording process was killed while it wrote this line
+            raise UsageError(f"{name}:{number}: not a call of a history: {error}") from None
+        if call is not None:
+            calls.append(call)
+        if len(calls) > most:
+            raise UsageError(f"{name}: too many calls; the limit with the memory here is {most:,}")
     written = {(call.key, call.value) for call in calls if call.writes}
     return [call for call in calls if (call.key, call.value) in written], False
 
 
 def _parsed(line: dict[str, Any]) -> Call | None:
-    outcome, writes = Outcome[line["outcome"].upper()], {"read": False, "write": True}[line["kind"]]
+    writes, outcome = word(line, "kind", _KINDS), word(line, "outcome", _OUTCOMES)
     if not writes and outcome not in (Outcome.OK, Outcome.NOT_FOUND):
         return None
-    began, ended = int(line["began_ns"]), int(line["ended_ns"])
+    began, ended = (
+        int(member(line, name, (int, float), "a number of nanoseconds")) for name in ("began_ns", "ended_ns")
+    )
     if ended < began:
         raise ValueError("the call ends before it begins")
-    value = None if line["value"] is None else str(line["value"])
+    key = str(member(line, "key", (str, int), "a text"))
+    value = None if line.get("value", "") is None else str(member(line, "value", (str, int), "a text or null"))
     unknown = outcome is Outcome.UNKNOWN
-    return Call(str(line["key"]), writes, value, began, math.inf if unknown else ended, outcome is not Outcome.FAILED)
+    return Call(key, writes, value, began, math.inf if unknown else ended, outcome is not Outcome.FAILED)

@@ -1,0 +1,47 @@
+"""Replaces ``${name}`` in values as go-ycsb does: by the last value of that property, else by that environment
+variable, else by nothing."""
+
+from __future__ import annotations
+
+import os
+import re
+from typing import TYPE_CHECKING
+
+from ycsbpy.config.values import printable
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+__all__ = ["expanded", "references"]
+
+_REFERENCE = re.compile(r"\$\{([^{}]{1,200})\}")
+_MAX_REFERENCES = 100
+_MAX_LENGTH = 2**16
+
+
+def references(text: str) -> list[str]:
+    """The names that a text refers to."""
+    return _REFERENCE.findall(text)
+
+
+def expanded(text: str, values: Mapping[str, str]) -> tuple[str, dict[str, bool]]:
+    """Return the text without references, and for each name that was used whether it is set. ``values`` are the
+    properties. Letter case counts here, because ``table=${TABLE}`` means the variable. Raises ``ValueError``."""
+    used: dict[str, bool] = {}
+    count = 0
+
+    def replaced(text: str, inside: tuple[str, ...]) -> str:
+        return _REFERENCE.sub(lambda match: value_of(match[1], inside), text)
+
+    def value_of(name: str, inside: tuple[str, ...]) -> str:
+        nonlocal count
+        count += 1
+        if name in inside:
+            raise ValueError(f"${{{printable(name)}}} refers to itself")
+        value = values.get(name, os.environ.get(name))
+        if count > _MAX_REFERENCES or len(value or "") > _MAX_LENGTH:
+            raise ValueError(f"a value can use ${{…}} {_MAX_REFERENCES} times, each for {_MAX_LENGTH:,} characters")
+        used[name] = value is not None
+        return replaced(value or "", (*inside, name))
+
+    return replaced(text, ()), used

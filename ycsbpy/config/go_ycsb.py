@@ -1,0 +1,52 @@
+"""What go-ycsb's property files mean, where that differs from the table of properties."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ycsbpy.config.values import Kind
+
+if TYPE_CHECKING:
+    from ycsbpy.config.property_class import Property
+
+__all__ = ["OTHER_DATABASES", "PROGRAM", "PROGRAM_VALUES", "WORKLOAD_VALUES", "means_default", "meant_text"]
+
+PROGRAM = "go-ycsb"
+PROGRAM_VALUES = {"profile": "go-ycsb", "outputprofile": "go-ycsb", "outputstyle": "plain"}
+"""What applies if ycsbpy is started under the name ``PROGRAM``."""
+
+WORKLOAD_VALUES = {
+    **{f"workload{letter}": {"requestdistribution": "uniform"} for letter in "abcf"},
+    "workloade": {"requestdistribution": "uniform", "maxscanlength": "1"},
+}
+"""Where go-ycsb's workload files differ from the shipped ones of the same name."""
+
+OTHER_DATABASES = frozenset({
+    "aerospike", "badger", "bolt", "cassandra", "dynamodb", "es", "etcd", "fdb", "meta_servers", "minio", "mongodb",
+    "mysql", "pg", "redis", "rocksdb", "s3", "spanner", "sqlite", "tidb",
+})  # fmt: skip
+"""The names of its other databases' properties, up to the first dot."""
+
+_OFF_AT_ZERO = {
+    "target": "0",
+    "warmuptime": "0",
+    "maxexecutiontime": "0",
+    "zeropadding": "0",
+    "batch.size": "1",
+    "tikv.batchsize": "1",  # client-go then sends each request by itself
+}
+_UNSET_AT_ZERO = ("minscanlength", "maxscanlength")
+
+
+def means_default(entry: Property, text: str) -> bool:
+    """Whether the text stands for no value. An empty address or name does not: a load would go to another place."""
+    if text.strip() == "0" and entry.name in _UNSET_AT_ZERO:
+        return True
+    return bool(entry.tools) and not text.strip() and entry.kind not in (Kind.TEXT, Kind.PATH, Kind.LIST)
+
+
+def meant_text(name: str, text: str) -> str:
+    """The valid form of a number with which go-ycsb turns something off; any other text as it is."""
+    number = text.strip()
+    is_off = number == "0" or (number.startswith("-") and number[1:].isdecimal())
+    return _OFF_AT_ZERO.get(name, text) if is_off else text
