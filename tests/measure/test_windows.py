@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import pickle
 from typing import TYPE_CHECKING, Any
 
@@ -56,17 +57,30 @@ def test_a_log_returns_what_was_written(windows: tuple[Window, ...]) -> None:
     assert pickle.loads(pickle.dumps(log)) == windows
 
 
-def test_a_full_disk_ends_the_time_line_and_not_the_run(monkeypatch: pytest.MonkeyPatch) -> None:
+def full(*_: object) -> Any:
+    raise OSError(28, "No space left on device")
+
+
+def test_no_window_is_lost_while_the_disk_is_full(monkeypatch):
+    monkeypatch.setattr("ycsbpy.measure.windows._IN_MEMORY", 50)
+    pwrite, log, added = os.pwrite, WindowLog(), []
+    for write in (pwrite, lambda file, data, at: pwrite(file, data[:7], at), full, pwrite):
+        monkeypatch.setattr(os, "pwrite", write)
+        for _ in range(3):
+            added.append(Window(len(added), len(added) + 1, reads(len(added))))
+            log.append(added[-1])
+            assert list(log) == added
+    assert not log.problem
+
+
+def test_a_disk_that_stays_full_ends_the_time_line_and_not_the_run(monkeypatch: pytest.MonkeyPatch) -> None:
     collector = Collector([], 0, paced=False)
+    monkeypatch.setattr("ycsbpy.measure.windows._IN_MEMORY", 1)
+    monkeypatch.setattr("ycsbpy.measure.windows._WITHOUT_DISK", 1)
+    monkeypatch.setattr(os, "pwrite", full)
     collector.take(SECOND)
-
-    def full(_: object) -> Any:
-        raise OSError(28, "No space left on device")
-
-    monkeypatch.setattr(collector.windows._file, "write", full)
-    collector.take(2 * SECOND)
     monkeypatch.undo()
-    collector.take(3 * SECOND)
+    collector.take(2 * SECOND)
     assert tuple(collector.windows) == (Window(0, SECOND),)
     [problem] = collector.problems()
     assert problem.text.startswith("it ends after 1 s, because")

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.commands.running_job import not_written
 from ycsbpy.errors import RunError
 from ycsbpy.report.document import write_document
+from ycsbpy.report.files import write_somewhere
 from ycsbpy.report.page.run_report import write_page
 
 if TYPE_CHECKING:
@@ -24,9 +25,10 @@ def format_of(path: str) -> Callable[[Document, str], None]:
 
 
 def saved(document: Document, path: str, write: Callable[[Document, str], None]) -> Document:
-    """Write a document to a file, and return it. If this fails, the returned one has the problem."""
+    """Write a document to a file, and return it. If this fails, it is written in another place, and the returned one
+    has a problem that says where."""
     try:
-        write(document, path)
+        write_somewhere(path, lambda place: write(document, place))
     except RunError as error:
         return replace(document, problems=(*document.problems, not_written(str(error))))
     return document

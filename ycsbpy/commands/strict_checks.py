@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import os
 import time
-from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy._native.workload import StrictData
 from ycsbpy.config.settings import WorkloadSettings
-from ycsbpy.errors import ClusterError, DataIntegrityError, Interrupted, UsageError
+from ycsbpy.errors import ClusterError, DataIntegrityError, Interrupted, RunError, UsageError
+from ycsbpy.report.files import replacing, write_somewhere
 from ycsbpy.wording import counted
 from ycsbpy.workload.core import CoreWorkload
 
@@ -24,11 +24,20 @@ __all__ = ["Finding", "StrictResult", "expecting", "save_log", "strict_result"]
 
 def save_log(workload: CoreWorkload, path: str, began_ns: int) -> list[str]:
     """Write the log of a command that began at ``began_ns`` (since 1970). Return the problem if that fails."""
-    assert workload.strict_data is not None
+    data, ended_ns = workload.strict_data, time.time_ns()
+    assert data is not None
+
+    def write(place: str) -> None:
+        with replacing(place) as new:
+            try:
+                data.save_log(os.fsencode(new), began_ns=began_ns, ended_ns=ended_ns)
+            except RuntimeError as error:
+                raise OSError(0, str(error)) from error
+
     try:
-        workload.strict_data.save_log(os.fsencode(Path(path).expanduser()), began_ns=began_ns, ended_ns=time.time_ns())
-    except RuntimeError as error:
-        return [f"{path}: {error}"]
+        write_somewhere(path, write)
+    except RunError as error:
+        return [str(error)]
     return []
 
 

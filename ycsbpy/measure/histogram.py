@@ -7,8 +7,10 @@ other module imports ``hdrh``.
 
 from __future__ import annotations
 
+import base64
 import copyreg
 import ctypes
+import zlib
 from functools import partial
 from typing import TYPE_CHECKING
 
@@ -60,6 +62,10 @@ def decode(
     those that are known. Raises ``ValueError`` for text that is not such an encoding or has another layout.
     """
     try:
+        inflater = zlib.decompressobj()
+        inflater.decompress(base64.b64decode(encoded)[8:], 10 * COUNTS_LEN)  # a counter takes at most 9 bytes
+        if not inflater.eof:
+            raise ValueError("it is too long or cut short")
         histogram = HdrHistogram.decode(encoded)
     except Exception as error:  # the package raises its own, zlib's and struct's errors
         raise ValueError(f"not an encoded HdrHistogram: {error}") from error

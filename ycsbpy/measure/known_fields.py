@@ -1,19 +1,151 @@
-"""Makes objects from the JSON of a report that a later version may have written."""
+"""Converts the dataclasses of a report to JSON and back, by the types of their fields.
+
+A later version may have written the report, so unknown fields are ignored. An earlier one may have, so fields with a
+default can be missing. A class with a form of its own has the methods ``to_json`` and ``from_json``.
+"""
 
 from __future__ import annotations
 
-from dataclasses import fields
-from typing import TYPE_CHECKING, Any, TypeVar
+import math
+import sys
+from collections.abc import Mapping, Sequence
+from dataclasses import MISSING, fields, is_dataclass
+from enum import Enum
+from functools import cache
+from types import NoneType, UnionType
+from typing import Any, Literal, TypeVar, Union, get_args, get_origin, get_type_hints
 
-if TYPE_CHECKING:
-    from collections.abc import Mapping
+from ycsbpy.config.masking import without_controls
 
-__all__ = ["made_of"]
+__all__ = ["InvalidFieldError", "checked", "declare", "made_of", "plain", "plain_fields"]
 
 Made = TypeVar("Made")
 
+_LARGEST = 1e24
+"""Above the sum of all latencies of any run, in nanoseconds."""
+_SMALLEST = 1e-24
+"""Nearer to 0, a number counts as 0, so that quotients are finite."""
+_WORDS = {
+    bool: "true or false",
+    int: "a whole number",
+    float: "a number",
+    str: "a text",
+    list: "a list",
+    dict: "an object",
+}
+_declared: dict[str, Any] = {"Mapping": Mapping, "Sequence": Sequence}
 
-def made_of(cls: type[Made], data: Mapping[str, Any]) -> Made:
-    """Make an object of a dataclass. Fields that this version does not know are ignored."""
-    names = {field.name for field in fields(cls)}  # type: ignore[arg-type]
-    return cls(**{name: value for name, value in data.items() if name in names})
+
+class InvalidFieldError(ValueError):
+    """A field has a wrong value. ``place`` are the names and positions that lead to it."""
+
+    def __init__(self, reason: str, *place: object) -> None:
+        super().__init__(f"{'.'.join(f'{step!s:.40}' for step in place) or 'it'} {reason}")
+        self.reason, self.place = reason, place
+
+
+def declare(*classes: type) -> None:
+    """Make types of fields known that their modules import only for type checkers."""
+    _declared.update({cls.__name__: cls for cls in classes})
+
+
+def plain(value: Any) -> Any:
+    """Convert a value to dictionaries, lists, strings and numbers. JSON has no infinite numbers: they become null."""
+    if hasattr(value, "to_json"):
+        return value.to_json()
+    if is_dataclass(value):
+        return plain_fields(value)
+    if isinstance(value, Mapping):
+        return {f"{key:g}" if isinstance(key, float) else str(key): plain(item) for key, item in value.items()}
+    if isinstance(value, Sequence) and not isinstance(value, str):
+        return [plain(item) for item in value]
+    if isinstance(value, Enum):
+        return value.value
+    return None if isinstance(value, float) and not math.isfinite(value) else value
+
+
+def plain_fields(value: Any, **ready: Any) -> dict[str, Any]:
+    """Convert the fields of a dataclass, except those that are ``ready``."""
+    return {one.name: None if one.name in ready else plain(getattr(value, one.name)) for one in fields(value)} | ready
+
+
+def made_of(cls: type[Made], data: Mapping[str, Any], /, **ready: Any) -> Made:
+    """Make an object of a dataclass. Fields that are ``ready`` are not read. Raises ``InvalidFieldError``."""
+    _expect(data, dict)
+    for name, kind, is_needed in _fields_of(cls):  # type: ignore[arg-type]
+        if name in data and name not in ready:
+            ready[name] = checked(kind, data[name], name)
+        elif is_needed and name not in ready:
+            raise InvalidFieldError("is missing", name)
+    return cls(**ready)
+
+
+def checked(kind: Any, value: Any, *place: object) -> Any:
+    """Convert a value of JSON to a type, or with a function. Raises ``InvalidFieldError``, which names the place."""
+    try:
+        return _converted(kind, value) if get_origin(kind) is None else _generic(kind, value)
+    except InvalidFieldError as error:
+        raise InvalidFieldError(error.reason, *place, *error.place) from None
+    except KeyError as error:
+        raise InvalidFieldError("is missing", *place, *error.args) from error
+    except (ValueError, TypeError, AttributeError, IndexError, OverflowError) as error:
+        raise InvalidFieldError("is damaged", *place) from error
+
+
+@cache
+def _fields_of(cls: Any) -> list[tuple[str, Any, bool]]:
+    kinds = get_type_hints(cls, localns={**_declared, **vars(sys.modules[cls.__module__])})
+    return [
+        (one.name, kinds[one.name], one.default is one.default_factory is MISSING) for one in fields(cls) if one.init
+    ]
+
+
+def _converted(kind: Any, value: Any) -> Any:
+    if kind in (int, float):
+        return _number(kind, value)
+    if kind in _WORDS:
+        _expect(value, kind)
+        return without_controls(value) if kind is str else value
+    if kind in (Any, object):
+        exact = {dict: dict[str, Any], list: list[Any], str: str, float: float}.get(type(value))
+        return value if exact is None else checked(exact, value)
+    if type(value) is kind:
+        return value
+    if hasattr(kind, "from_json"):
+        return kind.from_json(value)
+    return made_of(kind, value) if hasattr(kind, "__dataclass_fields__") else kind(value)
+
+
+def _generic(kind: Any, value: Any) -> Any:
+    origin, parts = get_origin(kind), get_args(kind)
+    if origin in (UnionType, Union):
+        return (
+            None
+            if value is None and NoneType in parts
+            else checked(type(value) if type(value) in parts else parts[0], value)
+        )
+    if origin is Literal:
+        return parts[parts.index(value)]
+    if origin in (Mapping, dict):
+        _expect(value, dict)
+        return {checked(parts[0], parts[0](key)): checked(parts[1], item, key) for key, item in value.items()}
+    if not isinstance(value, tuple):
+        _expect(value, list)
+    kinds = parts if origin is tuple and parts[-1] is not ... else parts[:1] * len(value)
+    items = [checked(*pair, place) for place, pair in enumerate(zip(kinds, value, strict=True))]
+    return items if origin is list else tuple(items)
+
+
+def _number(kind: type, value: Any) -> Any:
+    if type(value) not in (int, float):
+        _expect(value, kind)
+    if not abs(value) < _LARGEST:
+        raise InvalidFieldError("is infinite or too large")
+    if kind is int and value != int(value):  # jq writes large whole numbers as 1.7e+18
+        _expect(value, kind)
+    return kind(value if abs(value) > _SMALLEST else 0)
+
+
+def _expect(value: Any, kind: type) -> None:
+    if not isinstance(value, kind) or (kind is not bool and isinstance(value, bool)):
+        raise InvalidFieldError(f"is {_WORDS.get(type(value), 'null')}, but must be {_WORDS[kind]}")

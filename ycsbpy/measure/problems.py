@@ -8,6 +8,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from ycsbpy.config.masking import safe_text
 from ycsbpy.errors import ClusterError, DataIntegrityError, Interrupted, ObjectiveMissed, RunError, YcsbpyError
 
 if TYPE_CHECKING:
@@ -33,6 +34,10 @@ class Problem:
     text: str
     exit_code: int = 0
 
+    def __post_init__(self) -> None:
+        for name in ("title", "text"):  # they can quote drivers, servers and files
+            object.__setattr__(self, name, safe_text(getattr(self, name)))
+
     def __str__(self) -> str:
         return f"{self.title}: {self.text}"
 
@@ -45,10 +50,6 @@ class Problem:
 
 def worst_first(problems: Iterable[Problem]) -> tuple[Problem, ...]:
     """Remove duplicates, and sort by severity: warnings come last."""
-    codes = [kind.exit_code for kind in _ERRORS]
-    return tuple(
-        sorted(
-            dict.fromkeys(problems),
-            key=lambda problem: codes.index(problem.exit_code) if problem.exit_code else len(codes),
-        )
-    )
+    ranks = {kind.exit_code: rank for rank, kind in enumerate(_ERRORS)} | {0: len(_ERRORS)}
+    failed = ranks[RunError.exit_code]
+    return tuple(sorted(dict.fromkeys(problems), key=lambda problem: ranks.get(problem.exit_code, failed)))

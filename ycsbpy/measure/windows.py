@@ -6,14 +6,16 @@ A run of a day has 86,400 windows, so they are written to a temporary file while
 from __future__ import annotations
 
 import json
+import os
 from array import array
 from collections.abc import Sequence
 from dataclasses import dataclass, field
-from tempfile import SpooledTemporaryFile
-from typing import TYPE_CHECKING, Any, Protocol, Self, TypeVar, overload
+from tempfile import TemporaryFile
+from typing import IO, TYPE_CHECKING, Any, ClassVar, Protocol, Self, TypeVar, overload
 
 from ycsbpy._native.recording import CoarseCounts
 from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.config.masking import without_controls
 from ycsbpy.measure.overview import Glance
 from ycsbpy.ops import TOTAL
 
@@ -25,6 +27,8 @@ __all__ = ["StoreWindow", "Window", "WindowLog", "WindowSeries", "added", "merge
 _RANKS = (50.0, 99.0, 99.9)
 _IN_MEMORY = 1 << 20
 """Shorter runs need no file."""
+_WITHOUT_DISK = 256 << 20
+"""The bytes that are kept in memory if the file cannot be written: about a day."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,6 +79,9 @@ class Window:
     series: Mapping[str, WindowSeries] = field(default_factory=dict)
     stores: Mapping[int, StoreWindow] = field(default_factory=dict)
 
+    has_histograms: ClassVar[bool] = True
+    """False in a report of schema 1, whose windows have only counts, sums and some percentiles."""
+
     @property
     def seconds(self) -> float:
         return (self.end_ns - self.start_ns) / NS_PER_SECOND
@@ -115,10 +122,16 @@ class Window:
     def from_json(cls, data: Sequence[Any]) -> Window:
         """The reverse of ``to_json``. Raises ``ValueError`` or ``TypeError`` if the data is invalid."""
         start_ns, end_ns, series, stores = data
+        numbers = (start_ns, end_ns, *(failed for _, failed in stores.values()))
+        if any(type(number) is not int for number in numbers):
+            raise TypeError("times and counts must be whole numbers")
         return cls(
             start_ns,
             end_ns,
-            {name: WindowSeries(*map(CoarseCounts.decode, counts)) for name, counts in series.items()},
+            {
+                without_controls(name): WindowSeries(*map(CoarseCounts.decode, counts))
+                for name, counts in series.items()
+            },
             {
                 int(store): StoreWindow(CoarseCounts.decode(service), failed)
                 for store, (service, failed) in stores.items()
@@ -129,12 +142,15 @@ class Window:
 class WindowLog(Sequence[Window]):
     """Windows in a temporary file, which is deleted when the log is no longer used.
 
-    If the file cannot be written, for example because the disk is full, ``problem`` tells why, and the log has only the
-    windows from before.
+    If the file cannot be written, for example because the disk is full, the windows stay in memory. If they become too
+    many, ``problem`` tells why, and the log has only the windows from before.
     """
 
     def __init__(self, windows: Iterable[Window] = ()) -> None:
-        self._file = SpooledTemporaryFile(_IN_MEMORY)  # noqa: SIM115  closed with the log
+        self._file: IO[bytes] | None = None
+        self._written = 0
+        self._recent = bytearray()
+        """What follows the ``_written`` bytes of the file."""
         self._ends = array("Q", [0])
         self.problem = ""
         for window in windows:
@@ -144,18 +160,23 @@ class WindowLog(Sequence[Window]):
         """Add a window at the end."""
         if self.problem:
             return
-        line = json.dumps(window.to_json(), separators=(",", ":")).encode()
-        try:
-            self._file.seek(self._ends[-1])
-            self._file.write(line)
-            self._file.flush()
-        except OSError as error:
-            self.problem = error.strerror or str(error)
+        self._recent += json.dumps(window.to_json(), separators=(",", ":")).encode()
+        self._ends.append(self._written + len(self._recent))
+        if len(self._recent) < _IN_MEMORY:
             return
-        self._ends.append(self._ends[-1] + len(line))
+        try:
+            self._file = self._file or TemporaryFile(buffering=0)  # noqa: SIM115  closed with the log
+            written = os.pwrite(self._file.fileno(), self._recent, self._written)
+        except OSError as error:
+            if len(self._recent) > _WITHOUT_DISK:
+                self.problem = error.strerror or str(error)
+            return
+        self._written += written
+        del self._recent[:written]
 
     def __del__(self) -> None:
-        self._file.close()
+        if self._file is not None:
+            self._file.close()
 
     def __len__(self) -> int:
         return len(self._ends) - 1
@@ -168,8 +189,11 @@ class WindowLog(Sequence[Window]):
         if isinstance(place, slice):
             return tuple(self[each] for each in range(*place.indices(len(self))))
         place = range(len(self))[place]
-        self._file.seek(self._ends[place])
-        return Window.from_json(json.loads(self._file.read(self._ends[place + 1] - self._ends[place])))
+        begin, end = self._ends[place : place + 2]
+        text = bytes(self._recent[max(0, begin - self._written) : max(0, end - self._written)])
+        if self._file is not None and begin < self._written:
+            text = os.pread(self._file.fileno(), end - begin - len(text), begin) + text
+        return Window.from_json(json.loads(text))
 
     def __eq__(self, other: object) -> bool:
         return isinstance(other, Sequence) and len(self) == len(other) and all(map(Window.__eq__, self, other))
@@ -192,8 +216,10 @@ def merged_windows(ours: Sequence[Window], theirs: Sequence[Window]) -> Sequence
     """Merge the windows of a phase that ran on two load generators at the same time.
 
     Windows that end at about the same time become one window. If a load generator was late with a window, the windows
-    of the other one are joined, so that all counts are exact.
+    of the other one are joined, so that all counts are exact. Windows without histograms cannot be merged.
     """
+    if not all(window.has_histograms for window in (*ours[:1], *theirs[:1])):
+        return ()
     return WindowLog(_merging(iter(ours), iter(theirs))) if ours and theirs else ours or theirs
 
 

@@ -9,65 +9,56 @@ their own (``CoarseCounts``).
 from __future__ import annotations
 
 import json
-import os
 import platform
 import sys
 import time
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
-from contextlib import suppress
-from dataclasses import asdict, dataclass, field, fields, replace
+from dataclasses import dataclass, field, replace
 from importlib.metadata import PackageNotFoundError, version
-from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
-from ycsbpy.config.masking import MASK, masked_arguments
-from ycsbpy.errors import RunError, UsageError
+from ycsbpy.config.input_files import MIB, file_name, read_json
+from ycsbpy.config.masking import MASK, masked, masked_arguments, remember, safe_text, without_controls
+from ycsbpy.config.values import printable
+from ycsbpy.errors import UsageError
+from ycsbpy.formats import Format
 from ycsbpy.measure.capacity import Capacity
 from ycsbpy.measure.events import ClusterEvent
-from ycsbpy.measure.histogram import decode, encode
-from ycsbpy.measure.known_fields import made_of
-from ycsbpy.measure.objectives import Objective, Verdict
+from ycsbpy.measure.known_fields import InvalidFieldError, checked, declare, made_of, plain_fields
 from ycsbpy.measure.problems import Problem, worst_first
-from ycsbpy.measure.recovery import Recovery
-from ycsbpy.measure.summary import (
-    Accounting,
-    Attempts,
-    ClientLoad,
-    ErrorCount,
-    LatencyStats,
-    LoadGenerator,
-    Series,
-    Summary,
-)
-from ycsbpy.measure.windows import Window, WindowLog
+from ycsbpy.measure.summary import Summary
+from ycsbpy.measure.windows import added
 from ycsbpy.processes.cpus import usable_cpus
-from ycsbpy.report.files import check_file, write_file
+from ycsbpy.report.files import check_writable, is_private, write_whole
+from ycsbpy.report.schema1 import with_problems
+from ycsbpy.report.summary_json import check_figures, summary_from_json, summary_to_json
 from ycsbpy.version import __version__
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterator, Mapping, Sequence
+
+    from ycsbpy.measure.windows import Window
 
 __all__ = ["SCHEMA", "Document", "check_writable", "environment", "read_document", "write_document", "write_whole"]
 
 SCHEMA = 2
 
-_LATER = (
-    "attempts",
-    "client_load",
-    "batch",
-    "short_batch",
-    "problems",
-    "inner",
-    "objectives",
-    "load_generators",
-    "targets",
-    "scheduled_ns",
-    "stores",
-    "recovery",
-)
-"""Fields of a summary that need a conversion or may be missing."""
+_FORMAT = Format("report", SCHEMA, key="schema")
+_LARGEST = 2048 * MIB
+_MOST_PHASES = 16
+_ENVIRONMENT = {
+    "cpus": int,
+    "arguments": list[str],
+    "versions": dict[str, str],
+    "python": str,
+    "system": str | None,
+    "hostname": str | None,
+}
+"""The types of those entries that pages and comparisons use."""
 
-_OPTIONAL = ("problems", "capacity", "events", "proofs")
-"""Fields of a document that need a conversion or may be missing."""
+declare(Capacity, ClusterEvent, Summary)
 
-_NO_WINDOWS = '"windows": []'
+_WINDOWS = '\n   "windows": ['
+"""How the windows of a phase begin in the file."""
 
 _PACKAGES = ("hdrhistogram", "uvloop", "grpcio", "tikv-client", "protobuf", "rocksdict")
 
@@ -81,7 +72,9 @@ class Document:
     ``phases`` are in the order in which they ran. ``warnings`` are lines about the settings and about what limits the
     figures. ``problems`` are those that belong to no phase, such as a file that could not be written.
     ``events`` tells what happened in the cluster meanwhile. ``proofs`` are sentences about what was checked after the
-    run and is true.
+    run and is true. ``private`` is set if it was read from a file that others cannot read.
+
+    Secrets and escape sequences are removed from its texts when it is created.
     """
 
     command: str
@@ -100,6 +93,19 @@ class Document:
     environment: Mapping[str, Any] = field(default_factory=dict)
     written_at: str = ""
     capacity: Capacity | None = None
+    private: bool = field(default=False, compare=False, kw_only=True)
+
+    def __post_init__(self) -> None:
+        for name, value in _safe_fields(self).items():
+            object.__setattr__(self, name, value)
+
+    @property
+    def is_private(self) -> bool:
+        """Whether files that are made from it are for their owner only. If secrets were masked, it may contain others
+        that were not recognised."""
+        errors = [phase.errors for phase in self.phases]
+        texts = (self.config, self.everything, self.cluster, self.driver, self.environment, self.warnings, errors)
+        return self.private or MASK in repr((texts, self.headlines, self.events))
 
     @property
     def headlines(self) -> tuple[Problem, ...]:
@@ -114,6 +120,29 @@ class Document:
     @property
     def exit_code(self) -> int:
         return self.headlines[0].exit_code if self.headlines else 0
+
+
+def _safe_fields(document: Document) -> dict[str, Any]:
+    """The fields with text from users, drivers and servers, made safe. Problems are safe already."""
+    safe: dict[str, Any] = {}
+    for part in ("config", "everything", "cluster", "driver"):
+        safe[part] = {name: without_controls(masked(name, str(text))) for name, text in getattr(document, part).items()}
+    if arguments := document.environment.get("arguments"):
+        safe["environment"] = {**document.environment, "arguments": masked_arguments(arguments)}
+    safe["warnings"] = tuple(map(safe_text, document.warnings))
+    safe["events"] = tuple(replace(event, text=safe_text(event.text)) for event in document.events)
+    safe["phases"] = tuple(map(_safe_phase, document.phases))
+    return safe
+
+
+def _safe_phase(phase: Summary) -> Summary:
+    errors = tuple(replace(one, error=safe_text(one.error), example=safe_text(one.example)) for one in phase.errors)
+    attempts = phase.attempts
+    if attempts is not None:
+        attempts = replace(attempts, failed=added({safe_text(name): n} for name, n in attempts.failed.items()))
+    stores = {store: without_controls(address) for store, address in phase.stores.items()}
+    example = safe_text(phase.integrity_example)
+    return replace(phase, errors=errors, attempts=attempts, stores=stores, integrity_example=example)
 
 
 def environment(secret: Collection[str] = ()) -> dict[str, Any]:
@@ -142,7 +171,7 @@ def environment(secret: Collection[str] = ()) -> dict[str, Any]:
 def write_document(document: Document, path: str) -> None:
     """Write a document as JSON. Raises ``RunError`` if it cannot be written."""
     phases = tuple(replace(phase, windows=()) for phase in document.phases)
-    beginning, *parts = json.dumps(to_json(replace(document, phases=phases)), indent=1).split(_NO_WINDOWS)
+    beginning, *parts = json.dumps(to_json(replace(document, phases=phases)), indent=1).split(f"{_WINDOWS}]")
 
     def text() -> Iterator[str]:
         yield beginning
@@ -151,212 +180,53 @@ def write_document(document: Document, path: str) -> None:
             yield part
         yield "\n"
 
-    write_whole(path, text(), private=MASK in "".join((beginning, *parts)))
-
-
-def write_whole(path: str, parts: Iterable[str], *, private: bool) -> None:
-    """Write a file completely or not at all, unless it is a link or a device.
-
-    Raises ``RunError`` if it cannot be written.
-
-    Use ``private`` if secrets were masked. Then only the owner can read the file, because it may contain other secrets
-    that were not recognised.
-    """
-    if _must_stay(path):
-        if private and not Path(path).exists():  # a link to a new file
-            with suppress(OSError):
-                Path(path).touch(0o600)
-        write_file(path, "".join(parts))
-        return
-    target, partial = Path(path), _partial(path)
-    try:
-        partial.touch(0o600 if private else 0o666)
-        with partial.open("w", encoding="utf-8", errors="replace") as file:  # arguments may contain any bytes
-            file.writelines(parts)
-        partial.replace(target)
-    except BaseException as error:
-        with suppress(OSError):
-            partial.unlink(missing_ok=True)
-        if isinstance(error, OSError):
-            raise RunError(f"{path}: cannot be written: {error.strerror}") from error
-        raise
+    write_whole(path, text(), private=document.is_private)
 
 
 def _windows_text(windows: Sequence[Window]) -> Iterator[str]:
     """One line for each window. They are read one by one, because a long run has many."""
-    gap = '"windows": ['
+    gap = _WINDOWS
     for window in windows:
         yield f"{gap}\n{json.dumps(window.to_json(), separators=(',', ':'))}"
         gap = ","
-    yield "]" if windows else _NO_WINDOWS
-
-
-def check_writable(path: str) -> None:
-    """Check before a run that its report can be written. Raises ``UsageError`` if not."""
-    if _must_stay(path):
-        check_file(path)
-        return
-    try:
-        partial = _partial(path)
-        partial.touch()
-        partial.unlink()
-    except OSError as error:
-        raise UsageError(f"{path}: cannot be written: {error.strerror}") from error
-
-
-def _must_stay(path: str) -> bool:
-    """Whether this is a link, a device or a folder, such as ``/dev/stdout``. A new file must not replace it."""
-    target = Path(path)
-    with suppress(OSError):  # the attempt to write says what is wrong
-        return target.is_symlink() or (target.exists() and not target.is_file())
-    return False
-
-
-def _partial(path: str) -> Path:
-    target = Path(path)
-    return target.with_name(f".{target.name}.{os.getpid()}.partial")
+    yield "]" if windows else f"{_WINDOWS}]"
 
 
 def read_document(path: str) -> Document:
-    """Read a document. Raises ``UsageError`` if this version cannot read the file."""
+    """Read a document of this or an earlier version. Raises ``UsageError`` if this version cannot read the file."""
     try:
-        data = json.loads(Path(path).read_bytes())
-        return from_json(data)
-    except OSError as error:
-        raise UsageError(f"{path}: cannot be read: {error.strerror}") from error
-    except (ValueError, KeyError, TypeError) as error:
-        reason = f"{type(error).__name__}: {error}"
-        raise UsageError(f"{path}: not a report that this version of ycsbpy can read: {reason}") from error
+        document = from_json(read_json(path, _LARGEST), file_name(path))
+        for place, phase in enumerate(document.phases):
+            checked(check_figures, phase, "phases", place)
+    except InvalidFieldError as error:
+        raise UsageError(f"{file_name(path)}: not a report that ycsbpy can read: {printable(str(error))}") from error
+    return replace(document, private=True) if is_private(path) else document
 
 
 def to_json(document: Document) -> dict[str, Any]:
     """Convert a document to plain dictionaries, lists, strings and numbers."""
-    data: dict[str, Any] = {"schema": SCHEMA, "tool": "ycsbpy"}
-    for attribute in fields(document):
-        value = getattr(document, attribute.name)
-        data[attribute.name] = dict(value) if isinstance(value, Mapping) else value
-    data["phases"] = [_summary_to_json(phase) for phase in document.phases]
-    data["capacity"] = None if document.capacity is None else document.capacity.to_json()
-    data["warnings"], data["problems"] = list(document.warnings), _problems_to_json(document.problems)
-    data["proofs"] = list(document.proofs)
-    data["events"] = [asdict(event) for event in document.events]
-    data["exit_code"] = document.exit_code  # derived, like the headlines; for readers without ycsbpy
-    data["headlines"] = [str(problem) for problem in document.headlines]
-    return data
-
-
-def from_json(data: Mapping[str, Any]) -> Document:
-    """Convert a dictionary back to a document. Raises ``KeyError``, ``TypeError`` or ``ValueError`` if it is
-    invalid."""
-    if not isinstance(data, dict):
-        raise TypeError(f"a {type(data).__name__}, not an object")
-    if data.get("tool") != "ycsbpy" or data["schema"] != SCHEMA:
-        raise ValueError(f"schema {data.get('schema')!r} of {data.get('tool')!r}; this version reads schema {SCHEMA}")
-    values = {attribute.name: data[attribute.name] for attribute in fields(Document) if attribute.name not in _OPTIONAL}
-    values["phases"] = tuple(_summary_from_json(phase) for phase in data["phases"])
-    values["warnings"], values["problems"] = tuple(data["warnings"]), _problems_from_json(data)
-    capacity = data.get("capacity")
-    values["capacity"] = None if capacity is None else Capacity.from_json(capacity)
-    values["events"] = tuple(made_of(ClusterEvent, event) for event in data.get("events", ()))
-    values["proofs"] = tuple(data.get("proofs", ()))
-    return Document(**values)
-
-
-def _summary_to_json(summary: Summary) -> dict[str, Any]:
-    data: dict[str, Any] = {attribute.name: getattr(summary, attribute.name) for attribute in fields(summary)}
-    data["accounting"] = asdict(summary.accounting)
-    data["by_kind"] = {kind: asdict(accounting) for kind, accounting in summary.by_kind.items()}
-    data["series"] = {name: _series_to_json(series) for name, series in summary.series.items()}
-    data["inner"] = {name: _series_to_json(series) for name, series in summary.inner.items()}
-    data["errors"] = [asdict(error) for error in summary.errors]
-    data["problems"] = _problems_to_json(summary.problems)
-    data["targets"] = [list(point) for point in summary.targets]
-    data["objectives"] = [
-        {"objective": str(verdict.objective), "value": verdict.value, "met": verdict.met, "text": verdict.text}
-        for verdict in summary.objectives
-    ]
-    data["load_generators"] = [asdict(generator) for generator in summary.load_generators]
-    data["attempts"] = None if summary.attempts is None else asdict(summary.attempts)
-    load = summary.client_load
-    data["client_load"] = None if load is None else {**asdict(load), "is_limit": load.is_limit}
-    data["windows"] = [window.to_json() for window in summary.windows]
-    data["stores"] = {str(store_id): address for store_id, address in summary.stores.items()}
-    data["recovery"] = None if summary.recovery is None else asdict(summary.recovery)
-    data["throughput"] = summary.throughput  # derived; for readers without ycsbpy
-    return data
-
-
-def _summary_from_json(data: Mapping[str, Any]) -> Summary:
-    values = {attribute.name: data[attribute.name] for attribute in fields(Summary) if attribute.name not in _LATER}
-    attempts = data.get("attempts")
-    values["attempts"] = None if attempts is None else made_of(Attempts, attempts)
-    values["client_load"] = _client_load_from_json(data.get("client_load"))
-    values["load_generators"] = tuple(
-        made_of(LoadGenerator, {**generator, "load": _client_load_from_json(generator["load"])})
-        for generator in data.get("load_generators", ())
+    data = plain_fields(
+        document,
+        phases=[summary_to_json(phase) for phase in document.phases],
+        exit_code=document.exit_code,  # derived, like the headlines; for readers without ycsbpy
+        headlines=[str(problem) for problem in document.headlines],
     )
-    values["batch"], values["short_batch"] = data.get("batch", 1), data.get("short_batch", 0)
-    values["problems"] = _problems_from_json(data)
-    values["objectives"] = tuple(
-        Verdict(Objective.parse(verdict["objective"]), verdict["value"], verdict["met"], verdict["text"])
-        for verdict in data.get("objectives", ())
-    )
-    values["targets"] = tuple((seconds, rate) for seconds, rate in data.get("targets", ()))
-    values["scheduled_ns"] = data.get("scheduled_ns", 0)
-    values["accounting"] = made_of(Accounting, data["accounting"])
-    values["by_kind"] = {kind: made_of(Accounting, accounting) for kind, accounting in data["by_kind"].items()}
-    values["series"] = {name: _series_from_json(series) for name, series in data["series"].items()}
-    values["inner"] = {name: _series_from_json(series) for name, series in data.get("inner", {}).items()}
-    values["errors"] = tuple(made_of(ErrorCount, error) for error in data["errors"])
-    values["windows"] = _windows_from_json(data["windows"])
-    values["stores"] = {int(store_id): address for store_id, address in data.get("stores", {}).items()}
-    values["recovery"] = made_of(Recovery, data["recovery"]) if data.get("recovery") else None
-    return Summary(**values)
+    del data["private"]
+    return {**_FORMAT.marker, "tool": "ycsbpy", **data}
 
 
-def _windows_from_json(data: Sequence[Any]) -> Sequence[Window]:
-    """A long run has many windows, so they are kept in a temporary file, or in memory if it cannot be written."""
-    windows = WindowLog(map(Window.from_json, data))
-    return tuple(map(Window.from_json, data)) if windows.problem else windows
-
-
-def _client_load_from_json(load: Mapping[str, Any] | None) -> ClientLoad | None:
-    return None if load is None else ClientLoad(load["threads"], load["cpu"], load["waiting"])
-
-
-def _problems_to_json(problems: tuple[Problem, ...]) -> list[dict[str, Any]]:
-    return [asdict(problem) for problem in problems]
-
-
-def _problems_from_json(data: Mapping[str, Any]) -> tuple[Problem, ...]:
-    return tuple(made_of(Problem, problem) for problem in data.get("problems", ()))
-
-
-def _series_to_json(series: Series) -> dict[str, Any]:
-    data = {"service": _counts_to_json(series.service)}
-    if series.response is not None:
-        data["response"] = _counts_to_json(series.response)
-    return data
-
-
-def _counts_to_json(counts: Any) -> dict[str, Any]:
-    return {**_stats_to_json(LatencyStats.of(counts)), "sum_ns": counts.sum_ns, "histogram": encode(counts)}
-
-
-def _series_from_json(data: Mapping[str, Any]) -> Series:
-    service = _counts_from_json(data["service"])
-    return Series(service, _counts_from_json(data["response"]) if "response" in data else None)
-
-
-def _counts_from_json(data: Mapping[str, Any]) -> Any:
-    return decode(data["histogram"], sum_ns=data["sum_ns"], min_ns=data["min_ns"], max_ns=data["max_ns"])
-
-
-def _stats_to_json(stats: LatencyStats) -> dict[str, Any]:
-    return {
-        "count": stats.count,
-        "mean_ns": stats.mean_ns,
-        "min_ns": stats.min_ns,
-        "max_ns": stats.max_ns,
-        "percentiles_ns": {f"{rank:g}": value for rank, value in stats.percentiles_ns.items()},
-    }
+def from_json(data: Mapping[str, Any], where: str = "the document") -> Document:
+    """Convert a dictionary back to a document. Raises ``ValueError`` if it is invalid, and ``UsageError`` with
+    ``where`` if its schema is not known."""
+    if checked(dict, data).get("tool") != "ycsbpy":
+        raise InvalidFieldError('lacks "tool": "ycsbpy"')
+    schema = _FORMAT.version_of(data, where)
+    for name, value in checked(dict, data.get("environment", {}), "environment").items():
+        checked(_ENVIRONMENT.get(name, Any), value, "environment", name)
+    for name, text in checked(dict[str, str], data.get("config"), "config").items():
+        remember(name, text)  # earlier versions did not mask all secrets, and problems can repeat them
+    stored = checked(list, data.get("phases"), "phases")
+    if len(stored) > _MOST_PHASES:
+        raise InvalidFieldError(f"are too many; the limit is {_MOST_PHASES}", "phases")
+    phases = tuple(checked(summary_from_json, phase, "phases", place) for place, phase in enumerate(stored))
+    return made_of(Document, data, **(with_problems(data, phases) if schema == 1 else {"phases": phases}))

@@ -1,20 +1,213 @@
-"""Creates the files of a run, and checks beforehand that they can be written. Errors are one line."""
+"""Creates the files of a run, and checks beforehand that they can be written. Errors are one line.
+
+An earlier file stays until its successor is complete. A result that cannot be written is saved in another place.
+"""
 
 from __future__ import annotations
 
 import errno
 import os
-from contextlib import contextmanager
+import shutil
+import stat
+import tempfile
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, TextIO
 
+from ycsbpy.config.user_folders import state_folder
 from ycsbpy.config.values import printable
 from ycsbpy.errors import RunError, UsageError
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable, Iterable, Iterator
 
-__all__ = ["check_file", "check_prefix", "open_for_writing", "write_file"]
+__all__ = [
+    "GrowingFiles",
+    "check_file",
+    "check_prefix",
+    "check_writable",
+    "is_private",
+    "is_stream",
+    "open_for_writing",
+    "replacing",
+    "spare_folders",
+    "write_file",
+    "write_somewhere",
+    "write_whole",
+]
+
+
+class Successor:
+    """The next content of a file. Write it to ``path``, and then call ``complete`` or ``discard``. Raises ``OSError``.
+
+    ``path`` is the file itself if that cannot be replaced, such as a pipe. So it is for a file that is ``growing``
+    during a run and has no earlier content: others can then follow it.
+    """
+
+    def __init__(self, path: str, *, private: bool = False, growing: bool = False) -> None:
+        self.path = self._target = _expanded(path)
+        if is_stream(path):
+            return
+        target = Path(os.path.realpath(self.path))  # a link stays a link
+        earlier = target.stat() if os.path.lexists(target) else None
+        if growing and (earlier is None or not earlier.st_size):
+            return
+        mode = (0o666 if earlier is None else earlier.st_mode & 0o666 | 0o200) & (0o600 if private else 0o666)
+        partial = target.with_name(f"{target.name[:50]}.{os.urandom(4).hex()}.partial")
+        try:
+            partial.touch(mode, exist_ok=False)
+        except OSError as error:
+            if error.errno not in (errno.EACCES, errno.EROFS) or not os.access(target, os.W_OK):
+                raise
+        else:  # otherwise the file can be written, but not its folder
+            self.path, self._target = partial, target
+        if earlier is not None:
+            with suppress(OSError):  # not all file systems have modes
+                self.path.chmod(mode)
+
+    def complete(self) -> None:
+        """Replace the earlier file."""
+        if self.path == self._target:
+            return
+        with self.path.open("ab") as file:
+            os.fsync(file.fileno())  # some file systems report a full disk only now
+        try:
+            self.path.replace(self._target)
+        except OSError as error:
+            if error.errno != errno.EBUSY:
+                raise
+            shutil.copy(self.path, self._target)  # a single file that is mounted into a container
+            self.path.unlink()
+        self.path = self._target
+
+    def discard(self) -> None:
+        """Keep the earlier file. Does nothing after ``complete``."""
+        if self.path != self._target:
+            with suppress(OSError):
+                self.path.unlink()
+
+
+class GrowingFiles:
+    """Files that are written while a phase runs. Until ``complete``, each has another name if an earlier file has its
+    own."""
+
+    def __init__(self) -> None:
+        self._successors: dict[str, Successor] = {}
+
+    def add(self, path: str) -> str:
+        """Return where to write this file. Raises ``UsageError``."""
+        with _checked(path):
+            self._successors[path] = Successor(path, growing=True)
+        return str(self._successors[path].path)
+
+    def complete(self) -> None:
+        """Replace the earlier files. Raises ``RunError``."""
+        for path, successor in self._successors.items():
+            try:
+                successor.complete()
+            except OSError as error:
+                raise RunError(f"{successor.path}: cannot replace {printable(path)}: {error.strerror}") from error
+
+    def discard(self) -> None:
+        """Keep the earlier files."""
+        for successor in self._successors.values():
+            successor.discard()
+
+
+@contextmanager
+def replacing(path: str, *, private: bool = False) -> Iterator[Path]:
+    """Provide the place for a file's next content, which replaces it if the block succeeds. Raises ``RunError``."""
+    try:
+        successor = Successor(path, private=private)
+        try:
+            yield successor.path
+            successor.complete()
+        finally:
+            successor.discard()
+    except OSError as error:
+        raise RunError(f"{printable(path)}: cannot be written: {error.strerror or error}") from error
+
+
+def write_whole(path: str, parts: Iterable[str], *, private: bool) -> None:
+    """Write a file completely or not at all, unless it is a pipe or a device.
+
+    Raises ``RunError`` if it cannot be written.
+
+    Use ``private`` if secrets were masked. Then only the owner can read the file, because it may contain other secrets
+    that were not recognised.
+    """
+    with replacing(path, private=private) as new, new.open("w", encoding="utf-8", errors="replace") as file:
+        file.writelines(parts)  # arguments in them may contain any bytes
+
+
+def write_file(path: str, text: str, *, private: bool = False) -> None:
+    """Write the result of long work: ``write_whole`` with ``write_somewhere``."""
+    write_somewhere(path, lambda place: write_whole(place, [text], private=private))
+
+
+def write_somewhere(path: str, write: Callable[[str], object]) -> None:
+    """Call ``write(path)``. If it raises ``RunError``, for example because the disk is full, write the file in another
+    place, and raise a ``RunError`` that says where."""
+    try:
+        write(path)
+    except RunError as error:
+        if isinstance(error.__cause__, BrokenPipeError):  # the reader has seen enough
+            raise
+        for folder in spare_folders("ycsbpy.saved-"):
+            place = folder / Path(path).name
+            try:
+                write(str(place))
+            except RunError:
+                shutil.rmtree(folder, ignore_errors=True)
+            else:
+                raise RunError(f"{error}; saved as {place} instead") from error
+        raise
+
+
+def spare_folders(prefix: str) -> Iterator[Path]:
+    """Create private folders one by one, in places that are often on different disks."""
+    with suppress(OSError):
+        state_folder().mkdir(0o700, parents=True, exist_ok=True)
+    for parent in (state_folder(), None, "/var/tmp", "/dev/shm"):  # noqa: S108  mkdtemp is safe there
+        with suppress(OSError):
+            yield Path(tempfile.mkdtemp(prefix=prefix, dir=parent))
+
+
+def is_stream(path: str) -> bool:
+    """Whether a new file must not replace this one: it is no regular file, or is open, like ``/dev/stdout``."""
+    target = _expanded(path)
+    with suppress(OSError):  # the attempt to write says what is wrong
+        if not stat.S_ISREG(target.stat().st_mode):
+            return True
+        while not target.parent.samefile("/dev/fd"):
+            target = target.parent / target.readlink()
+        return True
+    return False
+
+
+def is_private(path: str) -> bool:
+    """Whether fewer people can read this file than a new one."""
+    umask = os.umask(0o077)
+    os.umask(umask)
+    with suppress(OSError):
+        mode = _expanded(path).stat().st_mode
+        return stat.S_ISREG(mode) and bool(0o044 & ~umask & ~mode)
+    return False
+
+
+def _expanded(path: str) -> Path:
+    with suppress(RuntimeError):  # there is no such user, so ~ is part of the name
+        return Path(path).expanduser()
+    return Path(path)
+
+
+def check_writable(path: str) -> None:
+    """Check before a run that its report can be written. Raises ``UsageError`` if not."""
+    with _checked(path):
+        if is_stream(path):
+            check_file(path)
+        _expanded(path).exists()  # raises if the name is too long
+        Successor(path).discard()
 
 
 def check_file(path: str) -> None:
@@ -53,11 +246,3 @@ def check_prefix(prefix: str) -> None:
         raise UsageError(f"{printable(prefix)}: cannot be written: {error}") from error
     if not exists:
         raise UsageError(f"{printable(prefix)}: cannot be written: there is no folder {printable(str(folder))}")
-
-
-def write_file(path: str, text: str) -> None:
-    """Write a file after a run. Raises ``RunError`` if this fails. Arguments in the text may contain any bytes."""
-    try:
-        Path(path).expanduser().write_text(text, encoding="utf-8", errors="replace")
-    except OSError as error:
-        raise RunError(f"{printable(path)}: could not be written: {error.strerror}") from error

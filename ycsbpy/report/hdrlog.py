@@ -13,18 +13,17 @@ from __future__ import annotations
 import time
 from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime
-from pathlib import Path
 from typing import TYPE_CHECKING, TextIO
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.errors import RunError
+from ycsbpy.errors import RunError, UsageError
 from ycsbpy.measure.histogram import encode
 from ycsbpy.measure.summary import INTENDED, TOTAL, with_inner
 from ycsbpy.report.files import check_prefix, open_for_writing
 from ycsbpy.report.styles import java_name
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Mapping
+    from collections.abc import Callable, Iterable, Iterator, Mapping
 
     from ycsbpy._native.recording import LatencyCounts
     from ycsbpy.measure.summary import Series
@@ -61,6 +60,8 @@ class _Log:
                 self._put(name, _interval(start_ns, end_ns, counts))
         except OSError as error:
             self._problem = error
+        except UsageError as error:  # the file of a new series cannot be created
+            self._problem = OSError(0, str(error))
 
     def _put(self, name: str, line: str) -> None:
         raise NotImplementedError
@@ -101,10 +102,11 @@ class IntervalLog(_Log):
 class SeriesLogs(_Log):
     """One log per series without tags, ``<prefix>READ.hdr``, with the series of Java YCSB."""
 
-    def __init__(self, prefix: str) -> None:
-        """Raises ``UsageError`` if files with this prefix cannot be written."""
+    def __init__(self, prefix: str, place: Callable[[str], str] = str) -> None:
+        """``place`` says where to write a file. Raises ``UsageError`` if files with this prefix cannot be written."""
         super().__init__()
         self._prefix = prefix
+        self._place = place
         self._files: dict[str, TextIO] = {}
         check_prefix(prefix)
 
@@ -117,7 +119,7 @@ class SeriesLogs(_Log):
         name = java_name(name)
         file = self._files.get(name)
         if file is None:
-            file = self._files[name] = Path(f"{self._prefix}{name}.hdr").expanduser().open("w", encoding="utf-8")
+            file = self._files[name] = open_for_writing(self._place(f"{self._prefix}{name}.hdr"))
             file.write(_head(name, self._started_ns))
         file.write(line + "\n")
         file.flush()

@@ -3,17 +3,19 @@ afterwards."""
 
 from __future__ import annotations
 
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING
+from functools import partial
+from typing import TYPE_CHECKING, TypeVar
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import RunError
 from ycsbpy.history.recorder import HistoryFile
 from ycsbpy.measure.sinks import Sinks
 from ycsbpy.measure.summary import with_inner
+from ycsbpy.ops import KIND_NAMES
 from ycsbpy.report.exporters import exported
-from ycsbpy.report.files import check_file, check_prefix, open_for_writing, write_file
+from ycsbpy.report.files import GrowingFiles, check_file, check_prefix, open_for_writing, write_file
 from ycsbpy.report.hdrlog import IntervalLog, SeriesLogs
 from ycsbpy.report.rawlines import RawLines
 from ycsbpy.report.spectrum import go_ycsb_spectrum, hgrm, write_spectra
@@ -21,13 +23,15 @@ from ycsbpy.report.styles import as_go_ycsb_names
 from ycsbpy.report.text import summary_table
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable, Iterator, Sequence
 
     from ycsbpy.config import Latency, OutputSettings
     from ycsbpy.measure.sinks import WindowSink
     from ycsbpy.measure.summary import Series, Summary
 
 __all__ = ["Finished", "Recording", "check_outputs", "final_figures", "recording"]
+
+_Writer = TypeVar("_Writer", bound=IntervalLog | SeriesLogs | HistoryFile | RawLines)
 
 _WORTH_SAYING_NS = 50_000_000
 
@@ -54,45 +58,51 @@ def check_outputs(settings: OutputSettings) -> None:
 class Recording:
     """The open files of one phase."""
 
-    def __init__(self, settings: OutputSettings, show: Latency) -> None:
+    def __init__(self, settings: OutputSettings, show: Latency, names: Sequence[str] = KIND_NAMES) -> None:
         self._settings = settings
         self._show = show
-        self._stack = ExitStack()
+        self._open: list[tuple[Callable[[], None], GrowingFiles]] = []
         self._raw: RawLines | None = None
         self.history: HistoryFile | None = None
         sinks: list[WindowSink] = []
-        with ExitStack() as stack:
-            if settings.tables_file:
-                open_for_writing(settings.tables_file).close()
-            if settings.write_log:
-                open_for_writing(settings.write_log).close()
+        try:
             if settings.hlog:
-                sinks.append(_closing(stack, IntervalLog(settings.hlog)))
-            if settings.logs is not None:
-                sinks.append(_closing(stack, SeriesLogs(settings.logs)))
-            if settings.history:
-                self.history = HistoryFile(settings.history, open_for_writing(settings.history))
-                stack.callback(self.history.close)
+                sinks.append(self._opened(lambda files: IntervalLog(files.add(settings.hlog))))
+            if (prefix := settings.logs) is not None:
+                sinks.append(self._opened(lambda files: SeriesLogs(prefix, files.add)))
+            if path := settings.history:
+                self.history = self._opened(lambda files: HistoryFile(path, open_for_writing(files.add(path))))
             if settings.raw:
-                self._raw = RawLines(settings.raw_file, as_go_ycsb=settings.as_go_ycsb)
-                stack.callback(self._raw.close)
-            self._stack = stack.pop_all()
+                lines = partial(RawLines, as_go_ycsb=settings.as_go_ycsb, names=names)
+                self._raw = self._opened(lambda files: lines(settings.raw_file and files.add(settings.raw_file)))
+        except BaseException:
+            self.close()
+            raise
         queue = self._raw.queue if self._raw is not None else None
         self.sinks = Sinks(queue, tuple(sinks), samples_inner=settings.as_go_ycsb)
+
+    def _opened(self, make: Callable[[GrowingFiles], _Writer]) -> _Writer:
+        files = GrowingFiles()
+        writer = make(files)
+        self._open.append((writer.close, files))
+        return writer
 
     def finish(self, summary: Summary) -> Finished:
         """Write the files that need the results of the whole phase, and close all files. Errors are returned, not
         raised, so that the result of the run is not lost."""
         done = Finished()
+        while self._open:
+            close, files = self._open.pop()
+            try:
+                close()
+                files.complete()
+            except RunError as error:
+                done.problems.append(str(error))
         for write in (self._write_spectra, self._write_tables):
             try:
                 write(summary, done)
             except RunError as error:
                 done.problems.append(str(error))
-        try:
-            self.close()
-        except RunError as error:
-            done.problems.append(str(error))
         if self._raw is not None and self._raw.held_up_ns > _WORTH_SAYING_NS:
             seconds = self._raw.held_up_ns / NS_PER_SECOND
             done.warnings.append(
@@ -119,8 +129,12 @@ class Recording:
             self._raw.give_up()
 
     def close(self) -> None:
-        """Close all files. Can be called more than once. Raises ``RunError`` if a file could not be written."""
-        self._stack.close()
+        """Close the files that ``finish`` has not completed, and keep the earlier ones."""
+        while self._open:
+            close, files = self._open.pop()
+            with suppress(RunError):  # a more important exception is being raised
+                close()
+            files.discard()
 
     def _series(self, summary: Summary) -> dict[str, Series]:
         series = with_inner(summary.series, summary.inner)
@@ -128,17 +142,15 @@ class Recording:
 
 
 @contextmanager
-def recording(settings: OutputSettings, show: Latency) -> Iterator[Recording]:
+def recording(settings: OutputSettings, show: Latency, names: Sequence[str] = KIND_NAMES) -> Iterator[Recording]:
     """Open the files of a phase, and always close them at the end. Raises ``UsageError`` if a file cannot be
     written."""
     check_outputs(settings)
-    made = Recording(settings, show)
+    made = Recording(settings, show, names)
     try:
         yield made
     finally:
-        # ``finish`` has reported the error. If it was not called, a more important exception is being raised.
-        with suppress(RunError):
-            made.close()
+        made.close()
 
 
 def final_figures(settings: OutputSettings, summary: Summary, show: Latency) -> str:
@@ -146,8 +158,3 @@ def final_figures(settings: OutputSettings, summary: Summary, show: Latency) -> 
     if settings.exporter != "none":
         return exported(settings.exporter, summary, show, settings.percentiles)
     return "".join(f"{line}\n" for line in summary_table(summary, show, settings))
-
-
-def _closing(stack: ExitStack, log: IntervalLog | SeriesLogs) -> WindowSink:
-    stack.callback(log.close)
-    return log

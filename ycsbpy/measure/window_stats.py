@@ -1,0 +1,98 @@
+"""The windows in reports of schema 1. They have a count, a mean and six percentiles instead of each histogram."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any, cast
+
+from ycsbpy.errors import UsageError
+from ycsbpy.measure.known_fields import checked, plain
+from ycsbpy.measure.summary import INTENDED, TOTAL, LatencyStats
+from ycsbpy.measure.windows import Window, WindowSeries
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from ycsbpy._native.recording import CoarseCounts
+
+__all__ = ["WindowStats"]
+
+
+class WindowStats(Window):
+    """A window without histograms. ``stats`` has the service times of each series, and the response times under
+    ``Intended-<series>``."""
+
+    has_histograms = False
+    stats: Mapping[str, LatencyStats]
+
+    def __init__(self, start_ns: int, end_ns: int, stats: Mapping[str, LatencyStats]) -> None:
+        object.__setattr__(self, "stats", stats)
+        names = (name for name in stats if name != TOTAL and not name.startswith(INTENDED))
+        super().__init__(start_ns, end_ns, {name: self._series(name) for name in names})
+
+    def get(self, name: str = TOTAL) -> WindowSeries | None:
+        """See ``Window``."""
+        return self._series(name) if name in self.stats else None
+
+    def until(self, other: Window) -> Window:
+        """Join this window and a later one. Each percentile is the higher of the two, which is an upper bound."""
+        assert isinstance(other, WindowStats)
+        both = {name: _joined(self.stats[name], stats) for name, stats in other.stats.items() if name in self.stats}
+        return WindowStats(self.start_ns, other.end_ns, {**self.stats, **other.stats, **both})
+
+    def to_json(self) -> list[Any]:
+        """Return ``[start, end, {series: figures}]``."""
+        return [self.start_ns, self.end_ns, plain(self.stats)]
+
+    @classmethod
+    def from_json(cls, data: Sequence[Any]) -> Window:
+        """The reverse of ``to_json``. Raises ``ValueError`` if the data is invalid."""
+        return cls(*checked(tuple[int, int, dict[str, LatencyStats]], data))
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return WindowStats, (self.start_ns, self.end_ns, self.stats)
+
+    def _series(self, name: str) -> WindowSeries:
+        stored = (self.stats[key] for key in (name, INTENDED + name) if key in self.stats)
+        return WindowSeries(*(cast("CoarseCounts", _Figures(stats)) for stats in stored))
+
+
+@dataclass(frozen=True, slots=True)
+class _Figures:
+    """Answers those questions to ``CoarseCounts`` that need no histogram."""
+
+    stats: LatencyStats
+
+    @property
+    def total(self) -> int:
+        return self.stats.count
+
+    @property
+    def sum_ns(self) -> int:
+        return round(self.stats.mean_ns * self.stats.count)
+
+    @property
+    def max_ns(self) -> int:
+        return self.stats.max_ns
+
+    def value_at_percentile(self, percentile: float) -> int:
+        if percentile not in self.stats.percentiles_ns:
+            raise _not_stored(f"p{percentile:g}")
+        return self.stats.percentiles_ns[percentile]
+
+    def at_or_below(self, value_ns: int) -> int:
+        raise _not_stored("the share of slow operations")
+
+    def __add__(self, other: _Figures) -> _Figures:
+        return _Figures(_joined(self.stats, other.stats))
+
+
+def _joined(one: LatencyStats, other: LatencyStats) -> LatencyStats:
+    count = one.count + other.count
+    mean_ns = (one.mean_ns * one.count + other.mean_ns * other.count) / max(1, count)
+    highest = {rank: max(ns, other.percentiles_ns.get(rank, other.max_ns)) for rank, ns in one.percentiles_ns.items()}
+    return LatencyStats(count, mean_ns, min(one.min_ns, other.min_ns), max(one.max_ns, other.max_ns), highest)
+
+
+def _not_stored(what: str) -> UsageError:
+    return UsageError(f"{what} of a second cannot be computed: a report of schema 1 has no histograms for each second")

@@ -1,0 +1,64 @@
+"""Finds the problems of a report of schema 1, which did not store them. Without them, a failed run would look good."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING, Any
+
+from ycsbpy.config.properties import PROPERTY_TABLE
+from ycsbpy.config.values import AllowedErrors
+from ycsbpy.errors import DataIntegrityError, Interrupted, RunError
+from ycsbpy.measure.known_fields import checked
+from ycsbpy.measure.problems import TARGET_MISSED, Problem, worst_first
+from ycsbpy.wording import per_second
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping, Sequence
+
+    from ycsbpy.measure.summary import Summary
+
+__all__ = ["OLD_REPORT", "with_problems"]
+
+OLD_REPORT = Problem(
+    "Old report",
+    "schema 1 has no histograms for each second, no figures of stores and no events, so intervals of percentiles and "
+    "the recovery from faults cannot be computed; where seconds are joined, the highest percentile is shown",
+)
+
+_LATE_SHARE, _LATE_S = 0.02, 0.1
+
+
+def with_problems(data: Mapping[str, Any], phases: Sequence[Summary]) -> dict[str, Any]:
+    """The fields ``phases`` and ``problems`` of the document. Its exit code is the one that the command had."""
+    text = checked(dict[str, str], data.get("everything"), "everything").get("allowerrors", "0")
+    allowed = checked(PROPERTY_TABLE["allowerrors"].parse, text, "everything", "allowerrors")
+    assert isinstance(allowed, AllowedErrors)
+    files = checked(list[str], data.get("problems", []), "problems")
+    problems = [Problem("File not written", reason, RunError.exit_code) for reason in files]
+    if not phases:
+        problems.append(Problem("Interrupted", "nothing was measured yet", Interrupted.exit_code))
+    return {
+        "phases": tuple(replace(phase, problems=worst_first(_problems(phase, allowed))) for phase in phases),
+        "problems": (*problems, OLD_REPORT),
+    }
+
+
+def _problems(phase: Summary, allowed: AllowedErrors) -> Iterator[Problem]:
+    ended = phase.accounting
+    if phase.integrity_violations:
+        text = f"{phase.integrity_violations:,} reads returned wrong data; the first: {phase.integrity_example}"
+        yield Problem("Wrong data", text, DataIntegrityError.exit_code)
+    if phase.stopped_by == "interrupt":
+        yield Problem("Interrupted", "the figures cover only the time before the interruption", Interrupted.exit_code)
+    if not allowed.allows(ended.failed + ended.unknown, ended.done):
+        text = f"{ended.failed:,} of {ended.done:,}, and {ended.unknown:,} with an unknown outcome"
+        yield Problem("Operations failed", text, RunError.exit_code)
+    if ended.not_found:
+        yield Problem("Records not found", f"{ended.not_found:,} of {ended.done:,} operations found no record")
+    if phase.target and phase.elapsed_ns:
+        records = ended.done * phase.batch
+        late_s = phase.seconds - records / phase.target - phase.last_service_ns / 1e9
+        if late_s > max(_LATE_S, _LATE_SHARE * phase.seconds):
+            yield Problem(
+                TARGET_MISSED, f"{per_second(records / phase.seconds)} of {per_second(phase.target)} a second"
+            )

@@ -1,0 +1,113 @@
+"""Converts the summary of a phase to JSON and back. Most fields need nothing here: see ``measure.known_fields``."""
+
+from __future__ import annotations
+
+from dataclasses import astuple
+from typing import TYPE_CHECKING, Any
+
+from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.measure.histogram import decode, encode
+from ycsbpy.measure.known_fields import InvalidFieldError, checked, declare, made_of, plain, plain_fields
+from ycsbpy.measure.objectives import Objective, Verdict
+from ycsbpy.measure.recovery import Recovery
+from ycsbpy.measure.summary import TOTAL, LatencyStats, Series, Summary
+from ycsbpy.measure.window_stats import WindowStats
+from ycsbpy.measure.windows import Window, WindowLog
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping, Sequence
+
+    from ycsbpy._native.recording import LatencyCounts
+
+__all__ = ["check_figures", "summary_from_json", "summary_to_json"]
+
+declare(Recovery, Verdict, Window)
+
+_MOST_SERIES = 2048
+"""Each takes half a megabyte of memory, however short its text is."""
+_LONGEST_NS = 10 * 366 * 86_400 * NS_PER_SECOND
+
+
+def summary_to_json(summary: Summary) -> dict[str, Any]:
+    """Convert a summary. ``throughput`` and ``is_limit`` are derived, for readers without ycsbpy."""
+    load = summary.client_load
+    return plain_fields(
+        summary,
+        series={name: _series_to_json(series) for name, series in summary.series.items()},
+        inner={name: _series_to_json(series) for name, series in summary.inner.items()},
+        objectives=[plain_fields(verdict, objective=str(verdict.objective)) for verdict in summary.objectives],
+        client_load=None if load is None else plain_fields(load, is_limit=load.is_limit),
+        throughput=summary.throughput,
+    )
+
+
+def summary_from_json(data: Mapping[str, Any]) -> Summary:
+    """The reverse of ``summary_to_json``. Raises ``InvalidFieldError``."""
+    data = checked(dict, data)
+    return made_of(
+        Summary,
+        data,
+        series=checked(_all_series, data.get("series"), "series"),
+        inner=checked(_all_series, data.get("inner", {}), "inner"),
+        objectives=checked(_verdicts, data.get("objectives", []), "objectives"),
+        windows=checked(_windows, data.get("windows", []), "windows"),
+    )
+
+
+def check_figures(summary: Summary) -> None:
+    """Raise ``InvalidFieldError`` for what no run can have measured."""
+    possible = {
+        "phase": summary.phase in ("load", "warmup", "run"),
+        "started_wall_ns": 0 <= summary.started_wall_ns < 2**63,
+        "elapsed_ns": 0 <= summary.elapsed_ns <= _LONGEST_NS,
+        "clients": summary.clients > 0,
+        "batch": summary.batch > 0,
+        "target": (summary.target or 0) >= 0,
+        "accounting": min(astuple(summary.accounting)) >= 0,
+        "series": TOTAL in summary.series or not summary.accounting.ok,
+    }
+    for name, is_possible in possible.items():
+        if not is_possible:
+            raise InvalidFieldError("has an impossible value", name)
+
+
+def _verdicts(data: object) -> tuple[Verdict, ...]:
+    return tuple(made_of(Verdict, one, objective=Objective.parse(one["objective"])) for one in checked(list, data))
+
+
+def _windows(data: list[Any]) -> Sequence[Window]:
+    """A long run has many windows, so they are kept in a temporary file if possible."""
+    kind = WindowStats if checked(list, data) and len(data[0]) == 3 else Window
+
+    def each() -> Iterator[Window]:
+        for place, stored in enumerate(data):
+            window = checked(kind, stored, place)
+            if not 0 <= window.start_ns <= window.end_ns <= _LONGEST_NS:
+                raise InvalidFieldError("has impossible times", place)
+            yield window
+
+    return log if kind is Window and not (log := WindowLog(each())).problem else tuple(each())
+
+
+def _series_to_json(series: Series) -> dict[str, Any]:
+    return {
+        name: {**plain(LatencyStats.quick(counts)), "sum_ns": counts.sum_ns, "histogram": encode(counts)}
+        for name, counts in (("service", series.service), ("response", series.response))
+        if counts is not None
+    }
+
+
+def _all_series(data: dict[str, Any]) -> dict[str, Series]:
+    if len(checked(dict, data)) > _MOST_SERIES:
+        raise InvalidFieldError(f"are too many; the limit is {_MOST_SERIES:,}")
+    return {checked(str, name): checked(_series, series, name) for name, series in data.items()}
+
+
+def _series(data: Mapping[str, Any]) -> Series:
+    response = checked(_counts, data["response"], "response") if "response" in data else None
+    return Series(checked(_counts, data["service"], "service"), response)
+
+
+def _counts(data: Mapping[str, Any]) -> LatencyCounts:
+    exact = {name: checked(int, data[name], name) for name in ("sum_ns", "min_ns", "max_ns")}
+    return decode(checked(str, data["histogram"], "histogram"), **exact)
