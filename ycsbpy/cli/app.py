@@ -108,7 +108,12 @@ class LazyGroup(click.Group):
             from ycsbpy.errors import did_you_mean
 
             ctx.fail(f'unknown command "{args[0]}"{did_you_mean(args[0], COMMANDS)}')
-        return super().resolve_command(ctx, args)
+        name, command, rest = super().resolve_command(ctx, args)
+        flags = {flag for parameter in command.params for flag in parameter.opts} if command else set()
+        for word in (word.partition("=")[0] for word in rest if not ctx.resilient_parsing):
+            if word.startswith("-") and f"-{word}" in flags:  # Java YCSB's flags have one dash
+                ctx.fail(f'unknown flag "{word}"; did you mean "-{word}"?')
+        return name, command, rest
 
     def invoke(self, ctx: click.Context) -> Any:
         try:

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from ycsbpy.cli import complete_words
+from ycsbpy.cli.time_flags import TimeRange
 from ycsbpy.cli.userfile import user_file
 from ycsbpy.cli.variables import SharedOption, WordsOption, placed
 from ycsbpy.errors import ClusterError, UsageError
@@ -86,6 +87,8 @@ class BenchArguments:
     html_file: str = ""
     user_file: Path | None = None
     """The user's own properties file, which has the lowest rank."""
+    as_go_ycsb: bool = False
+    """Whether the program was started through a link named ``go-ycsb``."""
 
     def config(self) -> Config:
         """Read the files and build the configuration. Raises ``UsageError`` for invalid input."""
@@ -94,7 +97,9 @@ class BenchArguments:
 
         arguments = (self.property_files, self.properties, self.flags)
         extra = driver_properties(self.database, written_value("tikv.driver", *arguments, user_file=self.user_file))
-        return load_config(*arguments, user_file=self.user_file, lenient=self.lenient, extra=extra)
+        return load_config(
+            *arguments, user_file=self.user_file, lenient=self.lenient, extra=extra, as_go_ycsb=self.as_go_ycsb
+        )
 
 
 def record_options(command: Callable[..., None]) -> Callable[..., None]:
@@ -155,7 +160,8 @@ def record_options(command: Callable[..., None]) -> Callable[..., None]:
         if ignore_manifest:
             flags["ignoremanifest"] = placed("ignore_manifest", "true")
         arguments = BenchArguments(database, property_files, properties, flags, lenient, user_file=user_file())
-        command(arguments, **rest)
+        as_go_ycsb = click.get_current_context().find_root().info_name == "go-ycsb"
+        command(replace(arguments, as_go_ycsb=as_go_ycsb), **rest)
 
     return wrapped
 
@@ -200,6 +206,12 @@ def bench_options(command: Callable[..., None]) -> Callable[..., None]:
         help="Operations per second of all clients together. [default: no limit]",
     )
     @click.option(
+        "--duration",
+        cls=SharedOption,
+        metavar="TIME",
+        help="End after this time, such as 30s or 5m, instead of after the operationcount of a file.",
+    )
+    @click.option(
         "--stages",
         cls=SharedOption,
         metavar="LENGTH:RATE,…",
@@ -217,9 +229,7 @@ def bench_options(command: Callable[..., None]) -> Callable[..., None]:
         metavar="NAME",
         help="Send late operations at once (burst), at twice the rate (paced), or drop them (none). [default: burst]",
     )
-    @click.option(
-        "--interval", cls=SharedOption, metavar="SECONDS", help="Seconds between interval reports. [default: 10]"
-    )
+    @click.option("--interval", cls=SharedOption, metavar="TIME", help="Time between interval reports. [default: 10s]")
     @click.option(
         "--seed",
         cls=SharedOption,
@@ -261,7 +271,7 @@ def bench_options(command: Callable[..., None]) -> Callable[..., None]:
     @click.option(
         "--give-up-after",
         cls=SharedOption,
-        metavar="SECONDS",
+        metavar="TIME",
         help="Stop after this time without a successful operation; 0 for never. [default: 60]",
     )
     @click.option(
@@ -438,7 +448,7 @@ def playground_options(command: Callable[..., None]) -> Callable[..., None]:
                          help="Configuration file for TiKV; overrides our defaults."),
             click.option("--data-dir", type=PATH, metavar="DIR", help="Keep the data in this folder for the next "
                                                                       "start."),
-            click.option("--wait", "wait_s", type=click.FloatRange(1.0), default=120.0, metavar="S", show_default=True,
+            click.option("--wait", "wait_s", type=TimeRange(1.0), default=120.0, show_default=True,
                          help="Time limit for the start."),
         ]
     ):  # fmt: skip

@@ -36,7 +36,7 @@ MEASUREMENT_PROPERTIES = (
     _switch("status", "true", "Print a status line every status.interval seconds.", _JAVA),
     Property(
         "status.interval",
-        Kind.FLOAT,
+        Kind.DURATION,
         "10",
         "Seconds between status lines; 0 means none.",
         _MEASURE,
@@ -78,6 +78,17 @@ MEASUREMENT_PROPERTIES = (
         _MEASURE,
         _GO,
         choices=("plain", "table", "json"),
+    ),
+    Property(
+        "outputprofile",
+        Kind.CHOICE,
+        None,
+        "go-ycsb prints the lines that its scripts expect, whichever keys are used: no Intended- lines, and names such "
+        "as UPDATE_ERROR.",
+        _MEASURE,
+        choices=("ycsb", "go-ycsb"),
+        example="go-ycsb",
+        unset="as profile",
     ),
     Property(
         "exporter",

@@ -69,6 +69,11 @@ def _share(name: str, default: str, meaning: str, tools: tuple[Tool, ...] = _BOT
     return Property(name, Kind.FLOAT, default, meaning, _OPERATIONS, tools, minimum=0, maximum=1)
 
 
+def _weight(name: str, default: str, meaning: str, tools: tuple[Tool, ...] = _BOTH) -> Property:
+    """A part of the mix, which is scaled to a sum of 1."""
+    return Property(name, Kind.FLOAT, default, meaning, _OPERATIONS, tools, minimum=0, maximum=1e12)
+
+
 def _switch(name: str, default: str, meaning: str, section: Section, tools: tuple[Tool, ...] = _BOTH) -> Property:
     return Property(name, Kind.BOOL, default, meaning, section, tools)
 
@@ -270,12 +275,12 @@ _RECORD_PROPERTIES = (
 )
 
 _OPERATION_PROPERTIES = (
-    _share("readproportion", "0.95", "Share of operations that read a record."),
-    _share("updateproportion", "0.05", "Share of operations that update fields of a record."),
-    _share("insertproportion", "0", "Share of operations that insert a new record."),
-    _share("scanproportion", "0", "Share of operations that read several records in key order."),
-    _share("readmodifywriteproportion", "0", "Share of operations that read a record, change it and write it back."),
-    _share("deleteproportion", "0", "Share of operations that delete the oldest remaining record.", ()),
+    _weight("readproportion", "0.95", "Share of operations that read a record."),
+    _weight("updateproportion", "0.05", "Share of operations that update fields of a record."),
+    _weight("insertproportion", "0", "Share of operations that insert a new record."),
+    _weight("scanproportion", "0", "Share of operations that read several records in key order."),
+    _weight("readmodifywriteproportion", "0", "Share of operations that read a record, change it and write it back."),
+    _weight("deleteproportion", "0", "Share of operations that delete the oldest remaining record.", ()),
     _switch("readallfields", "true", "Read all fields of a record; if false, one random field.", _OPERATIONS),
     _switch(
         "readallfieldsbyname",
@@ -359,7 +364,7 @@ _RUN_PROPERTIES = (
         _RUN,
         _BOTH,
         minimum=1,
-        maximum=1_000_000,
+        maximum=100_000,
         flag="--threads",
     ),
     *RATE_PROPERTIES,
@@ -378,17 +383,18 @@ _RUN_PROPERTIES = (
     ),
     Property(
         "maxexecutiontime",
-        Kind.FLOAT,
+        Kind.DURATION,
         "0",
-        "Seconds after which a phase ends; 0 means no limit.",
+        "Time after which a phase ends; 0 means no limit. The flag also overrides the operationcount of files.",
         _RUN,
         _BOTH,
+        flag="--duration",
         minimum=0,
         maximum=1e9,
     ),
     Property(
         "warmuptime",
-        Kind.FLOAT,
+        Kind.DURATION,
         "0",
         "Seconds of warm-up before a run, with the same operations and rate, that are not measured. A load has no "
         "warm-up.",
@@ -440,7 +446,7 @@ _RUN_PROPERTIES = (
     ),
     Property(
         "giveupafter",
-        Kind.FLOAT,
+        Kind.DURATION,
         "60",
         "A phase ends with exit code 1 after this many seconds without a successful operation; 0 means never.",
         _RUN,
@@ -472,7 +478,7 @@ _RUN_PROPERTIES = (
     ),
     Property(
         "core_workload_insertion_retry_interval",
-        Kind.FLOAT,
+        Kind.DURATION,
         "3",
         "Seconds before each retry, varied randomly by 20 %.",
         _RUN,

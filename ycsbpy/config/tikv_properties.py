@@ -131,7 +131,7 @@ TIKV_PROPERTIES = (
     ),
     Property(
         "tikv.timeout",
-        Kind.FLOAT,
+        Kind.DURATION,
         "20",
         "Time limit of one operation in seconds, including retries. A write that exceeds it counts as unknown.",
         _TIKV,
@@ -141,7 +141,7 @@ TIKV_PROPERTIES = (
     ),
     Property(
         "tikv.ttl",
-        Kind.INT,
+        Kind.SECONDS,
         "0",
         "Seconds after which written data expire; 0 means never. The cluster must use V1TTL or V2.",
         _TIKV,
