@@ -27,6 +27,7 @@ cdef extern from "generators/rng.hpp" namespace "ycsbpy" nogil:
 
 cdef extern from "generators/operation.hpp" namespace "ycsbpy" nogil:
     const size_t kOpKinds
+    const uint64_t kAbsent
 
     cdef enum class OpKind(uint8_t):
         read
@@ -109,6 +110,32 @@ cdef extern from "generators/workload_spec.hpp" namespace "ycsbpy" nogil:
         string keyprefix
         KeyOrder key_order
         bool go_ycsb_values
+        double zipfian_exponent
+        double absentreadfraction
+        bool blindupdates
+        uint64_t minkeylength
+        uint64_t maxkeylength
+        bool zipfian_key_lengths
+
+    const uint64_t kMaxRecords
+    const uint64_t kMaxFieldLength
+
+
+cdef extern from "generators/draws.hpp" namespace "ycsbpy" nogil:
+    const double kMaxExponent
+
+    cdef cppclass ZipfCache:
+        pass
+
+    cdef cppclass CxxDraws "ycsbpy::Draws":
+        void start(uint64_t, Domain, uint64_t)
+        uint64_t word()
+        double random()
+        uint64_t uniform(uint64_t)
+        size_t weighted(const vector[double]&)
+        uint64_t zipfian(ZipfCache&, uint64_t, double, bool)
+        uint64_t hotspot(uint64_t, double, double)
+        void fill(char*, size_t)
 
 
 cdef extern from "generators/key_names.hpp" namespace "ycsbpy" nogil:
@@ -149,6 +176,7 @@ cdef extern from "generators/operation_source.hpp" namespace "ycsbpy" nogil:
 
 cdef extern from "generators/values.hpp" namespace "ycsbpy::values" nogil:
     char* fill_deterministic(string_view, string_view, char*, size_t, bool)
+    bool is_deterministic(string_view, string_view, string_view, string&, bool)
 
 
 cdef extern from "generators/digest.hpp" namespace "ycsbpy" nogil:

@@ -36,6 +36,8 @@ from cxx_generators cimport (
     field_length_distribution,
     fill_deterministic,
     header_size,
+    is_deterministic,
+    kAbsent,
     kEmptyRow,
     kOpKinds,
     key_order,
@@ -55,6 +57,7 @@ DOMAIN_LOAD = 1
 DOMAIN_RUN = 2
 DOMAIN_WARMUP = 3
 
+ABSENT = kAbsent
 STAMP_SIZE = kStampSize
 
 LATE_NS = kLateNs
@@ -153,6 +156,12 @@ cdef class OperationSource:
         uint64_t shards=1,
         uint64_t batchsize=1,
         cbool go_ycsb_values=False,
+        double zipfian_exponent=0.99,
+        double absentreadfraction=0,
+        cbool blindupdates=False,
+        uint64_t minkeylength=0,
+        uint64_t maxkeylength=0,
+        str keylengthdistribution not None="uniform",
         **numbers,
     ):
         cdef WorkloadSpec spec
@@ -176,6 +185,13 @@ cdef class OperationSource:
         spec.keyprefix = keyprefix.encode()
         spec.key_order = key_order(view_of(insertorder.encode()))
         spec.go_ycsb_values = go_ycsb_values
+        spec.zipfian_exponent = zipfian_exponent
+        spec.absentreadfraction = absentreadfraction
+        spec.blindupdates = blindupdates
+        spec.minkeylength, spec.maxkeylength = minkeylength, maxkeylength
+        if keylengthdistribution not in ("uniform", "zipfian"):
+            raise ValueError(f'keylengthdistribution: "{keylengthdistribution}" is none of uniform, zipfian')
+        spec.zipfian_key_lengths = keylengthdistribution == "zipfian"
         self._source = make_unique[CxxOperationSource](spec)
         self._one_field = tuple((name,) for name in self._names)
         self._all_fields = self._names if readallfieldsbyname else None
@@ -217,21 +233,25 @@ cdef class OperationSource:
         op.kind = <int> self._drawn.kind
         op.key_number = self._drawn.record
         op.scan_length = self._drawn.scan_length
-        op.key = self._key()
+        op.key = self._key(self._drawn.record)
         if self._drawn.reads:
             op.fields = self._all_fields if self._drawn.read_field < 0 else self._one_field[self._drawn.read_field]
         if self._drawn.values.size() != 0:
             op.values = self._values(op.key)
         return op
 
-    cdef bytes _key(self):
+    def key(self, uint64_t record):
+        self.checked()
+        return self._key(record)
+
+    cdef bytes _key(self, uint64_t record):
         cdef char room[128]
         cdef vector[char] more
         cdef char* out = room
         if self._key_room > sizeof(room):
             more.resize(self._key_room)
             out = more.data()
-        cdef size_t size = dereference(self._source).write_key(self._drawn.record, out)
+        cdef size_t size = dereference(self._source).write_key(record, out)
         return PyBytes_FromStringAndSize(out, size)
 
     cdef dict _values(self, bytes key):
@@ -277,6 +297,13 @@ cdef class OperationSource:
             values[field] = value
         return values
 
+    def is_expected(self, bytes key not None, str field not None, bytes value not None):
+        cdef string room
+        room.resize(self.checked().spec().fieldlength)
+        cdef cbool as_go_ycsb = self.checked().spec().go_ycsb_values
+        cdef bytes name = field.encode()
+        return is_deterministic(view_of(value), view_of(key), view_of(name), room, as_go_ycsb)
+
     def digest(self, int domain, uint64_t first, uint64_t count, cbool row=False):
         cdef Domain which = domain_of(domain)
         cdef unique_ptr[Digester] digester = make_unique[Digester](dereference(self.checked()))
@@ -284,6 +311,9 @@ cdef class OperationSource:
         with nogil:  # safe, because the digester has its own copy of the source
             digest = dereference(digester).run(which, first, count, row)
         return digest
+
+
+include "draws.pxi"
 
 
 def fnv64(uint64_t number):

@@ -34,6 +34,10 @@ class DataChecks {
     /// Check the answer to a read: a value, or null if there is no record.
     [[nodiscard]] Problem problem_of(const Operation& op, Stage stage, std::string_view key,
                                      const std::string_view* value) {
+        if (is_absent(op.record)) [[unlikely]] {
+            const bool is_checked = self()._plan.strict != nullptr || self()._source.spec().dataintegrity;
+            return wrong(noted(key, is_checked && value != nullptr ? "there is a record that was never written" : ""));
+        }
         if (stage == Stage::read && self()._plan.strict != nullptr) {
             return wrong(strictly_checked(op, key, value));  // also finds values that cannot be decoded
         }

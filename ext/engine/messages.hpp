@@ -98,12 +98,26 @@ struct LostStore {
     std::uint64_t operations = 0;  ///< operations that have waited for the store since then
 };
 
-/// What one store answered. `service` is packed (`recording/coarse_counts.hpp`) and has the successful requests;
-/// `failed` counts the others, also if they were repeated.
+/// What one store answered. `service` is packed (`recording/coarse_counts.hpp`) and has the successful requests and
+/// those that got no answer; `failed` counts all but the successful ones, also if they were repeated.
 struct StoreRow {
     std::uint64_t id = 0;
     std::string service;
     std::uint64_t failed = 0;
+};
+
+/// One sum over the operations of a kind (`time_sums.hpp`).
+struct TimeRow {
+    std::uint32_t kind = 0;
+    std::string name;
+    std::uint64_t sum = 0;
+};
+
+/// The first key of a request, and where it was sent.
+struct SentKey {
+    std::string key;
+    std::uint64_t region_id = 0;
+    std::uint64_t store_id = 0;
 };
 
 }  // namespace ycsbpy::engine

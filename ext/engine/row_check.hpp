@@ -46,12 +46,11 @@ namespace ycsbpy::engine {
         if (read_field != kAllFields && static_cast<std::size_t>(read_field) != column) {
             continue;
         }
-        values::fill_deterministic(key, spec.fieldnames[column], expected.data(), expected.size(), spec.go_ycsb_values);
         const auto found = fields.find(static_cast<std::int64_t>(column));
         if (found == fields.end()) {
             return "field " + spec.fieldnames[column] + " is missing";
         }
-        if (found->second != expected) {
+        if (!values::is_deterministic(found->second, key, spec.fieldnames[column], expected, spec.go_ycsb_values)) {
             return "field " + spec.fieldnames[column] + " is not what was written";
         }
     }

@@ -20,7 +20,13 @@ class StoreCounts {
     void answered(std::uint64_t store_id, std::int64_t service_ns) {
         of(store_id).service.record(static_cast<std::uint64_t>(std::max<std::int64_t>(service_ns, 0)));
     }
-    void failed(std::uint64_t store_id) { ++of(store_id).failed; }
+    /// `waited_ns` is how long the client waited in vain for an answer. The store needed at least that long.
+    void failed(std::uint64_t store_id, std::int64_t waited_ns = 0) {
+        ++of(store_id).failed;
+        if (waited_ns > 0) {
+            answered(store_id, waited_ns);
+        }
+    }
 
     /// Add the counts to `all`, and start from zero.
     void move_to(StoreCounts& all) {

@@ -23,10 +23,11 @@ class KeyChooser {
         : _distribution(spec.requestdistribution),
           _places(spec),
           _hashed(_places.count()),
-          _permuted(_places.count()),
           _loaded(spec.insertcount),
           _hot(hot_records(spec)),
           _hot_share(spec.hotspotopnfraction),
+          _exact_zipf(spec.zipfian_exponent),
+          _permuted(permuted_ranks()),
           _exponential(exponential_of(spec)) {}
 
     /// The position for operation `number`. Positions of failed inserts (holes) are drawn again, up to `kTries` times.
@@ -104,13 +105,22 @@ class KeyChooser {
     /// Draw a rank from the exact distribution. Each rank has its own place.
     [[nodiscard]] std::uint64_t scattered(SplitMix64& rng, LiveKeys::Range live) noexcept {
         fit_places(live);
-        return until_live(live, [&] { return _permuted.of(_exact_zipf.rank(rng, _places.count()) - 1); });
+        return until_live(live, [&] {
+            const std::uint64_t rank = _exact_zipf.rank(rng, _places.count()) - 1;
+            return rank < permuted_ranks() ? _permuted.of(rank) : rank;
+        });
+    }
+
+    /// With a chosen exponent, the loaded records have the first ranks. A steep distribution would lose its shape if
+    /// these went to records that are not inserted yet.
+    [[nodiscard]] std::uint64_t permuted_ranks() const noexcept {
+        return _exact_zipf.exponent() == kTheta ? _places.count() : std::max<std::uint64_t>(1, _loaded);
     }
 
     void fit_places(LiveKeys::Range live) noexcept {
         if (_places.fit(live.size())) [[unlikely]] {
             _hashed = Modulo(_places.count());
-            _permuted = Permutation(_places.count());
+            _permuted = Permutation(permuted_ranks());
         }
     }
 
@@ -141,12 +151,12 @@ class KeyChooser {
     RequestDistribution _distribution;
     PopularPlaces _places;
     Modulo _hashed;
-    Permutation _permuted;
     std::uint64_t _loaded;
     std::uint64_t _hot;
     double _hot_share;
     YcsbZipfian _ycsb_zipfian;
     ExactZipf _exact_zipf;
+    Permutation _permuted;
     TruncatedExponential _exponential;
 };
 

@@ -17,6 +17,12 @@ enum class OpKind : std::uint8_t { read = 0, update = 1, insert = 2, scan = 3, r
 inline constexpr std::size_t kOpKinds = 6;
 inline constexpr std::int32_t kAllFields = -1;
 
+/// Added to the number of a record, it stands for a key next to the record's that is never written.
+inline constexpr std::uint64_t kAbsent = std::uint64_t{1} << 63;
+[[nodiscard]] constexpr bool is_absent(std::uint64_t record) noexcept {
+    return record >= kAbsent;
+}
+
 /// A value to write: its field, its length, and the generator state from which its bytes are drawn.
 struct ValuePlan {
     std::uint64_t state;

@@ -16,6 +16,7 @@
 #include <utility>
 
 #include "generators/key_chooser.hpp"
+#include "generators/key_endings.hpp"
 #include "generators/key_names.hpp"
 #include "generators/lengths.hpp"
 #include "generators/live_keys.hpp"
@@ -43,7 +44,8 @@ class OperationSource {
           _chooser(spec),
           _scan_lengths(spec),
           _field_lengths(spec),
-          _names(spec.keyprefix, spec.zeropadding, spec.key_order) {}
+          _names(spec.keyprefix, spec.zeropadding, spec.key_order),
+          _endings(spec) {}
 
     /// Draw operation `number` of a domain. Inserts and deletes of the run and the warm-up advance the shared counters.
     void draw(Domain domain, std::uint64_t number, Operation& op) {
@@ -73,11 +75,12 @@ class OperationSource {
         decide(kind, rng, number, op);
     }
 
-    [[nodiscard]] std::size_t key_room() const noexcept { return _names.room(); }
+    [[nodiscard]] std::size_t key_room() const noexcept { return _names.room() + _endings.room(); }
 
     /// Write a record's key and return its length. `out` must have `key_room()` bytes; all of them may be overwritten.
     [[nodiscard]] std::size_t write_key(std::uint64_t record, char* out) const noexcept {
-        return _names.write(record, out);
+        const std::size_t size = _names.write(record & ~kAbsent, out);
+        return _endings.has_any(record) ? _endings.append(record, out, size) : size;
     }
 
     /// Write exactly `plan.length` bytes and return their end. The key is used only with `dataintegrity`.
@@ -153,7 +156,9 @@ class OperationSource {
             op.read_field = _spec->readallfields ? kAllFields : static_cast<std::int32_t>(any_field(rng));
         }
         if (kind == OpKind::update || kind == OpKind::read_modify_write) {
-            decide_values(rng, _spec->writeallfields, op);
+            decide_values(rng, _spec->writeallfields || _spec->writes_blindly(kind), op);
+        } else if (_spec->absentreadfraction > 0 && kind == OpKind::read) {
+            op.record |= unit(rng.next()) < _spec->absentreadfraction ? kAbsent : 0;
         }
     }
 
@@ -206,6 +211,7 @@ class OperationSource {
     ScanLengths _scan_lengths;
     FieldLengths _field_lengths;
     KeyNames _names;
+    KeyEndings _endings;
 };
 
 }  // namespace ycsbpy

@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
+#include <string>
 #include <string_view>
 
 #include "generators/bytes.hpp"
@@ -57,6 +58,14 @@ inline char* fill_deterministic(std::string_view key, std::string_view field, ch
         append({digits, digits_end});
     }
     return end;
+}
+
+/// Whether a value is what `fill_deterministic` writes. `room` has the length that it must have. With go-ycsb's keys,
+/// the first release of ycsbpy wrote the values of Java YCSB, so these are right too.
+[[nodiscard]] inline bool is_deterministic(std::string_view value, std::string_view key, std::string_view field,
+                                           std::string& room, bool as_go_ycsb) noexcept {
+    fill_deterministic(key, field, room.data(), room.size(), as_go_ycsb);
+    return value == room || (as_go_ycsb && is_deterministic(value, key, field, room, false));
 }
 
 }  // namespace ycsbpy::values

@@ -12,6 +12,7 @@
 
 #include "generators/key_names.hpp"
 #include "generators/operation.hpp"
+#include "generators/zipfian.hpp"
 
 namespace ycsbpy {
 
@@ -67,6 +68,17 @@ struct WorkloadSpec : WorkloadNumbers {
     std::string keyprefix = "user";
     KeyOrder key_order = KeyOrder::hashed;
     bool go_ycsb_values = false;  ///< whether `dataintegrity` uses go-ycsb's values instead of those of Java YCSB
+    double zipfian_exponent = kTheta;
+    double absentreadfraction = 0;
+    bool blindupdates = false;
+    std::uint64_t minkeylength = 0;
+    std::uint64_t maxkeylength = 0;  ///< 0: keys end with their number
+    bool zipfian_key_lengths = false;
+
+    /// Whether operations of this kind write a whole record without reading it.
+    [[nodiscard]] bool writes_blindly(OpKind kind) const noexcept {
+        return kind == OpKind::insert || (kind == OpKind::update && blindupdates);
+    }
 };
 
 /// Upper limits: far above useful values, and low enough that calculations cannot overflow.
@@ -74,6 +86,7 @@ inline constexpr std::uint64_t kMaxRecords = std::uint64_t{1} << 60;
 inline constexpr std::uint64_t kMaxFieldLength = std::uint64_t{1} << 30;
 inline constexpr std::uint64_t kMaxFields = std::uint64_t{1} << 24;
 inline constexpr std::uint64_t kMaxZeroPadding = 4096;
+inline constexpr std::uint64_t kMaxKeyLength = 8192;
 inline constexpr std::uint64_t kMaxShards = 1000;
 
 namespace spec_checks {
@@ -107,6 +120,10 @@ inline void check_mix(const WorkloadSpec& s) {
 
 inline void check_request_distribution(const WorkloadSpec& s) {
     const auto fraction = [](double x) { return x >= 0 && x <= 1; };
+    require(fraction(s.absentreadfraction), "absentreadfraction: must be from 0 to 1");
+    require(s.zipfian_exponent >= 0 && s.zipfian_exponent <= kMaxExponent, "zipfian.exponent: must be from 0 to 100");
+    require(s.zipfian_exponent == kTheta || s.requestdistribution != RequestDistribution::zipfian,
+            "zipfian.exponent: needs zipfian-exact instead of zipfian");
     if (s.requestdistribution == RequestDistribution::hotspot) {
         require(fraction(s.hotspotdatafraction), "hotspotdatafraction: must be from 0 to 1");
         require(fraction(s.hotspotopnfraction), "hotspotopnfraction: must be from 0 to 1");
@@ -122,6 +139,8 @@ inline void check_request_distribution(const WorkloadSpec& s) {
 inline void check_lengths(const WorkloadSpec& s) {
     require(s.minscanlength >= 1 && s.minscanlength <= s.maxscanlength && s.maxscanlength <= kMaxRecords,
             "minscanlength: must be from 1 to maxscanlength");
+    require(s.minkeylength <= s.maxkeylength && s.maxkeylength <= kMaxKeyLength,
+            "maxkeylength: must be from minkeylength to 8192");
     require(s.fieldlength <= kMaxFieldLength, "fieldlength: above 2^30");
     require(!s.fieldnames.empty() && s.fieldnames.size() <= kMaxFields, "fieldcount: must be from 1 to 2^24");
     switch (s.fieldlengthdistribution) {

@@ -10,6 +10,7 @@
 #pragma once
 
 #include <algorithm>
+#include <cmath>
 #include <cstdint>
 
 #include "generators/portable_math.hpp"
@@ -18,6 +19,7 @@
 namespace ycsbpy {
 
 inline constexpr double kTheta = 0.99;
+inline constexpr double kMaxExponent = 100;
 
 /// Draws YCSB's rank (from 0), before hashing. Each rank uses one draw.
 class YcsbZipfian {
@@ -47,22 +49,39 @@ class YcsbZipfian {
     double _eta;
 };
 
-/// Draws ranks from 1 to n with a probability exactly proportional to rank^-0.99. Caches the constant that depends on
-/// n.
+/// Draws ranks from 1 to n with a probability exactly proportional to rank^-exponent. Caches the constant that
+/// depends on n.
 class ExactZipf {
   public:
-    ExactZipf() noexcept : _left(integral(1.5) - 1), _shortcut(2 - inverse(integral(2.5) - density(2))) {}
+    ExactZipf() noexcept : ExactZipf(kTheta) {}
+    /// For 0 <= exponent <= kMaxExponent.
+    explicit ExactZipf(double exponent) noexcept
+        : _exponent(exponent),
+          _q(std::abs(1 - exponent) < kAlmostZero ? 0 : 1 - exponent),
+          _left(integral(1.5) - 1),
+          _shortcut(2 - inverse(integral(2.5) - density(2))) {}
+
+    [[nodiscard]] double exponent() const noexcept { return _exponent; }
+    [[nodiscard]] std::uint64_t ranks() const noexcept { return _n; }
+    void set_ranks(std::uint64_t n) noexcept {
+        _n = n;
+        _right = integral(static_cast<double>(n) + 0.5);
+    }
 
     /// A rank in [1, n]; n > 0. Uses one draw or more.
     [[nodiscard]] std::uint64_t rank(SplitMix64& rng, std::uint64_t n) noexcept {
         if (n != _n) {
-            _n = n;
-            _right = integral(static_cast<double>(n) + 0.5);
+            set_ranks(n);
         }
+        return rank(rng);
+    }
+
+    /// A rank in [1, ranks()].
+    [[nodiscard]] std::uint64_t rank(SplitMix64& rng) const noexcept {
         for (;;) {
             const double y = _right + unit(rng.next()) * (_left - _right);
             const double t = inverse(y);
-            const std::uint64_t k = clamp(t + 0.5, n);
+            const std::uint64_t k = clamp(t + 0.5, _n);
             const auto kd = static_cast<double>(k);
             if (kd - t <= _shortcut || y >= integral(kd + 0.5) - density(kd)) {
                 return k;
@@ -71,13 +90,24 @@ class ExactZipf {
     }
 
   private:
-    static constexpr double kOneMinusTheta = 1 - kTheta;
+    static constexpr double kAlmostZero = 1e-6;  ///< dividing by less would lose too many digits
 
-    [[nodiscard]] static double integral(double x) noexcept {
-        return (portable::exp(kOneMinusTheta * portable::log(x)) - 1) * 100;
+    [[nodiscard]] double integral(double x) const noexcept {
+        if (_q == 0) {
+            return portable::log(x);
+        }
+        const double rise = portable::exp(_q * portable::log(x)) - 1;
+        return _exponent == kTheta ? rise * 100 : rise / _q;
     }
-    [[nodiscard]] static double inverse(double y) noexcept { return portable::pow100(1 + y * 0.01); }
-    [[nodiscard]] static double density(double x) noexcept { return portable::exp(-kTheta * portable::log(x)); }
+    [[nodiscard]] double inverse(double y) const noexcept {
+        if (_exponent == kTheta) {
+            return portable::pow100(1 + y * 0.01);
+        }
+        return portable::exp(_q == 0 ? y : portable::log(std::max(1 + y * _q, 0x1p-60)) / _q);
+    }
+    [[nodiscard]] double density(double x) const noexcept {
+        return portable::exp((_q == 0 ? -1 : -_exponent) * portable::log(x));
+    }
 
     /// floor(x), limited to the range [1, n].
     [[nodiscard]] static std::uint64_t clamp(double x, std::uint64_t n) noexcept {
@@ -87,6 +117,8 @@ class ExactZipf {
         return x >= 0x1p62 ? n : std::min(static_cast<std::uint64_t>(static_cast<std::int64_t>(x)), n);
     }
 
+    double _exponent;
+    double _q;  ///< 1 - exponent
     double _left;
     double _shortcut;
     double _right = 0;

@@ -106,8 +106,7 @@ class Call {
         });
         if (!readable) {
             return _reader.error() == ReadError::compressed
-                       ? refuse(StatusCode::internal,
-                                "the answer is compressed, but only uncompressed answers were asked for")
+                       ? refuse(StatusCode::internal, Inflater::kProblem)
                        : refuse(StatusCode::resource_exhausted, "a message is larger than the limit");
         }
         return end ? finish({}) : _progress;

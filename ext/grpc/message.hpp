@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <span>
 
+#include "grpc/inflater.hpp"
 #include "http2/buffer.hpp"
 #include "http2/frame.hpp"
 
@@ -25,12 +26,6 @@ inline std::byte* write_prefix(std::byte* out, std::uint32_t size) noexcept {
     *out = std::byte{0};
     return http2::store32(out + 1, size);
 }
-
-enum class ReadError : std::uint8_t {
-    none,
-    compressed,  ///< the message is compressed, which this side has not offered
-    too_large,   ///< longer than the limit
-};
 
 class MessageReader {
   public:
@@ -58,20 +53,20 @@ class MessageReader {
                 const Bytes message = data.first(_need);
                 data = data.subspan(_need);
                 _in_body = false;
-                on_message(message);
+                deliver(message, on_message);
                 continue;
             }
             collect(data);
             if (_body.size() == _need) {
                 _in_body = false;
-                on_message(_body.view());
+                deliver(_body.view(), on_message);
                 _body.clear();
                 _body.shrink(kKeep);
             }
         }
         if (_in_body && _need == 0 && _error == ReadError::none) {
             _in_body = false;
-            on_message(Bytes());
+            deliver(Bytes(), on_message);
         }
         return _error == ReadError::none;
     }
@@ -84,6 +79,19 @@ class MessageReader {
   private:
     static constexpr std::size_t kReserve = std::size_t{1} << 20;  // maximum allocated because of a prefix alone
     static constexpr std::size_t kKeep = std::size_t{16} << 20;
+    static constexpr std::size_t kMostInflated = std::size_t{1} << 30;
+
+    template <class OnMessage>
+    void deliver(Bytes message, OnMessage& on_message) {
+        if (_is_compressed) [[unlikely]] {
+            _error = _inflater.inflate(message, std::min<std::size_t>(_limit, kMostInflated), _inflated);
+            message = _inflated.view();
+        }
+        if (_error == ReadError::none) {
+            on_message(message);
+        }
+        _inflated.shrink(kKeep);
+    }
 
     void read_prefix(Bytes& data) noexcept {
         const std::byte* prefix = data.data();
@@ -102,7 +110,8 @@ class MessageReader {
         }
         _need = http2::load32(prefix + 1);
         _in_body = true;
-        if (prefix[0] != std::byte{0}) {
+        _is_compressed = prefix[0] == std::byte{1};
+        if (prefix[0] > std::byte{1}) {
             _error = ReadError::compressed;
         } else if (_need > _limit) {
             _error = ReadError::too_large;
@@ -121,10 +130,13 @@ class MessageReader {
     std::uint32_t _limit;
     ReadError _error = ReadError::none;
     bool _in_body = false;
+    bool _is_compressed = false;
     std::size_t _have = 0;  // bytes of an incomplete prefix
     std::size_t _need = 0;  // length of the current message
     std::array<std::byte, kPrefixSize> _prefix{};
     http2::Buffer _body;
+    Inflater _inflater;
+    http2::Buffer _inflated;
 };
 
 }  // namespace ycsbpy::grpc

@@ -35,6 +35,12 @@ namespace ycsbpy::tikv {
 
 using kvproto::LedRegion;
 
+/// A voter that stores data.
+struct Replica {
+    std::uint64_t peer_id;
+    std::uint64_t store_id;
+};
+
 /// A Region and its leader. A request reads only the first cache line. The keys are stored elsewhere.
 struct alignas(64) CachedRegion {
     std::uint64_t store_id = 0;  ///< store of the leader
@@ -44,11 +50,12 @@ struct alignas(64) CachedRegion {
     bool reaches_next = false;             ///< the next Region in the leaf starts where this one ends
     std::array<char, 41> short_context{};  ///< a copy of the context, if it fits
 
-    const char* text = nullptr;  ///< start key, end key and context, concatenated
+    const char* text = nullptr;  ///< start key, end key, context and replicas, concatenated
     std::uint64_t id = 0;
     std::uint64_t version = 0;
     std::uint64_t conf_ver = 0;
     std::uint32_t start_size = 0;
+    std::uint32_t replicas = 0;  ///< their number, with the leader; 0 unless the map keeps them
 
     /// Set where the keys and the context are stored. Their sizes must be set already.
     void set_text(const char* from) noexcept {
@@ -65,7 +72,17 @@ struct alignas(64) CachedRegion {
         const bool is_short = context_size <= short_context.size();
         return {is_short ? short_context.data() : text + start_size + end_size, context_size};
     }
-    [[nodiscard]] std::size_t text_size() const noexcept { return std::size_t{start_size} + end_size + context_size; }
+    [[nodiscard]] std::string_view packed_replicas() const noexcept {
+        return {text + start_size + end_size + context_size, replicas * sizeof(Replica)};
+    }
+    [[nodiscard]] Replica replica(std::size_t i) const noexcept {
+        Replica one{};
+        std::memcpy(&one, packed_replicas().data() + i * sizeof one, sizeof one);
+        return one;
+    }
+    [[nodiscard]] std::size_t text_size() const noexcept {
+        return std::size_t{start_size} + end_size + context_size + replicas * sizeof(Replica);
+    }
     [[nodiscard]] bool contains(std::string_view key) const noexcept {
         return key >= start() && (end_size == 0 || key < end());
     }
@@ -250,11 +267,12 @@ class RegionMap {
   public:
     /// With API V2 and for transactions, the bounds of Regions are in memcomparable encoding.
     RegionMap(std::uint64_t max_execution_ms, std::uint64_t api_version, std::uint64_t keyspace_id = 0,
-              bool has_transactions = false)
+              bool has_transactions = false, bool keeps_replicas = false)
         : _max_execution_ms(max_execution_ms),
           _api_version(api_version),
           _keyspace_id(keyspace_id),
-          _has_encoded_bounds(api_version >= 2 || has_transactions) {}
+          _has_encoded_bounds(api_version >= 2 || has_transactions),
+          _keeps_replicas(keeps_replicas) {}
 
     /// Add Regions reported by PD or a store. Each replaces all cached Regions that it overlaps, unless one of those is
     /// newer (by version, then by conf_ver). Returns whether the map has changed.
@@ -280,7 +298,7 @@ class RegionMap {
         return edit(key, revision, [&](std::vector<CachedRegion>& regions, std::size_t place) {
             CachedRegion& region = regions[place];
             const std::string context = context_of(region.id, {region.conf_ver, region.version}, leader);
-            text.append(region.start()).append(region.end()).append(context);
+            text.append(region.start()).append(region.end()).append(context).append(region.packed_replicas());
             region.context_size = static_cast<std::uint16_t>(context.size());
             region.set_text(text.data());
             region.store_id = leader.store_id;
@@ -312,6 +330,11 @@ class RegionMap {
     }
 
     // ---- for readers
+
+    /// An encoded kvrpcpb.Context for a read at a follower.
+    [[nodiscard]] std::string follower_context(const CachedRegion& region, const Replica& follower) const {
+        return context_of(region.id, {region.conf_ver, region.version}, {follower.peer_id, follower.store_id}, true);
+    }
 
     [[nodiscard]] std::uint64_t version() const noexcept { return _version.load(std::memory_order_acquire); }
     /// The latest snapshot, and its version.
@@ -370,16 +393,28 @@ class RegionMap {
         told = std::move(kept);
     }
 
-    [[nodiscard]] std::string context_of(std::uint64_t id, const kvproto::Epoch& epoch,
-                                         const kvproto::Peer& leader) const {
+    [[nodiscard]] std::string context_of(std::uint64_t id, const kvproto::Epoch& epoch, const kvproto::Peer& peer,
+                                         bool is_replica_read = false) const {
         kvproto::ContextSpec spec;
         spec.region_id = id;
         spec.epoch = epoch;
-        spec.peer = leader;
+        spec.peer = peer;
+        spec.is_replica_read = is_replica_read;
         spec.max_execution_duration_ms = _max_execution_ms;
         spec.api_version = _api_version;
         spec.keyspace_id = _keyspace_id;
         return kvproto::encode_context(spec);
+    }
+
+    [[nodiscard]] std::string packed_replicas_of(const kvproto::Region& region) const {
+        std::string packed;
+        for (const kvproto::Peer& peer : region.peers) {
+            if (_keeps_replicas && peer.role != kvproto::PeerRole::learner && !peer.is_witness) {
+                const Replica replica{peer.id, peer.store_id};
+                packed.append(reinterpret_cast<const char*>(&replica), sizeof replica);
+            }
+        }
+        return packed;
     }
 
     // ---- the caller must hold `_writing`
@@ -417,7 +452,8 @@ class RegionMap {
                 merged.push_back(*old++);
             }
             const std::string context = context_of(region.id, region.epoch, leader);
-            const std::string& text = texts.emplace_back(region.start + region.end + context);
+            const std::string replicas = packed_replicas_of(region);
+            const std::string& text = texts.emplace_back(region.start + region.end + context + replicas);
             CachedRegion made;
             made.store_id = leader.store_id;
             made.revision = _revisions + 1;
@@ -427,6 +463,7 @@ class RegionMap {
             made.start_size = static_cast<std::uint32_t>(region.start.size());
             made.end_size = static_cast<std::uint32_t>(region.end.size());
             made.context_size = static_cast<std::uint16_t>(context.size());
+            made.replicas = static_cast<std::uint32_t>(replicas.size() / sizeof(Replica));
             made.set_text(text.data());
             bool is_refused = false;
             auto next = old;
@@ -481,15 +518,22 @@ class RegionMap {
         publish(std::make_shared<RegionSnapshot>(std::move(leaves), with_leaders_of(regions)));
     }
 
-    /// The addresses of stores, with an empty entry for each new store that leads one of these Regions.
+    /// The addresses of stores, with an empty entry for each new store that leads one of these Regions, or has a
+    /// replica that is kept.
     [[nodiscard]] std::shared_ptr<const RegionSnapshot::Addresses> with_leaders_of(
         std::span<const CachedRegion> regions) const {
         std::shared_ptr<const RegionSnapshot::Addresses> all = _latest->addresses();
-        for (const CachedRegion& region : regions) {
-            if (!all->contains(region.store_id)) {
+        const auto add = [&all](std::uint64_t store_id) {
+            if (!all->contains(store_id)) {
                 auto more = std::make_shared<RegionSnapshot::Addresses>(*all);
-                more->try_emplace(region.store_id);
+                more->try_emplace(store_id);
                 all = std::move(more);
+            }
+        };
+        for (const CachedRegion& region : regions) {
+            add(region.store_id);
+            for (std::size_t i = 0; i != region.replicas; ++i) {
+                add(region.replica(i).store_id);
             }
         }
         return all;
@@ -505,6 +549,7 @@ class RegionMap {
     std::uint64_t _api_version;
     std::uint64_t _keyspace_id;
     bool _has_encoded_bounds;
+    bool _keeps_replicas;
     std::mutex _writing;             ///< held while a new snapshot is built
     mutable std::mutex _publishing;  ///< held only while `_latest` is copied or replaced
     std::shared_ptr<const RegionSnapshot> _latest = std::make_shared<RegionSnapshot>();

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import math
 from dataclasses import dataclass
+from functools import cache
 from typing import TYPE_CHECKING, Literal
 
 if TYPE_CHECKING:
@@ -51,6 +52,9 @@ class Stream:
 
     def below(self, n: int) -> int:
         return (self.draw() * n) >> 64
+
+    def take(self, length: int) -> bytes:
+        return b"".join([self.draw().to_bytes(8, "little") for _ in range((length + 7) // 8)])[:length]
 
 
 def unit(x: int) -> float:
@@ -132,33 +136,38 @@ def zipfian_rank(stream: Stream) -> int:
     return math.floor(ITEMS * pow100(ETA * u - ETA + 1))
 
 
-Q = 1 - 0.99
+def _big_h(x: float, a: float) -> float:
+    if a == 1:
+        return log(x)
+    rise = exp((1 - a) * log(x)) - 1
+    return rise * 100 if a == 0.99 else rise / (1 - a)
 
 
-def _big_h(x: float) -> float:
-    return (exp(Q * log(x)) - 1) * 100
+def _big_h_inverse(y: float, a: float) -> float:
+    if a == 1:
+        return exp(y)
+    return pow100(1 + y * 0.01) if a == 0.99 else exp(log(max(1 + y * (1 - a), 2.0**-60)) / (1 - a))
 
 
-def _big_h_inverse(y: float) -> float:
-    return pow100(1 + y * 0.01)
+def _small_h(x: float, a: float) -> float:
+    return exp(-a * log(x))
 
 
-def _small_h(x: float) -> float:
-    return exp(-0.99 * log(x))
+@cache
+def _left_and_s(a: float) -> tuple[float, float]:
+    return _big_h(1.5, a) - 1, 2 - _big_h_inverse(_big_h(2.5, a) - _small_h(2, a), a)
 
 
-ZIPF_LEFT = _big_h(1.5) - 1
-ZIPF_S = 2 - _big_h_inverse(_big_h(2.5) - _small_h(2))
-
-
-def exact_zipf(stream: Stream, n: int) -> int:
+def exact_zipf(stream: Stream, n: int, exponent: float = 0.99) -> int:
     """Draw a rank from 1 to n."""
-    right = _big_h(n + 0.5)
+    a = 1 if abs(1 - exponent) < 1e-6 else exponent
+    left, s = _left_and_s(a)
+    right = _big_h(n + 0.5, a)
     while True:
-        y = right + stream.unit() * (ZIPF_LEFT - right)
-        t = _big_h_inverse(y)
+        y = right + stream.unit() * (left - right)
+        t = _big_h_inverse(y, a)
         k = min(max(math.floor(t + 0.5), 1), n)
-        if k - t <= ZIPF_S or y >= _big_h(k + 0.5) - _small_h(k):
+        if k - t <= s or y >= _big_h(k + 0.5, a) - _small_h(k, a):
             return k
 
 
@@ -238,6 +247,12 @@ class Oracle:
     shards: int = 1
     batchsize: int = 1
     go_ycsb_values: bool = False
+    zipfian_exponent: float = 0.99
+    absentreadfraction: float = 0.0
+    blindupdates: bool = False
+    minkeylength: int = 0
+    maxkeylength: int = 0
+    keylengthdistribution: str = "uniform"
 
     def __post_init__(self) -> None:
         self.n0 = self.insertcount
@@ -330,7 +345,13 @@ class Oracle:
 
     def _zipfian_exact(self, stream: Stream, m: int, _i: int) -> int:
         places = self.places(m)
-        return self._at_a_place(m, places, lambda: permuted(exact_zipf(stream, places) - 1, places))
+        size = places if self.zipfian_exponent == 0.99 else self.n0
+
+        def place() -> int:
+            rank = exact_zipf(stream, places, self.zipfian_exponent) - 1
+            return permuted(rank, size) if rank < size else rank
+
+        return self._at_a_place(m, places, place)
 
     def _at_a_place(self, m: int, places: int, draw: Callable[[], int]) -> int:
         for _ in range(100):
@@ -343,7 +364,7 @@ class Oracle:
         return self.front + place % m
 
     def _latest(self, stream: Stream, m: int, _i: int) -> int:
-        return self.limit - exact_zipf(stream, m)
+        return self.limit - exact_zipf(stream, m, self.zipfian_exponent)
 
     def _hotspot(self, stream: Stream, m: int, _i: int) -> int:
         size = self._loaded(m)
@@ -360,12 +381,21 @@ class Oracle:
     def _sequential(self, _stream: Stream, m: int, i: int) -> int:
         return self.front + i % self._loaded(m)
 
-    def key(self, record: int) -> bytes:
+    def key(self, record: int, *, absent: bool = False) -> bytes:
         if self.insertorder == "ordered":
             number = record
         else:
             number = fnv(record, "little" if self.insertorder == "hashed" else "big")
-        return (self.keyprefix + str(number).zfill(self.zeropadding)).encode()
+        key = (self.keyprefix + str(number).zfill(self.zeropadding)).encode()
+        letters = self._letters(record, len(key)) if self.maxkeylength else b""
+        return key + (b"-" + letters[1:] if absent else letters)
+
+    def _letters(self, record: int, size: int) -> bytes:
+        stream = Stream(0, 0, 0)
+        stream.state, stream.gamma = mix64(record), GOLDEN
+        c = self.maxkeylength - self.minkeylength + 1
+        more = exact_zipf(stream, c) - 1 if self.keylengthdistribution == "zipfian" else stream.below(c)
+        return bytes((byte & 0x0F) + 0x61 for byte in stream.take(max(0, self.minkeylength + more - size)))
 
     # 5. Order of draws in one operation
 
@@ -387,7 +417,9 @@ class Oracle:
             operation.scan_length = self._scan_length(stream)
         if kind in (READ, SCAN, READ_MODIFY_WRITE):
             operation.fields = self._read_fields(stream)
-        if kind in (UPDATE, READ_MODIFY_WRITE) and not self.writeallfields:
+        if kind == READ and stream.unit() < self.absentreadfraction:
+            operation.key_number, operation.key = record + 2**63, self.key(record, absent=True)
+        if (kind == READ_MODIFY_WRITE or (kind == UPDATE and not self.blindupdates)) and not self.writeallfields:
             names: Sequence[str] = [self.fieldnames[stream.below(len(self.fieldnames))]]
         else:
             names = self.fieldnames
@@ -445,9 +477,7 @@ class Oracle:
         length = self._length(stream)
         if self.dataintegrity:
             return deterministic_value(key, field, length, as_go_ycsb=self.go_ycsb_values)
-        draws = (length + 7) // 8
-        drawn = b"".join([stream.draw().to_bytes(8, "little") for _ in range(draws)])
-        return drawn.translate(PRINTABLE)[: length - int(self.compressibility * length)].ljust(length)
+        return stream.take(length).translate(PRINTABLE)[: length - int(self.compressibility * length)].ljust(length)
 
     def expected_values(self, key: bytes, fields: Sequence[str]) -> Mapping[str, bytes]:
         length, as_go_ycsb = self.fieldlength, self.go_ycsb_values

@@ -7,8 +7,11 @@ This module does no network I/O and uses no clock. Objects are not thread-safe. 
 `OperationSource`, made with `clone()`. Copies share the state of inserts and deletes.
 """
 
+import builtins
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Final, final
+from typing import Final, TypeVar, final
+
+_Item = TypeVar("_Item")
 
 @final
 class Operation:
@@ -39,6 +42,8 @@ class Operation:
     """Fields to write."""
     scan_length: int
 
+ABSENT: Final[int]
+"""Added to `key_number` if a read asks for the absent key next to that record."""
 DOMAIN_LOAD: Final[int]
 DOMAIN_RUN: Final[int]
 DOMAIN_WARMUP: Final[int]
@@ -65,6 +70,12 @@ class OperationSource:
         shards: int = 1,
         batchsize: int = 1,
         go_ycsb_values: bool = False,
+        zipfian_exponent: float = 0.99,
+        absentreadfraction: float = 0,
+        blindupdates: bool = False,
+        minkeylength: int = 0,
+        maxkeylength: int = 0,
+        keylengthdistribution: str = "uniform",
         **numbers: float,
     ) -> None:
         """Names and meanings are those of the properties, with these differences:
@@ -110,11 +121,72 @@ class OperationSource:
     def expected_values(self, key: bytes, fields: Sequence[str]) -> dict[str, bytes]:
         """The values that the fields of a record must have with ``dataintegrity``."""
 
+    def is_expected(self, key: bytes, field: str, value: bytes) -> bool:
+        """Whether a value is the expected one, or the one that an earlier release wrote in its place."""
+
+    def key(self, record: int) -> bytes:
+        """The key of a record, without the table's prefix."""
+
     def digest(self, domain: int, first: int, count: int, row: bool = False) -> int:
         """Draw `count` operations without creating Python objects and return a 64-bit digest of all their bytes. With
         `row`, values are encoded as rows, as in the native driver. Inserts are acknowledged immediately. Releases the
         GIL. The sum of the digests of parts, modulo 2^64, is the digest of the whole. For the definition, see
         ``ext/generators/digest.hpp``."""
+
+@final
+class DrawSource:
+    """Makes the `Draw` of each operation of a scenario's phase. `weights` has one number for each named operation.
+    Raises ``ValueError`` if one is negative or all are 0."""
+
+    def __new__(cls, seed: int, domain: int, weights: Iterable[float] = (1,)) -> DrawSource: ...
+    def draw(self, number: int) -> Draw: ...
+
+@final
+class Draw:
+    """The random choices of one operation. They depend only on the seed, the phase, the operation's number and the
+    calls before. Wrong arguments raise ``TypeError`` or ``ValueError``."""
+
+    def __new__(cls, source: DrawSource, number: int) -> Draw: ...
+    @property
+    def number(self) -> int:
+        """The number of the operation in its phase, from 0."""
+
+    @property
+    def operation(self) -> int:
+        """Which of the weighted operations this is, as an index."""
+
+    def restart(self) -> None:
+        """Begin again, so that a repeated transaction makes the same choices."""
+
+    def uniform(self, n: int) -> int:
+        """An integer from 0 to n - 1, all equally often."""
+
+    def between(self, low: int, high: int) -> int:
+        """An integer from `low` to `high`, including both."""
+
+    def zipfian(self, n: int, exponent: float = 0.99, *, scattered: bool = False) -> int:
+        """An integer from 0 to n - 1 by Zipf's law. 0 is the most popular, unless the popular ones are `scattered`."""
+
+    def latest(self, n: int, exponent: float = 0.99) -> int:
+        """Like `zipfian`, but n - 1 is the most popular."""
+
+    def hotspot(self, n: int, data: float = 0.2, operations: float = 0.8) -> int:
+        """An integer from 0 to n - 1. The first share `data` of them gets the share `operations` of the draws."""
+
+    def random(self) -> float:
+        """A number from 0 to less than 1."""
+
+    def chance(self, probability: float) -> bool:
+        """True with this probability."""
+
+    def choice(self, items: Sequence[_Item], weights: Iterable[float] | None = None) -> _Item:
+        """One of the items."""
+
+    def sample(self, n: int, count: int, exponent: float = 0) -> list[int]:
+        """`count` different integers from 0 to n - 1, unsorted. With an `exponent`, they are drawn like `zipfian`."""
+
+    def bytes(self, length: int) -> builtins.bytes:
+        """Random printable characters, like the values of the core workload."""
 
 def fnv64(number: int) -> int: ...
 def key_name(number: int, *, prefix: str, zeropadding: int, order: str) -> bytes: ...

@@ -1,0 +1,183 @@
+# The random choices of a scenario's operations. Part of workload.pyx. Definition: docs/drawing.md, section 8.
+
+from cpython.number cimport PyNumber_Index
+from libc.math cimport INFINITY
+
+from cxx_generators cimport CxxDraws, ZipfCache, kMaxExponent, kMaxFieldLength, kMaxRecords
+
+cdef uint64_t MAX_SAMPLE = 1 << 24
+cdef int SAMPLE_TRIES = 100
+cdef object ALL_WORDS = 0x1_0000_0000_0000_0000
+
+
+cdef object integer_of(value, str name):
+    try:
+        return PyNumber_Index(value)
+    except TypeError:
+        raise TypeError(f"{name} must be an integer, not {value!r:.40}") from None
+
+
+cdef int64_t count_of(value, int64_t least, int64_t most, str name) except -1:
+    cdef int64_t count
+    try:
+        count = integer_of(value, name)
+    except OverflowError:
+        count = -1
+    if count < least or count > most:
+        raise ValueError(f"{name} must be from {least} to {most:,}, not {value!r:.40}")
+    return count
+
+
+cdef double number_of(value, double most, str name) except -1:
+    cdef double number
+    try:
+        number = value
+    except TypeError:
+        raise TypeError(f"{name} must be a number, not {value!r:.40}") from None
+    if not 0 <= number <= most:
+        allowed = "0 or more" if most == INFINITY else f"from 0 to {most:g}"
+        raise ValueError(f"{name} must be {allowed}, not {value!r:.40}")
+    return number
+
+
+cdef int add_up(weights, vector[double]& sums, str name) except -1:
+    cdef double total = 0
+    for weight in weights:
+        total += number_of(weight, INFINITY, name)
+        sums.push_back(total)
+    if not 0 < total < INFINITY:
+        raise ValueError(f"{name} must be finite, and at least one must be above 0")
+    return 0
+
+
+@cython.final
+cdef class DrawSource:
+    cdef uint64_t _seed
+    cdef Domain _domain
+    cdef vector[double] _sums
+    cdef ZipfCache _zipf
+
+    def __cinit__(self, uint64_t seed, int domain, weights=(1,)):
+        self._seed = seed
+        self._domain = domain_of(domain)
+        add_up(weights, self._sums, "the weight of each operation")
+
+    def draw(self, uint64_t number):
+        return Draw.__new__(Draw, self, number)
+
+
+@cython.final
+@cython.no_gc
+@cython.freelist(256)
+cdef class Draw:
+    cdef readonly unsigned long long number
+    cdef readonly Py_ssize_t operation
+    cdef DrawSource _source
+    cdef CxxDraws _draws
+
+    def __cinit__(self, DrawSource source not None, uint64_t number):
+        self._source = source
+        self.number = number
+        self._start()
+
+    cdef void _start(self) noexcept:
+        self._draws.start(self._source._seed, self._source._domain, self.number)
+        self.operation = self._draws.weighted(self._source._sums)
+
+    def __repr__(self):
+        return f"<Draw of operation number {self.number}>"
+
+    def restart(self):
+        self._start()
+
+    cdef object _below(self, n):
+        return self._draws.word() if n == ALL_WORDS else self._draws.uniform(n)
+
+    def uniform(self, n):
+        n = integer_of(n, "draw.uniform: n")
+        if not 0 < n <= ALL_WORDS:
+            raise ValueError(f"draw.uniform: n must be from 1 to 2^64, not {n!r:.40}")
+        return self._below(n)
+
+    def between(self, low, high):
+        low, high = integer_of(low, "draw.between: low"), integer_of(high, "draw.between: high")
+        n = high - low + 1
+        if not 0 < n <= ALL_WORDS:
+            raise ValueError(f"draw.between: high must be from low to low + 2^64 - 1, but they are {low} and {high}")
+        return low + self._below(n)
+
+    def zipfian(self, n, exponent=0.99, *, cbool scattered=False):
+        cdef uint64_t count = count_of(n, 1, kMaxRecords, "draw.zipfian: n")
+        cdef double skew = number_of(exponent, kMaxExponent, "draw.zipfian: exponent")
+        return self._draws.zipfian(self._source._zipf, count, skew, scattered)
+
+    def latest(self, n, exponent=0.99):
+        cdef uint64_t count = count_of(n, 1, kMaxRecords, "draw.latest: n")
+        cdef double skew = number_of(exponent, kMaxExponent, "draw.latest: exponent")
+        return count - 1 - self._draws.zipfian(self._source._zipf, count, skew, False)
+
+    def hotspot(self, n, data=0.2, operations=0.8):
+        return self._draws.hotspot(
+            count_of(n, 1, kMaxRecords, "draw.hotspot: n"),
+            number_of(data, 1, "draw.hotspot: data"),
+            number_of(operations, 1, "draw.hotspot: operations"),
+        )
+
+    def random(self):
+        return self._draws.random()
+
+    def chance(self, probability):
+        cdef double share = number_of(probability, 1, "draw.chance: the probability")
+        return self._draws.random() < share
+
+    def choice(self, items, weights=None):
+        cdef vector[double] sums
+        if not isinstance(items, (list, tuple)) and (hasattr(items, "keys") or not hasattr(items, "__getitem__")):
+            raise TypeError(f"draw.choice needs a sequence, such as a list, not {type(items).__name__}")
+        cdef size_t count = len(items)
+        if count == 0:
+            raise ValueError("draw.choice: there is nothing to choose from")
+        if weights is None:
+            return items[self._draws.uniform(count)]
+        add_up(weights, sums, "draw.choice: each weight")
+        if sums.size() != count:
+            raise ValueError(f"draw.choice: there are {count} items, but {sums.size()} weights")
+        return items[self._draws.weighted(sums)]
+
+    def sample(self, n, count, exponent=0):
+        cdef uint64_t size = count_of(n, 0, kMaxRecords, "draw.sample: n")
+        cdef uint64_t wanted = count_of(count, 0, min(size, MAX_SAMPLE), "draw.sample: count")
+        cdef double skew = number_of(exponent, kMaxExponent, "draw.sample: exponent")
+        return self._shuffled(size, wanted) if skew == 0 else self._popular(size, wanted, skew)
+
+    cdef list _shuffled(self, uint64_t n, uint64_t count):
+        """The first steps of a Fisher-Yates shuffle. Only numbers that have moved are stored."""
+        cdef dict moved = {}
+        cdef list taken = []
+        cdef uint64_t i
+        for i in range(count):
+            other = <object> (i + self._draws.uniform(n - i))
+            taken.append(moved.get(other, other))
+            moved[other] = moved.get(i, i)
+        return taken
+
+    cdef list _popular(self, uint64_t n, uint64_t count, double exponent):
+        cdef dict taken = {}
+        cdef uint64_t smallest_free = 0
+        while <uint64_t> len(taken) < count:
+            for _ in range(SAMPLE_TRIES):
+                number = <object> self._draws.zipfian(self._source._zipf, n, exponent, False)
+                if number not in taken:
+                    break
+            else:
+                while smallest_free in taken:
+                    smallest_free += 1
+                number = smallest_free
+            taken[number] = None
+        return list(taken)
+
+    def bytes(self, length):
+        cdef size_t size = count_of(length, 0, kMaxFieldLength, "draw.bytes: the length")
+        value = PyBytes_FromStringAndSize(NULL, size)
+        self._draws.fill(PyBytes_AS_STRING(value), size)
+        return value

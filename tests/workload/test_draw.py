@@ -1,0 +1,97 @@
+"""The ``draw`` object of scenarios follows ``docs/drawing.md`` and the laws that it names."""
+
+import bisect
+import math
+
+import oracle
+import pytest
+from chisquare import assert_follows, histogram, uniform_law
+
+from ycsbpy._native.workload import DrawSource
+from ycsbpy.ops import Phase
+
+EXPONENTS = [0, 0.3, 0.99, 1 - 1e-9, 1, 1.00001, 1.21, 2.68, 100]
+
+
+def draws(count, weights=(1,)):
+    return map(DrawSource(7, Phase.RUN, weights).draw, range(count))
+
+
+@pytest.mark.parametrize("phase", Phase)
+def test_each_call_is_as_defined_also_after_a_restart(phase):
+    source = DrawSource(2**64 - 1, phase, [1, 0, 3])
+    for number in [*range(100), 2**60]:
+        draw = source.draw(number)
+        for _ in range(2):
+            stream = oracle.Stream(2**64 - 1, phase, number)
+            assert (draw.number, draw.operation) == (number, 0 if stream.unit() < 0.25 else 2)
+            assert draw.uniform(1000) == stream.below(1000)
+            assert draw.uniform(2**64) == stream.draw()
+            assert draw.between(-3, 3) == stream.below(7) - 3
+            assert draw.bytes(number % 70) == stream.take(number % 70).translate(oracle.PRINTABLE)
+            for exponent in EXPONENTS:
+                assert draw.zipfian(number or 1, exponent) == oracle.exact_zipf(stream, number or 1, exponent) - 1
+            assert draw.zipfian(50, scattered=True) == oracle.permuted(oracle.exact_zipf(stream, 50) - 1, 50)
+            assert draw.latest(50, 2) == 50 - oracle.exact_zipf(stream, 50, 2)
+            assert draw.hotspot(50) == (stream.below(10) if stream.unit() < 0.8 else 10 + stream.below(40))
+            assert draw.chance(0.3) is (stream.unit() < 0.3)
+            assert draw.choice("abc") == "abc"[stream.below(3)]
+            assert draw.choice(["a", "b", "c"], [1, 1, 0]) == ("a" if stream.unit() < 0.5 else "b")
+            items = list(range(6))
+            for j in range(4):
+                other = j + stream.below(6 - j)
+                items[j], items[other] = items[other], items[j]
+            assert draw.sample(6, 4) == items[:4]
+            assert draw.random() == stream.unit()
+            draw.restart()
+
+
+@pytest.mark.parametrize("exponent", EXPONENTS[:-1])
+def test_zipfian_follows_the_law_of_its_exponent(exponent):
+    ends = [1, 2, 3, 5, 10, 30, 100, 300, 1000]
+
+    def law(a):
+        weights = [rank**-a for rank in range(1, 1001)]
+        return [sum(weights[start:end]) / sum(weights) for start, end in zip([0, *ends], ends, strict=False)]
+
+    seen = histogram((bisect.bisect(ends, draw.zipfian(1000, exponent)) for draw in draws(50_000)), len(ends))
+    assert_follows(seen, law(exponent), law(exponent + 0.1))
+
+
+def test_operations_follow_their_weights():
+    seen = histogram((draw.operation for draw in draws(20_000, [20, 30, 50])), 3)
+    assert_follows(seen, [0.2, 0.3, 0.5], uniform_law(3))
+
+
+@pytest.mark.parametrize("exponent", [0, 0.99, 100])
+def test_a_sample_has_no_number_twice(exponent):
+    for draw in draws(20):
+        assert sorted(draw.sample(20, 20, exponent)) == list(range(20))
+        assert len(set(draw.sample(2**60, 3, exponent))) == 3
+        assert draw.sample(0, 0, exponent) == []
+
+
+@pytest.mark.parametrize(
+    ("name", "arguments", "error", "text"),
+    [
+        ("uniform", [0], ValueError, "n must be from 1 to"),
+        ("uniform", [1e6], TypeError, "n must be an integer, not 1000000.0"),
+        ("between", [5, 4], ValueError, "they are 5 and 4"),
+        ("zipfian", [10**30], ValueError, "n must be from 1 to"),
+        ("zipfian", [10, math.nan], ValueError, "exponent must be from 0 to 100, not nan"),
+        ("latest", [-1], ValueError, "not -1"),
+        ("hotspot", [10, 20], ValueError, "data must be from 0 to 1, not 20"),
+        ("chance", ["0.5"], TypeError, "must be a number, not '0.5'"),
+        ("choice", [[]], ValueError, "nothing to choose"),
+        ("choice", [{1, 2}], TypeError, "not set"),
+        ("choice", [{0: 1}], TypeError, "not dict"),
+        ("choice", ["ab", [1]], ValueError, "2 items, but 1 weights"),
+        ("choice", ["ab", [0, 0]], ValueError, "at least one must be above 0"),
+        ("choice", ["ab", [math.inf, 1]], ValueError, "must be finite"),
+        ("sample", [3, 4], ValueError, "count must be from 0 to 3, not 4"),
+        ("bytes", [-1], ValueError, "length must be from 0 to"),
+    ],
+)
+def test_a_wrong_argument_is_named(name, arguments, error, text):
+    with pytest.raises(error, match=f"^draw.{name}.*{text}"):
+        getattr(next(draws(1)), name)(*arguments)
