@@ -20,7 +20,7 @@ from ycsbpy.commands.walk import Plan
 from ycsbpy.commands.walk import walk as go
 from ycsbpy.commands.walk_page import walk_report
 from ycsbpy.errors import Interrupted, of_exit_code
-from ycsbpy.report.document import check_writable, write_whole
+from ycsbpy.report.files import check_writable, write_files
 
 if TYPE_CHECKING:
     from types import TracebackType
@@ -102,10 +102,8 @@ def walk(json_file: str | None, html_file: str | None, timeout: float, **flags: 
     except KeyboardInterrupt:
         where = "".join(f"{step.name}: " for step in last if not step.good)
         raise Interrupted(f"walk: {where}interrupted") from None
-    if json_file:
-        write_whole(json_file, [json.dumps(proof.to_json(), indent=1), "\n"], private=False)
-    if html_file:
-        write_whole(html_file, [walk_report(proof)], private=False)
+    texts = {json_file: json.dumps(proof.to_json(), indent=1) + "\n"} if json_file else {}
+    write_files(texts | ({html_file: walk_report(proof)} if html_file else {}))
     if proof.error is not None:
         raise of_exit_code(proof.error.exit_code, f"walk: {proof.steps[-1].name}: {proof.error}")
     click.echo(f"walk: all {len(proof.steps)} steps passed")

@@ -117,6 +117,16 @@ def install() -> None:
     sys.stdout, sys.stderr = _made(sys.stdout), _made(sys.stderr)
     if isinstance(sys.stderr.buffer, Output):
         sys.stderr.buffer.on_loss = _ignore
+    sys.excepthook = _show_traceback
+
+
+def _show_traceback(_kind: object, error: BaseException, _traceback: object) -> None:
+    """The exception of a driver can contain its password."""
+    import traceback
+
+    from ycsbpy.config.masking import safe_text
+
+    sys.stderr.write(safe_text("".join(traceback.format_exception(error))))
 
 
 def _open_what_is_closed() -> None:

@@ -29,6 +29,7 @@ from ycsbpy.commands.job import Job
 from ycsbpy.commands.verify_data import READ_EVERY_RECORD, count_records
 from ycsbpy.config import load_config
 from ycsbpy.errors import ClusterError, YcsbpyError
+from ycsbpy.formats import Format
 from ycsbpy.measure.summary import TOTAL, LatencyStats
 from ycsbpy.observe.pd_http import PdHttp
 from ycsbpy.observe.snapshot import take_snapshot
@@ -119,6 +120,7 @@ class Proof:
     def to_json(self) -> dict[str, Any]:
         """For ``--json``."""
         return {
+            **Format("walk document").marker,
             "good": self.good,
             "error": str(self.error) if self.error else None,
             "plan": {**asdict(self.plan), "spec": self.plan.spec.to_json()},

@@ -9,7 +9,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.events import ClusterEvent
     from ycsbpy.measure.objectives import Verdict
     from ycsbpy.measure.problems import Problem
-    from ycsbpy.measure.summary import Interval, LostStore
+    from ycsbpy.measure.summary import ErrorCount, Interval, LostStore
     from ycsbpy.measure.windows import Window
     from ycsbpy.ops import Phase
 
@@ -37,6 +37,7 @@ class Progress:
     events: tuple[ClusterEvent, ...] = ()
     """The latest events in the cluster, the newest last."""
     batch: int = 1
+    error_counts: tuple[ErrorCount, ...] = ()
 
 
 class Observer(Protocol):

@@ -19,10 +19,11 @@ from ycsbpy.config.values import printable
 from ycsbpy.errors import RunError, UsageError
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator
+    from collections.abc import Callable, Iterable, Iterator, Mapping
 
 __all__ = [
     "GrowingFiles",
+    "SavedElsewhereError",
     "check_file",
     "check_prefix",
     "check_writable",
@@ -30,11 +31,15 @@ __all__ = [
     "is_stream",
     "open_for_writing",
     "replacing",
-    "spare_folders",
     "write_file",
+    "write_files",
     "write_somewhere",
     "write_whole",
 ]
+
+
+class SavedElsewhereError(RunError):
+    """A file could not be written, and its content is in another one."""
 
 
 class Successor:
@@ -145,32 +150,44 @@ def write_file(path: str, text: str, *, private: bool = False) -> None:
     write_somewhere(path, lambda place: write_whole(place, [text], private=private))
 
 
+def write_files(texts: Mapping[str, str]) -> None:
+    """Like ``write_file`` for each path and its text, also if one of them fails."""
+    errors = []
+    for path, text in texts.items():
+        try:
+            write_file(path, text)
+        except RunError as error:
+            errors.append(str(error))
+    if errors:
+        raise RunError("; ".join(errors))
+
+
 def write_somewhere(path: str, write: Callable[[str], object]) -> None:
     """Call ``write(path)``. If it raises ``RunError``, for example because the disk is full, write the file in another
-    place, and raise a ``RunError`` that says where."""
+    place, and raise a ``SavedElsewhereError`` that says where."""
     try:
         write(path)
     except RunError as error:
         if isinstance(error.__cause__, BrokenPipeError):  # the reader has seen enough
             raise
-        for folder in spare_folders("ycsbpy.saved-"):
+        for folder in _spare_folders():
             place = folder / Path(path).name
             try:
                 write(str(place))
             except RunError:
                 shutil.rmtree(folder, ignore_errors=True)
             else:
-                raise RunError(f"{error}; saved as {place} instead") from error
+                raise SavedElsewhereError(f"{error}; saved as {place} instead") from error
         raise
 
 
-def spare_folders(prefix: str) -> Iterator[Path]:
+def _spare_folders() -> Iterator[Path]:
     """Create private folders one by one, in places that are often on different disks."""
     with suppress(OSError):
         state_folder().mkdir(0o700, parents=True, exist_ok=True)
     for parent in (state_folder(), None, "/var/tmp", "/dev/shm"):  # noqa: S108  mkdtemp is safe there
         with suppress(OSError):
-            yield Path(tempfile.mkdtemp(prefix=prefix, dir=parent))
+            yield Path(tempfile.mkdtemp(prefix="ycsbpy.saved-", dir=parent))
 
 
 def is_stream(path: str) -> bool:

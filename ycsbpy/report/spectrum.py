@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.measure.histogram import to_hdr
 from ycsbpy.measure.summary import INTENDED
-from ycsbpy.report.files import write_file
+from ycsbpy.report.files import write_files
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping
@@ -60,12 +60,9 @@ def write_spectra(
 ) -> list[tuple[str, str]]:
     """Write one file per series. Return pairs of the series' name and the path. Raises ``RunError`` if a file cannot be
     written."""
-    written = []
-    for name, counts in _named(series):
-        path = f"{prefix}{name}{suffix}"
-        write_file(path, write(counts))
-        written.append((name, path))
-    return written
+    named = [(name, f"{prefix}{name}{suffix}", counts) for name, counts in _named(series)]
+    write_files({path: write(counts) for _, path, counts in named})
+    return [(name, path) for name, path, _ in named]
 
 
 def _named(series: Mapping[str, Series]) -> Iterator[tuple[str, LatencyCounts]]:

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.cli.columns import columns
 from ycsbpy.cli.shell.language import COMMANDS, quoted, shown
+from ycsbpy.config.masking import safe_text
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -67,7 +68,7 @@ def answer_json(command: str, table: str, key: bytes, result: Result) -> str:
             for record_key, row in zip(keys, result.rows, strict=True)
         ]
     if result.error:
-        answer |= {"error": result.error, "detail": result.detail}
+        answer |= {"error": safe_text(result.error), "detail": safe_text(result.detail)}
     return json.dumps(answer, ensure_ascii=False)
 
 

@@ -9,6 +9,7 @@ import click
 
 from ycsbpy.cli.shell.language import Call, Help, Quit, Table, parse, quoted
 from ycsbpy.cli.shell.output import answer_json, help_lines, record_lines, records_lines
+from ycsbpy.config.masking import safe_text
 from ycsbpy.drivers.rowcodec import table_prefix
 from ycsbpy.errors import DriverError, RunError, UsageError, did_you_mean
 from ycsbpy.ops import Outcome
@@ -111,7 +112,7 @@ class Shell:
 
     def _check(self, method: str, key: bytes, result: Result) -> None:
         what = f"{method} {quoted(key)}"
-        why = ": ".join(part for part in (result.error, " ".join(result.detail.split())) if part)
+        why = ": ".join(safe_text(part) for part in (result.error, " ".join(result.detail.split())) if part)
         match result.outcome:
             case Outcome.FAILED:
                 raise RunError(f"{what}: failed: {why}")

@@ -1,0 +1,166 @@
+"""Saves the result of a job while it runs, so that ``ycsbpy report`` can recover it if the process is killed."""
+
+from __future__ import annotations
+
+import time
+from concurrent.futures import Future, ThreadPoolExecutor
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.errors import RunError
+from ycsbpy.measure.problems import Problem, worst_first
+from ycsbpy.measure.progress import Silent
+from ycsbpy.measure.summary import Accounting, Series, Summary
+from ycsbpy.measure.totals import accounting_of
+from ycsbpy.measure.windows import WindowLog, added
+from ycsbpy.report.files import is_stream
+from ycsbpy.report.unfinished import Unfinished, places_for
+from ycsbpy.runner.pacing import due_times
+from ycsbpy.runner.run_problems import FOUND_IN_FIGURES, problems_of
+from ycsbpy.wording import seconds
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping, Sequence
+
+    from ycsbpy.measure.events import ClusterEvent
+    from ycsbpy.measure.progress import Progress
+    from ycsbpy.measure.sinks import Sinks
+    from ycsbpy.measure.windows import Window
+    from ycsbpy.report.document import Document
+    from ycsbpy.runner.plan import PhasePlan
+
+__all__ = ["Journal"]
+
+_EVERY_NS = 10 * NS_PER_SECOND
+"""At first it saves more often: whenever the run has become a tenth longer."""
+
+
+class Journal(Silent):
+    """An observer and a sink of the measured phase. A thread writes, so that a slow disk delays no operation.
+
+    ``report`` is the file that the job will write at its end, or empty. With ``None``, nothing is saved.
+    """
+
+    def __init__(self, report: str | None = None) -> None:
+        self._places = [] if report is None else places_for("" if not report or is_stream(report) else report)
+        self._folders: list[Unfinished] = []
+        self._is_open = False
+        """Whether the last of the folders can be written."""
+        self._thread: ThreadPoolExecutor | None = None
+        self._saving: Future[str] | None = None
+        self._due_ns = 0
+        self._total: dict[str, Series] = {}
+        self._inner: dict[str, Series] = {}
+        self._seen: list[Problem] = []
+        self._events: dict[ClusterEvent, None] = {}
+        self._new_windows: list[Window] = []
+        self._windows = WindowLog()
+        """Only the thread uses it."""
+
+    def following(self, sinks: Sinks, plan: PhasePlan, document: Document, say: Callable[[str], None]) -> Sinks:
+        """Return the sinks of the measured phase with this one. ``document`` is that of the job without results."""
+        if not self._places:
+            return sinks
+        self._plan, self._document, self._say = plan, document, say
+        return replace(sinks, windows=(*sinks.windows, self))
+
+    def begin(self, started_wall_ns: int) -> None:
+        """See ``WindowSink``."""
+        self._started_wall_ns, self._cpu_ns = started_wall_ns, time.process_time_ns()
+        self._thread = ThreadPoolExecutor(1, "ycsbpy-journal")
+
+    def window(self, start_ns: int, end_ns: int, series: Mapping[str, Series], inner: Mapping[str, Series]) -> None:
+        """See ``WindowSink``."""
+        self._total, self._inner = added((self._total, series)), added((self._inner, inner))
+
+    def problem(self, problem: Problem) -> None:
+        """See ``Observer``."""
+        if self._thread is not None:
+            self._seen.append(problem)
+
+    def progress(self, progress: Progress) -> None:
+        """See ``Observer``."""
+        if self._thread is None or progress.window is None:
+            return
+        self._new_windows.append(progress.window)
+        self._events |= dict.fromkeys(progress.events)
+        if progress.elapsed_ns < self._due_ns or (self._saving is not None and not self._saving.done()):
+            return
+        if self._saving is not None and (reason := self._saving.exception() or self._saving.result()):
+            self._say(f"warning: results are no longer saved during the run, only at its end: {reason}")
+            self._thread = None
+            return
+        self._due_ns = progress.elapsed_ns + min(_EVERY_NS, progress.elapsed_ns // 10)
+        windows, self._new_windows = self._new_windows, []
+        self._saving = self._thread.submit(self._save, self._summary(progress, windows), tuple(self._events))
+
+    def remove(self) -> None:
+        """Remove what was saved. Call this when the complete result is safe."""
+        if self._thread is not None:
+            self._thread.shutdown()
+        for folder in self._folders:
+            folder.remove()
+
+    def _summary(self, progress: Progress, windows: Sequence[Window]) -> Summary:
+        """The phase as if it had been stopped at the end of the last window, without the operations in flight."""
+        plan, elapsed_ns = self._plan, windows[-1].end_ns
+        by_kind = accounting_of(self._total)
+        ended = sum(by_kind.values(), Accounting())
+        begun = max(progress.begun, ended.done)
+        times = plan.recorded or due_times(plan)
+        due = 0 if times is None else plan.shard.share(times.due_before(elapsed_ns))
+        planned = max(begun, due if progress.planned is None else progress.planned)
+        dropped = max(0, min(due, planned) - begun)
+        wrong = [error for error in progress.error_counts if error.error == "wrong_data"]
+        return Summary(
+            phase=plan.phase.name.lower(),
+            started_wall_ns=self._started_wall_ns,
+            elapsed_ns=elapsed_ns,
+            cpu_ns=time.process_time_ns() - self._cpu_ns,
+            clients=plan.clients,
+            target=plan.own_target,
+            targets=plan.target_points,
+            scheduled_ns=0 if times is None else elapsed_ns,
+            accounting=replace(ended, planned=planned, dropped=dropped, not_started=planned - begun - dropped),
+            by_kind=by_kind,
+            series=self._total,
+            inner=self._inner,
+            errors=progress.error_counts,
+            integrity_violations=sum(error.count for error in wrong),
+            integrity_example=wrong[0].example if wrong else "",
+            batch=plan.batch,
+            problems=tuple(problem for problem in self._seen if problem.title not in FOUND_IN_FIGURES),
+            windows=windows,
+        )
+
+    def _save(self, phase: Summary, events: tuple[ClusterEvent, ...]) -> str:
+        """Save in the first place that works. Return the reason if none does."""
+        for window in phase.windows:
+            self._windows.append(window)
+        document, reason = replace(self._document, phases=(_killed(self._plan, phase),), events=events), ""
+        while self._is_open or self._places:
+            try:
+                if not self._is_open:
+                    self._folders.append(Unfinished(self._places.pop(0)))
+                self._folders[-1].save(document, self._windows)
+            except (OSError, RunError) as error:
+                self._is_open, reason = False, str(getattr(error, "strerror", error))
+            else:
+                self._is_open = True
+                while len(self._folders) > 1:
+                    self._folders.pop(0).remove()
+                return ""
+        return reason
+
+
+def _killed(plan: PhasePlan, phase: Summary) -> Summary:
+    """Add the problems of a phase. Its operations in flight are of unknown outcome, which is no further problem."""
+    text = f"killed after {seconds(phase.seconds)} or more; later operations are missing"
+    incomplete = Problem(
+        "Incomplete", text + ", and objectives are not judged" * bool(plan.objectives), RunError.exit_code
+    )
+    problems = worst_first((incomplete, *problems_of(plan, phase, phase.problems)))
+    ended = phase.accounting
+    in_flight = Accounting(unknown=ended.planned - ended.done - ended.dropped - ended.not_started)
+    return replace(phase, accounting=ended + in_flight, stopped_by="kill", problems=problems, windows=())

@@ -1,0 +1,154 @@
+"""What a run that has not ended keeps on disk, and the report that is made of it after ``kill -9``.
+
+It is a folder ``run.json.unfinished-…`` beside the report. Without a report, or if that disk is full, it is in the
+user's state folder. Its file ``document`` is the report so far without windows, and is replaced as a whole. ``windows``
+has a line for each window, and only grows. The running process locks it.
+"""
+
+from __future__ import annotations
+
+import fcntl
+import glob
+import hashlib
+import json
+import os
+import shutil
+import tempfile
+import weakref
+from contextlib import suppress
+from dataclasses import replace
+from itertools import count
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from ycsbpy.config.input_files import MIB, numbered_lines, parse_json
+from ycsbpy.config.user_folders import state_folder
+from ycsbpy.errors import UsageError
+from ycsbpy.measure.known_fields import checked
+from ycsbpy.measure.windows import Window, WindowLog
+from ycsbpy.report.document import read_document, write_document
+from ycsbpy.report.files import write_somewhere
+from ycsbpy.wording import seconds
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator, Sequence
+
+    from ycsbpy.report.document import Document
+
+__all__ = ["Unfinished", "places_for", "recovered"]
+
+_MARK = ".unfinished-"
+
+
+class Unfinished:
+    """The folder of one run. Its name begins with ``place``. Raises ``OSError``."""
+
+    def __init__(self, place: Path) -> None:
+        place.parent.mkdir(0o700, parents=True, exist_ok=True)
+        self._folder = Path(tempfile.mkdtemp(prefix=place.name, dir=place.parent))
+        self._saved = 0
+        lock = os.open(self._folder / "windows", os.O_WRONLY | os.O_CREAT, 0o600)
+        self._unlock = weakref.finalize(self, os.close, lock)
+        with suppress(OSError):  # some file systems have no locks
+            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+
+    def save(self, document: Document, windows: Sequence[Window]) -> None:
+        """Store the document so far, and the windows that are new. Raises ``OSError`` or ``RunError``; do not call it
+        again then."""
+        with (self._folder / "windows").open("a", encoding="utf-8") as file:
+            for place in range(self._saved, len(windows)):
+                file.write(json.dumps(windows[place].to_json(), separators=(",", ":")) + "\n")
+            file.flush()
+            os.fsync(file.fileno())
+        self._saved = len(windows)
+        write_document(document, str(self._folder / "document"))
+
+    def remove(self) -> None:
+        """Remove the folder."""
+        self._unlock()
+        shutil.rmtree(self._folder, ignore_errors=True)
+
+
+def places_for(report: str) -> list[Path]:
+    """How the folders for a report begin, the best first. ``report`` is empty if the run writes none."""
+    spare = state_folder() / "unfinished"
+    if not report:
+        return [spare / f"run{_MARK}"]
+    path = Path(os.path.realpath(os.path.expanduser(report)))  # noqa: PTH111  it raises nothing
+    return [path.parent / f"{path.name}{_MARK}", spare / f"{hashlib.sha256(bytes(path)).hexdigest()[:16]}{_MARK}"]
+
+
+def recovered(name: str, say: Callable[[str], None]) -> str:
+    """Return the document that ``ycsbpy report`` reads for a name.
+
+    If a run that should have written this file was killed, its results are saved as a new document first. The name can
+    also be the folder of such a run, or be empty for the last one without a report. Raises ``YcsbpyError``.
+    """
+    path = Path(name)
+    if _MARK in path.name and os.path.isdir(path):  # noqa: PTH112  it raises nothing
+        folders, path = [path], path.with_name(path.name.rpartition(_MARK)[0] or "run")
+    else:
+        folders = [one for place in places_for(name) for one in _beginning_with(place)]
+    folders = sorted(
+        (one for one in folders if _changed_ns(one / "document")), key=lambda one: _changed_ns(one / "document")
+    )
+    killed = [folder for folder in folders if not _is_running(folder)]
+    if not killed:
+        if folders and not os.path.isfile(name):  # noqa: PTH113
+            raise UsageError(f"{name or 'report'}: the run has not ended yet")
+        if not name:
+            raise UsageError("name the document that --json has written; there is no killed run to recover")
+        return name
+    folder = killed[-1]
+    if Path(name).is_file() and _changed_ns(path) > _changed_ns(folder / "document"):
+        say(f"an earlier run was killed; to recover it: ycsbpy report {folder}")
+        return name
+    document, target = _read(folder), str(_free_name(path if name else Path("run.json")))
+    write_somewhere(target, lambda place: write_document(document, place))
+    shutil.rmtree(folder, ignore_errors=True)
+    earlier = f"; {name} is of an earlier run" if target != str(path) and Path(name).is_file() else ""
+    say(f"incomplete: recovered {seconds(document.phases[-1].seconds)} of a killed run as {target}{earlier}")
+    return target
+
+
+def _beginning_with(place: Path) -> list[Path]:
+    with suppress(OSError):
+        return list(place.parent.glob(f"{glob.escape(place.name)}*"))
+    return []
+
+
+def _changed_ns(path: Path) -> int:
+    with suppress(OSError):
+        return path.stat().st_mtime_ns
+    return 0
+
+
+def _is_running(folder: Path) -> bool:
+    try:
+        with (folder / "windows").open("rb") as file:
+            fcntl.flock(file, fcntl.LOCK_SH | fcntl.LOCK_NB)
+    except OSError as error:
+        return isinstance(error, BlockingIOError)
+    return False
+
+
+def _free_name(path: Path) -> Path:
+    """A name for the document with which neither it nor its page replaces a file."""
+    endings = ("" if not number else f".recovered{number if number > 1 else ''}" for number in count())
+    names = (path.with_name(f"{path.stem}{ending}.json") for ending in endings)
+    return next(name for name in names if not name.exists() and not name.with_suffix(".html").exists())
+
+
+def _read(folder: Path) -> Document:
+    document = read_document(str(folder / "document"))
+    if len(document.phases) != 1:
+        raise UsageError(f"{folder}: is not the folder of an unfinished run")
+    phase = document.phases[0]
+
+    def windows() -> Iterator[Window]:
+        with suppress(ValueError, UsageError):  # the last line can be cut short
+            for _, line in numbered_lines(folder / "windows", 16 * MIB):
+                if (window := checked(Window, parse_json(line))).end_ns <= phase.elapsed_ns:
+                    yield window
+
+    return replace(document, phases=(replace(phase, windows=WindowLog(windows())),))
