@@ -1,76 +1,195 @@
-"""How one operation of a TiKV driver reads and writes keys: with single calls, or in a transaction.
+"""Calls on the keys and values of one table: single calls, and transactions. ``Driver.access`` gives them.
 
-Reads raise the exceptions of the client library. Writes return a ``Result``, because an exception alone does not tell
-what became of earlier attempts.
+Keys and values are ``bytes``. Keys do not include the table's prefix, and no call leaves the table. A call that fails
+raises ``AccessError``, and one that the driver or the kind of data does not have raises ``NotSupportedError``. An
+absent key is an answer. Several calls may run at the same time, also in one transaction.
+
+Each call has the time limit ``tikv.timeout``. A transaction that is older than that fails at its next call.
 """
 
 from __future__ import annotations
 
-from abc import ABC, abstractmethod
-from typing import TYPE_CHECKING
+import time
+from abc import abstractmethod
+from typing import TYPE_CHECKING, Protocol, TypeVar
 
+from ycsbpy.errors import NotSupportedError
 from ycsbpy.ops import Outcome, Result
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping, Sequence
+    from collections.abc import Awaitable, Callable, Iterable, Mapping
 
-__all__ = ["DONE", "Access", "Pair", "TransactionAccess"]
+__all__ = [
+    "CONFLICTS",
+    "Access",
+    "AccessError",
+    "AutoCommit",
+    "Calls",
+    "Pair",
+    "Transaction",
+    "refusal",
+    "with_own_writes",
+]
 
 Pair = tuple[bytes, bytes]
-DONE = Result(Outcome.OK)
+Answer = TypeVar("Answer")
+
+CONFLICTS = frozenset({"write_conflict", "deadlock"})
+"""The errors of a transaction that has lost against another one."""
+
+_REFUSALS = {
+    "begin": "transactions need tikv.type=txn",
+    "ended": "the transaction has ended; await all of its calls before",
+    "ttl": "TiKV has a time to live only for tikv.type=raw",
+    "swap": "compare-and-swap needs tikv.type=raw; in a transaction, get the key and put it",
+    "atomic": "compare-and-swap needs the atomic mode for all writes to the table",
+}
 
 
-class Access(ABC):
-    """The reads and writes of one operation. Without a transaction, each call takes effect by itself. ``to_write`` says
-    that the operation is going to write the keys."""
+class AccessError(Exception):
+    """A call has failed. ``result`` is ``FAILED`` if nothing was written, otherwise ``UNKNOWN``. With ``is_conflict``,
+    the transaction has lost against another one, and can be repeated from its beginning."""
 
-    @abstractmethod
-    async def get(self, key: bytes, *, to_write: bool = False) -> bytes | None: ...
+    def __init__(self, outcome: int, error: str, detail: str = "") -> None:
+        super().__init__(outcome, error, detail)
+        self.result = Result(Outcome(outcome), error=error, detail=detail)
+        self.is_conflict = outcome == Outcome.FAILED and error in CONFLICTS
 
-    @abstractmethod
-    async def get_many(self, keys: Sequence[bytes], *, to_write: bool = False) -> Mapping[bytes, bytes]:
-        """Return the values of the keys that exist."""
-
-    @abstractmethod
-    async def scan(self, start: bytes, end: bytes, count: int) -> Sequence[Pair]: ...
-
-    @abstractmethod
-    async def put(self, key: bytes, value: bytes) -> Result: ...
-
-    @abstractmethod
-    async def put_many(self, pairs: Mapping[bytes, bytes]) -> Result: ...
-
-    @abstractmethod
-    async def delete(self, key: bytes) -> Result: ...
-
-    @abstractmethod
-    async def delete_many(self, keys: Iterable[bytes]) -> Result: ...
-
-    async def commit(self) -> Result:
-        """Commit the transaction, if there is one, and return the result."""
-        return DONE
-
-    async def rollback(self) -> None:  # noqa: B027  only transactions have something to do
-        """End the operation after a failure."""
+    def __str__(self) -> str:
+        return ": ".join(filter(None, (self.result.error, self.result.detail)))
 
 
-class TransactionAccess(Access):
-    """A transaction. Its writes take effect when it is committed."""
+def refusal(what: str) -> NotSupportedError:
+    """The error for a call that is not possible: ``begin``, ``ended``, ``ttl``, ``swap`` or ``atomic``."""
+    return NotSupportedError(_REFUSALS[what])
+
+
+class Calls(Protocol):
+    """What can be done both with and without a transaction."""
 
     @abstractmethod
-    async def commit(self) -> Result:
-        """Write everything or nothing."""
+    def get(self, key: bytes, *, to_write: bool = False) -> Awaitable[bytes | None]:
+        """With ``to_write``, a pessimistic transaction locks the key and reads its newest value."""
 
     @abstractmethod
-    async def rollback(self) -> None:
-        """Write nothing. This raises no exception."""
+    def get_many(self, keys: Iterable[bytes], *, to_write: bool = False) -> Awaitable[dict[bytes, bytes]]:
+        """The values of the keys that exist."""
 
-    async def put_many(self, pairs: Mapping[bytes, bytes]) -> Result:
-        for key, value in pairs.items():
-            await self.put(key, value)
-        return DONE
+    @abstractmethod
+    def scan(
+        self, start: bytes, end: bytes, count: int, *, reverse: bool = False, keys_only: bool = False
+    ) -> Awaitable[list[Pair]]:
+        """Up to ``count`` pairs with ``start <= key < end``; an empty ``end`` is the end of the table. With
+        ``reverse``, they are the last ones, in descending order. With ``keys_only``, the values are empty."""
 
-    async def delete_many(self, keys: Iterable[bytes]) -> Result:
-        for key in keys:
-            await self.delete(key)
-        return DONE
+    @abstractmethod
+    def put(self, key: bytes, value: bytes, *, ttl: int | None = None) -> Awaitable[None]:
+        """``ttl`` is the time to live in seconds, only for raw data. 0 is for ever, ``None`` is ``tikv.ttl``."""
+
+    @abstractmethod
+    def put_many(self, pairs: Mapping[bytes, bytes], *, ttl: int | None = None) -> Awaitable[None]:
+        """With raw data, ``UNKNOWN`` can mean that a part was written."""
+
+    @abstractmethod
+    def delete(self, key: bytes) -> Awaitable[None]: ...
+
+    @abstractmethod
+    def delete_many(self, keys: Iterable[bytes]) -> Awaitable[None]: ...
+
+
+class Transaction(Calls, Protocol):
+    """Reads the data as of its first call, and its own writes. It must be committed or rolled back.
+
+    An optimistic transaction has a conflict if another one has changed a key that it writes. A pessimistic one waits
+    for others instead, so only what it has read with ``to_write`` is certain to be unchanged.
+    """
+
+    @abstractmethod
+    def commit(self) -> Awaitable[None]:
+        """Write everything or nothing. No other call of a transaction can be ``UNKNOWN``."""
+
+    @abstractmethod
+    def rollback(self) -> Awaitable[None]:
+        """Write nothing. This raises no exception, and has no effect after ``commit``."""
+
+
+class Access(Calls, Protocol):
+    """A table, for any number of clients. Each call takes effect by itself. With ``tikv.type=txn`` it is a transaction
+    of its own, which is repeated after conflicts."""
+
+    @abstractmethod
+    def compare_and_swap(
+        self, key: bytes, expected: bytes | None, value: bytes, *, ttl: int | None = None
+    ) -> Awaitable[tuple[bool, bytes | None]]:
+        """Put the value if the key has the expected one (``None``: if it is absent). The answer is whether it had, and
+        the value before. Only for raw data in the atomic mode."""
+
+    @abstractmethod
+    def begin(self, *, pessimistic: bool = False) -> Transaction:
+        """Begin a transaction. Nothing is sent yet."""
+
+
+class AutoCommit(Access):
+    """Single calls for a database that has only transactions. Conflicts are repeated for ``seconds``."""
+
+    def __init__(self, seconds: float) -> None:
+        self._seconds = seconds
+
+    def _reader(self) -> Transaction:
+        return self.begin()
+
+    async def _alone(self, begin: Callable[[], Transaction], call: Callable[[Calls], Awaitable[Answer]]) -> Answer:
+        deadline = time.monotonic() + self._seconds
+        while True:
+            transaction = begin()
+            try:
+                answer = await call(transaction)
+                await transaction.commit()
+            except AccessError as error:
+                if not error.is_conflict or time.monotonic() >= deadline:
+                    raise
+            else:
+                return answer
+            finally:
+                await transaction.rollback()
+
+    async def get(self, key: bytes, *, to_write: bool = False) -> bytes | None:
+        return await self._alone(self._reader, lambda calls: calls.get(key))
+
+    async def get_many(self, keys: Iterable[bytes], *, to_write: bool = False) -> dict[bytes, bytes]:
+        listed = list(keys)
+        return await self._alone(self._reader, lambda calls: calls.get_many(listed))
+
+    async def scan(
+        self, start: bytes, end: bytes, count: int, *, reverse: bool = False, keys_only: bool = False
+    ) -> list[Pair]:
+        return await self._alone(
+            self._reader, lambda calls: calls.scan(start, end, count, reverse=reverse, keys_only=keys_only)
+        )
+
+    async def put(self, key: bytes, value: bytes, *, ttl: int | None = None) -> None:
+        await self.put_many({key: value}, ttl=ttl)
+
+    async def put_many(self, pairs: Mapping[bytes, bytes], *, ttl: int | None = None) -> None:
+        await self._alone(self.begin, lambda calls: calls.put_many(pairs, ttl=ttl))
+
+    async def delete(self, key: bytes) -> None:
+        await self.delete_many([key])
+
+    async def delete_many(self, keys: Iterable[bytes]) -> None:
+        listed = list(keys)
+        await self._alone(self.begin, lambda calls: calls.delete_many(listed))
+
+    async def compare_and_swap(
+        self, key: bytes, expected: bytes | None, value: bytes, *, ttl: int | None = None
+    ) -> tuple[bool, bytes | None]:
+        raise refusal("swap")
+
+
+def with_own_writes(
+    stored: Iterable[Pair], own: Mapping[bytes, bytes | None], count: int, *, reverse: bool, keys_only: bool
+) -> list[Pair]:
+    """The answer to a scan in a transaction. ``own`` has its writes in the range, with ``None`` for deletions. The scan
+    of the ``stored`` pairs must have asked for one more pair for each of these."""
+    found = sorted({**dict(stored), **own}.items(), reverse=reverse)
+    return [(key, b"" if keys_only else value) for key, value in found if value is not None][:count]

@@ -36,6 +36,7 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from typing import TYPE_CHECKING, ClassVar
 
+from ycsbpy.errors import NotSupportedError
 from ycsbpy.ops import Outcome, Result
 
 if TYPE_CHECKING:
@@ -43,6 +44,7 @@ if TYPE_CHECKING:
     from typing import Self
 
     from ycsbpy.config import Config, Property
+    from ycsbpy.drivers.access import Access
     from ycsbpy.ops import Operation, Row
 
 __all__ = ["Driver", "DriverBase", "SyncDriver", "modified"]
@@ -132,6 +134,14 @@ class Driver(DriverBase):
             return read
         written = await self.update(table, key, values)
         return written._replace(row=read.row)
+
+    def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> Access:
+        """Calls on the keys and values of a table, while the driver is open. Scenarios need them.
+
+        ``atomic`` is TiKV's atomic mode for raw writes, which compare-and-swap needs. Without ``read_timestamps``, a
+        read outside of a transaction may take the newest values without asking for a timestamp. A read of several keys
+        can then see a part of a transaction."""
+        raise NotSupportedError(f"the driver {self.name} has no calls on keys and values, which scenarios need")
 
     async def change(
         self, table: str, keys: Sequence[bytes], change: Callable[[Sequence[Row]], Sequence[Row]]

@@ -9,9 +9,10 @@ from typing import TYPE_CHECKING, ClassVar
 import pytest
 
 from ycsbpy.config import TikvSettings, load_config, make_config
-from ycsbpy.drivers.access import DONE, Access, Pair
+from ycsbpy.drivers.tikv.library_access import RawAccess
+from ycsbpy.drivers.tikv.region_calls import CallFailed
 from ycsbpy.drivers.tikv.tikv_driver import OPEN_SECONDS, TikvDriver
-from ycsbpy.drivers.tikv.tikv_errors import LOST_ATTEMPT, Failure, Proof, failed
+from ycsbpy.drivers.tikv.tikv_errors import LOST_ATTEMPT, Failure, Proof
 from ycsbpy.drivers.tikv.tikv_native import TikvNativeDriver
 from ycsbpy.drivers.tikv.tikv_python import TikvPythonDriver
 from ycsbpy.errors import ClusterError, NotSupportedError, PropertyError
@@ -19,16 +20,10 @@ from ycsbpy.ops import Outcome, Result
 from ycsbpy.testing import VirtualClock
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping, Sequence
+    from collections.abc import Mapping
 
 FIELDS = ["field0", "field1"]
 SETTINGS = TikvSettings(("pd:1",), "auto", "raw", "V1", 1, 20.0)
-
-
-class LibraryError(Exception):
-    def __init__(self, failure: Failure) -> None:
-        super().__init__(failure.name)
-        self.failure = failure
 
 
 class DictionaryDriver(TikvDriver):
@@ -47,7 +42,7 @@ class DictionaryDriver(TikvDriver):
     def called(self, name: str) -> None:
         self.calls.append(name)
         if name in self.fails:
-            raise LibraryError(self.fails[name])
+            raise CallFailed([self.fails[name]])
 
     async def _connect(self, key: bytes) -> None:
         self.connected = True
@@ -56,43 +51,28 @@ class DictionaryDriver(TikvDriver):
     async def _disconnect(self) -> None:
         self.connected = False
 
-    async def _begin(self, deadline: float) -> Access:
-        return DictionaryAccess(self)
+    def access(self, table, **_):
+        return RawAccess(DictionaryLibrary(self), table, 20, atomic=False)
 
     def failure(self, error: Exception) -> Failure:
-        return error.failure if isinstance(error, LibraryError) else Failure("bug", Proof.NOTHING, str(error))
+        return error.failures[-1] if isinstance(error, CallFailed) else Failure("bug", Proof.NOTHING, str(error))
 
 
-class DictionaryAccess(Access):
-    def __init__(self, driver: DictionaryDriver) -> None:
+class DictionaryLibrary:
+    def __init__(self, driver):
         self.driver = driver
 
-    async def get(self, key: bytes, *, to_write: bool = False) -> bytes | None:
+    async def get(self, key, deadline):
         self.driver.called("get")
         return self.driver.data.get(key)
 
-    async def get_many(self, keys: Sequence[bytes], *, to_write: bool = False) -> Mapping[bytes, bytes]:
-        raise NotImplementedError
-
-    async def scan(self, start: bytes, end: bytes, count: int) -> Sequence[Pair]:
+    async def scan(self, start, end, count, deadline, **_):
         self.driver.called("scan")
         return sorted(pair for pair in self.driver.data.items() if start <= pair[0] < end)[:count]
 
-    async def put(self, key: bytes, value: bytes) -> Result:
-        self.driver.calls.append("put")
-        if "put" in self.driver.fails:
-            return failed([self.driver.fails["put"]], write=True)
+    async def put(self, key, value, deadline, **_):
+        self.driver.called("put")
         self.driver.data[key] = value
-        return DONE
-
-    async def put_many(self, pairs: Mapping[bytes, bytes]) -> Result:
-        raise NotImplementedError
-
-    async def delete(self, key: bytes) -> Result:
-        raise NotImplementedError
-
-    async def delete_many(self, keys: Iterable[bytes]) -> Result:
-        raise NotImplementedError
 
 
 def test_an_update_whose_read_failed_failed_and_wrote_nothing() -> None:

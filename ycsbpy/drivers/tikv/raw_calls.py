@@ -5,9 +5,10 @@ It supports every version of the storage API, column families, times to live and
 
 from __future__ import annotations
 
+from functools import partial
 from typing import TYPE_CHECKING
 
-from ycsbpy.drivers.tikv.region_calls import Call, CallFailed, RegionCalls
+from ycsbpy.drivers.tikv.region_calls import MOST_SCANNED, Call, CallFailed, RegionCalls
 from ycsbpy.drivers.tikv.tikv_errors import store_failure
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 
@@ -50,21 +51,23 @@ class RawCalls(RegionCalls):
         answer = await self.run(call, whole, deadline)
         return None if answer.not_found else answer.value
 
-    async def put(self, key: bytes, value: bytes, deadline: float) -> None:
+    async def put(
+        self, key: bytes, value: bytes, deadline: float, *, ttl: int | None = None, atomic: bool = False
+    ) -> None:
         """Write a value."""
         whole = self.codec.key(key)
 
         def request() -> kvrpcpb.RawPutRequest:
-            return kvrpcpb.RawPutRequest(key=whole, value=value, ttl=self._ttl, cf=self._family)
+            return kvrpcpb.RawPutRequest(key=whole, value=value, ttl=self._life(ttl), cf=self._family, for_cas=atomic)
 
         await self.run(Call("RawPut", kvrpcpb.RawPutResponse, request, write=True), whole, deadline)
 
-    async def delete(self, key: bytes, deadline: float) -> None:
+    async def delete(self, key: bytes, deadline: float, *, atomic: bool = False) -> None:
         """Delete a key. This also succeeds if the key does not exist."""
         whole = self.codec.key(key)
 
         def request() -> kvrpcpb.RawDeleteRequest:
-            return kvrpcpb.RawDeleteRequest(key=whole, cf=self._family)
+            return kvrpcpb.RawDeleteRequest(key=whole, cf=self._family, for_cas=atomic)
 
         await self.run(Call("RawDelete", kvrpcpb.RawDeleteResponse, request, write=True), whole, deadline)
 
@@ -85,13 +88,18 @@ class RawCalls(RegionCalls):
         await self.by_region(map(self.codec.key, keys), get)
         return values
 
-    async def put_many(self, pairs: Mapping[bytes, bytes], deadline: float) -> None:
+    async def put_many(
+        self, pairs: Mapping[bytes, bytes], deadline: float, *, ttl: int | None = None, atomic: bool = False
+    ) -> None:
         """Write all pairs. If this fails, some may have been written."""
         values = {self.codec.key(key): value for key, value in pairs.items()}
+        life = self._life(ttl)
 
         async def put(group: Sequence[bytes]) -> None:
             def request() -> kvrpcpb.RawBatchPutRequest:
-                made = kvrpcpb.RawBatchPutRequest(cf=self._family, ttl=self._ttl, ttls=[self._ttl] if self._ttl else [])
+                made = kvrpcpb.RawBatchPutRequest(
+                    cf=self._family, ttl=life, ttls=[life] if life else [], for_cas=atomic
+                )
                 made.pairs.extend(kvrpcpb.KvPair(key=key, value=values[key]) for key in group)
                 return made
 
@@ -100,14 +108,14 @@ class RawCalls(RegionCalls):
 
         await self.by_region(values, put)
 
-    async def delete_many(self, keys: Iterable[bytes], deadline: float) -> None:
+    async def delete_many(self, keys: Iterable[bytes], deadline: float, *, atomic: bool = False) -> None:
         """Delete all keys. If this fails, some may have been deleted."""
 
         async def delete(group: Sequence[bytes]) -> None:
             call = Call(
                 "RawBatchDelete",
                 kvrpcpb.RawBatchDeleteResponse,
-                lambda: kvrpcpb.RawBatchDeleteRequest(keys=group, cf=self._family),
+                lambda: kvrpcpb.RawBatchDeleteRequest(keys=group, cf=self._family, for_cas=atomic),
                 write=True,
                 last=group[-1],
             )
@@ -115,22 +123,43 @@ class RawCalls(RegionCalls):
 
         await self.by_region(map(self.codec.key, keys), delete)
 
-    async def scan(self, start: bytes, end: bytes, count: int, deadline: float) -> list[tuple[bytes, bytes]]:
+    async def compare_and_swap(
+        self, key: bytes, expected: bytes | None, value: bytes, deadline: float, *, ttl: int | None = None
+    ) -> tuple[bool, bytes | None]:
+        """Write a value if the key has the expected one. Return whether it had, and the value before."""
+        whole = self.codec.key(key)
+        request = partial(
+            kvrpcpb.RawCASRequest,
+            key=whole,
+            value=value,
+            previous_not_exist=expected is None,
+            previous_value=expected,
+            cf=self._family,
+            ttl=self._life(ttl),
+        )
+        answer = await self.run(Call("RawCompareAndSwap", kvrpcpb.RawCASResponse, request, write=True), whole, deadline)
+        return answer.succeed, None if answer.previous_not_exist else answer.previous_value
+
+    async def scan(
+        self, start: bytes, end: bytes, count: int, deadline: float, *, reverse: bool = False, keys_only: bool = False
+    ) -> list[tuple[bytes, bytes]]:
         """Return up to ``count`` pairs from ``start`` (inclusive) to ``end`` (exclusive), in order, across Regions."""
-        at, last = self.codec.key(start), self.codec.key(end)
+        start, end = self.codec.key(start), self.codec.key(end)
         pairs: list[tuple[bytes, bytes]] = []
-        while True:
-
-            def request(at: bytes = at, left: int = count - len(pairs)) -> kvrpcpb.RawScanRequest:
-                return kvrpcpb.RawScanRequest(start_key=at, end_key=last, limit=left, cf=self._family)
-
+        while len(pairs) < count and start < end:
+            request = partial(
+                kvrpcpb.RawScanRequest,
+                start_key=end if reverse else start,
+                end_key=start if reverse else end,
+                limit=min(count - len(pairs), MOST_SCANNED),
+                cf=self._family,
+                reverse=reverse,
+                key_only=keys_only,
+            )
             call = Call("RawScan", kvrpcpb.RawScanResponse, request)
-            answer, region = await self.run_with_region(call, at, deadline)
+            answer, (start, end) = await self.run_scan(call, start, end, deadline, reverse=reverse)
             pairs += self._read(answer.kvs)
-            bound = region[2]
-            if len(pairs) >= count or not bound or bound >= last:
-                return pairs
-            at = bound
+        return pairs
 
     async def first_key(self, start: bytes, end: bytes, deadline: float, *, family: str = "") -> bytes | None:
         """Return the first key of a range in the Region of ``start``, in one of TiKV's column families."""
@@ -141,6 +170,9 @@ class RawCalls(RegionCalls):
         )
         answer = await self.run(call, start, deadline)
         return next((pair.key for pair in answer.kvs if start <= pair.key < end), None)
+
+    def _life(self, ttl: int | None) -> int:
+        return self._ttl if ttl is None else ttl
 
     def _read(self, pairs: Iterable[kvrpcpb.KvPair]) -> Iterator[tuple[bytes, bytes]]:
         """Raises ``CallFailed`` if the store could not read one of the records, for example from a damaged file."""

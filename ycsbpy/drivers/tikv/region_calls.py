@@ -40,9 +40,12 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.tikv.keyspace import KeyCodec
     from ycsbpy.drivers.tikv.pd_directory import Described, PdDirectory
 
-__all__ = ["Call", "CallFailed", "KeysSplitError", "RegionCalls", "connect"]
+__all__ = ["MOST_SCANNED", "Call", "CallFailed", "KeysSplitError", "RegionCalls", "connect"]
 
 Answer = TypeVar("Answer", bound=Message)
+
+MOST_SCANNED = 2**32 - 1
+"""The largest limit that a request can have."""
 
 _FIRST_PAUSE_S = 0.002
 _LONGEST_PAUSE_S = 0.5
@@ -87,6 +90,8 @@ class Call(Generic[Answer]):
         last: bytes = b"",
     ) -> None:
         self.last = last
+        self.below = b""
+        """For a reverse scan: it needs the Region with the last keys below this one."""
         self.method = method
         self.answer = answer
         self.request = request
@@ -180,6 +185,18 @@ class RegionCalls:
         answer, _ = await self.run_with_region(call, key, deadline)
         return answer
 
+    async def run_scan(
+        self, call: Call[Answer], start: bytes, end: bytes, deadline: float, *, reverse: bool
+    ) -> tuple[Answer, tuple[bytes, bytes]]:
+        """Scan the first Region of a range, or the last one. Return the answer, and the range without that Region."""
+        if not reverse:
+            answer, region = await self.run_with_region(call, start, deadline)
+            return answer, (region[2] or end, end)
+        call.below = end
+        near = end[:-1] + (bytes([end[-1] - 1]) + b"\xff" * 8 if end[-1] else b"")
+        answer, region = await self.run_with_region(call, near, deadline)
+        return answer, (start, region[1])
+
     async def run_with_region(self, call: Call[Answer], key: bytes, deadline: float) -> tuple[Answer, Described]:
         """Return the answer and the Region that gave it."""
         loop = asyncio.get_running_loop()
@@ -193,6 +210,9 @@ class RegionCalls:
                     region = await self._locate(key)
                 if region is None:
                     outcome = Failure("no_region", Proof.ATTEMPT_DEAD, "PD knows no leader of the Region")
+                elif call.below > region[2] > b"":
+                    key = region[2]
+                    continue
                 elif call.last >= region[2] > b"":
                     raise KeysSplitError(region[2])
                 else:
@@ -218,8 +238,9 @@ class RegionCalls:
         region_id, _, _, conf_ver, version, _, _, addresses = region
         peer_id, store_id, role = _leader(region)
         message = call.request()
-        if isinstance(message, kvrpcpb.ScanRequest) and b"" < region[2] < message.end_key:
-            message.end_key = region[2]  # stores refuse a scan that goes beyond its Region
+        if isinstance(message, kvrpcpb.ScanRequest):  # stores refuse a scan that goes beyond its Region
+            end = message.end_key
+            message.end_key = max(end, region[1]) if message.reverse else min(end, region[2] or end)
         message.context.MergeFrom(
             kvrpcpb.Context(
                 region_id=region_id,

@@ -2,8 +2,11 @@
 
 A ``RawClient`` has one connection to each store, so ``tikv.conncount`` clients take the calls in turn. The client sends
 no batches, and converts keys and values byte by byte (about 20 ns per byte, while holding the GIL). It supports neither
-TLS nor API V2. Each request times out after a fixed 2 s, and one call may make ten requests. This driver therefore
-enforces the time limit of the whole operation (``tikv.timeout``) by cancelling the call. A cancelled write is
+TLS nor API V2, times to live, compare-and-swap or reverse scans, and always asks for a timestamp before it reads
+transactional data.
+
+Each request times out after a fixed 2 s, and one call may make ten requests. This driver therefore
+enforces the time limit of the whole call (``tikv.timeout``) by cancelling the call. A cancelled write is
 ``UNKNOWN``.
 
 *Errors.* The client's errors are only texts, and it retries without reporting earlier errors. After a lost answer it
@@ -37,13 +40,16 @@ import asyncio
 import contextlib
 import itertools
 import re
+from functools import partial
 from typing import TYPE_CHECKING, Any, ClassVar
 
 from tikv_client.asynchronous import RawClient, TransactionClient
 
-from ycsbpy.drivers.access import DONE, Access, Pair, TransactionAccess
+from ycsbpy.drivers.access import CONFLICTS, Access, Pair
 from ycsbpy.drivers.tikv.keyspace import KeyCodec
+from ycsbpy.drivers.tikv.library_access import RawAccess, TxnAccess
 from ycsbpy.drivers.tikv.raw_calls import CallFailed, RawCalls
+from ycsbpy.drivers.tikv.region_calls import MOST_SCANNED
 from ycsbpy.drivers.tikv.tikv_driver import TikvDriver
 from ycsbpy.drivers.tikv.tikv_errors import (
     LOST_ATTEMPT,
@@ -58,7 +64,7 @@ from ycsbpy.drivers.tikv.tikv_errors import (
     store_failure,
 )
 from ycsbpy.drivers.tikv.tikv_python import check_table, new_calls
-from ycsbpy.errors import DriverError
+from ycsbpy.errors import DriverError, NotSupportedError
 from ycsbpy.ops import Outcome
 from ycsbpy.wording import counted
 
@@ -67,7 +73,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.clock import Clock
     from ycsbpy.config import TikvSettings
-    from ycsbpy.ops import Result
 
 __all__ = ["TikvClientDriver", "text_failure"]
 
@@ -120,7 +125,6 @@ class TikvClientDriver(TikvDriver):
     name: ClassVar[str] = "tikv-client"
     package: ClassVar[str] = "tikv-client"
     batches: ClassVar[bool] = True
-    repeated: ClassVar[frozenset[str]] = frozenset({WRITE_CONFLICT, "locked"})
 
     def __init__(self, settings: TikvSettings, fields: Sequence[str], table: str, clock: Clock | None = None) -> None:
         super().__init__(settings, fields, table, clock)
@@ -173,45 +177,52 @@ class TikvClientDriver(TikvDriver):
         if scanner is not None:
             await scanner.close()
 
-    def _client(self) -> Any:
+    def next_client(self) -> Any:
         try:
             return next(self._turn)
         except StopIteration:
             raise DriverError("tikv-client: the driver is not open") from None
 
-    async def _begin(self, deadline: float) -> Access:
-        client = self._client()
-        if self.settings.type != "txn":
-            return _Calls(self, client, deadline)
-        beginning = asyncio.ensure_future(client.begin(pessimistic=self.settings.pessimistic))
+    def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> Access:
+        seconds = self.settings.timeout_seconds
+        if self.settings.type == "txn":
+            return TxnAccess(self, table, seconds, read_timestamps=True, conflicts={*CONFLICTS, "locked"})
+        if atomic:
+            raise _lacks("compare-and-swap")
+        return RawAccess(_Calls(self), table, seconds, atomic=False)
+
+    async def begin(self, deadline: float, *, is_pessimistic: bool, is_latest: bool) -> _Transaction:
+        client = self.next_client()
+        beginning = asyncio.ensure_future(client.begin(pessimistic=is_pessimistic))
         try:
-            async with asyncio.timeout_at(deadline):
-                transaction = await asyncio.shield(beginning)
+            transaction = await self.answer(asyncio.shield(beginning), deadline)
         except BaseException:
             beginning.add_done_callback(_roll_back_later)
             raise
-        return _Transaction(self, client, transaction, deadline)
+        return _Transaction(self, client, transaction, deadline, is_pessimistic=is_pessimistic)
 
-    async def write(self, call: Awaitable[None], deadline: float, *, proofs: Container[str] = ()) -> Result:
-        """Wait for a write and return its result. ``proofs`` are names of errors which prove that nothing was written,
-        whatever became of earlier attempts."""
+    async def answer(self, call: Awaitable[Any], deadline: float, *, proofs: Container[str] = ()) -> Any:
+        """Wait for a call of the client. Raises ``CallFailed``. ``proofs`` are names of errors which prove that nothing
+        was written, whatever became of earlier attempts."""
         started = self._clock.now_ns()
         try:
             async with asyncio.timeout_at(deadline):
-                await call
+                return await call
         except Exception as error:  # noqa: BLE001  the client raises nothing more special
             failure = self.failure(error)
             is_proof = failure.name in proofs or self._clock.now_ns() - started < _FIRST_BACKOFF_NS
-            return failed([failure] if is_proof else [LOST_ATTEMPT, failure], write=True)
-        return DONE
+            raise CallFailed([failure] if is_proof else [LOST_ATTEMPT, failure]) from None
 
-    async def scan_again(self, client: Any, start: bytes, end: bytes, count: int, deadline: float) -> Sequence[Pair]:
+    async def scan_again(
+        self, client: Any, start: bytes, end: bytes, count: int, deadline: float, *, keys_only: bool
+    ) -> list[Pair]:
         """Scan with ``raw_calls``, and let the client update its route."""
         self.repeated_scans += 1
         if self._scanner is None:
             self._scanner = new_calls(self.settings, KeyCodec())
         repeated, _ = await asyncio.gather(
-            self._scanner.scan(start, end, count, deadline), self._correct_route(client, start, deadline)
+            self._scanner.scan(start, end, count, deadline, keys_only=keys_only),
+            self._correct_route(client, start, deadline),
         )
         return repeated
 
@@ -230,96 +241,125 @@ class TikvClientDriver(TikvDriver):
         return Failure(snake_case(type(error).__name__), Proof.NOTHING, str(error))
 
 
-class _Calls(Access):
-    def __init__(self, driver: TikvClientDriver, client: Any, deadline: float) -> None:
+def _lacks(what: str) -> NotSupportedError:
+    return NotSupportedError(f"tikv-client has no {what}; write tikv.driver=native")
+
+
+async def _scan(source: Any, start: bytes, end: bytes, count: int, *, keys_only: bool, **more: str) -> list[Pair]:
+    if keys_only:
+        return [(key, b"") for key in await source.scan_keys(start, end, count, **more)]
+    return list(await source.scan(start, end, count, **more))
+
+
+class _Calls:
+    """A ``RawLibrary``."""
+
+    def __init__(self, driver: TikvClientDriver) -> None:
         self._driver = driver
-        self._client = client
-        self._deadline = deadline
+        self._client = driver.next_client
+        self._answer = driver.answer
         self._cf = driver.settings.cf
 
-    async def get(self, key: bytes, *, to_write: bool = False) -> bytes | None:
-        async with asyncio.timeout_at(self._deadline):
-            value: bytes | None = await self._client.get(key, cf=self._cf)
-            return value
+    async def get(self, key: bytes, deadline: float) -> bytes | None:
+        value: bytes | None = await self._answer(self._client().get(key, cf=self._cf), deadline)
+        return value
 
-    async def get_many(self, keys: Sequence[bytes], *, to_write: bool = False) -> Mapping[bytes, bytes]:
-        async with asyncio.timeout_at(self._deadline):
-            return dict(await self._client.batch_get(list(dict.fromkeys(keys)), cf=self._cf))
+    async def get_many(self, keys: Iterable[bytes], deadline: float) -> dict[bytes, bytes]:
+        return dict(await self._answer(self._client().batch_get(list(dict.fromkeys(keys)), cf=self._cf), deadline))
 
-    async def scan(self, start: bytes, end: bytes, count: int) -> Sequence[Pair]:
+    async def scan(
+        self, start: bytes, end: bytes, count: int, deadline: float, *, reverse: bool, keys_only: bool
+    ) -> list[Pair]:
+        if reverse:
+            raise _lacks("reverse scans")
+        client = self._client()
         if count <= _LONGEST_SCAN:
-            try:
-                async with asyncio.timeout_at(self._deadline):
-                    pairs: list[Pair] = await self._client.scan(start, end, count, cf=self._cf)
-            except TimeoutError:
-                raise
-            except Exception:  # noqa: BLE001  this client does not retry scans
-                pairs = []
-            if len(pairs) == count and pairs[0][0] == start:
-                return pairs
-        return await self._driver.scan_again(self._client, start, end, count, self._deadline)
+            with contextlib.suppress(CallFailed):  # this client does not retry scans
+                scan = _scan(client, start, end, count, keys_only=keys_only, cf=self._cf)
+                pairs: list[Pair] = await self._answer(scan, deadline)
+                if len(pairs) == count and pairs[0][0] == start:
+                    return pairs
+        return await self._driver.scan_again(client, start, end, count, deadline, keys_only=keys_only)
 
-    async def put(self, key: bytes, value: bytes) -> Result:
-        return await self._driver.write(self._client.put(key, value, cf=self._cf), self._deadline)
+    async def put(self, key: bytes, value: bytes, deadline: float, *, ttl: int | None, atomic: bool) -> None:
+        if ttl:
+            raise _lacks("time to live")
+        await self._answer(self._client().put(key, value, cf=self._cf), deadline)
 
-    async def put_many(self, pairs: Mapping[bytes, bytes]) -> Result:
-        return await self._driver.all_written(self._in_time(self._client.batch_put(dict(pairs), cf=self._cf)))
+    async def put_many(self, pairs: Mapping[bytes, bytes], deadline: float, *, ttl: int | None, atomic: bool) -> None:
+        if ttl:
+            raise _lacks("time to live")
+        await self._answer(self._client().batch_put(dict(pairs), cf=self._cf), deadline)
 
-    async def delete(self, key: bytes) -> Result:
-        return await self._driver.write(self._client.delete(key, cf=self._cf), self._deadline)
+    async def delete(self, key: bytes, deadline: float, *, atomic: bool) -> None:
+        await self._answer(self._client().delete(key, cf=self._cf), deadline)
 
-    async def delete_many(self, keys: Iterable[bytes]) -> Result:
-        return await self._driver.all_written(self._in_time(self._client.batch_delete(list(keys), cf=self._cf)))
+    async def delete_many(self, keys: Iterable[bytes], deadline: float, *, atomic: bool) -> None:
+        await self._answer(self._client().batch_delete(list(keys), cf=self._cf), deadline)
 
-    async def _in_time(self, call: Awaitable[None]) -> None:
-        async with asyncio.timeout_at(self._deadline):
-            await call
+    async def compare_and_swap(
+        self, key: bytes, expected: bytes | None, value: bytes, deadline: float, *, ttl: int | None
+    ) -> tuple[bool, bytes | None]:
+        raise _lacks("compare-and-swap")
 
 
 class UnconfirmedCommit(Exception):  # noqa: N818  its name becomes that of the result's error
     """The client has reported a commit, but the written records cannot be read."""
 
 
-class _Transaction(TransactionAccess):
-    def __init__(self, driver: TikvClientDriver, client: Any, transaction: Any, deadline: float) -> None:
-        self._driver = driver
+class _Transaction:
+    """A ``LibraryTransaction``."""
+
+    def __init__(
+        self, driver: TikvClientDriver, client: Any, transaction: Any, deadline: float, *, is_pessimistic: bool
+    ) -> None:
+        self._answer = partial(driver.answer, deadline=deadline, proofs=_NOT_COMMITTED)
         self._client = client
         self._transaction = transaction
-        self._deadline = deadline
-        self._locks = driver.settings.pessimistic
+        self._locks = is_pessimistic
         self._written: dict[bytes, bytes | None] = {}
 
-    async def get(self, key: bytes, *, to_write: bool = False) -> bytes | None:
-        get = self._transaction.get_for_update if to_write and self._locks else self._transaction.get
-        async with asyncio.timeout_at(self._deadline):
-            value: bytes | None = await get(key)
-            return value
+    async def get(self, key: bytes) -> bytes | None:
+        value: bytes | None = await self._answer(self._transaction.get(key))
+        return value
 
-    async def get_many(self, keys: Sequence[bytes], *, to_write: bool = False) -> Mapping[bytes, bytes]:
-        get = self._transaction.batch_get_for_update if to_write and self._locks else self._transaction.batch_get
-        async with asyncio.timeout_at(self._deadline):
-            return dict(await get(list(dict.fromkeys(keys))))
+    async def get_for_update(self, key: bytes) -> bytes | None:
+        if not self._locks or key in self._written:  # the client's call does not see own writes
+            return await self.get(key)
+        value: bytes | None = await self._answer(self._transaction.get_for_update(key))
+        return value
 
-    async def scan(self, start: bytes, end: bytes, count: int) -> Sequence[Pair]:
-        async with asyncio.timeout_at(self._deadline):
-            pairs: Sequence[Pair] = list(await self._transaction.scan(start, end, count))
-            return pairs
+    async def get_many(self, keys: Iterable[bytes]) -> dict[bytes, bytes]:
+        return dict(await self._answer(self._transaction.batch_get(list(dict.fromkeys(keys)))))
 
-    async def put(self, key: bytes, value: bytes) -> Result:
-        await self._transaction.put(key, value)
+    async def get_many_for_update(self, keys: Iterable[bytes]) -> dict[bytes, bytes]:
+        if not self._locks:
+            return await self.get_many(keys)
+        wanted = list(dict.fromkeys(keys))
+        found = dict(await self._answer(self._transaction.batch_get_for_update(wanted))) | self._written
+        return {key: value for key in wanted if (value := found.get(key)) is not None}
+
+    async def scan(self, start: bytes, end: bytes, count: int, *, reverse: bool, keys_only: bool) -> list[Pair]:
+        if reverse:
+            raise _lacks("reverse scans")
+        count = min(count, MOST_SCANNED - len(self._written))  # the client adds its deletions
+        return list(await self._answer(_scan(self._transaction, start, end, count, keys_only=keys_only)))
+
+    async def put(self, key: bytes, value: bytes) -> None:
+        await self._answer(self._transaction.put(key, value))
         self._written[key] = value
-        return DONE
 
-    async def delete(self, key: bytes) -> Result:
-        await self._transaction.delete(key)
+    async def delete(self, key: bytes) -> None:
+        await self._answer(self._transaction.delete(key))
         self._written[key] = None
-        return DONE
 
-    async def commit(self) -> Result:
-        result = await self._driver.write(self._commit(), self._deadline, proofs=_NOT_COMMITTED)
-        if result.outcome is Outcome.FAILED:
-            await self.rollback()  # the client leaves its locks
-        return result
+    async def commit(self) -> None:
+        try:
+            await self._answer(self._commit())
+        except CallFailed as error:
+            if failed(error.failures, write=True).outcome is Outcome.FAILED:
+                await self.rollback()  # the client leaves its locks
+            raise
 
     async def _commit(self) -> None:
         committed_at = await self._transaction.inner.commit()

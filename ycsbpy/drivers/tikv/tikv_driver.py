@@ -17,19 +17,21 @@ from __future__ import annotations
 import asyncio
 import importlib.metadata
 import textwrap
+import time
 from abc import abstractmethod
 from collections.abc import Awaitable, Callable
+from functools import lru_cache
 from typing import TYPE_CHECKING, ClassVar
 
 from ycsbpy.clock import NS_PER_SECOND, SystemClock
 from ycsbpy.config import TikvSettings
 from ycsbpy.config.tls import connection_problem
-from ycsbpy.drivers.access import DONE, Access
+from ycsbpy.drivers.access import Access, AccessError, Calls
 from ycsbpy.drivers.base import Driver, modified
-from ycsbpy.drivers.rowcodec import RowCodec, field_names, record_key, table_prefix, table_range
+from ycsbpy.drivers.rowcodec import RowCodec, field_names, record_key, table_prefix
 from ycsbpy.drivers.tikv.keyspace import DEFAULT_KEYSPACE
 from ycsbpy.drivers.tikv.pd_directory import PdDirectory
-from ycsbpy.drivers.tikv.tikv_errors import LOST_ATTEMPT, WRITE_CONFLICT, Failure, Proof, failed
+from ycsbpy.drivers.tikv.tikv_errors import Failure, Proof
 from ycsbpy.errors import ClusterError, NotSupportedError, PropertyError, YcsbpyError
 from ycsbpy.ops import Outcome, Result
 from ycsbpy.processes.open_files import raise_file_limit
@@ -52,7 +54,8 @@ RETRY_SECONDS = 5.0
 
 _PAUSE_SECONDS = 0.1
 _MISSING = Result(Outcome.NOT_FOUND)
-_SAME_FOR_ALL = frozenset({"ttl_not_enabled", "invalid_cf", "api_version_not_matched", "invalid_key_mode"})
+_OK = Outcome.OK
+_DONE = Result(_OK)
 _HOPELESS = frozenset(
     {
         "pd_unreachable",
@@ -73,20 +76,15 @@ _SENTENCES = {
     "timeout": "the cluster of PD {pd} did not answer in time",
 }
 
-Work = Callable[[Access], Awaitable[list[Result]]]
+Work = Callable[[Calls], Awaitable[list[Result]]]
 
 
 class TikvDriver(Driver):
-    """Stores rows in TiKV. Each subclass uses one client library.
-
-    A ``deadline`` is a time on the running event loop's clock. A call that exceeds it raises ``TimeoutError``.
-    """
+    """Stores rows in TiKV. Each subclass uses one client library."""
 
     needs_tikv: ClassVar[bool] = True
     package: ClassVar[str]
     """The name of the library's distribution, for the report."""
-    repeated: ClassVar[frozenset[str]] = frozenset({WRITE_CONFLICT})
-    """The errors after which ``txn.retries`` applies. They prove that nothing was committed."""
 
     def __init__(self, settings: TikvSettings, fields: Sequence[str], table: str, clock: Clock | None = None) -> None:
         """Raises ``PropertyError`` if the table's name cannot be used in TiKV's keys."""
@@ -94,6 +92,8 @@ class TikvDriver(Driver):
         self.settings = settings
         self._table = table
         self._codec = RowCodec(fields)
+        self._is_txn = settings.type == "txn"
+        self._access = lru_cache(maxsize=256)(self.access)
         self._clock = SystemClock() if clock is None else clock
 
     @classmethod
@@ -132,8 +132,7 @@ class TikvDriver(Driver):
         """Close all clients, if there are any."""
 
     @abstractmethod
-    async def _begin(self, deadline: float) -> Access:
-        """Begin an operation. With ``tikv.type=txn``, this is a transaction. This raises the library's exceptions."""
+    def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> Access: ...
 
     @abstractmethod
     def failure(self, error: Exception) -> Failure:
@@ -182,6 +181,7 @@ class TikvDriver(Driver):
         return ClusterError(f"{line}: {detail}" if detail else line)
 
     async def close(self) -> None:
+        self._access.cache_clear()
         await self._disconnect()
 
     @property
@@ -209,200 +209,193 @@ class TikvDriver(Driver):
     # -- rows
 
     async def read(self, table: str, key: bytes, fields: Sequence[str] | None) -> Result:
-        async def read(access: Access) -> list[Result]:
-            return [self._row_read(await access.get(record_key(table, key)), fields)]
-
-        return (await self._perform(read, 1))[0]
+        try:
+            return self._row_read(await self._access(table).get(key), fields)
+        except AccessError as error:
+            return error.result
 
     async def scan(self, table: str, start_key: bytes, count: int, fields: Sequence[str] | None) -> Result:
-        if count < 1:
-            return Result(Outcome.OK, rows=())
-        start, end = table_range(table, start_key)
-
-        async def scan(access: Access) -> list[Result]:
-            pairs = await access.scan(start, end, count)
-            try:
-                rows = [self._codec.decode(value, fields) for _, value in pairs]
-            except ValueError as error:
-                return [_bad_row(error)]
-            return [Result(Outcome.OK, rows=rows, keys=[key[len(table_prefix(table)) :] for key, _ in pairs])]
-
-        return (await self._perform(scan, 1))[0]
+        try:
+            pairs = await self._access(table).scan(start_key, b"", count)
+            rows = [self._codec.decode(value, fields) for _, value in pairs]
+        except AccessError as error:
+            return error.result
+        except ValueError as error:
+            return _bad_row(error)
+        return Result(_OK, rows=rows, keys=[key for key, _ in pairs])
 
     async def insert(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
-        stored_key, value = record_key(table, key), self._codec.encode(values)
-
-        async def insert(access: Access) -> list[Result]:
-            return [await access.put(stored_key, value)]
-
-        return (await self._perform(insert, 1))[0]
+        value = self._codec.encode(values)
+        if self._is_txn:
+            return await self._perform_one(table, lambda calls: _written(calls.put(key, value)))
+        try:
+            await self._access(table).put(key, value)
+        except AccessError as error:
+            return error.result
+        return _DONE
 
     async def update(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
-        async def update(access: Access) -> list[Result]:
-            return [await self._update(access, record_key(table, key), values)]
+        async def update(calls: Calls) -> Result:
+            old = await calls.get(key, to_write=True)
+            return _MISSING if old is None else await self._merge(calls, key, old, values)
 
-        return (await self._perform(update, 1))[0]
+        return await self._perform_one(table, update)
 
     async def delete(self, table: str, key: bytes) -> Result:
-        async def delete(access: Access) -> list[Result]:
-            return [await access.delete(record_key(table, key))]
-
-        return (await self._perform(delete, 1))[0]
+        return await self._perform_one(table, lambda calls: _written(calls.delete(key)))
 
     async def read_modify_write(
         self, table: str, key: bytes, fields: Sequence[str] | None, values: Mapping[str, bytes]
     ) -> Result:
         if self.modifies_in_two_calls:
             return await super().read_modify_write(table, key, fields, values)
-        stored_key = record_key(table, key)
 
-        async def modify(access: Access) -> list[Result]:
-            old = await access.get(stored_key, to_write=True)
+        async def modify(calls: Calls) -> Result:
+            old = await calls.get(key, to_write=True)
             read = self._row_read(old, fields)
-            if old is None or read.outcome is not Outcome.OK:
-                return [read]
-            return [(await self._merge(access, stored_key, old, values))._replace(row=read.row)]
+            if old is None or read.outcome is not _OK:
+                return read
+            return (await self._merge(calls, key, old, values))._replace(row=read.row)
 
-        return (await self._perform(modify, 1))[0]
+        return await self._perform_one(table, modify)
 
     async def change(
         self, table: str, keys: Sequence[bytes], change: Callable[[Sequence[Row]], Sequence[Row]]
     ) -> Result:
-        wanted = [record_key(table, key) for key in keys]
-
-        async def work(access: Access) -> list[Result]:
-            stored = await access.get_many(wanted, to_write=True)
-            if any(key not in stored for key in wanted):
-                return [_MISSING]
+        async def work(calls: Calls) -> Result:
+            stored = await calls.get_many(keys, to_write=True)
+            if any(key not in stored for key in keys):
+                return _MISSING
             try:
-                rows = change([self._codec.decode(stored[key], None) for key in wanted])
-                new = {key: self._codec.merge(stored[key], row) for key, row in zip(wanted, rows, strict=True)}
+                rows = change([self._codec.decode(stored[key], None) for key in keys])
+                new = {key: self._codec.merge(stored[key], row) for key, row in zip(keys, rows, strict=True)}
             except ValueError as error:
-                return [_bad_row(error)]
-            return [await access.put_many(new)]
+                return _bad_row(error)
+            await calls.put_many(new)
+            return _DONE
 
-        return (await self._perform(work, 1))[0]
+        return await self._perform_one(table, work)
 
     async def batch_read(self, table: str, rows: Sequence[Operation]) -> list[Result]:
-        keys = [record_key(table, row.key) for row in rows]
-
-        async def read(access: Access) -> list[Result]:
-            stored = await access.get_many(keys)
-            return [self._row_read(stored.get(key), row.fields) for key, row in zip(keys, rows, strict=True)]
-
-        return await self._perform(read, len(rows))
+        try:
+            stored = await self._access(table).get_many([row.key for row in rows])
+        except AccessError as error:
+            return [error.result] * len(rows)
+        return [self._row_read(stored.get(row.key), row.fields) for row in rows]
 
     async def batch_insert(self, table: str, rows: Sequence[Operation]) -> list[Result]:
-        pairs = {record_key(table, row.key): self._codec.encode(row.values or {}) for row in rows}
-
-        async def insert(access: Access) -> list[Result]:
-            return [await access.put_many(pairs)] * len(rows)
-
-        return await self._perform(insert, len(rows))
+        pairs = {row.key: self._codec.encode(row.values or {}) for row in rows}
+        return [await self._perform_one(table, lambda calls: _written(calls.put_many(pairs)))] * len(rows)
 
     async def batch_update(self, table: str, rows: Sequence[Operation]) -> list[Result]:
         """Several changes to the same key are applied in order."""
 
-        async def update(access: Access) -> list[Result]:
-            return await self._update_all(access, table, rows)
+        async def update(calls: Calls) -> list[Result]:
+            return await self._update_all(calls, rows, await calls.get_many([row.key for row in rows], to_write=True))
 
-        return await self._perform(update, len(rows))
+        return await self._perform(table, update, len(rows))
 
     async def batch_delete(self, table: str, rows: Sequence[Operation]) -> list[Result]:
-        keys = [record_key(table, row.key) for row in rows]
-
-        async def delete(access: Access) -> list[Result]:
-            return [await access.delete_many(keys)] * len(rows)
-
-        return await self._perform(delete, len(rows))
+        keys = [row.key for row in rows]
+        return [await self._perform_one(table, lambda calls: _written(calls.delete_many(keys)))] * len(rows)
 
     async def batch_read_modify_write(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
         if self.modifies_in_two_calls:
             return await super().batch_read_modify_write(table, rows)
 
-        async def modify(access: Access) -> list[Result]:
-            stored = await access.get_many([record_key(table, row.key) for row in rows], to_write=True)
-            reads = [self._row_read(stored.get(record_key(table, row.key)), row.fields) for row in rows]
-            existing = [row for row, read in zip(rows, reads, strict=True) if read.outcome is Outcome.OK]
-            return modified(reads, await self._update_all(access, table, existing) if existing else ())
+        async def modify(calls: Calls) -> list[Result]:
+            stored = await calls.get_many([row.key for row in rows], to_write=True)
+            reads = [self._row_read(stored.get(row.key), row.fields) for row in rows]
+            existing = [row for row, read in zip(rows, reads, strict=True) if read.outcome is _OK]
+            return modified(reads, await self._update_all(calls, existing, stored))
 
-        return await self._perform(modify, len(rows))
+        return await self._perform(table, modify, len(rows))
 
-    async def _update(self, access: Access, key: bytes, values: Mapping[str, bytes]) -> Result:
-        old = await access.get(key, to_write=True)
-        return _MISSING if old is None else await self._merge(access, key, old, values)
-
-    async def _merge(self, access: Access, key: bytes, old: bytes, values: Mapping[str, bytes]) -> Result:
+    async def _merge(self, calls: Calls, key: bytes, old: bytes, values: Mapping[str, bytes]) -> Result:
         try:
             new = self._codec.merge(old, values)
         except ValueError as error:
             return _bad_row(error)
-        return await access.put(key, new)
+        await calls.put(key, new)
+        return _DONE
 
-    async def _update_all(self, access: Access, table: str, rows: Sequence[Operation]) -> list[Result]:
-        keys = [record_key(table, row.key) for row in rows]
-        stored = dict(await access.get_many(keys, to_write=True))
+    async def _update_all(self, calls: Calls, rows: Sequence[Operation], stored: dict[bytes, bytes]) -> list[Result]:
         changed: dict[bytes, bytes] = {}
         results: list[Result] = []
-        for key, row in zip(keys, rows, strict=True):
-            if key not in stored:
+        for row in rows:
+            if row.key not in stored:
                 results.append(_MISSING)
                 continue
             try:
-                changed[key] = stored[key] = self._codec.merge(stored[key], row.values or {})
-                results.append(DONE)
+                changed[row.key] = stored[row.key] = self._codec.merge(stored[row.key], row.values or {})
+                results.append(_DONE)
             except ValueError as error:
                 results.append(_bad_row(error))
         if changed:
-            written = await access.put_many(changed)
-            results = [written if result is DONE else result for result in results]
+            try:
+                await calls.put_many(changed)
+            except AccessError as error:
+                if self._is_txn:
+                    raise
+                return _not_written(results, error)
         return results
 
     # -- operations
 
-    async def _perform(self, work: Work, count: int) -> list[Result]:
+    async def _perform_one(self, table: str, work: Callable[[Calls], Awaitable[Result]]) -> Result:
+        if not self._is_txn:
+            try:
+                return await work(self._access(table))
+            except AccessError as error:
+                return error.result
+
+        async def listed(calls: Calls) -> list[Result]:
+            return [await work(calls)]
+
+        return (await self._perform(table, listed, 1))[0]
+
+    async def _perform(self, table: str, work: Work, count: int) -> list[Result]:
         """Do the work of one operation on ``count`` records, and return a result for each."""
-        deadline, retries = asyncio.get_running_loop().time() + self.settings.timeout_seconds, self.settings.txn_retries
+        access, settings = self._access(table), self.settings
+        if not self._is_txn:
+            try:
+                return await work(access)
+            except AccessError as error:
+                return [error.result] * count
+        deadline, retries = time.monotonic() + settings.timeout_seconds, settings.txn_retries
         while True:
-            results = await self._try(work, count, deadline)
-            if not retries or not any(r.outcome is Outcome.FAILED and r.error in self.repeated for r in results):
+            transaction = access.begin(pessimistic=settings.pessimistic)
+            results = [_DONE] * count
+            try:
+                results = await work(transaction)
+                await transaction.commit()
+            except AccessError as error:
+                if not (error.is_conflict and retries and time.monotonic() < deadline):
+                    return _not_written(results, error)
+                retries -= 1
+            else:
                 return results
-            retries -= 1
-
-    async def _try(self, work: Work, count: int, deadline: float) -> list[Result]:
-        access: Access | None = None
-        try:
-            access = await self._begin(deadline)
-            results = await work(access)
-        except BaseException as error:
-            if access is not None:
-                await access.rollback()
-            if not isinstance(error, Exception):
-                raise
-            return [failed([self.failure(error)], write=False)] * count
-        ended = await access.commit()
-        if ended.outcome is Outcome.OK:
-            return results
-        return [ended._replace(row=result.row) if result.outcome is Outcome.OK else result for result in results]
-
-    async def all_written(self, call: Awaitable[None]) -> Result:
-        """The result for each record of a batch. The records may be in several Regions, and the error is that of one
-        Region. So the records are ``FAILED`` only if the error refuses the request itself."""
-        try:
-            await call
-        except Exception as error:  # noqa: BLE001  converts the library's exceptions to results
-            failure = self.failure(error)
-            return failed([failure] if failure.name in _SAME_FOR_ALL else [LOST_ATTEMPT, failure], write=True)
-        return DONE
+            finally:
+                await transaction.rollback()
 
     def _row_read(self, value: bytes | None, fields: Sequence[str] | None) -> Result:
         if value is None:
             return _MISSING
         try:
-            return Result(Outcome.OK, self._codec.decode(value, fields))
+            return Result(_OK, self._codec.decode(value, fields))
         except ValueError as error:
             return _bad_row(error)
 
 
 def _bad_row(error: ValueError) -> Result:
     return Result(Outcome.FAILED, error="bad_row", detail=str(error))
+
+
+async def _written(call: Awaitable[None]) -> Result:
+    await call
+    return _DONE
+
+
+def _not_written(results: Sequence[Result], error: AccessError) -> list[Result]:
+    """The results of an operation whose write has failed. Records that it did not write keep theirs."""
+    return [error.result._replace(row=result.row) if result.outcome is _OK else result for result in results]

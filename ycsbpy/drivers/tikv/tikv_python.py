@@ -11,14 +11,14 @@ import asyncio
 from dataclasses import replace
 from typing import TYPE_CHECKING, ClassVar
 
-from ycsbpy.drivers.access import DONE, Access, Pair, TransactionAccess
 from ycsbpy.drivers.tikv.data_kind import check_data_kind
 from ycsbpy.drivers.tikv.keyspace import KeyCodec
+from ycsbpy.drivers.tikv.library_access import RawAccess, TxnAccess
 from ycsbpy.drivers.tikv.pd_client import PdClient, credentials
 from ycsbpy.drivers.tikv.pd_directory import PdDirectory
 from ycsbpy.drivers.tikv.raw_calls import CallFailed, RawCalls
 from ycsbpy.drivers.tikv.tikv_driver import TikvDriver
-from ycsbpy.drivers.tikv.tikv_errors import Failure, Proof, failed, snake_case
+from ycsbpy.drivers.tikv.tikv_errors import Failure, Proof, snake_case
 from ycsbpy.drivers.tikv.txn.client import TxnClient
 from ycsbpy.drivers.tikv.txn.commit import CommitOptions
 from ycsbpy.drivers.tikv.txn.lock_thread import LockThread
@@ -26,13 +26,12 @@ from ycsbpy.errors import DriverError
 from ycsbpy.version import __version__
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
+    from collections.abc import Mapping, Sequence
 
     from ycsbpy.clock import Clock
     from ycsbpy.config import TikvSettings
+    from ycsbpy.drivers.access import Access
     from ycsbpy.drivers.tikv.lock_questions import LockResolver
-    from ycsbpy.drivers.tikv.txn.client import Transaction
-    from ycsbpy.ops import Result
 
 __all__ = ["TikvPythonDriver", "check_table", "new_calls"]
 
@@ -152,79 +151,13 @@ class TikvPythonDriver(TikvDriver):
             connections=self.settings.conncount,
         )
 
-    async def _begin(self, deadline: float) -> Access:
+    def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> Access:
+        seconds = self.settings.timeout_seconds
         if self._transactions is None:
-            return _Calls(self.calls, deadline, self.all_written)
-        return _Transaction(await self._transactions.begin(deadline, is_pessimistic=self.settings.pessimistic))
+            return RawAccess(self.calls, table, seconds, atomic=atomic)
+        return TxnAccess(self._transactions, table, seconds, read_timestamps=read_timestamps)
 
     def failure(self, error: Exception) -> Failure:
         if isinstance(error, CallFailed):
             return error.failures[-1]
         return Failure(snake_case(type(error).__name__), Proof.NOTHING, str(error))
-
-
-class _Calls(Access):
-    def __init__(
-        self, calls: RawCalls, deadline: float, all_written: Callable[[Awaitable[None]], Awaitable[Result]]
-    ) -> None:
-        self._calls = calls
-        self._deadline = deadline
-        self._all_written = all_written
-
-    async def get(self, key: bytes, *, to_write: bool = False) -> bytes | None:
-        return await self._calls.get(key, self._deadline)
-
-    async def get_many(self, keys: Sequence[bytes], *, to_write: bool = False) -> Mapping[bytes, bytes]:
-        return await self._calls.get_many(keys, self._deadline)
-
-    async def scan(self, start: bytes, end: bytes, count: int) -> Sequence[Pair]:
-        return await self._calls.scan(start, end, count, self._deadline)
-
-    async def put(self, key: bytes, value: bytes) -> Result:
-        return await _written(self._calls.put(key, value, self._deadline))
-
-    async def put_many(self, pairs: Mapping[bytes, bytes]) -> Result:
-        return await self._all_written(self._calls.put_many(pairs, self._deadline))
-
-    async def delete(self, key: bytes) -> Result:
-        return await _written(self._calls.delete(key, self._deadline))
-
-    async def delete_many(self, keys: Iterable[bytes]) -> Result:
-        return await self._all_written(self._calls.delete_many(keys, self._deadline))
-
-
-class _Transaction(TransactionAccess):
-    def __init__(self, transaction: Transaction) -> None:
-        self._transaction = transaction
-
-    async def get(self, key: bytes, *, to_write: bool = False) -> bytes | None:
-        return await (self._transaction.get_for_update(key) if to_write else self._transaction.get(key))
-
-    async def get_many(self, keys: Sequence[bytes], *, to_write: bool = False) -> Mapping[bytes, bytes]:
-        transaction = self._transaction
-        return await (transaction.get_many_for_update(keys) if to_write else transaction.get_many(keys))
-
-    async def scan(self, start: bytes, end: bytes, count: int) -> Sequence[Pair]:
-        return await self._transaction.scan(start, end, count)
-
-    async def put(self, key: bytes, value: bytes) -> Result:
-        self._transaction.put(key, value)
-        return DONE
-
-    async def delete(self, key: bytes) -> Result:
-        self._transaction.delete(key)
-        return DONE
-
-    async def commit(self) -> Result:
-        return await _written(self._transaction.commit())
-
-    async def rollback(self) -> None:
-        self._transaction.rollback()
-
-
-async def _written(call: Awaitable[None]) -> Result:
-    try:
-        await call
-    except CallFailed as error:
-        return failed(error.failures, write=True)
-    return DONE

@@ -7,15 +7,17 @@ It fails with ``write_conflict`` if another transaction has changed one of these
 from __future__ import annotations
 
 import asyncio
+from collections import ChainMap
 from typing import TYPE_CHECKING
 
+from ycsbpy.drivers.access import with_own_writes
 from ycsbpy.drivers.tikv.region_calls import CallFailed, RegionCalls
 from ycsbpy.drivers.tikv.tikv_errors import Proof
 from ycsbpy.drivers.tikv.txn.commit import Commit, CommitOptions
 from ycsbpy.drivers.tikv.txn.locks import Locks
 from ycsbpy.drivers.tikv.txn.pessimistic import PessimisticLocks
 from ycsbpy.drivers.tikv.txn.snapshot import Snapshot
-from ycsbpy.drivers.tikv.txn.timestamps import Timestamps
+from ycsbpy.drivers.tikv.txn.timestamps import MAX_TS, Timestamps
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -54,11 +56,11 @@ class TxnClient:
         await self.timestamps.close()
         await self.regions.close()
 
-    async def begin(self, deadline: float, *, is_pessimistic: bool = False) -> Transaction:
+    async def begin(self, deadline: float, *, is_pessimistic: bool = False, is_latest: bool = False) -> Transaction:
         """Begin a transaction that must end before ``deadline``, a time on the event loop's clock. Raises
-        ``CallFailed``."""
+        ``CallFailed``. One that ``is_latest`` must not write: it reads the newest values, without a timestamp."""
         began = asyncio.get_running_loop().time()
-        start_ts = await self.timestamps.next(deadline)
+        start_ts = MAX_TS if is_latest else await self.timestamps.next(deadline)
         return Transaction(self.locks, start_ts, self._options, deadline, began=began, is_pessimistic=is_pessimistic)
 
 
@@ -85,17 +87,20 @@ class Transaction:
         self._began = began
         self._snapshot = Snapshot(locks, start_ts, deadline)
         self._writes: dict[bytes, bytes | None] = {}
+        self._locked: dict[bytes, bytes | None] = {}
+        self._known = ChainMap(self._writes, self._locked)
+        """Values that replace those of the snapshot."""
         self._held = PessimisticLocks(locks, start_ts, deadline, began) if is_pessimistic else None
 
     async def get(self, key: bytes) -> bytes | None:
         """Return the value; ``None`` if the key does not exist."""
         whole = self._codec.key(key)
-        return self._writes[whole] if whole in self._writes else await self._snapshot.get(whole)
+        return self._known[whole] if whole in self._known else await self._snapshot.get(whole)
 
     async def get_many(self, keys: Iterable[bytes]) -> dict[bytes, bytes]:
         """Return the values of the keys that exist."""
         whole = set(map(self._codec.key, keys))
-        own = {key: self._writes[key] for key in whole & self._writes.keys()}
+        own = {key: self._known[key] for key in whole if key in self._known}
         found = {**await self._snapshot.get_many(whole - own.keys()), **own}
         return {self._without_prefix(key): value for key, value in found.items() if value is not None}
 
@@ -103,9 +108,9 @@ class Transaction:
         """Like ``get``, for a key that will be written. A pessimistic transaction locks it, and returns its newest
         value."""
         whole = self._codec.key(key)
-        if self._held is None or whole in self._writes:
-            return await self.get(key)
-        return await self._held.lock(whole)
+        if self._held is not None and whole not in self._known:
+            self._locked[whole] = await self._held.lock(whole)
+        return await self.get(key)
 
     async def get_many_for_update(self, keys: Iterable[bytes]) -> dict[bytes, bytes]:
         """Like ``get_many``, for keys that will be written."""
@@ -114,14 +119,16 @@ class Transaction:
         found = {key: await self.get_for_update(key) for key in sorted(set(keys))}
         return {key: value for key, value in found.items() if value is not None}
 
-    async def scan(self, start: bytes, end: bytes, count: int) -> list[tuple[bytes, bytes]]:
+    async def scan(
+        self, start: bytes, end: bytes, count: int, *, reverse: bool = False, keys_only: bool = False
+    ) -> list[tuple[bytes, bytes]]:
         """Return up to ``count`` pairs from ``start`` (inclusive) to ``end`` (exclusive), in order, across Regions."""
         first, last = self._codec.key(start), self._codec.key(end)
-        own = {key: value for key, value in self._writes.items() if first <= key < last}
+        own = {key: value for key, value in self._known.items() if first <= key < last}
         deleted = sum(1 for value in own.values() if value is None)
-        found = {**dict(await self._snapshot.scan(first, last, count + deleted)), **own}
-        pairs = [(self._without_prefix(key), value) for key, value in sorted(found.items()) if value is not None]
-        return pairs[:count]
+        stored = await self._snapshot.scan(first, last, count + deleted, reverse=reverse, keys_only=keys_only)
+        pairs = with_own_writes(stored, own, count, reverse=reverse, keys_only=keys_only)
+        return [(self._without_prefix(key), value) for key, value in pairs]
 
     def put(self, key: bytes, value: bytes) -> None:
         """Write a value when the transaction is committed."""

@@ -61,8 +61,9 @@ def lock_ttl_ms(size: int, age_ms: int) -> int:
 
 async def wait_for_locks(
     errors: Iterable[kvrpcpb.KeyError], locks: Locks, start_ts: int, pauses: Pauses, deadline: float
-) -> None:
-    """Remove the locks that a write has met, or wait a while for them. Raises ``CallFailed`` for other errors."""
+) -> bool:
+    """Remove the locks that a write has met, or wait a while for them. Return whether one was still held. Raises
+    ``CallFailed`` for other errors."""
     for error in errors:
         if not error.HasField("locked"):
             raise CallFailed([key_failure(error)])
@@ -70,7 +71,8 @@ async def wait_for_locks(
         answer = await locks.resolve(error.locked, start_ts, deadline, is_write=True)
         if answer.state is LockState.ALIVE:
             await pauses.wait(answer.pause_ms, error.locked, deadline)
-            return
+            return True
+    return False
 
 
 class Commit:

@@ -1,14 +1,15 @@
 """Locks keys before a transaction writes them (``tikv.pessimistic``).
 
-Other transactions then wait, instead of failing with a conflict. A deadlock between our own clients is impossible,
-because each transaction locks its keys in order.
+Other transactions then wait, instead of failing with a conflict. A deadlock needs a transaction that locks keys out of
+order. Such a one gives up when the store has let it wait in vain, so no deadlock lasts, also if no store detects it.
 """
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ycsbpy.drivers.tikv.region_calls import Call
+from ycsbpy.drivers.tikv.region_calls import Call, CallFailed
+from ycsbpy.drivers.tikv.tikv_errors import Failure, Proof
 from ycsbpy.drivers.tikv.txn.commit import lock_ttl_ms, wait_for_locks
 from ycsbpy.drivers.tikv.txn.locks import Pauses
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
@@ -21,6 +22,7 @@ if TYPE_CHECKING:
 __all__ = ["PessimisticLocks"]
 
 _FIRST_PAUSE_S = 0.01
+_DEADLOCK = Failure("deadlock", Proof.ATTEMPT_DEAD, "it waited long for a lock while it held that of a later key")
 
 
 class PessimisticLocks:
@@ -49,8 +51,10 @@ class PessimisticLocks:
                 return None if answer.not_founds and answer.not_founds[0] else answer.values[0]
             if any(error.HasField("conflict") for error in answer.errors):  # a newer version exists by now
                 self.for_update_ts = await self._locks.timestamps.next(self._deadline)
-            else:
-                await wait_for_locks(answer.errors, self._locks, self._start_ts, pauses, self._deadline)
+                continue
+            is_held = await wait_for_locks(answer.errors, self._locks, self._start_ts, pauses, self._deadline)
+            if is_held and key < max(self.keys):
+                raise CallFailed([_DEADLOCK])
 
     def release(self, keys: Iterable[bytes]) -> None:
         """Remove the locks of keys in the background."""

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.drivers.tikv.lock_questions import LockState
-from ycsbpy.drivers.tikv.region_calls import Call, CallFailed
+from ycsbpy.drivers.tikv.region_calls import MOST_SCANNED, Call, CallFailed
 from ycsbpy.drivers.tikv.tikv_errors import key_failure
 from ycsbpy.drivers.tikv.txn.locks import Pauses
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
@@ -13,7 +14,6 @@ from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-    from ycsbpy.drivers.tikv.pd_directory import Described
     from ycsbpy.drivers.tikv.txn.locks import Locks
 
 __all__ = ["Snapshot"]
@@ -39,7 +39,7 @@ class Snapshot:
         def request() -> kvrpcpb.GetRequest:
             return kvrpcpb.GetRequest(context=self._context(), key=key, version=self.timestamp)
 
-        answer, _ = await self._run(Call("KvGet", kvrpcpb.GetResponse, request), key)
+        answer = await self._run(Call("KvGet", kvrpcpb.GetResponse, request), key)
         return None if answer.not_found else answer.value
 
     async def get_many(self, keys: Iterable[bytes]) -> dict[bytes, bytes]:
@@ -51,44 +51,52 @@ class Snapshot:
                 return kvrpcpb.BatchGetRequest(context=self._context(), keys=group, version=self.timestamp)
 
             call = Call("KvBatchGet", kvrpcpb.BatchGetResponse, request, last=group[-1])
-            answer, _ = await self._run(call, group[0])
+            answer = await self._run(call, group[0])
             values.update(await self._without_locks(answer.pairs))
 
         await self._locks.regions.by_region(keys, get)
         return values
 
-    async def scan(self, start: bytes, end: bytes, count: int) -> list[tuple[bytes, bytes]]:
+    async def scan(
+        self, start: bytes, end: bytes, count: int, *, reverse: bool = False, keys_only: bool = False
+    ) -> list[tuple[bytes, bytes]]:
         """Return up to ``count`` pairs from ``start`` (inclusive) to ``end`` (exclusive), in order, across Regions."""
         pairs: list[tuple[bytes, bytes]] = []
-        while True:
-            left = count - len(pairs)
-
-            def request(start: bytes = start, left: int = left) -> kvrpcpb.ScanRequest:
-                return kvrpcpb.ScanRequest(
-                    context=self._context(), start_key=start, end_key=end, limit=left, version=self.timestamp
-                )
-
-            answer, region = await self._run(Call("KvScan", kvrpcpb.ScanResponse, request), start)
+        pauses = Pauses(_FIRST_PAUSE_S)
+        while len(pairs) < count and start < end:
+            left = min(count - len(pairs), MOST_SCANNED)
+            request = partial(
+                kvrpcpb.ScanRequest,
+                context=self._context(),
+                start_key=end if reverse else start,
+                end_key=start if reverse else end,
+                limit=left,
+                version=self.timestamp,
+                reverse=reverse,
+                key_only=keys_only,
+            )
+            call = Call("KvScan", kvrpcpb.ScanResponse, request)
+            answer, rest = await self._locks.regions.run_scan(call, start, end, self._deadline, reverse=reverse)
+            if answer.HasField("error"):
+                await self._pass(answer.error, pauses)
+                continue
             pairs += await self._without_locks(answer.pairs)
-            if len(pairs) >= count:
-                return pairs
             if len(answer.pairs) >= left:  # some locked keys have no value, so there may be more in this Region
-                start = _key(answer.pairs[-1]) + b"\0"
-            elif not region[2] or region[2] >= end:
-                return pairs
-            else:
-                start = region[2]
+                last = _key(answer.pairs[-1])
+                rest = (start, last) if reverse else (last + b"\0", end)
+            start, end = rest
+        return pairs
 
     def _context(self) -> kvrpcpb.Context:
         return kvrpcpb.Context(resolved_locks=self._ignored, committed_locks=self._committed)
 
-    async def _run(self, call: Call[Any], key: bytes) -> tuple[Any, Described]:
+    async def _run(self, call: Call[Any], key: bytes) -> Any:
         """Repeat a call until no lock prevents the whole answer."""
         pauses = Pauses(_FIRST_PAUSE_S)
         while True:
-            answer, region = await self._locks.regions.run_with_region(call, key, self._deadline)
+            answer = await self._locks.regions.run(call, key, self._deadline)
             if not answer.HasField("error"):
-                return answer, region
+                return answer
             await self._pass(answer.error, pauses)
 
     async def _without_locks(self, pairs: Iterable[kvrpcpb.KvPair]) -> list[tuple[bytes, bytes]]:
