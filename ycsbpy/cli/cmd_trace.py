@@ -11,7 +11,8 @@ import click
 
 from ycsbpy.cli.cmd_load_run import report
 from ycsbpy.cli.options import MEASURING, BenchArguments, bench_options, without_options
-from ycsbpy.commands.bench import Job, phase_plans
+from ycsbpy.commands.job import Job
+from ycsbpy.commands.plans import phase_plans
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.ops import Phase
 from ycsbpy.runner.pacing import due_times
