@@ -94,6 +94,7 @@ USES_OPENSSL = """
 #endif
 int main() { return SSL_CTX_new(TLS_client_method()) == nullptr; }
 """
+USES_ZLIB = "#include <zlib.h>\nint main() { return zlibVersion() == nullptr; }\n"
 
 
 def check_compiler() -> bool:
@@ -120,6 +121,14 @@ def check_compiler() -> bool:
     )
 
 
+def has_zlib() -> bool:
+    """Whether the engine can use zlib, for clusters that compress their answers."""
+    found = compiles(USES_ZLIB, "-lz")
+    if not found and switch("STATIC"):
+        sys.exit("Wheels need zlib: install its headers ('apt install zlib1g-dev').")
+    return found
+
+
 def flags_stamp() -> str:
     """A file that is newer than the modules whenever they were built with other switches."""
     stamp = ROOT / "build" / "flags"
@@ -130,10 +139,12 @@ def flags_stamp() -> str:
     return os.path.relpath(stamp, ROOT)
 
 
-def extension(name: str, *folders: str, native: tuple[str, ...] = (), tls: bool = False) -> Extension:
+def extension(
+    name: str, *folders: str, native: tuple[str, ...] = (), tls: bool = False, zlib: bool = False
+) -> Extension:
     """The module ``ycsbpy._native.<name>``, rebuilt when a header in one of the folders of ``ext/`` changes."""
     headers = [header for folder in folders for header in ROOT.glob(f"ext/{folder}/*.hpp")]
-    headers += ROOT.glob("ext/bindings/*.pxd")
+    headers += ROOT.glob("ext/bindings/*.px[di]")
     return Extension(
         f"ycsbpy._native.{name}",
         [*native, f"ext/bindings/{name}.pyx"],  # the linker keeps the first copy of a function that both have
@@ -141,8 +152,8 @@ def extension(name: str, *folders: str, native: tuple[str, ...] = (), tls: bool 
         include_dirs=["ext"],
         depends=[*sorted(os.path.relpath(header, ROOT) for header in headers), *([flags_stamp()] if BUILDS else [])],
         extra_compile_args=COMPILE,
-        extra_link_args=[*LINK, *(OPENSSL if tls else [])],
-        define_macros=[("YCSBPY_TLS", "1")] if tls else [],
+        extra_link_args=[*LINK, *(OPENSSL if tls else []), *(["-lz"] if zlib else [])],
+        define_macros=[(macro, "1") for macro, is_on in (("YCSBPY_TLS", tls), ("YCSBPY_ZLIB", zlib)) if is_on],
         undef_macros=UNDEFINE,
     )
 
@@ -202,6 +213,7 @@ extensions = [  # those that take longest first
         ),
         native=("ext/engine/engine.cpp",),
         tls=bool(BUILDS) and check_compiler(),
+        zlib=bool(BUILDS) and has_zlib(),
     ),
     extension("workload", "generators", "integrity", "pacing"),
     extension("nullstore", "generators", "grpc", "http2", "kvproto", "loop", "nullstore", "recording"),

@@ -79,6 +79,25 @@ TIKV_PROPERTIES = (
         maximum=1_000_000,
     ),
     Property(
+        "txn.timestamps",
+        Kind.INT,
+        "1",
+        "Timestamps that a transaction takes from PD for a one-phase or async commit. With 2, it takes another one "
+        "before it writes, as go-ycsb and TiDB do. Only for tikv.type=txn.",
+        _TIKV,
+        minimum=1,
+        maximum=2,
+    ),
+    Property(
+        "tikv.replica_read",
+        Kind.CHOICE,
+        "leader",
+        "Which replica of a Region serves reads and scans: its leader, a random follower, or any of them (mixed). "
+        "Followers return current data. If one fails, the leader is asked. Only for tikv.driver=native.",
+        _TIKV,
+        choices=("leader", "follower", "mixed"),
+    ),
+    Property(
         "tikv.apiversion",
         Kind.CHOICE,
         "V1",
@@ -132,12 +151,12 @@ TIKV_PROPERTIES = (
     Property(
         "tikv.timeout",
         Kind.DURATION,
-        "20",
+        "60",
         "Time limit of one operation in seconds, including retries. A write that exceeds it counts as unknown.",
         _TIKV,
         minimum=0.001,
         maximum=3600,
-        differs="the fixed limit of go-ycsb's client library; operations survive a change of leader",
+        differs="go-ycsb allows 30 s for each attempt and 40 s for the pauses between them; both outlast an election",
     ),
     Property(
         "tikv.ttl",
