@@ -207,6 +207,7 @@ class _PhaseRun:
                 self._objectives.verdicts,
                 tuple(self._lost_stores),
                 batch=self._plan.batch,
+                error_counts=self._state.errors.counts(),
             )
         )
 
