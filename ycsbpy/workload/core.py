@@ -7,7 +7,7 @@ from secrets import randbits
 from time import monotonic_ns
 from typing import TYPE_CHECKING
 
-from ycsbpy._native.workload import OperationSource, StrictData, encode_row, key_name
+from ycsbpy._native.workload import ABSENT, OperationSource, StrictData, encode_row
 from ycsbpy.config.settings import WorkloadSettings
 from ycsbpy.ops import OpKind, Outcome, Phase
 from ycsbpy.workload.base import Workload
@@ -81,8 +81,7 @@ class CoreWorkload(Workload):
 
     def key(self, number: int) -> bytes:
         """Return the key of a record, without the table's name."""
-        settings = self.settings
-        return key_name(number, prefix=settings.keyprefix, zeropadding=settings.zeropadding, order=settings.insertorder)
+        return self._source.key(number)
 
     def with_inserts_from(self, number: int) -> Self:
         """Return this workload with ``number`` as the first record that a run inserts. The run does not read the
@@ -131,6 +130,8 @@ class CoreWorkload(Workload):
     def check(self, operation: Operation, result: Result) -> str:
         if operation.kind not in (OpKind.READ, OpKind.READ_MODIFY_WRITE):
             return ""
+        if operation.key_number >= ABSENT:
+            return "" if result.row is None else f"{_key(operation)}: there is a record that was never written"
         if result.row is not None:
             return self._compare(operation, result.row)
         if result.outcome == Outcome.NOT_FOUND and not self._deletes:
@@ -143,7 +144,7 @@ class CoreWorkload(Workload):
             value = row.get(name)
             if value is None:
                 return f"{_key(operation)}: field {name} is missing"
-            if value != expected:
+            if value != expected and not self._source.is_expected(operation.key, name, bytes(value)):
                 return f"{_key(operation)}: field {name} is {_shown(value)}, should be {_shown(expected)}"
         return ""
 
