@@ -60,7 +60,9 @@ class ShownError(click.ClickException):
         self.exit_code = error.exit_code  # type: ignore[misc]  # click declares it as a class attribute
 
     def show(self, file: IO[Any] | None = None) -> None:
-        click.echo(f"ycsbpy: {self.message}", file=file or sys.stderr)
+        from ycsbpy.config.masking import safe_text
+
+        click.echo(f"ycsbpy: {safe_text(self.message)}", file=file or sys.stderr)
 
 
 class LazyGroup(click.Group):
