@@ -1,22 +1,24 @@
 """HTTP servers on the running event loop, for programs and people, but not for web pages of other sites.
 
-A handler is a function that takes a ``Request`` and returns an ``Answer``. ``pages`` and ``routed`` combine handlers.
+A handler is a function that takes a ``Request`` and returns an ``Answer``, or a coroutine if it has to wait. ``pages``
+and ``routed`` combine handlers.
 """
 
 from __future__ import annotations
 
+import asyncio
 import json
 import logging
 import re
 import socket
 import sys
-from collections.abc import AsyncIterator, Callable, Iterable, Mapping
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping
 from contextlib import asynccontextmanager
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from email.utils import formatdate
 from http import HTTPStatus
 from typing import Any, TypeAlias
-from urllib.parse import parse_qsl
+from urllib.parse import parse_qsl, unquote
 
 from tornado import httputil
 from tornado.httpserver import HTTPServer
@@ -41,6 +43,13 @@ class Request:
     query: Mapping[str, str]
     headers: Mapping[str, str]
     body: bytes
+    query_pairs: tuple[tuple[str, str], ...] = ()
+    parts: Mapping[str, str] = field(default_factory=dict)
+    """The named groups of the route's expression."""
+
+    def values(self, name: str) -> list[str]:
+        """All values of a parameter that the query may repeat."""
+        return [value for key, value in self.query_pairs if key == name]
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,7 +60,7 @@ class Answer:
     headers: Mapping[str, str] = field(default_factory=dict)
 
 
-Handler: TypeAlias = Callable[[Request], Answer]
+Handler: TypeAlias = Callable[[Request], Answer | Awaitable[Answer]]
 Route: TypeAlias = tuple[str, str, Handler]
 """Methods, a regular expression for the whole path, and the handler."""
 
@@ -69,16 +78,20 @@ def pages(handlers: Mapping[str, Handler]) -> Handler:
 def routed(
     routes: Iterable[Route], not_found: str = "404: Not Found", not_allowed: str = "405: Method Not Allowed"
 ) -> Handler:
-    """A handler that chooses one by method and path. The texts are the answers if there is none."""
+    """A handler that chooses the first one with the method and path. The texts are the answers if there is none."""
     known = [(methods.split(), re.compile(path), handler) for methods, path, handler in routes]
 
-    def choose(request: Request) -> Answer:
-        matching = [(methods, handler) for methods, path, handler in known if path.fullmatch(request.path)]
-        found = {method: handler for methods, handler in matching for method in methods}
-        if request.method in found:
-            return found[request.method](request)
-        if found:
-            return Answer(not_allowed, status=405, headers={"Allow": ",".join(sorted(found))})
+    def choose(request: Request) -> Answer | Awaitable[Answer]:
+        allowed: set[str] = set()
+        for methods, path, handler in known:
+            if match := path.fullmatch(request.path):
+                if request.method in methods:
+                    return handler(
+                        replace(request, parts={name: unquote(text) for name, text in match.groupdict().items()})
+                    )
+                allowed.update(methods)
+        if allowed:
+            return Answer(not_allowed, status=405, headers={"Allow": ",".join(sorted(allowed))})
         return Answer(not_found, status=404)
 
     return choose
@@ -100,7 +113,7 @@ async def serving(listener: socket.socket, handler: Handler, host: str) -> Async
     """Serve on a listening socket. At the end, close it and all connections. ``host`` is the server's own name."""
     names = {host, socket.gethostname()}
 
-    def guarded(request: Request) -> Answer:
+    def guarded(request: Request) -> Answer | Awaitable[Answer]:
         problem = refusal(request.headers.get("Host", ""), request.headers.get("Origin", ""), names)
         return Answer(f"{problem}\n", status=403) if problem else handler(request)
 
@@ -156,7 +169,10 @@ class _Exchange(httputil.HTTPMessageDelegate):
             self._body += chunk
 
     def finish(self) -> None:
-        answer = self._answer()
+        self._responding = asyncio.ensure_future(self._respond())
+
+    async def _respond(self) -> None:
+        answer = await self._answer()
         body = answer.body.encode() if isinstance(answer.body, str) else answer.body
         headers = httputil.HTTPHeaders({"Content-Type": answer.content_type, "Date": formatdate(usegmt=True)})
         headers.update({"Content-Length": str(len(body)), **answer.headers})
@@ -164,14 +180,17 @@ class _Exchange(httputil.HTTPMessageDelegate):
         self._connection.write_headers(start_line, headers, b"" if self._method == "HEAD" else body)
         self._connection.finish()
 
-    def _answer(self) -> Answer:
+    async def _answer(self) -> Answer:
         if self._version == "HTTP/1.1" and "Host" not in self._headers:
             return Answer("the request has no Host header\n", status=400)
         if len(self._body) > MAX_BODY:
             return Answer(f"the body has more than {MAX_BODY} bytes\n", status=413)
-        query = dict(parse_qsl(self._query, keep_blank_values=True))
+        query = tuple(parse_qsl(self._query, keep_blank_values=True))
         try:
-            return self._handler(Request(self._method, self._path, query, self._headers, bytes(self._body)))
+            answer = self._handler(
+                Request(self._method, self._path, dict(query), self._headers, bytes(self._body), query)
+            )
+            return answer if isinstance(answer, Answer) else await answer
         except Exception:
             log.exception("%s %s failed", self._method, self._path)
             return Answer("500: Internal Server Error", status=500)

@@ -5,7 +5,8 @@ from __future__ import annotations
 import pytest
 from placementkit import cluster, region, steps
 
-from ycsbpy.minicluster.placement.checkers import check_region
+from ycsbpy.minicluster.placement.checkers import _pick_store, check_region
+from ycsbpy.minicluster.placement.settings import Schedule
 
 TABLE: list[tuple[str, str, str, str, list[str]]] = [
     # what it is about · stores · the Region · the operator · its steps
@@ -88,3 +89,49 @@ def test_a_store_at_its_limit_takes_nothing() -> None:
     info = region("1* 2")
     for facts in ({"can_add": False}, {"busy": True}, {"snapshots": 65}, {"pending": 65}):
         assert check_region(cluster("1,2,3", [info], s3=facts), info) is None
+
+
+@pytest.mark.parametrize(("switch", "stores", "peers"), SWITCHES, ids=[row[0] for row in SWITCHES])
+def test_each_checker_can_be_switched_off(switch: str, stores: str, peers: str) -> None:
+    info = region(peers)
+    assert check_region(cluster(stores, [info]), info) is not None
+    off: Schedule = Schedule(**{switch: False})
+    assert check_region(cluster(stores, [info], off), info) is None
+
+
+def test_without_joint_consensus_a_replica_is_moved_by_simple_changes() -> None:
+    info = region("1* 2 3")
+    operator = check_region(cluster("1 Offline,2,3,4", [info], Schedule(enable_joint_consensus=False)), info)
+    assert steps(operator) == [
+        "add learner peer 9001 on store 4",
+        "promote 9001 on 4",
+        "transfer leader from store 1 to store 2",
+        "demote 2001 on 1",
+        "remove peer on store 1",
+    ]
+
+
+LABELLED = {
+    "s1": {"labels": {"zone": "a", "host": "1"}},
+    "s2": {"labels": {"zone": "a", "host": "2"}},
+    "s3": {"labels": {"zone": "b", "host": "3"}},
+    "s4": {"labels": {"zone": "c", "host": "4"}, "region_size": 1000},
+}
+
+
+def test_a_new_replica_is_kept_apart_from_the_others() -> None:
+    info = region("1* 3")
+    view = cluster("1,2,3,4", [info], Schedule(location_labels=("zone", "host")), **LABELLED)
+    place = _pick_store(view, info)
+    assert place is not None
+    assert place.id == 4  # the fullest, but in a zone of its own
+
+
+def test_a_replica_moves_to_a_better_location() -> None:
+    info = region("1* 2 3")
+    view = cluster("1,2,3,4", [info], Schedule(location_labels=("zone", "host")), **LABELLED)
+    operator = check_region(view, info)
+    assert operator is not None
+    assert operator.desc == "move-to-better-location"
+    assert operator.brief == "mv peer: store [1] to [4]"
+    assert check_region(view, region("1* 3 4")) is None

@@ -76,12 +76,12 @@ REGION = RegionInfo(
 
 def test_a_store_is_printed_as_pd_prints_it() -> None:
     load = StoreLoad(regions=15, leaders=3, region_size=1440, leader_size=288)
-    shape = httpjson.store(StoreInfo(STORE, STATS), load, state_name="Up", region_score=1440.0)
+    shape = httpjson.store(StoreInfo(STORE, STATS), load, state_name="Up", region_score=1440.0, leader_score=3)
     assert json.dumps(shape, indent=2) == PRINTED_STORE.strip()
 
 
 def test_a_store_that_has_said_nothing_has_no_times() -> None:
-    status = httpjson.store(StoreInfo(STORE), StoreLoad(), state_name="Up", region_score=0.0)["status"]
+    status = httpjson.store(StoreInfo(STORE), StoreLoad(), state_name="Up", region_score=0.0, leader_score=0)["status"]
     assert {"start_ts", "uptime", "last_heartbeat_ts"}.isdisjoint(status)
     assert status["capacity"] == "0B"
 
@@ -89,7 +89,7 @@ def test_a_store_that_has_said_nothing_has_no_times() -> None:
 def test_what_is_not_zero_is_told() -> None:
     info = StoreInfo(STORE, pdpb.StoreStats(is_busy=True, sending_snap_count=2))
     load = StoreLoad(learners=1, pending=1)
-    status = httpjson.store(info, load, state_name="Up", region_score=0.0)["status"]
+    status = httpjson.store(info, load, state_name="Up", region_score=0.0, leader_score=0)["status"]
     assert {"learner_count", "pending_peer_count", "is_busy", "sending_snap_count"} <= status.keys()
 
 

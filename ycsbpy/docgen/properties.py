@@ -1,7 +1,7 @@
 """Generates ``workloads/workload_template`` and ``docs/properties.md`` from the table of properties.
 
-``python -m ycsbpy.docgen.properties`` writes both files. With ``--check`` it writes nothing and exits with 1 if a file is
-out of date.
+``python -m ycsbpy.docgen.properties`` writes both files. With ``--check`` it writes nothing and exits with 1 if a
+file is out of date.
 """
 
 from __future__ import annotations

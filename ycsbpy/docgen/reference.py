@@ -1,5 +1,6 @@
-"""Generates the documentation of all commands and of the Python interface.  ``python -m ycsbpy.docgen.reference`` writes
-the pages; with ``--check`` it only checks that they are up to date."""
+"""Generates the documentation of all commands and of the Python interface.  ``python -m ycsbpy.docgen.reference``
+writes the pages; with ``--check`` it only checks that they are up to date.
+"""
 
 from __future__ import annotations
 

@@ -119,6 +119,8 @@ class Store:
     deploy_path: str = ""
     last_heartbeat: int = 0
     node_state: NodeState = NodeState.PREPARING
+    labels: tuple[tuple[str, str], ...] = ()
+    physically_destroyed: bool = False
 
 
 @dataclass(frozen=True, slots=True)

@@ -58,6 +58,8 @@ def store_to_pb(store: Store) -> metapb.Store:
         start_timestamp=store.start_timestamp,
         deploy_path=store.deploy_path,
         last_heartbeat=store.last_heartbeat,
+        labels=[metapb.StoreLabel(key=key, value=value) for key, value in store.labels],
+        physically_destroyed=store.physically_destroyed,
         node_state=int(store.node_state),  # type: ignore[arg-type]
     )
 
@@ -75,5 +77,7 @@ def store_from_pb(message: metapb.Store) -> Store:
         start_timestamp=message.start_timestamp,
         deploy_path=message.deploy_path,
         last_heartbeat=message.last_heartbeat,
+        labels=tuple((label.key, label.value) for label in message.labels),
+        physically_destroyed=message.physically_destroyed,
         node_state=NodeState(message.node_state),
     )

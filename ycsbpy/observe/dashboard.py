@@ -46,6 +46,7 @@ def dashboard(endpoints: Sequence[str], name: str, benchmarks: Benchmarks) -> It
             "/dashboard/picture": lambda _: _answer(picture(), "text/html"),
             "/dashboard/timeline.json": lambda _: json_answer(timeline.to_json()),
             "/dashboard/page.css": lambda _: _answer(style(), "text/css"),
+            "/dashboard/style.css": lambda _: _answer(style(), "text/css"),  # its released name
             "/dashboard/page.js": lambda _: _answer(script(), "text/javascript"),
         }
     finally:

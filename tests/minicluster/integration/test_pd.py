@@ -18,6 +18,7 @@ from processes import until
 from rawclient import RawClient
 
 from ycsbpy.minicluster import MiniCluster
+from ycsbpy.proto import meta_storagepb_pb2 as storagepb
 from ycsbpy.proto import metapb_pb2 as metapb
 from ycsbpy.proto import pdpb_pb2 as pdpb
 
@@ -136,9 +137,8 @@ def test_no_timestamp_for_nothing(client: RawClient) -> None:
     assert "tso count should be positive" in (caught.value.details() or "")
 
 
-@pytest.mark.parametrize("method", ["GetMinTS", "LoadGlobalConfig", "NoSuchCall"])
+@pytest.mark.parametrize("method", ["AskSplit", "NoSuchCall"])
 def test_clients_can_tell_which_calls_are_not_there(client: RawClient, method: str) -> None:
-    """client-go works without GetMinTS if it is reported as not implemented."""
     with pytest.raises(grpc.RpcError) as caught:
         client.pd_channel.unary_unary(f"/pdpb.PD/{method}")(b"", timeout=10)
     assert caught.value.code() is grpc.StatusCode.UNIMPLEMENTED
@@ -147,7 +147,10 @@ def test_clients_can_tell_which_calls_are_not_there(client: RawClient, method: s
 
 def test_no_other_servers_are_registered(client: RawClient) -> None:
     """client-go asks for them when it starts and once a minute."""
-    assert client.pd_channel.unary_unary("/meta_storagepb.MetaStorage/Get")(b"", timeout=10) == b""
+    request = storagepb.GetRequest(key=b"/ms/", range_end=b"/ms0").SerializeToString()
+    answer = client.pd_channel.unary_unary("/meta_storagepb.MetaStorage/Get")(request, timeout=10)
+    response = storagepb.GetResponse.FromString(answer)
+    assert (list(response.kvs), response.header.HasField("error")) == ([], False)
 
 
 def test_an_invalid_request(client: RawClient) -> None:

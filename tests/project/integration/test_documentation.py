@@ -62,7 +62,7 @@ INSTEAD = {
 
 ELSEWHERE = {
     "docs/kubernetes.md": "it needs a Kubernetes cluster",
-    "docs/machines.md": "it needs several machines; tests/fleet/integration/test_workers.py has a scheduler and workers",
+    "docs/machines.md": "it needs machines; tests/fleet/integration/test_workers.py has a scheduler and workers",
 }
 """Pages whose commands are not run."""
 

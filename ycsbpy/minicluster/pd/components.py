@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
     from ycsbpy.minicluster.pd.configuration import Configuration
@@ -22,3 +22,7 @@ class Pd:
     coordinator: Coordinator
     configuration: Configuration
     jobs: RegionJobs
+
+    def configure(self, items: dict[str, Any], section: str = "") -> None:
+        """Change settings, store them and use them. Raises ``ConfigurationError``."""
+        self.coordinator.reconfigure(self.configuration.change(items, section))

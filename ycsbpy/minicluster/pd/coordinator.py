@@ -15,7 +15,8 @@ from typing import TYPE_CHECKING
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.minicluster.model import StoreState
 from ycsbpy.minicluster.pd.commands import command
-from ycsbpy.minicluster.placement.balance import balance_leader, balance_region
+from ycsbpy.minicluster.pd.removals import Removals
+from ycsbpy.minicluster.placement.balance import BALANCE_LEADER, BALANCE_REGION, balance_leader, balance_region
 from ycsbpy.minicluster.placement.checkers import check_region
 from ycsbpy.minicluster.placement.controller import OperatorController
 from ycsbpy.minicluster.placement.limits import StoreLimits
@@ -57,6 +58,8 @@ class Coordinator:
         self.schedule = schedule.with_(max_replicas=state.max_replicas)
         self.limits = StoreLimits(schedule.add_peer_limit, schedule.remove_peer_limit)
         self.operators = OperatorController(self._send, self.limits)
+        self.paused_until_ns: dict[str, int] = {}
+        self.removals = Removals()
         self._streams = streams
         self._rng = rng if rng is not None else random.Random()  # noqa: S311
         self._started_ns = state.clock.now_ns()
@@ -85,6 +88,10 @@ class Coordinator:
 
     def reconfigure(self, schedule: Schedule) -> None:
         """Use new settings."""
+        if schedule.add_peer_limit != self.schedule.add_peer_limit:
+            self.limits.set(schedule.add_peer_limit, "add-peer")
+        if schedule.remove_peer_limit != self.schedule.remove_peer_limit:
+            self.limits.set(schedule.remove_peer_limit, "remove-peer")
         self.schedule = schedule
         self.state.max_replicas = schedule.max_replicas
         self._changed = True
@@ -117,7 +124,7 @@ class Coordinator:
 
     def ready(self) -> bool:
         """Whether enough Regions have sent a heartbeat since the start. Always true for a new cluster."""
-        if not self.state.bootstrapped:
+        if not self.state.bootstrapped or self.schedule.halt_scheduling:
             return False
         reported = len(self._to_report) - len(self._unreported)
         if reported >= MIN_REPORTED_SHARE * len(self._to_report):
@@ -157,14 +164,18 @@ class Coordinator:
             return 0
         started = 0
         for _ in range(self.schedule.balance_leader_batch):
-            if not self.operators.has_room(Kind.LEADER, self.schedule):
+            if not self._is_active(BALANCE_LEADER) or not self.operators.has_room(Kind.LEADER, self.schedule):
                 break
             if not self._start(balance_leader(self.view(), self._rng)):
                 break
             started += 1
-        if self.operators.has_room(Kind.REGION, self.schedule):
+        if self._is_active(BALANCE_REGION) and self.operators.has_room(Kind.REGION, self.schedule):
             started += self._start(balance_region(self.view(), self._rng))
         return started
+
+    def _is_active(self, scheduler: str) -> bool:
+        paused = self.paused_until_ns.get(scheduler, 0) > self.state.clock.wall_ns()
+        return not paused and scheduler not in self.schedule.removed_schedulers
 
     def _start(self, operator: Operator | None) -> bool:
         if operator is None:
@@ -180,6 +191,8 @@ class Coordinator:
             if not loads[store_id].regions:
                 self.state.mark_tombstone(store_id)
                 log.info("store %d is empty and was removed", store_id)
+        remaining = {store_id: loads[store_id].region_size for store_id in leaving if loads[store_id].regions}
+        self.removals.note(remaining, self.state.clock.wall_ns())
 
     # ---- view and commands ----
 
@@ -207,6 +220,9 @@ class Coordinator:
                 self.limits.available(store_id, "remove-peer", now_ns),
                 sizes[store_id],
                 leaders[store_id],
+                info.region_weight,
+                info.leader_weight,
+                dict(info.meta.labels),
             )
         return Cluster(
             stores,

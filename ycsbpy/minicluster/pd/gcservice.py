@@ -1,4 +1,4 @@
-"""PD's calls about garbage collection, and the two calls of etcd that transactional clients use.
+"""PD's calls about garbage collection and resolved timestamps, and the calls of etcd that transactional clients use.
 
 Clients ask for the safe point every ten seconds, because reads before it fail. Older clients read it from a key in
 etcd, which a real PD serves on the same port.
@@ -8,7 +8,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.minicluster.pd.calls import CallFactory, parse
+from ycsbpy.minicluster.pd.calls import CallError, CallFactory, parse
+from ycsbpy.minicluster.pd.gcpoints import GcPointsError
+from ycsbpy.minicluster.pd.state import ErrorType, PdError
 from ycsbpy.proto import etcdpb_pb2 as etcdpb
 from ycsbpy.proto import pdpb_pb2 as pdpb
 
@@ -40,23 +42,69 @@ class GcService:
                 pdpb.UpdateGCSafePointRequest, pdpb.UpdateGCSafePointResponse, self._update_gc_safe_point
             ),
             "/pdpb.PD/GetGCState": call(pdpb.GetGCStateRequest, pdpb.GetGCStateResponse, self._get_gc_state),
+            "/pdpb.PD/UpdateServiceGCSafePoint": call(
+                pdpb.UpdateServiceGCSafePointRequest, pdpb.UpdateServiceGCSafePointResponse, self._update_service
+            ),
+            "/pdpb.PD/ReportMinResolvedTS": call(
+                pdpb.ReportMinResolvedTsRequest, pdpb.ReportMinResolvedTsResponse, self._report_resolved
+            ),
+            "/pdpb.PD/SetExternalTimestamp": call(
+                pdpb.SetExternalTimestampRequest, pdpb.SetExternalTimestampResponse, self._set_external
+            ),
+            "/pdpb.PD/GetExternalTimestamp": call(
+                pdpb.GetExternalTimestampRequest, pdpb.GetExternalTimestampResponse, self._get_external
+            ),
+            "/pdpb.PD/GetMinTS": call(pdpb.GetMinTSRequest, pdpb.GetMinTSResponse, self._min_timestamp),
             "/etcdserverpb.Cluster/MemberList": self._list_members,
             "/etcdserverpb.KV/Range": self._read_range,
         }
 
     def _get_gc_safe_point(self, _request: Any, response: pdpb.GetGCSafePointResponse) -> None:
         self._state.require_bootstrapped()
-        response.safe_point = self._state.gc_safe_point
+        response.safe_point = self._state.gc.safe_point
 
     def _update_gc_safe_point(
         self, request: pdpb.UpdateGCSafePointRequest, response: pdpb.UpdateGCSafePointResponse
     ) -> None:
-        response.new_safe_point = self._state.advance_gc_safe_point(request.safe_point)
+        self._state.require_bootstrapped()
+        response.new_safe_point = self._state.gc.advance(request.safe_point)
 
     def _get_gc_state(self, request: pdpb.GetGCStateRequest, response: pdpb.GetGCStateResponse) -> None:
         self._state.require_bootstrapped()
         response.gc_state.keyspace_scope.CopyFrom(request.keyspace_scope)
-        response.gc_state.txn_safe_point = response.gc_state.gc_safe_point = self._state.gc_safe_point
+        response.gc_state.txn_safe_point = response.gc_state.gc_safe_point = self._state.gc.safe_point
+
+    def _update_service(
+        self, request: pdpb.UpdateServiceGCSafePointRequest, response: pdpb.UpdateServiceGCSafePointResponse
+    ) -> None:
+        self._state.require_bootstrapped()
+        service_id = request.service_id.decode(errors="surrogateescape")
+        try:
+            lowest = self._state.gc.update(service_id, request.TTL, request.safe_point)
+        except GcPointsError as error:
+            raise CallError(str(error)) from None
+        response.service_id = lowest.service_id.encode(errors="surrogateescape")
+        response.TTL = lowest.expires_s - self._state.gc.now_s()
+        response.min_safe_point = lowest.safe_point
+
+    def _report_resolved(self, request: pdpb.ReportMinResolvedTsRequest, _response: Any) -> None:
+        self._state.require_bootstrapped()
+        if request.store_id not in self._state.stores:
+            raise CallError(f"[PD:core:ErrStoreNotFound]store {request.store_id} not found")
+        self._state.watermarks.report(request.store_id, request.min_resolved_ts, self._state.leading_stores())
+
+    def _set_external(self, request: pdpb.SetExternalTimestampRequest, _response: Any) -> None:
+        now = self._state.tso.take(1).number
+        self._state.require_bootstrapped()
+        problem = self._state.watermarks.set_external(request.timestamp, now)
+        if problem:
+            raise PdError(ErrorType.INVALID_VALUE, problem)
+
+    def _get_external(self, _request: Any, response: pdpb.GetExternalTimestampResponse) -> None:
+        response.timestamp = self._state.watermarks.external
+
+    def _min_timestamp(self, _request: Any, response: pdpb.GetMinTSResponse) -> None:
+        response.timestamp.physical, response.timestamp.logical = self._state.tso.take(1)
 
     async def _list_members(self, _data: bytes, _context: Context) -> bytes:
         member = self._member
@@ -71,8 +119,8 @@ class GcService:
         request = await parse(etcdpb.RangeRequest, data, context)
         response = etcdpb.RangeResponse(header=self._etcd_header())
         end = request.range_end or request.key + b"\0"
-        if self._state.gc_safe_point and request.key <= SAFE_POINT_KEY < end:
-            response.kvs.add(key=SAFE_POINT_KEY, value=str(self._state.gc_safe_point).encode(), version=1)
+        if self._state.gc.safe_point and request.key <= SAFE_POINT_KEY < end:
+            response.kvs.add(key=SAFE_POINT_KEY, value=str(self._state.gc.safe_point).encode(), version=1)
             response.count = 1
         return response.SerializeToString()
 

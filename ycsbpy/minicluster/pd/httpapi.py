@@ -7,10 +7,16 @@ status 500 and PD's error message.
 
 from __future__ import annotations
 
+import re
 from typing import TYPE_CHECKING
 
+from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.minicluster.pd import httpjson
+from ycsbpy.minicluster.pd.configuration import ConfigurationError
+from ycsbpy.minicluster.pd.httphot import hot_routes
 from ycsbpy.minicluster.pd.httpkit import Json, RequestError, json_response
+from ycsbpy.minicluster.pd.httpmarks import resolved_routes, safe_point_routes
+from ycsbpy.minicluster.pd.httpoperators import operator_routes
 from ycsbpy.minicluster.pd.httpregions import region_routes
 from ycsbpy.minicluster.pd.httpschedule import schedule_routes
 from ycsbpy.minicluster.pd.httpstores import store_routes
@@ -29,24 +35,44 @@ NOT_BOOTSTRAPPED = "[PD:cluster:ErrNotBootstrapped]TiKV cluster not bootstrapped
 
 def handler(pd: Pd) -> Handler:
     """The handler of all requests to a PD."""
-    routes: list[Route] = [
-        ("GET", f"{BASE}/members", lambda _: json_response(_members(pd))),
-        ("GET", f"{BASE}/health", lambda _: json_response(_health(pd))),
-        ("GET", "/metrics", lambda _: Answer(*exposition(pd))),
-    ]
-    for method, path, answer in (*store_routes(pd), *region_routes(pd), *schedule_routes(pd)):
-        routes.append((method, BASE + path, _needs_cluster(pd, answer)))
+    # In the paths of routes, {name} stands for one part.
+    routes = [(method, re.sub(r"\{(\w+)\}", r"(?P<\1>[^/]+)", path), answer) for method, path, answer in _routes(pd)]
     choose = routed(routes, "404 page not found\n", "")
 
-    def converted(request: Request) -> Answer:
+    async def converted(request: Request) -> Answer:
         try:
-            return choose(request)
+            answer = choose(request)
+            return answer if isinstance(answer, Answer) else await answer
+        except ConfigurationError as error:
+            return json_response(str(error), status=400)
         except RequestError as error:
             return json_response(str(error), status=error.status)
         except PdError as error:
             return json_response(str(error), status=500)
 
     return converted
+
+
+def _routes(pd: Pd) -> list[Route]:
+    version = {"version": pd.member.binary_version, "build_time": "", "hash": "", "branch": ""}
+    routes: list[Route] = [
+        ("GET", "/members", lambda _: json_response(_members(pd))),
+        ("GET", "/leader", lambda _: json_response(httpjson.member(pd.member))),
+        ("GET", "/health", lambda _: json_response(_health(pd))),
+        ("GET", "/ping", lambda _: Answer("")),
+        ("GET", "/version", lambda _: json_response(version)),
+        ("GET", "/status", lambda _: json_response(_status(pd))),
+        ("GET", "/cluster", lambda _: json_response(_cluster(pd))),
+        ("GET", "/cluster/status", lambda _: json_response(_cluster_status(pd))),
+        *safe_point_routes(pd),
+    ]
+    for group in (store_routes, region_routes, operator_routes, schedule_routes, hot_routes, resolved_routes):
+        routes += [(method, path, _needs_cluster(pd, answer)) for method, path, answer in group(pd)]
+    return [
+        *((method, BASE + path, answer) for method, path, answer in routes),
+        ("GET", "/pd/api/v2/ready", lambda _: Answer("", status=200 if _ready(pd) else 503)),
+        ("GET", "/metrics", lambda _: Answer(*exposition(pd))),
+    ]
 
 
 def _needs_cluster(pd: Pd, answer: Handler) -> Handler:
@@ -63,3 +89,30 @@ def _health(pd: Pd) -> Json:
     member = pd.member
     urls = list(member.client_urls)
     return [{"name": member.name, "member_id": member.member_id, "client_urls": urls, "health": True}]
+
+
+def _ready(pd: Pd) -> bool:
+    return not pd.state.bootstrapped or pd.coordinator.ready()
+
+
+def _status(pd: Pd) -> Json:
+    return {
+        "build_ts": "None",
+        "version": pd.member.binary_version,
+        "git_hash": pd.member.git_hash,
+        "start_timestamp": pd.state.started_wall_ns // NS_PER_SECOND,
+        "kernel_type": "Classic",
+    }
+
+
+def _cluster(pd: Pd) -> Json:
+    return {"id": pd.state.cluster_id, "max_peer_count": pd.state.max_replicas} if pd.state.bootstrapped else None
+
+
+def _cluster_status(pd: Pd) -> Json:
+    at_ns = pd.state.bootstrapped_wall_ns
+    return {
+        "raft_bootstrap_time": "0001-01-01T00:00:00Z" if at_ns is None else httpjson.timestamp(at_ns),
+        "is_initialized": at_ns is not None,
+        "replication_status": "",
+    }

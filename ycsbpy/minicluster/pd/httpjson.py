@@ -64,9 +64,12 @@ def member(message: pdpb.Member) -> Json:
     }
 
 
-def store(info: StoreInfo, load: StoreLoad, *, state_name: str, region_score: float) -> Json:
+def store(info: StoreInfo, load: StoreLoad, *, state_name: str, region_score: float, leader_score: float) -> Json:
     """A store with its status."""
-    return {"store": _store_meta(info.meta, state_name), "status": _store_status(info, load, region_score)}
+    return {
+        "store": _store_meta(info.meta, state_name),
+        "status": _store_status(info, load, region_score, leader_score),
+    }
 
 
 def region(info: RegionInfo) -> Json:
@@ -145,24 +148,26 @@ def _store_meta(meta: Store, state_name: str) -> Json:
             "start_timestamp": meta.start_timestamp,
             "deploy_path": meta.deploy_path,
             "last_heartbeat": meta.last_heartbeat,
+            "labels": [{"key": key, "value": value} for key, value in meta.labels],
+            "physically_destroyed": meta.physically_destroyed,
             "node_state": int(meta.node_state),
             "state_name": state_name,
         }
     )
 
 
-def _store_status(info: StoreInfo, load: StoreLoad, region_score: float) -> Json:
+def _store_status(info: StoreInfo, load: StoreLoad, region_score: float, leader_score: float) -> Json:
     stats = info.stats
     status: Json = {
         "capacity": size(stats.capacity if stats else 0),
         "available": size(stats.available if stats else 0),
         "used_size": size(stats.used_size if stats else 0),
         "leader_count": load.leaders,
-        "leader_weight": 1,
-        "leader_score": load.leaders,
+        "leader_weight": plain(info.leader_weight),
+        "leader_score": plain(leader_score),
         "leader_size": load.leader_size,
         "region_count": load.regions,
-        "region_weight": 1,
+        "region_weight": plain(info.region_weight),
         "region_score": plain(region_score),
         "region_size": load.region_size,
     }

@@ -4,16 +4,35 @@ from __future__ import annotations
 
 import binascii
 import json
+import re
 from typing import Any, TypeAlias
-from urllib.parse import unquote
+from urllib.parse import unquote_to_bytes
 
 from ycsbpy.webserver import Answer, Request
 
-__all__ = ["Json", "RequestError", "decode_key", "json_body", "json_response", "path_id", "required_number"]
+__all__ = [
+    "Json",
+    "RequestError",
+    "amount",
+    "flagged",
+    "integer",
+    "json_body",
+    "json_response",
+    "key_of",
+    "natural",
+    "naturals",
+    "number",
+    "path_number",
+    "required_number",
+]
 
 Json: TypeAlias = Any
 
+MAX_U64_DIGITS = 20
 MAX_U64 = (1 << 64) - 1
+MAX_AMOUNT = float(1 << 63)
+"""The largest weight, rate or time. Products of larger ones could overflow."""
+_INTEGER = re.compile(r"-?[0-9]{1,20}")
 
 
 class RequestError(Exception):
@@ -41,24 +60,63 @@ def json_body(request: Request) -> dict[str, Json]:
     return value
 
 
-def path_id(request: Request, name: str) -> int:
-    """The id at the end of the path. Raises ``RequestError``."""
-    text = unquote(request.path.rpartition("/")[2])
-    if not (text.isascii() and text.isdigit() and len(text) <= len(str(MAX_U64))):
-        raise RequestError(f"invalid {name} id {text!r}")
-    return int(text)
+def number(text: str) -> int | None:
+    """An unsigned integer from a path or a query, or ``None``."""
+    return int(text) if text.isascii() and text.isdigit() and len(text) <= MAX_U64_DIGITS else None
 
 
-def required_number(values: dict[str, Json], name: str) -> int:
-    """An integer from a request body. Raises ``RequestError``."""
-    value = values.get(name)
-    if not isinstance(value, int) or isinstance(value, bool) or not 0 <= value <= MAX_U64:
+def integer(text: str) -> int | None:
+    """A signed integer from a query, or ``None``."""
+    return int(text) if _INTEGER.fullmatch(text) else None
+
+
+def amount(value: Json) -> float | None:
+    """A number between 0 and ``MAX_AMOUNT`` from a body, or ``None``."""
+    if isinstance(value, bool) or not isinstance(value, int | float):
+        return None
+    return float(value) if 0 <= value <= MAX_AMOUNT else None
+
+
+def natural(value: Json) -> int | None:
+    """A whole number of a body that fits in 64 bits, or ``None``. JSON has one kind of number: 5.0 is 5."""
+    if isinstance(value, bool) or not isinstance(value, int | float) or not 0 <= value <= MAX_U64:
+        return None
+    return int(value) if value == int(value) else None
+
+
+def naturals(values: Json) -> list[int] | None:
+    """A list of whole numbers, not empty, or ``None``."""
+    if not isinstance(values, list) or not values:
+        return None
+    found = [natural(value) for value in values]
+    return [each for each in found if each is not None] if None not in found else None
+
+
+def flagged(request: Request, name: str) -> bool:
+    """Whether a query has a flag: alone, or with any value but ``false``."""
+    return name in request.query and request.query[name] != "false"
+
+
+def path_number(request: Request, name: str, what: str) -> int:
+    """A number in the path. Raises ``RequestError``."""
+    found = number(request.parts[name])
+    if found is None:
+        raise RequestError(f"invalid {what} id {request.parts[name]!r}")
+    return found
+
+
+def required_number(values: Json, name: str) -> int:
+    """A whole number of a body. Raises ``RequestError``."""
+    found = natural(values.get(name))
+    if found is None:
         raise RequestError(f"missing or invalid {name}")
-    return value
+    return found
 
 
-def decode_key(text: str) -> bytes:
-    """Decode a hexadecimal key. Raises ``RequestError``."""
+def key_of(text: str, *, is_hex: bool) -> bytes:
+    """A key in a query: hexadecimal, or escaped once more than the URL has it already."""
+    if not is_hex:
+        return unquote_to_bytes(text)
     try:
         return binascii.unhexlify(text)
     except ValueError as error:

@@ -1,116 +1,179 @@
-"""PD's HTTP API: operators, schedulers and settings."""
+"""PD's HTTP API: schedulers, settings and placement rules."""
 
 from __future__ import annotations
 
-from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.minicluster.pd.configuration import REPLICATION, SCHEDULE, ConfigurationError
-from ycsbpy.minicluster.pd.httpkit import Json, RequestError, decode_key, json_body, json_response, required_number
-from ycsbpy.minicluster.pd.httpregions import region_of
-from ycsbpy.minicluster.placement.balance import BALANCE_LEADER, BALANCE_REGION
-from ycsbpy.minicluster.placement.operators import ImpossibleError, Operator, split, transfer_leader
-from ycsbpy.wording import go_duration
+from ycsbpy.minicluster.pd.configuration import BALANCE_LEADER_BATCH, SCHEDULERS
+from ycsbpy.minicluster.pd.httpkit import Json, RequestError, amount, json_body, json_response, natural
+from ycsbpy.minicluster.pd.httpstores import store_limits
+from ycsbpy.webserver import Answer, Handler, Request, Route
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
-
     from ycsbpy.minicluster.pd.components import Pd
-    from ycsbpy.webserver import Answer, Handler, Request, Route
 
 __all__ = ["schedule_routes"]
+
+SECTIONS = {"schedule": "schedule", "replicate": "replication", "pd-server": "pd-server"}
 
 
 def schedule_routes(pd: Pd) -> list[Route]:
     """The routes, with paths below the base."""
     api = _Schedule(pd)
     return [
-        ("GET", "/operators", api.operators),
-        ("POST", "/operators", api.start),
         ("GET", "/schedulers", api.schedulers),
-        ("GET", "/config/schedule", api.settings(SCHEDULE)),
-        ("GET", "/config/replicate", api.settings(REPLICATION)),
-        ("POST", "/config", api.change_settings),
+        ("POST", "/schedulers", api.add_scheduler),
+        ("POST", "/schedulers/{name}", api.pause),
+        ("DELETE", "/schedulers/{name}", api.remove_scheduler),
+        ("GET", "/scheduler-config/balance-leader-scheduler/list", api.balance_leader),
+        ("POST", "/scheduler-config/balance-leader-scheduler/config", api.set_balance_leader),
+        ("GET", "/scheduler-config/balance-region-scheduler/.*", api.not_configurable),
+        ("GET", "/config", api.config),
+        ("POST", "/config", api.set_config("")),
+        ("GET", "/config/default", api.config),
+        ("GET", "/config/cluster-version", api.cluster_version),
+        *[("GET", f"/config/{path}", api.section(name)) for path, name in SECTIONS.items()],
+        *[("POST", f"/config/{path}", api.set_config(name)) for path, name in SECTIONS.items()],
+        ("GET", "/config/rules", api.rules),
+        ("GET", "/config/rules/group/{group}", api.rules),
+        ("GET", "/config/rule/{group}/{id}", api.rule),
+        ("GET", "/config/placement-rule", api.placement_rule),
+        ("GET", "/config/region-label/rules", api.label_rules),
     ]
-
-
-def _go_time(wall_ns: int) -> str:
-    """A UTC time as Go prints it."""
-    seconds, fraction = divmod(wall_ns, NS_PER_SECOND)
-    return f"{datetime.fromtimestamp(seconds, UTC):%Y-%m-%d %H:%M:%S}.{fraction:09d} +0000 UTC"
-
-
-def _describe(operator: Operator) -> str:
-    """An operator as PD prints it."""
-    steps = ", ".join(f"{number}:{{{step}}}" for number, step in enumerate(operator.steps))
-    return (
-        f"{operator.desc} {{{operator.brief}}} (kind:{operator.kind_text()}, region:{operator.region_id}"
-        f"({operator.origin.version}, {operator.origin.conf_ver}), createAt:{_go_time(operator.created_ns)}, "
-        f"startAt:{_go_time(operator.created_ns)}, currentStep:{operator.current}, size:{operator.size_mib}, "
-        f"steps:[{steps}], timeout:[{go_duration(int(operator.timeout_s() * NS_PER_SECOND))}])"
-    )
 
 
 class _Schedule:
     def __init__(self, pd: Pd) -> None:
         self._pd = pd
 
-    # ---- operators ----
-
-    def operators(self, _request: Request) -> Answer:
-        return json_response([_describe(operator) for operator in self._pd.coordinator.operators.running.values()])
-
-    def start(self, request: Request) -> Answer:
-        values = json_body(request)
-        builders = {"transfer-leader": self._transfer_leader, "split-region": self._split}
-        build = builders.get(str(values.get("name")))
-        if build is None:
-            raise RequestError(f"unknown operator; use {' or '.join(builders)}")
-        try:
-            operator = build(values)
-        except ImpossibleError as error:
-            raise RequestError(str(error), 500) from None
-        if not self._pd.jobs.start(operator):
-            raise RequestError("failed to add operator, maybe already have one", 500)
-        return json_response("The operator is created.")
-
-    def _transfer_leader(self, values: dict[str, Json]) -> Operator:
-        info, store_id = (
-            region_of(self._pd, required_number(values, "region_id")),
-            required_number(values, "to_store_id"),
-        )
-        store = self._pd.coordinator.view().stores.get(store_id)
-        if store is None:
-            raise RequestError(f"[PD:core:ErrStoreNotFound]store {store_id} not found", 404)
-        if not store.up:
-            raise RequestError(f"store {store_id} is {store.state}")
-        return transfer_leader(info, "admin-transfer-leader", store_id)
-
-    def _split(self, values: dict[str, Json]) -> Operator:
-        info = region_of(self._pd, required_number(values, "region_id"))
-        policy = str(values.get("policy", "scan")).upper()
-        if policy not in ("SCAN", "APPROXIMATE", "USEKEY"):
-            raise RequestError(f"check policy {values['policy']!r} is not supported")
-        keys = values.get("keys", [])
-        if not isinstance(keys, list) or (policy == "USEKEY" and not keys):
-            raise RequestError("keys must be a list of hexadecimal strings")
-        return split(info, "admin-split-region", policy, [decode_key(str(key)) for key in keys])
-
-    # ---- schedulers and settings ----
+    # ---- schedulers ----
 
     def schedulers(self, request: Request) -> Answer:
-        """The schedulers; none of them can be paused or disabled."""
-        return json_response([] if "status" in request.query else [BALANCE_REGION, BALANCE_LEADER])
+        schedule = self._pd.coordinator.schedule
+        now = self._pd.state.clock.wall_ns()
+        paused = [name for name, until in self._pd.coordinator.paused_until_ns.items() if until > now]
+        status = request.query.get("status", "")
+        if status == "paused":
+            return json_response(
+                [name for name in SCHEDULERS if name in paused and name not in schedule.removed_schedulers]
+            )
+        if status == "disabled":
+            return json_response([])
+        return json_response([name for name in SCHEDULERS if name not in schedule.removed_schedulers])
 
-    def settings(self, names: Iterable[str]) -> Handler:
-        """The handler for a section of the configuration."""
-        return lambda _request: json_response(self._pd.configuration.section(names))
+    def add_scheduler(self, request: Request) -> Answer:
+        name = json_body(request).get("name")
+        if not isinstance(name, str) or name not in SCHEDULERS:
+            raise RequestError("unknown scheduler" if isinstance(name, str) else "missing scheduler name")
+        self._set_removed(self._pd.configuration.schedule.removed_schedulers - {name})
+        return json_response("The scheduler is created.")
 
-    def change_settings(self, request: Request) -> Answer:
-        try:
-            schedule = self._pd.configuration.change(json_body(request))
-        except ConfigurationError as error:
-            raise RequestError(str(error)) from None
-        self._pd.coordinator.reconfigure(schedule)
-        return json_response("The config is updated.")
+    def remove_scheduler(self, request: Request) -> Answer:
+        name = self._known(request)
+        self._set_removed(self._pd.configuration.schedule.removed_schedulers | {name})
+        return json_response("The scheduler is removed.")
+
+    def pause(self, request: Request) -> Answer:
+        name = request.parts["name"]
+        if name != "all":
+            self._known(request)
+        delay = amount(json_body(request).get("delay"))
+        if delay is None:
+            raise RequestError("missing pause time")
+        until = self._pd.state.clock.wall_ns() + int(delay * NS_PER_SECOND)
+        for each in SCHEDULERS if name == "all" else (name,):
+            self._pd.coordinator.paused_until_ns[each] = until
+        return json_response("Pause or resume the scheduler successfully.")
+
+    def balance_leader(self, _request: Request) -> Answer:
+        batch = self._pd.coordinator.schedule.balance_leader_batch
+        return json_response({"ranges": [{"start-key": "", "end-key": ""}], "batch": batch})
+
+    def set_balance_leader(self, request: Request) -> Answer:
+        values = json_body(request)
+        if "batch" not in values or values.keys() - {"batch"}:
+            raise RequestError("Config item is not found.")
+        if natural(values["batch"]) is None:
+            raise RequestError("the batch is not a whole number")
+        if values["batch"] == self._pd.configuration.schedule.balance_leader_batch:
+            return json_response("Config is the same with origin, so do nothing.")
+        self._pd.configure({BALANCE_LEADER_BATCH: values["batch"]})
+        return json_response("Config is updated.")
+
+    def not_configurable(self, _request: Request) -> Answer:
+        return Answer("not implements")
+
+    def _known(self, request: Request) -> str:
+        name = request.parts["name"]
+        if name not in SCHEDULERS or name in self._pd.configuration.schedule.removed_schedulers:
+            raise RequestError("[PD:scheduler:ErrSchedulerNotFound]scheduler not found", 404)
+        return name
+
+    def _set_removed(self, removed: frozenset[str]) -> None:
+        self._pd.configure({"paused-schedulers": sorted(removed)})
+
+    # ---- configuration ----
+
+    def config(self, _request: Request) -> Answer:
+        member, state = self._pd.member, self._pd.state
+        url = member.client_urls[0]
+        facts = {
+            "client-urls": url,
+            "peer-urls": url,
+            "advertise-client-urls": url,
+            "advertise-peer-urls": url,
+            "name": member.name,
+            "data-dir": member.deploy_path,
+            "cluster-version": state.cluster_version,
+        }
+        return json_response(self._pd.configuration.everything(facts, store_limits(self._pd)))
+
+    def cluster_version(self, _request: Request) -> Answer:
+        return json_response(self._pd.state.cluster_version)
+
+    def section(self, name: str) -> Handler:
+        """The handler of one section."""
+
+        def handler(_request: Request) -> Answer:
+            return json_response(self._pd.configuration.section(name, store_limits(self._pd)))
+
+        return handler
+
+    def set_config(self, section: str) -> Handler:
+        """The handler that takes settings, of one section or of any."""
+
+        def handler(request: Request) -> Answer:
+            self._pd.configure(json_body(request), section)
+            return json_response("The config is updated.")
+
+        return handler
+
+    # ---- placement rules: the one that max-replicas stands for ----
+
+    def _rule(self) -> Json:
+        schedule = self._pd.coordinator.schedule
+        rule: Json = {
+            "group_id": "pd",
+            "id": "default",
+            "start_key": "",
+            "end_key": "",
+            "role": "voter",
+            "is_witness": False,
+            "count": schedule.max_replicas,
+        }
+        return rule | ({"location_labels": list(schedule.location_labels)} if schedule.location_labels else {})
+
+    def rules(self, request: Request) -> Answer:
+        return json_response([self._rule()] if request.parts.get("group", "pd") == "pd" else [])
+
+    def rule(self, request: Request) -> Answer:
+        if (request.parts["group"], request.parts["id"]) != ("pd", "default"):
+            raise RequestError("rule not found", 404)
+        return json_response(self._rule())
+
+    def placement_rule(self, _request: Request) -> Answer:
+        return json_response([{"group_id": "pd", "group_index": 0, "group_override": False, "rules": [self._rule()]}])
+
+    def label_rules(self, _request: Request) -> Answer:
+        return json_response([])

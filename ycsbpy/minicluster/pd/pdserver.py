@@ -26,7 +26,7 @@ from ycsbpy.minicluster.pd.regionjobs import RegionJobs
 from ycsbpy.minicluster.pd.state import ClusterState
 from ycsbpy.minicluster.pd.storage import Storage
 from ycsbpy.minicluster.pd.streams import HeartbeatStreams
-from ycsbpy.minicluster.placement.settings import PLAYGROUND
+from ycsbpy.minicluster.placement.settings import PLAYGROUND, Schedule
 from ycsbpy.minicluster.rpc import Router, health_routes, server_options
 
 if TYPE_CHECKING:
@@ -51,6 +51,7 @@ class PdOptions:
     name: str = "pd-0"
     max_replicas: int = 3
     release: str = "0"
+    faithful: bool = False
 
 
 def new_cluster_id(wall_ns: int) -> int:
@@ -67,7 +68,8 @@ async def serve(options: PdOptions) -> AsyncIterator[dict[str, Any]]:
     os.chdir(options.folder)  # the path of a unix socket is limited to about 100 bytes, so use a relative one
     storage = Storage(options.folder)
     cluster_id, member_id = _identity(storage, clock.wall_ns())
-    configuration = Configuration(storage, PLAYGROUND.with_(max_replicas=options.max_replicas))
+    schedule = Schedule() if options.faithful else PLAYGROUND
+    configuration = Configuration(storage, schedule.with_(max_replicas=options.max_replicas))
     state = ClusterState(
         cluster_id,
         clock,

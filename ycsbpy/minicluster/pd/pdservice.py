@@ -18,7 +18,9 @@ from ycsbpy.minicluster.pd import responses
 from ycsbpy.minicluster.pd.calls import CallFactory, convert_known, parse
 from ycsbpy.minicluster.pd.coordinator import Coordinator
 from ycsbpy.minicluster.pd.gcservice import GcService
+from ycsbpy.minicluster.pd.globalconfig import GlobalConfig
 from ycsbpy.minicluster.pd.jobservice import JobService
+from ycsbpy.minicluster.pd.metaservice import MetaService
 from ycsbpy.minicluster.pd.regionjobs import RegionJobs
 from ycsbpy.minicluster.pd.state import ClusterState, ErrorType, PdError
 from ycsbpy.proto import pdpb_pb2 as pdpb
@@ -34,13 +36,6 @@ __all__ = ["PdService"]
 log = logging.getLogger(__name__)
 
 MAX_SPLIT_COUNT = 1 << 16
-META_STORAGE_GET = "/meta_storagepb.MetaStorage/Get"
-"""client-go asks here every minute whether there are separate servers for Region lookups."""
-
-
-async def _empty_response(_data: bytes, _context: Context) -> bytes:
-    """An empty response: there are none."""
-    return b""
 
 
 class PdService:
@@ -60,6 +55,8 @@ class PdService:
         self._heartbeats = heartbeats
         self._calls = CallFactory(state.cluster_id)
         self._gc_calls = GcService(self._calls, state, member)
+        self._meta_calls = MetaService(state.cluster_id, state.meta)
+        self._global_config = GlobalConfig(self._calls, state.meta)
         self._job_calls = JobService(self._calls, state, jobs or RegionJobs(self._coordinator))
 
     def unary(self) -> dict[str, UnaryHandler]:
@@ -88,12 +85,23 @@ class PdService:
             "ReportBatchSplit": call(
                 pdpb.ReportBatchSplitRequest, pdpb.ReportBatchSplitResponse, self._report_batch_split
             ),
+            "GetClusterConfig": call(
+                pdpb.GetClusterConfigRequest, pdpb.GetClusterConfigResponse, self._get_cluster_config
+            ),
+            "IsSnapshotRecovering": call(
+                pdpb.IsSnapshotRecoveringRequest,
+                pdpb.IsSnapshotRecoveringResponse,
+                self._is_snapshot_recovering,
+                any_cluster=True,
+            ),
+            "LoadGlobalConfig": self._global_config.load,
+            "StoreGlobalConfig": self._global_config.store,
             **self._job_calls.unary(),
         }
         return {
             **{f"/pdpb.PD/{name}": handler for name, handler in table.items()},
             **self._gc_calls.unary(),
-            META_STORAGE_GET: _empty_response,
+            **self._meta_calls.unary(),
         }
 
     def streams(self) -> dict[str, StreamHandler]:
@@ -102,8 +110,10 @@ class PdService:
             "Tso": self._tso,
             "QueryRegion": self._query_region,
             "RegionHeartbeat": self._region_heartbeat,
+            "ReportBuckets": self._report_buckets,
+            "WatchGlobalConfig": self._global_config.watch,
         }
-        return {f"/pdpb.PD/{name}": handler for name, handler in table.items()}
+        return {f"/pdpb.PD/{name}": handler for name, handler in table.items()} | self._meta_calls.streams()
 
     # ---- members, ids ----
 
@@ -114,6 +124,14 @@ class PdService:
 
     def _get_cluster_info(self, _request: Any, response: pdpb.GetClusterInfoResponse) -> None:
         response.service_modes.append(pdpb.PD_SVC_MODE)
+
+    def _get_cluster_config(self, _request: Any, response: pdpb.GetClusterConfigResponse) -> None:
+        self._state.require_bootstrapped()
+        response.cluster.id = self._state.cluster_id
+        response.cluster.max_peer_count = self._state.max_replicas
+
+    def _is_snapshot_recovering(self, _request: Any, response: pdpb.IsSnapshotRecoveringResponse) -> None:
+        response.marked = False  # nothing here restores a cluster; a store asks before it opens its data
 
     def _alloc_id(self, request: pdpb.AllocIDRequest, response: pdpb.AllocIDResponse) -> None:
         count = request.count or 1
@@ -252,6 +270,13 @@ class PdService:
             self._heartbeats.close(stream)
             sender.cancel()
             await asyncio.gather(sender, return_exceptions=True)
+
+    async def _report_buckets(self, requests: AsyncIterator[bytes], context: Context) -> None:
+        """Accept and ignore them, because a store whose stream is refused connects again and again."""
+        async for data in requests:
+            request = await parse(pdpb.ReportBucketsRequest, data, context)
+            await self._calls.check_cluster(request.header.cluster_id, context)
+        await context.write(pdpb.ReportBucketsResponse(header=self._calls.header).SerializeToString())
 
     def _handle_report(self, request: pdpb.RegionHeartbeatRequest, send: Callable[[bytes], None]) -> None:
         before = self._state.regions.get(request.region.id)

@@ -10,17 +10,21 @@ from __future__ import annotations
 import contextlib
 import enum
 from collections import Counter
-from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING
+from dataclasses import dataclass, field, replace
+from functools import partial
+from typing import TYPE_CHECKING, Any
 
 from ycsbpy.clock import NS_PER_SECOND, Clock
 from ycsbpy.minicluster.model import NodeState, Region, Role, SplitIds, Store, StoreState
+from ycsbpy.minicluster.pd.gcpoints import GcPoints
+from ycsbpy.minicluster.pd.metastore import Change, KeptItems, MetaStore
 from ycsbpy.minicluster.pd.regiontree import RegionTree, StaleRegionError
 from ycsbpy.minicluster.pd.tso import TimestampOracle
+from ycsbpy.minicluster.pd.watermarks import Watermarks
 from ycsbpy.minicluster.placement.view import RegionInfo
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Sequence
+    from collections.abc import Iterable, Mapping, Sequence
 
     from ycsbpy.proto import pdpb_pb2 as pdpb
 
@@ -47,6 +51,8 @@ class ErrorType(enum.IntEnum):
     STORE_TOMBSTONE = 3
     ALREADY_BOOTSTRAPPED = 4
     REGION_NOT_FOUND = 6
+    INVALID_VALUE = 10
+    DATA_COMPACTED = 11
     REGIONS_NOT_CONTAIN_ALL_KEY_RANGE = 12
 
 
@@ -60,10 +66,12 @@ class PdError(Exception):
 
 @dataclass(slots=True)
 class StoreInfo:
-    """A store and the statistics of its last heartbeat."""
+    """A store, the statistics of its last heartbeat, and the weights by which its scores are divided."""
 
     meta: Store
     stats: pdpb.StoreStats | None = None
+    leader_weight: float = 1.0
+    region_weight: float = 1.0
 
     def state_name(self, now_wall_ns: int, down_after_ns: int = DOWN_AFTER_NS) -> str:
         """``Up``, ``Disconnected``, ``Down``, ``Offline`` or ``Tombstone``, as in PD's HTTP API. A store is down after
@@ -90,7 +98,11 @@ class StateSink:
 
     def save_timestamp(self, bound_ms: int) -> None: ...
 
-    def save_gc_safe_point(self, timestamp: int) -> None: ...
+    def drop_store(self, store_id: int) -> None: ...
+
+    def save_items(self, change: Change) -> None: ...
+
+    def save(self, name: str, value: Any) -> None: ...
 
 
 @dataclass(frozen=True, slots=True)
@@ -102,7 +114,9 @@ class StoredState:
     regions: Sequence[RegionInfo] = ()
     next_id: int = 1
     timestamp_ms: int = 0
-    gc_safe_point: int = 0
+    items: KeptItems | None = None
+    facts: Mapping[str, Any] = field(default_factory=dict)
+    """The values of ``StateSink.save`` by name."""
 
 
 @dataclass(slots=True)
@@ -140,7 +154,11 @@ class ClusterState:
         self._sink = sink if sink is not None else StateSink()
         self._next_id = self._id_bound = restored.next_id if restored else 1
         self.tso = TimestampOracle(clock, restored.timestamp_ms if restored else 0, self._sink.save_timestamp)
-        self.gc_safe_point = restored.gc_safe_point if restored else 0
+        facts = restored.facts if restored else {}
+        self.gc = GcPoints(clock, facts.get("gc"), partial(self._sink.save, "gc"))
+        self.watermarks = Watermarks(facts.get("watermarks"), partial(self._sink.save, "watermarks"))
+        self.meta = MetaStore(restored.items if restored else None, self._sink.save_items)
+        self.started_wall_ns = clock.wall_ns()
         if restored is not None:
             self.bootstrapped_wall_ns = restored.bootstrapped_wall_ns
             now = clock.wall_ns()  # PD received no heartbeats while it was down
@@ -211,6 +229,7 @@ class ClusterState:
             git_hash=store.git_hash,
             start_timestamp=store.start_timestamp,
             deploy_path=store.deploy_path,
+            labels=tuple(dict(known.meta.labels + store.labels).items()),
         )
         self._save_store(replace(known, meta=meta))
 
@@ -233,22 +252,56 @@ class ClusterState:
         info.stats = stats
         return info
 
-    def take_store_offline(self, store_id: int) -> None:
+    def take_store_offline(self, store_id: int, *, physically_destroyed: bool = False) -> None:
         """Start to remove a store. It stays until all its replicas have moved to other stores."""
         info = self.store(store_id)
         if info.meta.node_state is NodeState.REMOVED:
             raise PdError(ErrorType.STORE_TOMBSTONE, f"store {store_id} has been removed")
-        if info.meta.state is StoreState.OFFLINE:
+        if info.meta.state is StoreState.OFFLINE and not physically_destroyed:
             return
         staying = sum(other.meta.state is StoreState.UP for other in self.stores.values()) - 1
-        if staying < self.max_replicas:
+        if staying < self.max_replicas and not physically_destroyed:
             raise PdError(
                 ErrorType.UNKNOWN,
                 f"can not remove store {store_id} since the number of up stores would be {staying} "
                 f"while need {self.max_replicas}",
             )
-        meta = replace(info.meta, state=StoreState.OFFLINE, node_state=NodeState.REMOVING)
+        meta = replace(
+            info.meta,
+            state=StoreState.OFFLINE,
+            node_state=NodeState.REMOVING,
+            physically_destroyed=physically_destroyed,
+        )
         self._save_store(replace(info, meta=meta))
+
+    def put_store_up(self, store_id: int) -> None:
+        """Cancel the removal of a store."""
+        info = self.store(store_id)
+        if info.meta.node_state is NodeState.REMOVED:
+            raise PdError(ErrorType.STORE_TOMBSTONE, f"store {store_id} has been removed")
+        if info.meta.physically_destroyed:
+            raise PdError(ErrorType.UNKNOWN, f"store {store_id} has been physically destroyed")
+        meta = replace(info.meta, state=StoreState.UP, node_state=NodeState.SERVING)
+        self._save_store(replace(info, meta=meta))
+
+    def remove_tombstones(self) -> list[int]:
+        """Forget the stores that are gone; return their ids."""
+        gone = [each.meta.id for each in self.stores.values() if each.meta.state is StoreState.TOMBSTONE]
+        for store_id in gone:
+            self._sink.drop_store(store_id)
+            del self.stores[store_id]
+        return gone
+
+    def set_store_labels(self, store_id: int, labels: dict[str, str], *, force: bool = False) -> None:
+        """Add labels to a store, or with ``force`` replace all its labels."""
+        info = self.store(store_id)
+        merged = labels if force else dict(info.meta.labels) | labels
+        self._save_store(replace(info, meta=replace(info.meta, labels=tuple(merged.items()))))
+
+    def set_store_weights(self, store_id: int, leader: float, region: float) -> None:
+        """Set what a store's scores are divided by."""
+        info = self.store(store_id)
+        self._save_store(replace(info, leader_weight=leader, region_weight=region))
 
     def mark_tombstone(self, store_id: int) -> None:
         """Mark an empty store as removed for good."""
@@ -261,17 +314,6 @@ class ClusterState:
         """The lowest version among the stores; ``0.0.0`` if there are none."""
         versions = [info.meta.version for info in self.stores.values() if info.meta.node_state is not NodeState.REMOVED]
         return min(versions, key=_version_key) if versions else "0.0.0"
-
-    # ---- garbage collection ----
-
-    def advance_gc_safe_point(self, timestamp: int) -> int:
-        """Raise the timestamp up to which old versions can be deleted. It never decreases. Returns the current
-        value."""
-        self.require_bootstrapped()
-        if timestamp > self.gc_safe_point:
-            self._sink.save_gc_safe_point(timestamp)
-            self.gc_safe_point = timestamp
-        return self.gc_safe_point
 
     # ---- Regions ----
 
@@ -332,6 +374,10 @@ class ClusterState:
                 break
         return list(regions.values())[: limit if limit > 0 else None]
 
+    def leading_stores(self) -> set[int]:
+        """The stores that lead Regions."""
+        return {info.leader.store_id for info in self.regions if info.leader is not None}
+
     def loads(self) -> dict[int, StoreLoad]:
         """The load of each known store."""
         loads = {store_id: StoreLoad() for store_id in self.stores}
@@ -370,7 +416,7 @@ class ClusterState:
     def _check_address(self, store: Store) -> None:
         for other in self.stores.values():
             meta = other.meta
-            if meta.id == store.id or meta.node_state is NodeState.REMOVED:
+            if meta.id == store.id or meta.node_state is NodeState.REMOVED or meta.physically_destroyed:
                 continue
             taken = {meta.address, meta.peer_address} - {""}
             if store.address in taken or (store.peer_address and store.peer_address in taken):

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.errors import ClusterError
 from ycsbpy.minicluster import wire
+from ycsbpy.minicluster.pd.metastore import Change, Event, Item, KeptItems
 from ycsbpy.minicluster.pd.state import StateSink, StoredState, StoreInfo
 from ycsbpy.minicluster.placement.view import RegionInfo
 from ycsbpy.proto import metapb_pb2 as metapb
@@ -28,8 +29,16 @@ __all__ = ["Storage"]
 
 _SCHEMA = """
 CREATE TABLE IF NOT EXISTS facts (name TEXT PRIMARY KEY, value TEXT NOT NULL) WITHOUT ROWID;
-CREATE TABLE IF NOT EXISTS stores (id TEXT PRIMARY KEY, meta BLOB NOT NULL);
+CREATE TABLE IF NOT EXISTS stores (id TEXT PRIMARY KEY, meta BLOB NOT NULL, leader_weight REAL, region_weight REAL);
 CREATE TABLE IF NOT EXISTS regions (id TEXT PRIMARY KEY, described BLOB NOT NULL);
+CREATE TABLE IF NOT EXISTS items (
+    key BLOB PRIMARY KEY, value BLOB NOT NULL, create_revision INTEGER, mod_revision INTEGER, version INTEGER
+) WITHOUT ROWID;
+CREATE TABLE IF NOT EXISTS last_change (
+    number INTEGER PRIMARY KEY, revision INTEGER, key BLOB NOT NULL,
+    value BLOB, create_revision INTEGER, version INTEGER,
+    old_value BLOB, old_create_revision INTEGER, old_mod_revision INTEGER, old_version INTEGER
+);
 """
 
 
@@ -43,8 +52,19 @@ class Storage(StateSink):
             self._db.execute("PRAGMA journal_mode=WAL")
             self._db.execute("PRAGMA synchronous=OFF")
             self._db.executescript(_SCHEMA)
+            self._migrate()
         except sqlite3.Error as error:
             raise ClusterError(f"cannot open PD's state in {self._path}: {error}") from None
+
+    def _migrate(self) -> None:
+        """Update a file that has no weights of stores, or the GC safe point as a value of its own."""
+        columns = {row[1] for row in self._db.execute("PRAGMA table_info(stores)")}
+        for name in ("leader_weight", "region_weight"):
+            if name not in columns:
+                self._db.execute(f"ALTER TABLE stores ADD COLUMN {name} REAL")
+        points = self.load("gc") or {}
+        if (safe_point := self.load("gc_safe_point") or 0) > points.get("safe_point", 0):
+            self.save("gc", points | {"safe_point": safe_point})
 
     def close(self) -> None:
         """Close the file."""
@@ -66,12 +86,15 @@ class Storage(StateSink):
     def restore(self) -> StoredState | None:
         """The stored state, or ``None`` for a new cluster."""
         stores = [
-            StoreInfo(wire.store_from_pb(metapb.Store.FromString(meta)))
-            for (meta,) in self._db.execute("SELECT meta FROM stores")
+            StoreInfo(wire.store_from_pb(metapb.Store.FromString(meta)), None, *weights)
+            for meta, *weights in self._db.execute(
+                "SELECT meta, IFNULL(leader_weight, 1), IFNULL(region_weight, 1) FROM stores"
+            )
         ]
         regions = [self._region(blob) for (blob,) in self._db.execute("SELECT described FROM regions")]
-        values = {name: self.load(name) for name in ("bootstrapped_ns", "next_id", "timestamp_ms", "gc_safe_point")}
-        if all(value is None for value in values.values()):
+        values = {name: self.load(name) for name in ("bootstrapped_ns", "next_id", "timestamp_ms", "gc", "watermarks")}
+        items = self._items()
+        if items is None and all(value is None for value in values.values()):
             return None
         return StoredState(
             bootstrapped_wall_ns=values["bootstrapped_ns"],
@@ -79,8 +102,22 @@ class Storage(StateSink):
             regions=regions,
             next_id=values["next_id"] or 1,
             timestamp_ms=values["timestamp_ms"] or 0,
-            gc_safe_point=values["gc_safe_point"] or 0,
+            items=items,
+            facts=values,
         )
+
+    def _items(self) -> KeptItems | None:
+        rows = self._db.execute("SELECT * FROM last_change ORDER BY number").fetchall()
+        if not rows:
+            return None
+        revision = rows[0][1]
+        events = []
+        for _, _, key, value, created, version, *old in rows:
+            after = None if value is None else Item(key, value, created, revision, version)
+            before = None if old[0] is None else Item(key, *old)
+            events.append(Event(key, before, after))
+        items = [Item(*row) for row in self._db.execute("SELECT * FROM items")]
+        return KeptItems(items, Change(revision, tuple(events)))
 
     def _region(self, blob: bytes) -> RegionInfo:
         message = pdpb.Region.FromString(blob)
@@ -100,10 +137,28 @@ class Storage(StateSink):
 
     def save_store(self, store: StoreInfo) -> None:
         meta = wire.store_to_pb(replace(store.meta, last_heartbeat=0)).SerializeToString()
-        self._db.execute("INSERT OR REPLACE INTO stores (id, meta) VALUES (?, ?)", (str(store.meta.id), meta))
+        self._db.execute(
+            "INSERT OR REPLACE INTO stores VALUES (?, ?, ?, ?)",
+            (str(store.meta.id), meta, store.leader_weight, store.region_weight),
+        )
 
-    def save_gc_safe_point(self, timestamp: int) -> None:
-        self.save("gc_safe_point", timestamp)
+    def drop_store(self, store_id: int) -> None:
+        self._db.execute("DELETE FROM stores WHERE id = ?", (str(store_id),))
+
+    def save_items(self, change: Change) -> None:
+        nothing = (None,) * 5
+        with self._transaction():
+            self._db.execute("DELETE FROM last_change")
+            for number, (key, before, after) in enumerate(change.events):
+                if after is None:
+                    self._db.execute("DELETE FROM items WHERE key = ?", (key,))
+                else:
+                    self._db.execute("INSERT OR REPLACE INTO items VALUES (?, ?, ?, ?, ?)", after)
+                _, value, created, _, version = after or nothing
+                self._db.execute(
+                    "INSERT INTO last_change VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+                    (number, change.revision, key, value, created, version, *(before or nothing)[1:]),
+                )
 
     def save_region(self, info: RegionInfo, displaced: Sequence[RegionInfo]) -> None:
         message = pdpb.Region(region=wire.region_to_pb(info.region))

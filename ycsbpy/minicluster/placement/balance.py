@@ -21,7 +21,7 @@ from ycsbpy.minicluster.placement.filters import (
 )
 from ycsbpy.minicluster.placement.moving import move_replicas
 from ycsbpy.minicluster.placement.operators import ImpossibleError, Kind, Operator, transfer_leader
-from ycsbpy.minicluster.placement.scores import region_score
+from ycsbpy.minicluster.placement.scores import leader_score, region_score
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -60,7 +60,8 @@ def balance_region(cluster: Cluster, sampler: Sampler) -> Operator | None:
         for info in _candidates(cluster, source, sampler):
             for target in reversed(stores[position + 1 :]):
                 free = info.region.peer_on(target.id) is None and can_add_replica(target, cluster.schedule)
-                if free and _reduces_imbalance(source, target, tolerance, low):
+                isolated = cluster.isolation_gain(roles_by_store(info.region), source.id, target.id) >= 0
+                if free and isolated and _reduces_imbalance(source, target, tolerance, low):
                     return _move(cluster, info, source, target)
     return None
 
@@ -105,8 +106,8 @@ def balance_leader(cluster: Cluster, sampler: Sampler) -> Operator | None:
     """Build the operator that moves one leader from the store with the most to one with fewer, or return ``None``."""
     stores = [store for store in cluster.stores.values() if store.state in ("Up", "Offline", "Disconnected")]
 
-    def score(store: StoreView) -> tuple[int, int]:
-        return (store.leaders + store.leader_influence, store.id)
+    def score(store: StoreView) -> tuple[float, int]:
+        return (leader_score(store, store.leader_influence), store.id)
 
     sources = sorted((s for s in stores if can_remove_leader(s)), key=score, reverse=True)
     targets = sorted((s for s in stores if can_add_leader(s)), key=score)
@@ -123,7 +124,7 @@ def _move_leader_from(
     led = [info for info in _movable(cluster) if info.leader is not None and info.leader.store_id == source.id]
     for info in sampler.sample(led, min(MAX_SAMPLES, len(led))):
         for target in targets:
-            operator = _transfer(info, source, target)
+            operator = _transfer(cluster, info, source, target)
             if operator is not None:
                 return operator
     return None
@@ -139,7 +140,7 @@ def _move_leader_to(cluster: Cluster, target: StoreView, sampler: Sampler) -> Op
         assert info.leader is not None
         source = cluster.stores.get(info.leader.store_id)
         if source is not None and can_remove_leader(source):
-            operator = _transfer(info, source, target)
+            operator = _transfer(cluster, info, source, target)
             if operator is not None:
                 return operator
     return None
@@ -149,12 +150,13 @@ def _movable(cluster: Cluster) -> list[RegionInfo]:
     return [info for info in cluster.regions if info.region.id not in cluster.busy_regions and is_healthy(info)]
 
 
-def _transfer(info: RegionInfo, source: StoreView, target: StoreView) -> Operator | None:
+def _transfer(cluster: Cluster, info: RegionInfo, source: StoreView, target: StoreView) -> Operator | None:
     peer = info.region.peer_on(target.id)
     if peer is None or peer.role is not Role.VOTER or target.id == source.id:
         return None
-    source_leaders = source.leaders - abs(source.leader_influence) - LEADER_TOLERANCE
-    target_leaders = target.leaders + abs(target.leader_influence) + LEADER_TOLERANCE
+    tolerance = cluster.schedule.tolerant_size_ratio or LEADER_TOLERANCE
+    source_leaders = leader_score(source, -abs(source.leader_influence) - tolerance)
+    target_leaders = leader_score(target, abs(target.leader_influence) + tolerance)
     if source_leaders <= target_leaders:
         return None
     try:

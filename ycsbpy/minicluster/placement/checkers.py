@@ -1,7 +1,7 @@
 """Checks one Region for problems and builds the operator that fixes the most urgent one, like PD's patrol.
 
 The order is PD's: an abandoned joint state, replicas on down stores, replicas on stores that are being removed, missing
-replicas, learners left by an earlier operator, too many replicas.
+replicas, learners left by an earlier operator, too many replicas, a better place by location labels.
 """
 
 from __future__ import annotations
@@ -27,9 +27,18 @@ def check_region(cluster: Cluster, info: RegionInfo) -> Operator | None:
     operator."""
     if info.leader is None:
         return None  # only a leader can execute operators
-    for checker in (_joint_state, _down_peers, _offline_peers, _missing_replicas, _leftover_learners, _extra_replicas):
+    schedule = cluster.schedule
+    for checker, enabled in (
+        (_joint_state, True),
+        (_down_peers, schedule.enable_remove_down_replica),
+        (_offline_peers, schedule.enable_replace_offline_replica),
+        (_missing_replicas, schedule.enable_make_up_replica),
+        (_leftover_learners, True),
+        (_extra_replicas, schedule.enable_remove_extra_replica),
+        (_better_location, schedule.enable_location_replacement and schedule.location_labels),
+    ):
         try:
-            operator = checker(cluster, info)
+            operator = checker(cluster, info) if enabled else None
         except ImpossibleError:
             continue
         if operator is not None:
@@ -37,8 +46,8 @@ def check_region(cluster: Cluster, info: RegionInfo) -> Operator | None:
     return None
 
 
-def _pick_store(cluster: Cluster, info: RegionInfo) -> StoreView | None:
-    """The store with the lowest score that can receive another replica of the Region."""
+def _pick_store(cluster: Cluster, info: RegionInfo, instead_of: int = 0) -> StoreView | None:
+    """The store for another replica of the Region: the best isolated one, then the one with the lowest score."""
     schedule = cluster.schedule
     taken = {peer.store_id for peer in info.region.peers}
     candidates = [
@@ -46,7 +55,11 @@ def _pick_store(cluster: Cluster, info: RegionInfo) -> StoreView | None:
     ]
     return min(
         candidates,
-        key=lambda store: (region_score(store, store.region_influence, schedule.low_space_ratio), store.id),
+        key=lambda store: (
+            -cluster.isolation(store.id, taken - {instead_of}),
+            region_score(store, store.region_influence, schedule.low_space_ratio),
+            store.id,
+        ),
         default=None,
     )
 
@@ -89,7 +102,7 @@ def _replace(cluster: Cluster, info: RegionInfo, store_id: int, reason: str) -> 
     target = roles_by_store(info.region, without=store_id)
     if sum(role is Role.VOTER for role in target.values()) >= cluster.schedule.max_replicas:
         return _change(cluster, info, f"remove-orphan-{reason}-peer", target)
-    target_store = _pick_store(cluster, info)
+    target_store = _pick_store(cluster, info, store_id)
     if target_store is None:
         return None
     target[target_store.id] = Role.VOTER
@@ -127,10 +140,26 @@ def _extra_replicas(cluster: Cluster, info: RegionInfo) -> Operator | None:
     unhealthy = {peer.id for peer in info.pending_peers} | {each.peer.id for each in info.down_peers}
     leader = info.leader.id if info.leader is not None else 0
 
-    def rank(peer: Peer) -> tuple[bool, bool, float, int]:
+    def rank(peer: Peer) -> tuple[bool, bool, float, float, int]:
         store = cluster.stores.get(peer.store_id)
         score = region_score(store, store.region_influence, schedule.low_space_ratio) if store else 0.0
-        return (peer.id not in unhealthy, peer.id == leader, -score, peer.id)
+        isolation = cluster.isolation(peer.store_id, (voter.store_id for voter in voters))
+        return (peer.id not in unhealthy, peer.id == leader, isolation, -score, peer.id)
 
     removed = min(voters, key=rank)
     return _change(cluster, info, "remove-extra-replica", roles_by_store(info.region, without=removed.store_id))
+
+
+def _better_location(cluster: Cluster, info: RegionInfo) -> Operator | None:
+    """Move the least isolated replica that has a better place."""
+    stores = [peer.store_id for peer in _voters(info) if peer.store_id in cluster.stores]
+    if len(stores) != len(info.region.peers):
+        return None
+    for source in sorted(stores, key=lambda store: cluster.isolation(store, stores)):
+        store = _pick_store(cluster, info, source)
+        if store is not None and cluster.isolation_gain(stores, source, store.id) > 0:
+            target = {**roles_by_store(info.region, without=source), store.id: Role.VOTER}
+            return move_replicas(
+                cluster, info, "move-to-better-location", target, kind=Kind.REPLICA | Kind.REGION, priority=Priority.LOW
+            )
+    return None

@@ -9,7 +9,7 @@ operator of higher priority replaces it.
 from __future__ import annotations
 
 import logging
-from collections import Counter
+from collections import Counter, deque
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
@@ -40,6 +40,7 @@ class OperatorController:
         self._send = send
         self.limits = limits
         self.running: dict[int, Operator] = {}
+        self.records: deque[Operator] = deque(maxlen=MAX_ENDED)
         self.last_by_region: dict[int, Operator] = {}
         self.events: Counter[tuple[str, str]] = Counter()
         """(desc, event) → count. The events are create, cancel, finish, timeout and replace."""
@@ -54,7 +55,7 @@ class OperatorController:
         if running is not None:
             if operator.priority <= running.priority and Kind.ADMIN not in operator.kind:
                 return False
-            self._end(running, Status.REPLACE, "replaced by an operator of higher priority")
+            self._end(running, Status.REPLACE, now_ns, "replaced by an operator of higher priority")
         if info.region.epoch != operator.origin or info.region.id != operator.region_id:
             return False
         operator.created_ns = operator.step_started_ns = now_ns
@@ -94,17 +95,17 @@ class OperatorController:
         if operator is None:
             return
         if not operator.advance(info, now_ns):
-            self._end(operator, Status.SUCCESS)
+            self._end(operator, Status.SUCCESS, now_ns)
             return
         step = operator.step
         assert step is not None
         changed = info.region.epoch.conf_ver - operator.origin.conf_ver
         if changed > operator.conf_ver_changed(info):
-            self._end(operator, Status.CANCEL, "the peers of the region were changed by something else")
+            self._end(operator, Status.CANCEL, now_ns, "the peers of the region were changed by something else")
             return
         problem = "" if step.applied(info) else step.problem(info)
         if problem:
-            self._end(operator, Status.CANCEL, problem)
+            self._end(operator, Status.CANCEL, now_ns, problem)
             return
         if step.applied(info):
             return  # nothing to send: the new replica is still receiving its data
@@ -116,9 +117,9 @@ class OperatorController:
         for operator in list(self.running.values()):
             info = lookup(operator.region_id)
             if info is None:
-                self._end(operator, Status.CANCEL, "the region no longer exists")
+                self._end(operator, Status.CANCEL, now_ns, "the region no longer exists")
             elif now_ns - operator.step_started_ns > operator.step_timeout_s() * NS_PER_SECOND:
-                self._end(operator, Status.TIMEOUT, "timeout")
+                self._end(operator, Status.TIMEOUT, now_ns, "timeout")
             elif now_ns - self._sent_ns.get(operator.region_id, 0) > RESEND_NS:
                 self._resend(info, now_ns)
 
@@ -134,14 +135,23 @@ class OperatorController:
             if info.leader.store_id == store_id:
                 self._resend(info, now_ns)
 
+    def cancel(self, region_id: int, now_ns: int) -> bool:
+        """End a Region's operator without undoing its steps. Returns whether there was one."""
+        operator = self.running.get(region_id)
+        if operator is not None:
+            self._end(operator, Status.CANCEL, now_ns, "by request")
+        return operator is not None
+
     def _resend(self, info: RegionInfo, now_ns: int) -> None:
         self._sent_ns[info.region.id] = now_ns
         self.heartbeat(info, now_ns)
 
-    def _end(self, operator: Operator, status: Status, reason: str = "") -> None:
+    def _end(self, operator: Operator, status: Status, now_ns: int, reason: str = "") -> None:
         del self.running[operator.region_id]
         self._sent_ns.pop(operator.region_id, None)
         operator.status = status
+        operator.finished_ns = now_ns
+        self.records.append(operator)
         if reason:
             log.info("region %d: operator %s ended: %s", operator.region_id, operator.desc, reason)
         self.last_by_region[operator.region_id] = operator

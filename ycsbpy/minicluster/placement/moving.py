@@ -31,5 +31,6 @@ def move_replicas(
         kind=kind,
         priority=priority,
         new_id=cluster.new_id,
+        joint=cluster.schedule.enable_joint_consensus,
         can_lead=lambda store: store in cluster.stores and can_add_leader(cluster.stores[store]),
     )

@@ -49,18 +49,19 @@ class ImpossibleError(Exception):
 
 
 class Kind(enum.Flag):
-    """The purpose of an operator."""
+    """The purpose of an operator, with PD's numbers."""
 
-    ADMIN = enum.auto()
-    REPLICA = enum.auto()
-    SPLIT = enum.auto()
-    REGION = enum.auto()
-    LEADER = enum.auto()
+    ADMIN = 1
+    REPLICA = 8
+    SPLIT = 16
+    REGION = 64
+    LEADER = 128
 
 
 class Priority(enum.IntEnum):
     """An operator replaces a running one of lower priority."""
 
+    LOW = 0
     MEDIUM = 1
     HIGH = 2
 
@@ -90,6 +91,7 @@ class Operator:
     current: int = 0
     created_ns: int = 0
     step_started_ns: int = 0
+    finished_ns: int = 0
     status: Status = Status.RUNNING
     group: str = ""
     """The group of Regions, for a scatter."""
@@ -145,6 +147,7 @@ def move(
     priority: Priority = Priority.MEDIUM,
     leader_store: int = 0,
     can_lead: Callable[[int], bool] = lambda _store: True,
+    joint: bool = True,
 ) -> Operator:
     """Build the operator that changes a Region's replicas to those in ``target`` (store id → VOTER or LEARNER).
 
@@ -153,7 +156,7 @@ def move(
     state, has no leader, or would not change.
     """
     builder = _StepBuilder(info, target, leader_store, can_lead, new_id)
-    steps = builder.steps()
+    steps = builder.steps(joint=joint)
     if not steps:
         raise ImpossibleError(f"region {info.region.id} already has this placement")
     if builder.moved_leader:
@@ -264,11 +267,11 @@ class _StepBuilder:
         self.moved_leader: tuple[int, int] | None = None
         """The stores of the old and the new leader, if they differ."""
 
-    def steps(self) -> list[Step]:
+    def steps(self, *, joint: bool) -> list[Step]:
         steps: list[Step] = [AddLearner(peer_id, store) for store, (peer_id, _) in self.added.items()]
         incoming = {store: peer_id for peer_id, store in self._promoted}
         new_leader = self._new_leader_store(incoming)
-        if len(self._promoted) + len(self._demoted) > 1:
+        if joint and len(self._promoted) + len(self._demoted) > 1:
             if new_leader and new_leader in self._staying:
                 steps.append(self._transfer(new_leader, self._staying[new_leader]))
             promote, demote = tuple(self._promoted), tuple(self._demoted)

@@ -78,6 +78,7 @@ def scatter(cluster: Cluster, info: RegionInfo, spread: Spread) -> Operator | No
         priority=Priority.HIGH,
         new_id=cluster.new_id,
         leader_store=leader,
+        joint=cluster.schedule.enable_joint_consensus,
     )
 
 
@@ -91,6 +92,7 @@ def _choose_stores(cluster: Cluster, info: RegionInfo, counts: Counter[int]) -> 
             if store.id not in chosen
             and can_add_replica(store, cluster.schedule, urgent=True)
             and counts[store.id] < counts[current]
+            and cluster.isolation_gain(chosen, current, store.id) >= 0
         ]
         if better:
             chosen[position] = min(better, key=lambda each: (counts[each], each))

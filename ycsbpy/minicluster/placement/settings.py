@@ -27,6 +27,19 @@ class Schedule:
     """Number of leaders that balance-leader moves in one round."""
     scheduler_interval_min: float = 0.01
     scheduler_interval_max: float = 5.0
+    location_labels: tuple[str, ...] = ()
+    merge_schedule_limit: int = 8
+    tolerant_size_ratio: float = 0.0
+    high_space_ratio: float = 0.7
+    enable_remove_down_replica: bool = True
+    enable_replace_offline_replica: bool = True
+    enable_make_up_replica: bool = True
+    enable_remove_extra_replica: bool = True
+    enable_location_replacement: bool = True
+    enable_joint_consensus: bool = True
+    enable_tikv_split_region: bool = True
+    halt_scheduling: bool = False
+    removed_schedulers: frozenset[str] = frozenset()
 
     def with_(self, **changes: object) -> Schedule:
         """A copy with some settings changed."""
@@ -39,6 +52,7 @@ PLAYGROUND = Schedule(
     add_peer_limit=600.0,
     remove_peer_limit=600.0,
     low_space_ratio=1.0,  # a laptop's disk is often nearly full; TiUP's playground sets the same
+    merge_schedule_limit=0,
     scheduler_interval_min=0.1,
     scheduler_interval_max=1.0,
 )

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import math
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping, Sequence
+    from collections.abc import Callable, Iterable, Mapping, Sequence
 
     from ycsbpy.minicluster.model import Peer, Region
     from ycsbpy.minicluster.placement.settings import Schedule
@@ -68,6 +68,9 @@ class StoreView:
     region_influence: int = 0
     """MiB that running operators will add; negative if they remove data."""
     leader_influence: int = 0
+    region_weight: float = 1.0
+    leader_weight: float = 1.0
+    labels: Mapping[str, str] = field(default_factory=dict)
 
     @property
     def up(self) -> bool:
@@ -96,4 +99,25 @@ class Cluster:
         clusters."""
         average = max(1.0, sum(info.size_mib for info in self.regions) / max(1, len(self.regions)))
         max_regions = max((store.regions for store in self.stores.values()), default=0)
-        return math.floor(average * max(1.0, 0.005 * max_regions))
+        return math.floor(average * (self.schedule.tolerant_size_ratio or max(1.0, 0.005 * max_regions)))
+
+    def isolation(self, store_id: int, others: Iterable[int]) -> float:
+        """How far a store is from other stores by their location labels, of which the first counts most (PD's
+        ``DistinctScore``)."""
+        labels = self.schedule.location_labels
+        if not labels or store_id not in self.stores:
+            return 0.0
+        own, score = self.stores[store_id].labels, 0.0
+        for other in self.stores.keys() & others:
+            differing = [
+                level
+                for level, name in enumerate(reversed(labels))
+                if own.get(name) != self.stores[other].labels.get(name)
+            ]
+            score += 100.0 ** max(differing) if differing else 0.0
+        return score
+
+    def isolation_gain(self, stores: Iterable[int], source: int, target: int) -> float:
+        """How much better replicas on ``stores`` are isolated if the one on ``source`` moves to ``target``."""
+        others = set(stores) - {source}
+        return self.isolation(target, others) - self.isolation(source, others)

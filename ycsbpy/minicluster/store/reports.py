@@ -52,12 +52,17 @@ class Reports:
         self._interval_ns = int(interval_s * NS_PER_SECOND)
         self.started_s = clock.wall_ns() // NS_PER_SECOND
         self._last_reports: dict[int, tuple[object, int]] = {}
+        self._reported_s = self.started_s
+        self._reported_bytes = self._reported_keys = 0  # the part of the Regions' counters in earlier store heartbeats
 
     def store_stats(self) -> pdpb.StoreStats:
         """See ``Reporter``."""
         raft = self._raft
         disk = self._disk()
-        return pdpb.StoreStats(
+        now_s = self._clock.wall_ns() // NS_PER_SECOND
+        written_bytes = sum(peer.replica.stats.bytes_written for peer in raft.peers.values())
+        written_keys = sum(peer.replica.stats.keys_written for peer in raft.peers.values())
+        stats = pdpb.StoreStats(
             store_id=raft.store_id,
             capacity=disk.capacity,
             available=disk.available,
@@ -66,7 +71,12 @@ class Reports:
             receiving_snap_count=raft.snapshots.receiving,
             start_time=self.started_s,
             is_busy=bool(raft.disk_full_reason),
+            bytes_written=max(0, written_bytes - self._reported_bytes),
+            keys_written=max(0, written_keys - self._reported_keys),
+            interval=pdpb.TimeInterval(start_timestamp=self._reported_s, end_timestamp=now_s),
         )
+        self._reported_s, self._reported_bytes, self._reported_keys = now_s, written_bytes, written_keys
+        return stats
 
     def _disk(self) -> Disk:
         disk = shutil.disk_usage(self._folder)
@@ -111,6 +121,8 @@ class Reports:
             bytes_written=stats.bytes_written,
             keys_written=stats.keys_written,
         )
+        self._reported_bytes -= stats.bytes_written
+        self._reported_keys -= stats.keys_written
         stats.bytes_written = stats.keys_written = 0
         return report
 
