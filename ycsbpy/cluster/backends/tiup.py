@@ -144,6 +144,10 @@ class TiupBackend:
         folder = self._context.folder("tiup")
         (folder / "output.log").unlink(missing_ok=True)  # contains the addresses of the last run
         self._context.notify(f"Start tiup playground: {self._tag}")
+        self._context.notify(
+            "warning: TiUP opens its command port (9527, or another free one) on all interfaces, without a password. "
+            "Whoever can reach it can start programs as you; use a firewall or --backend binaries"
+        )
         environment = {**os.environ, "NO_PROXY": _no_proxy(), "no_proxy": _no_proxy()}
         self._child = self._context.supervisor.start(
             "tiup",
