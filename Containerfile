@@ -4,9 +4,10 @@
 FROM docker.io/library/python:3.13-bookworm AS build
 WORKDIR /source
 COPY . .
-# What pip installs: this folder, or for a release, the wheels that were tested.
-ARG PACKAGE=.
-RUN YCSBPY_STATIC=1 pip install --no-cache-dir --prefix /installed $PACKAGE
+# What pip installs: this folder, or for a release, the tested wheel in the folder WHEELS.
+ARG WHEELS=
+RUN package=. && if [ -n "$WHEELS" ]; then package=$(ls "$WHEELS"/ycsbpy-*-cp313-*_"$(uname -m)".whl); fi && \
+    YCSBPY_STATIC=1 pip install --no-cache-dir --prefix /installed --find-links "${WHEELS:-.}" "$package[fleet]"
 
 FROM docker.io/library/python:3.13-slim-bookworm
 COPY --from=build /installed /usr/local

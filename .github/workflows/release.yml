@@ -1,4 +1,4 @@
-# Publishes a release for a tag such as v0.1.0: wheels and source on PyPI, an image, and the documentation.
+# Publishes a release for a tag such as v0.2.0: wheels and source on PyPI, an image, and the documentation.
 # PyPI needs a trusted publisher for this workflow. GitHub Pages has to be enabled for Actions, and its environment
 # `github-pages` has to allow the tags `v*` (Settings, Environments). After a failure, run the failed jobs again.
 name: Release
@@ -11,21 +11,17 @@ jobs:
 
   build:
     runs-on: ubuntu-24.04
-    container: ghcr.io/astral-sh/uv:bookworm # its glibc decides with which systems the wheels work
+    container:
+      image: ghcr.io/astral-sh/uv:bookworm # its glibc decides with which systems the wheels work
+      options: --init --cap-add SYS_PTRACE
     steps:
       - uses: actions/checkout@v4
-      - run: apt-get update && apt-get install -y libssl-dev g++-aarch64-linux-gnu qemu-user-static
+      - run: apt-get update && apt-get install -y libssl-dev zlib1g-dev g++-aarch64-linux-gnu qemu-user-static
       - run: uv python install 3.11 3.12 3.13 3.14 && echo "$HOME/.local/bin" >> "$GITHUB_PATH"
       - name: The tag is the version
         run: test "$GITHUB_REF_NAME" = "v$(sed -n 's/^__version__ = "\(.*\)"/\1/p' ycsbpy/version.py)"
-      - run: .ci/wheels x86_64 aarch64
+      - run: .ci/release
         env: {CC: gcc, CXX: g++}
-      - run: for python in $(.ci/pythons); do .ci/try-wheel "$python" dist; done
-        shell: bash
-      - name: The aarch64 wheel, emulated
-        run: |
-          python3.11 -m venv .venv && .venv/bin/python -m pip install dist/ycsbpy-*-cp311-*_x86_64.whl
-          .ci/try-aarch64 dist
       - uses: actions/upload-artifact@v4
         with: {name: dist, path: dist}
 
@@ -42,14 +38,15 @@ jobs:
       - uses: docker/setup-buildx-action@v3
       - uses: docker/login-action@v3
         with: {registry: ghcr.io, username: "${{ github.actor }}", password: "${{ github.token }}"}
+      - run: echo "IMAGE=ghcr.io/${GITHUB_REPOSITORY,,}" >> "$GITHUB_ENV" # names of images are in lower case
       - uses: docker/build-push-action@v6
         with:
           context: .
           file: Containerfile
           platforms: linux/amd64,linux/arm64
           push: true
-          build-args: "PACKAGE=--find-links dist ycsbpy==${{ github.ref_name }}"
-          tags: ghcr.io/${{ github.repository }}:${{ github.ref_name }}
+          build-args: WHEELS=dist
+          tags: ${{ env.IMAGE }}:${{ github.ref_name }}
       - run: |
           gh release view "$GITHUB_REF_NAME" ||
             gh release create "$GITHUB_REF_NAME" dist/* --verify-tag --notes-file CHANGELOG.md
@@ -62,7 +59,7 @@ jobs:
     needs: [publish]
     runs-on: ubuntu-24.04
     environment: github-pages
-    permissions: {pages: write, id-token: write}
+    permissions: {contents: read, pages: write, id-token: write}
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-python@v5

@@ -20,7 +20,7 @@ spec:
               job-name: ycsbpy
       containers:
         - name: ycsbpy
-          image: ycsbpy:0.1.0 # a Python image with ycsbpy installed
+          image: ycsbpy:0.2.0 # a Python image with ycsbpy installed
           resources:
             requests:
               cpu: "4"
@@ -31,7 +31,11 @@ spec:
               ycsbpy run -P workloada -p tikv.pd=basic-pd.tidb-cluster:2379 \
                 -p recordcount=100000000 -p operationcount=1000000000 --threads 2048 \
                 --seed 1 --shard "$JOB_COMPLETION_INDEX/8" --start-at START_AT \
-                --json /tmp/report.json > /tmp/log 2>&1
+                --json /tmp/report.json > /tmp/log 2>&1 &
+              run=$!
+              trap 'kill -TERM "$run"; stopped=1' TERM # sh does not pass it on
+              wait "$run"
               code=$?
+              if [ -n "$stopped" ]; then wait "$run"; code=$?; fi
               cat /tmp/report.json 2> /dev/null || cat /tmp/log
               exit $code
