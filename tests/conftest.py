@@ -185,6 +185,8 @@ def _running_cluster(*split_keys: bytes) -> Iterator[MiniCluster]:
     from ycsbpy.minicluster import MiniCluster
 
     with MiniCluster(stores=1, split_keys=split_keys) as running:
+        # Tests mix raw and transactional data here, as on a playground.
+        os.environ["YCSBPY_OWN_CLUSTERS"] = f"{running.pd_address},{os.environ.get('YCSBPY_OWN_CLUSTERS', '')}"
         yield running
         no_traceback(running)
 

@@ -141,6 +141,7 @@ def record_options(command: Callable[..., None]) -> Callable[..., None]:
         is_flag=True,
         help="Do not use the description of the table that its load has stored.",
     )
+    @click.option("--force", is_flag=True, help="Go on although a check says that this can harm the cluster.")
     @click.option("--lenient", cls=SharedOption, is_flag=True, help="Warn about unknown properties instead of failing.")
     @wraps(command)
     def wrapped(
@@ -151,12 +152,15 @@ def record_options(command: Callable[..., None]) -> Callable[..., None]:
         table: str | None,
         ignore_manifest: bool,
         lenient: bool,
+        force: bool = False,
         **rest: Any,
     ) -> None:
         _check_database(database)
         given = {"tikv.pd": ("pd", pd), "table": ("table", table)}
         flags = {name: placed(flag, value) for name, (flag, value) in given.items() if value is not None}
         _check_cluster(flags.get("tikv.pd"), properties)
+        if force:
+            flags["force"] = placed("force", "true")
         if ignore_manifest:
             flags["ignoremanifest"] = placed("ignore_manifest", "true")
         arguments = BenchArguments(database, property_files, properties, flags, lenient, user_file=user_file())

@@ -95,6 +95,15 @@ _RECORD_PROPERTIES = (
         flag="--ignore-manifest",
     ),
     Property(
+        "force",
+        Kind.BOOL,
+        "false",
+        "Go on although a check says that this can harm the cluster: raw calls beside transactional data, writes with "
+        "tikv.cf, or a load that cannot fit. The report records it. It has no effect in a file.",
+        _RECORDS,
+        flag="--force",
+    ),
+    Property(
         "workload",
         Kind.TEXT,
         "core",
@@ -556,7 +565,7 @@ _IGNORED_PROPERTIES = (
     _ignored("command", "the command, load or run, decides", _GO),
     _ignored("silence", "errors are always counted and shown by name", _GO, "true", Kind.BOOL),
     _ignored("verbose", "-v shows more", _GO, "false", Kind.BOOL),
-    _ignored("dropdata", "nothing is ever dropped before a load", _GO, "false", Kind.BOOL),
+    _ignored("dropdata", "nothing is ever dropped before a load; ycsbpy drop deletes a table", _GO, "false", Kind.BOOL),
     _ignored("debug.pprof", "there is no profiler", _GO),
     _ignored(
         "core_workload_insertion_keep_going_on_error",

@@ -171,7 +171,7 @@ TIKV_PROPERTIES = (
         "tikv.cf",
         Kind.CHOICE,
         "default",
-        "The column family of the keys.",
+        "The column family of the keys. Writes to lock and write crash real stores, and are refused.",
         _TIKV,
         choices=("default", "lock", "write"),
     ),
