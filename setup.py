@@ -46,7 +46,8 @@ OPENSSL = ["-lssl", "-lcrypto"]
 UNDEFINE: list[str] = []
 
 if switch("DEBUG") or switch("SANITIZE") or switch("COVERAGE"):
-    COMPILE += ["-O1" if switch("SANITIZE") else "-O0", "-g", "-fno-omit-frame-pointer", "-D_GLIBCXX_ASSERTIONS"]
+    COMPILE += ["-O1", "-g1"] if switch("SANITIZE") else ["-O0", "-g"]
+    COMPILE += ["-fno-omit-frame-pointer", "-D_GLIBCXX_ASSERTIONS"]
     UNDEFINE += ["NDEBUG"]
 else:
     COMPILE += ["-O2", "-g0"]

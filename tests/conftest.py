@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.minicluster import MiniCluster
 
-settings.register_profile("quick", deadline=None, print_blob=True, max_examples=25)  # no timed assertions
+settings.register_profile("quick", deadline=None, print_blob=True, max_examples=25, derandomize=True)
 settings.register_profile("thorough", settings.get_profile("quick"), max_examples=100)
 settings.load_profile("quick")
 

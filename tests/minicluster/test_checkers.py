@@ -91,6 +91,14 @@ def test_a_store_at_its_limit_takes_nothing() -> None:
         assert check_region(cluster("1,2,3", [info], s3=facts), info) is None
 
 
+SWITCHES: list[tuple[str, str, str]] = [
+    ("enable_remove_down_replica", "1,2,3 Down,4", "1* 2 3?!1900"),
+    ("enable_replace_offline_replica", "1,2,3 Offline,4", "1* 2 3"),
+    ("enable_make_up_replica", "1,2,3", "1* 2"),
+    ("enable_remove_extra_replica", "1,2,3,4", "1* 2 3 4"),
+]
+
+
 @pytest.mark.parametrize(("switch", "stores", "peers"), SWITCHES, ids=[row[0] for row in SWITCHES])
 def test_each_checker_can_be_switched_off(switch: str, stores: str, peers: str) -> None:
     info = region(peers)

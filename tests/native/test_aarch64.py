@@ -33,6 +33,7 @@ MISSING = [name for name in (COMPILER, EMULATOR) if shutil.which(name) is None]
 
 pytestmark = [
     pytest.mark.long,
+    pytest.mark.release,
     pytest.mark.skipif(
         bool(MISSING),
         reason=f"not here: {' and '.join(MISSING)} (Debian has them in g++-aarch64-linux-gnu and qemu-user-static)",

@@ -16,10 +16,10 @@ pytestmark = pytest.mark.long
 
 HERE = Path(__file__).parent
 MEMORY = (
-    "-g", "-fsanitize=address,undefined,float-cast-overflow", "-fno-sanitize-recover=all", "-D_GLIBCXX_ASSERTIONS",
+    "-g1", "-fsanitize=address,undefined,float-cast-overflow", "-fno-sanitize-recover=all", "-D_GLIBCXX_ASSERTIONS",
     "-no-pie",
 )  # fmt: skip
-THREADS = ("-g", "-fsanitize=thread", "-O1")
+THREADS = ("-g1", "-fsanitize=thread", "-O1")
 PLAIN = ("-O1",)
 POLL = (*PLAIN, "-DYCSBPY_PORTABLE=1")
 TLS = "-DYCSBPY_TLS=1"

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.long, pytest.mark.release]
 
 SECONDS = float(os.environ.get("YCSBPY_SOAK_SECONDS", "15"))
 FLAT = 1.05
