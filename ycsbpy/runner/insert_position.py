@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from ycsbpy.ops import Result
     from ycsbpy.workload.base import Workload
 
-__all__ = ["GAP", "first_free"]
+__all__ = ["GAP", "exist", "first_free"]
 
 GAP = 64
 """This many consecutive numbers must be free."""
@@ -43,12 +43,12 @@ async def first_free(driver: Driver | SyncDriver, workload: Workload, start: int
 
     A null store returns a record for every key; the result is then ``start``.
     """
-    if (await _exist(driver, workload, [MAX_COUNT]))[0]:  # no run inserts this record
+    if (await exist(driver, workload, [MAX_COUNT]))[0]:  # no run inserts this record
         return start
     free = start
     while True:
         free = await _end_of_records(driver, workload, free)
-        existing = await _exist(driver, workload, [free + ahead for ahead in AHEAD])
+        existing = await exist(driver, workload, [free + ahead for ahead in AHEAD])
         if not any(existing):
             return free
         free += max(ahead for ahead, exists in zip(AHEAD, existing, strict=True) if exists) + 1
@@ -57,19 +57,20 @@ async def first_free(driver: Driver | SyncDriver, workload: Workload, start: int
 async def _end_of_records(driver: Driver | SyncDriver, workload: Workload, start: int) -> int:
     """Return the first free number from ``start`` on, assuming that the records have no gaps."""
     step = 1
-    while start + step < MAX_COUNT and (await _exist(driver, workload, [start + step - 1]))[0]:
+    while start + step < MAX_COUNT and (await exist(driver, workload, [start + step - 1]))[0]:
         step *= 2
     low, high = start + step // 2, start + step - 1  # records below low exist, high does not
     while low < high:
         middle = (low + high) // 2
-        if (await _exist(driver, workload, [middle]))[0]:
+        if (await exist(driver, workload, [middle]))[0]:
             low = middle + 1
         else:
             high = middle
     return low
 
 
-async def _exist(driver: Driver | SyncDriver, workload: Workload, numbers: Iterable[int]) -> list[bool]:
+async def exist(driver: Driver | SyncDriver, workload: Workload, numbers: Iterable[int]) -> list[bool]:
+    """Whether each of these records exists. Raises ``ClusterError`` if a read fails."""
     keys = [workload.key(number) for number in numbers]
     if isinstance(driver, Driver):
         results = await asyncio.gather(*(driver.read(workload.table, key, None) for key in keys))
