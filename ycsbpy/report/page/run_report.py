@@ -7,7 +7,6 @@ from html import escape
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.config.masking import MASK
 from ycsbpy.measure.windows import added
 from ycsbpy.report.capacity_curve import answer
 from ycsbpy.report.details import details, notes
@@ -63,7 +62,7 @@ def run_report(document: Document) -> str:
 def write_page(document: Document, path: str) -> None:
     """Write the report to a file. Raises ``RunError`` if it cannot be written."""
     text = run_report(document)
-    write_whole(path, [text], private=MASK in text)
+    write_whole(path, [text], private=document.is_private)
 
 
 def headline(summary: Summary) -> str:
