@@ -68,13 +68,13 @@ class Admissions:
 
     def read(self, context: bytes, command: str) -> Admitted:
         """Like a call, but for reads. Also raises ``ReadLaterError``."""
-        admitted = self(context, command)
+        admitted = self(context, command, is_raw_read=True)
         replica = admitted.replica
         if replica is not self.confirmed_leader and not replica.group.may_read():
             raise ReadLaterError(replica)
         return admitted
 
-    def __call__(self, context: bytes, command: str) -> Admitted:
+    def __call__(self, context: bytes, command: str, *, is_raw_read: bool = False) -> Admitted:
         """Return the replica for a request with this context. ``command`` is its name in error messages.
 
         Raises ``RegionError``, ``ForeignClusterError``, ``BadRequestError``, and ``StorageError`` for an unsupported
@@ -96,7 +96,9 @@ class Admissions:
                 "Api version in request does not match with TiKV storage, "
                 f"cmd: {command}, storage: {self._storage}, request: {name}"
             )
-        admitted = Admitted(admit(self._replicas, message), message.max_execution_duration_ms)
+        admitted = Admitted(admit(self._replicas, message, is_raw_read=is_raw_read), message.max_execution_duration_ms)
+        if not admitted.replica.is_leader:
+            return admitted  # not cached, because a write with the same context must be refused
         if len(self._cache) >= self.MAX_CACHED:  # some contexts contain a unique value, such as a trace id
             self._cache.clear()
         self._cache[context] = admitted

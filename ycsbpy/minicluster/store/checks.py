@@ -47,8 +47,11 @@ class RegionError(Exception):
         self.error = error
 
 
-def admit(replicas: ReplicaMap, context: kvrpcpb.Context) -> Replica:
-    """Return the replica for a request if it can serve it. Raises ``RegionError``."""
+def admit(replicas: ReplicaMap, context: kvrpcpb.Context, *, is_raw_read: bool = False) -> Replica:
+    """Return the replica for a request if it can serve it. Raises ``RegionError``.
+
+    Followers serve only raw reads. For a transactional one, the leader would have to learn its timestamp.
+    """
     region_id = context.region_id
     if context.peer.store_id != replicas.store_id:
         error = errorpb.Error(message=f"to store id {context.peer.store_id}, mine {replicas.store_id}")
@@ -63,7 +66,7 @@ def admit(replicas: ReplicaMap, context: kvrpcpb.Context) -> Replica:
         error.mismatch_peer_id.request_peer_id = context.peer.id
         error.mismatch_peer_id.store_peer_id = replica.peer.id
         raise RegionError(error)
-    if not replica.is_leader:
+    if not replica.is_leader and not (is_raw_read and context.replica_read):
         replica.group.wake()  # in a sleeping group, nobody notices that the leader is gone
         raise not_leader(replica)
     if context.term and replica.term > context.term + 1:

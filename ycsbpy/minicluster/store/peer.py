@@ -73,9 +73,11 @@ ACCEPTED_FROM_STORES = frozenset(
         MessageType.REQUEST_PRE_VOTE_RESPONSE,
         MessageType.SNAPSHOT,
         MessageType.TIMEOUT_NOW,
+        MessageType.READ_INDEX,
+        MessageType.READ_INDEX_RESP,
     }
 )
-"""Message types that other stores may send. Proposals, reads and transfers start only on the leader's own store."""
+"""Message types that other stores may send. Proposals and transfers start only on the leader's own store."""
 
 MAX_OTHER_PEERS = 64
 
@@ -348,9 +350,9 @@ class RaftPeer:
         return 0 < index <= self.storage.applied
 
     def read_barrier(self) -> asyncio.Future[None]:
-        """Resolved when a read that arrived now can run. Raises ``RegionError`` if this replica is not the leader."""
+        """Resolved when a read that arrived now can run. Raises ``RegionError`` if no leader is known."""
         future: asyncio.Future[None] = asyncio.get_running_loop().create_future()
-        if not self.is_leader:
+        if not self.raw.leader_id:
             future.set_exception(not_leader(self.replica))
             return future
         self._reads.add(future)
@@ -359,7 +361,7 @@ class RaftPeer:
         return future
 
     def _request_reads(self) -> None:
-        if self.is_leader:
+        if self.raw.leader_id:
             self._reads.request()
         else:
             self._reads.fail_new(not_leader(self.replica))
@@ -376,6 +378,8 @@ class RaftPeer:
         kind = raft_message.msg_type
         if kind not in ACCEPTED_FROM_STORES or raft_message.sender != sender.id:
             raise ValueError(f"type {kind} with sender {raft_message.sender}, sent by peer {sender.id}")
+        if kind == MessageType.READ_INDEX and len(raft_message.entries) != 1:
+            raise ValueError(f"a request for a read index without its context, sent by peer {sender.id}")
         if sender.id in self.last_contact_ns:
             self.last_contact_ns[sender.id] = self.host.clock.now_ns()
         if all(peer.id != sender.id for peer in self.region.peers) and (
@@ -396,12 +400,12 @@ class RaftPeer:
         if self.raw.tick():
             self.host.schedule(self)
         options = self.host.options
+        if self._reads.tick(options.election_ticks):
+            self.host.schedule(self)
         if self.is_leader:
             self.leaderless_ticks = 0
             if self.raw.idle_ticks >= options.sleep_ticks:
                 self._try_to_sleep()
-            if self._reads.tick(options.election_ticks):
-                self.host.schedule(self)
         elif self.raw.leader_id and self.raw.raft.election_elapsed <= 2 * options.election_ticks:
             self.leaderless_ticks = 0
         else:

@@ -1,7 +1,8 @@
-"""Reads that wait until their replica is confirmed as leader and has applied everything committed before them."""
+"""Reads that wait until the leader is confirmed and their replica has applied everything committed before them."""
 
 from __future__ import annotations
 
+import time
 from typing import TYPE_CHECKING
 
 from ycsbpy.minicluster.store.proposals import resolve
@@ -25,7 +26,7 @@ class PendingReads:
         """Context of a read-index request → the reads that it covers."""
         self._confirmed: list[tuple[int, list[asyncio.Future[None]]]] = []
         """Index that must be applied → reads."""
-        self._requests = 0
+        self._requests = time.time_ns()  # so that an answer from before a restart matches no request
         self._ticks = 0
 
     def __bool__(self) -> bool:

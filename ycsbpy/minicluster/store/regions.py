@@ -64,7 +64,7 @@ class Group(Protocol):
         ...
 
     def read_barrier(self) -> asyncio.Future[None]:
-        """Resolved when a read that arrived now can run. Raises ``RegionError`` if this replica is not the leader."""
+        """Resolved when a read that arrived now can run. Raises ``RegionError`` if no leader is known."""
         ...
 
     def wake(self) -> None:
