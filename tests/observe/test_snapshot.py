@@ -45,6 +45,7 @@ ANSWERS: dict[str, Any] = {
     "/schedulers?status=paused": None,
     "/config/schedule": {"region-schedule-limit": 2048},
     "/config/replicate": {"max-replicas": 5},
+    "/regions/replicated?startKey=&endKey=": "REPLICATED",
 }
 
 

@@ -105,3 +105,24 @@ def test_while_something_moves_or_pd_is_at_it_nothing_is_given_up() -> None:
     assert World(WRONG, *[at_it] * 20, WRONG).wait(600, rest_s=5).waited_s == 25
     assert World(*[at_it] * 20, GOOD).wait(600, rest_s=5).good
     assert World(GOOD).wait(600, stable_s=20, rest_s=5).waited_s == 20  # and what is good is not
+
+
+@pytest.mark.parametrize(
+    ("story", "good", "looked_at"),
+    [
+        ([GOOD, GOOD], True, [0, 10]),
+        ([GOOD, MOVED, MOVED], True, [0, 10, 20]),
+        ([GOOD, *[WRONG] * 11], False, [0, *range(10, 31, 2)]),
+        ([replace(WRONG, operators=("move",))] * 3, False, [0, 15, 30]),
+    ],
+)
+def test_with_glances_the_regions_are_rarely_read_but_always_at_the_end(story, good, looked_at):
+    world, times = World(), []
+
+    def look():
+        times.append(world.time)
+        return story[len(times) - 1]
+
+    clock = {"now": lambda: world.time, "sleep": world.sleep}
+    result = wait_for(look, replication, timeout_s=30, stable_s=10, glance=lambda last: last, **clock)
+    assert (result.good, times) == (good, looked_at)

@@ -2,7 +2,8 @@
 
 *Replicated* means: each Region has the number of voters that PD is set to keep, on different stores that are Up. One of
 them is the leader, none lags or is down, and there is no extra learner or unfinished membership change. Together, the
-Regions cover each key exactly once.
+Regions cover each key exactly once. If placement rules ask for more than a number of voters, PD says whether the
+Regions fit them. Replicas must also be as far apart as the isolation level demands.
 
 *Balanced* means balanced by PD's rules, not equal counts: new stores hold Regions, everything is replicated, and PD may
 move Regions but has no operator running. PD balances by its own score and tolerates some difference, so the spread is
@@ -11,9 +12,11 @@ reported but is only a failure if the caller sets a tolerance. Whether the state
 
 from __future__ import annotations
 
+from bisect import bisect_right
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any
 
+from ycsbpy.observe.placement import rules_by_range
 from ycsbpy.wording import counted
 
 if TYPE_CHECKING:
@@ -118,9 +121,7 @@ class Verdict:
 def replication(snapshot: Snapshot) -> Verdict:
     """Check that every Region is fully replicated."""
     findings = [*_stores_problems(snapshot), *_range_problems(snapshot), *_region_problems(snapshot)]
-    if not snapshot.max_replicas:
-        text = "PD's placement rules differ between Regions, so their numbers of replicas cannot be checked"
-        findings.append(Finding("placement rules", text))
+    findings += [*_rule_problems(snapshot), *_isolation_problems(snapshot)]
     warnings = []
     if snapshot.max_replicas == 1 and len(snapshot.tikv_stores) > 1:
         warnings.append("max-replicas is 1, so each Region has only one replica")
@@ -168,6 +169,30 @@ def _stores_problems(snapshot: Snapshot) -> Iterator[Finding]:
             seen[store.address] = store.id
 
 
+def _rule_problems(snapshot: Snapshot) -> Iterator[Finding]:
+    state = snapshot.rules_state
+    if state == "REPLICATED" or (snapshot.max_replicas and not state):
+        return
+    unfit = "some Regions do not have the replicas that PD's placement rules ask for"
+    texts = {"INPROGRESS": unfit, "PENDING": f"{unfit}, and PD finds no store for them"}
+    yield Finding("placement rules", texts.get(state, "PD does not say whether the Regions fit its placement rules"))
+
+
+def _isolation_problems(snapshot: Snapshot) -> Iterator[Finding]:
+    if not any(rule.isolation for rule in snapshot.rules):
+        return
+    starts, rules = zip(*rules_by_range(snapshot.rules), strict=True)
+    labels = {store.id: store.labels for store in snapshot.tikv_stores}
+    wrong: dict[str, list[int]] = {}
+    for region in snapshot.regions:
+        replicas = [(peer.role, labels[peer.store_id]) for peer in region.peers if peer.store_id in labels]
+        applied = rules[bisect_right(starts, region.start) - 1]
+        for text in {rule.isolation_problem(replicas) for rule in applied if rule.isolation} - {""}:
+            wrong.setdefault(text, []).append(region.id)
+    for text, ids in sorted(wrong.items()):
+        yield Finding("not isolated", f"{_regions(ids)}: {text}", tuple(ids))
+
+
 def _range_problems(snapshot: Snapshot) -> Iterator[Finding]:
     reached: bytes | None = b""
     for region in sorted(snapshot.regions, key=lambda region: region.start):
@@ -210,14 +235,15 @@ def _region_problems_of(region: RegionFacts, snapshot: Snapshot) -> Iterator[tup
         yield "extra peer", f"{len(voters)} voters instead of {wanted}"
     if any(peer.role in ("IncomingVoter", "DemotingVoter") for peer in peers):
         yield "joint state", "a membership change is not finished"
-    if any(peer.role == "Learner" for peer in peers):
+    if snapshot.max_replicas and any(peer.role == "Learner" for peer in peers):
         yield "learner left over", "it has a learner that is not a voter"
     if len({peer.store_id for peer in peers}) < len(peers):
         yield "two peers on one store", "two peers on one store"
-    for peer in voters:
+    for peer in voters if snapshot.max_replicas else peers:
         store = snapshot.stores.get(peer.store_id)
         if store is None or not store.up:
-            yield "store not up", f"a voter on store {peer.store_id}, which is {store.state if store else 'not known'}"
+            role, state = "learner" if peer.role == "Learner" else "voter", store.state if store else "not known"
+            yield "store not up", f"a {role} on store {peer.store_id}, which is {state}"
     if not region.leader:
         yield "no leader", "no leader"
     elif region.leader not in {peer.store_id for peer in voters}:

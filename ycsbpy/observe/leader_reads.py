@@ -6,6 +6,9 @@ no lock is in the way.
 All reads of a store use one BatchCommands stream, so 100,000 Regions take seconds. A store that leads no Region gets
 one read to check that it answers. If a Region refuses because it splits or changes its leader, it is looked up in PD
 and read again.
+
+The first read of each store is sent alone, and shows whether the API version is right. TiKV merges gets of normal
+priority that arrive together, and does not answer merged gets with the wrong version at all.
 """
 
 from __future__ import annotations
@@ -83,7 +86,7 @@ class _Reader:
 
     def read(self, snapshot: Snapshot, seconds: float) -> None:
         """Read the Regions that have not been read yet, from all stores in parallel."""
-        wanted = self._by_leader(snapshot)
+        wanted, api = self._by_leader(snapshot), self._api
         calls = [
             _StoreReads(store_id, some or [(snapshot.regions[0], b"\0")], self._api)
             for store_id, some in wanted.items()
@@ -99,6 +102,8 @@ class _Reader:
         for call in calls:
             if wanted[call.store_id]:
                 self._take(call.outcomes)
+        if self._api != api and not self.silent:
+            self.read(snapshot, seconds)
 
     def _by_leader(self, snapshot: Snapshot) -> dict[int, list[tuple[RegionFacts, bytes]]]:
         """For each store with voters: the Regions that it leads, with a key of each."""
@@ -148,8 +153,9 @@ class _StoreReads:
         self.store_id = store_id
         self.problem = ""
         self.outcomes: dict[int, str] = {}
-        self._find_instance = wanted
+        self._wanted = wanted
         self._api = api
+        self._probed = threading.Event()
         self._done = threading.Event()
 
     def run(self, channel: grpc.Channel, seconds: float, tls: TlsFiles | None) -> None:
@@ -163,17 +169,29 @@ class _StoreReads:
             for answer in method(self._messages(), timeout=seconds):
                 for region_id, response in zip(answer.request_ids, answer.responses, strict=True):
                     self.outcomes[region_id] = _problem(getattr(response, response.WhichOneof("cmd")))
-                if len(self.outcomes) == len(self._find_instance):
+                if len(self.outcomes) == len(self._wanted):
                     return
+                if self.outcomes and not self._probed.is_set():
+                    if self._api == kvrpcpb.V1 and any(map(API_MISMATCH.search, self.outcomes.values())):
+                        return
+                    self._probed.set()
             self.problem = "it closed the connection"
         except grpc.RpcError as error:
             self.problem = call_problem(error, seconds, tls=tls is not None)
         finally:
             self._done.set()
+            self._probed.set()
 
     def _messages(self) -> Iterator[tikvpb.BatchCommandsRequest]:
-        for at in range(0, len(self._find_instance), BATCH):
-            group = self._find_instance[at : at + BATCH]
+        first, key = self._wanted[0]
+        probe = self._read(first, key)
+        getattr(probe, str(probe.WhichOneof("cmd"))).context.priority = kvrpcpb.High
+        yield tikvpb.BatchCommandsRequest(requests=[probe], request_ids=[first.id])
+        self._probed.wait()
+        if self._done.is_set():
+            return
+        for at in range(1, len(self._wanted), BATCH):
+            group = self._wanted[at : at + BATCH]
             yield tikvpb.BatchCommandsRequest(
                 requests=[self._read(region, key) for region, key in group],
                 request_ids=[region.id for region, _ in group],

@@ -7,11 +7,12 @@ optional. Sizes are in MiB, as PD counts them; keys are bytes.
 from __future__ import annotations
 
 from contextlib import contextmanager
-from dataclasses import asdict, dataclass, field
+from dataclasses import asdict, dataclass, field, replace
 from datetime import datetime
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.errors import ClusterError
+from ycsbpy.observe.placement import Rule, common_voters, read_rules
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
@@ -27,6 +28,7 @@ __all__ = [
     "stores_of",
     "take_snapshot",
     "wanted_voters",
+    "with_current_stores",
 ]
 
 
@@ -45,6 +47,8 @@ class StoreFacts:
     """Seconds since the store's last heartbeat, by PD's clock; ``None`` if PD does not report it."""
     tiflash: bool = False
     """Whether this is a TiFlash store. It holds only learners, which do not count as replicas."""
+    labels: Mapping[str, str] = field(default_factory=dict, hash=False)
+    """With keys in lower case."""
 
     @property
     def up(self) -> bool:
@@ -54,7 +58,7 @@ class StoreFacts:
     def to_json(self) -> dict[str, Any]:
         """The fields that appear in reports and on the dashboard."""
         shape = asdict(self)
-        del shape["tiflash"], shape["heartbeat_age_s"]
+        del shape["tiflash"], shape["heartbeat_age_s"], shape["labels"]
         return shape
 
 
@@ -100,6 +104,10 @@ class Snapshot:
     schedule: Mapping[str, Any] = field(default_factory=dict)
     max_replicas: int = 3
     """The number of voters that each Region should have; 0 if it differs between Regions."""
+    rules: tuple[Rule, ...] = ()
+    rules_state: str = ""
+    """Whether all Regions fit the rules according to PD: REPLICATED, INPROGRESS or PENDING. It is empty if the rules
+    only ask for a number of voters."""
 
     @property
     def tikv_stores(self) -> tuple[StoreFacts, ...]:
@@ -123,26 +131,27 @@ def _reading_answers() -> Iterator[None]:
 @_reading_answers()
 def take_snapshot(pd: PdHttp) -> Snapshot:
     """Query PD. Raises ``ClusterError`` if PD does not answer or its answer cannot be read."""
-    stores = pd.get("/stores")
-    asked_at = pd.date
-    answers = {"stores": stores} | {
-        name: pd.get(path)
-        for name, path in {
-            "regions": "/regions",
-            "operators": "/operators",
-            "schedulers": "/schedulers",
-            "paused": "/schedulers?status=paused",
-            "schedule": "/config/schedule",
-        }.items()
-    }
-    return Snapshot(
-        stores={store.id: store for store in stores_of(answers["stores"], asked_at)},
-        regions=regions_of(answers["regions"]),
-        operators=tuple(str(operator) for operator in answers["operators"] or []),
-        schedulers=tuple(sorted({*(answers["schedulers"] or ())} - {*(answers["paused"] or ())})),
-        schedule=answers["schedule"],
-        max_replicas=wanted_voters(pd),
+    rules = read_rules(pd)
+    voters = common_voters(rules)
+    is_plain = voters and all(rule.role == "voter" and not rule.constraints for rule in rules)
+    schedulers = {*(pd.get("/schedulers") or ())} - {*(pd.get("/schedulers?status=paused") or ())}
+    snapshot = Snapshot(
+        stores={},
+        regions=regions_of(pd.get("/regions")),
+        schedulers=tuple(sorted(schedulers)),
+        schedule=pd.get("/config/schedule"),
+        max_replicas=voters,
+        rules=rules,
+        rules_state="" if is_plain else str(pd.get("/regions/replicated?startKey=&endKey=")),
     )
+    return with_current_stores(pd, snapshot)
+
+
+@_reading_answers()
+def with_current_stores(pd: PdHttp, snapshot: Snapshot) -> Snapshot:
+    """Query only the stores and operators again, which costs the same for any number of Regions."""
+    stores = {store.id: store for store in stores_of(pd.get("/stores"), pd.date)}
+    return replace(snapshot, stores=stores, operators=tuple(map(str, pd.get("/operators") or [])))
 
 
 @_reading_answers()
@@ -152,21 +161,7 @@ def wanted_voters(pd: PdHttp) -> int:
 
     If placement rules are enabled, PD uses their counts and ignores its setting max-replicas.
     """
-    settings = pd.get("/config/replicate")
-    if str(settings.get("enable-placement-rules", "false")).lower() == "false":
-        return int(settings.get("max-replicas", 3))
-    rules = [rule for rule in pd.get("/config/rules") if not _for_tiflash(rule)]
-    special = any(
-        rule.get("start_key") or rule.get("end_key") or rule.get("override") or rule["role"] == "learner"
-        for rule in rules
-    )
-    groups = {rule["group_id"] for rule in rules}  # a group can override the others
-    return 0 if special or len(groups) > 1 else sum(int(rule["count"]) for rule in rules)
-
-
-def _for_tiflash(rule: Any) -> bool:
-    constraints = rule.get("label_constraints") or []
-    return any(constraint["key"] == "engine" and constraint["op"] == "in" for constraint in constraints)
+    return common_voters(read_rules(pd))
 
 
 @_reading_answers()
@@ -186,7 +181,7 @@ def _store(shape: Any, asked_at: datetime | None) -> StoreFacts:
     store, status = shape["store"], shape.get("status") or {}
     heartbeat = status.get("last_heartbeat_ts")
     age = (asked_at - datetime.fromisoformat(heartbeat)).total_seconds() if asked_at and heartbeat else None
-    labels = {label["key"]: label["value"] for label in store.get("labels") or []}
+    labels = {label["key"].lower(): label.get("value", "") for label in store.get("labels") or []}
     return StoreFacts(
         id=int(store["id"]),
         address=str(store.get("address", "")),
@@ -197,6 +192,7 @@ def _store(shape: Any, asked_at: datetime | None) -> StoreFacts:
         score=float(status.get("region_score", 0)),
         heartbeat_age_s=age,
         tiflash=labels.get("engine", "").startswith("tiflash"),
+        labels=labels,
     )
 
 

@@ -22,7 +22,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.observe.health import balance, replication, with_reads
 from ycsbpy.observe.leader_reads import read_regions
 from ycsbpy.observe.pd_http import PdHttp
-from ycsbpy.observe.snapshot import take_snapshot
+from ycsbpy.observe.snapshot import take_snapshot, with_current_stores
 from ycsbpy.observe.waiting import wait_for
 
 if TYPE_CHECKING:
@@ -86,7 +86,13 @@ def verify_balance(
     http = _http(pd)
     look = partial(take_snapshot, http)
     result = wait_for(
-        look, judge, timeout_s=max(timeout_s, stable_s), stable_s=stable_s, rest_s=rest_s, progress=progress
+        look,
+        judge,
+        timeout_s=max(timeout_s, stable_s),
+        stable_s=stable_s,
+        rest_s=rest_s,
+        progress=progress,
+        glance=partial(with_current_stores, http),
     )
     if not result.good:
         return result

@@ -20,6 +20,12 @@ if TYPE_CHECKING:
 
 __all__ = ["VerificationResult", "wait_for"]
 
+LOOK_EVERY_S = 2.0
+BUSY_LOOK_EVERY_S = 15.0
+"""While PD runs operators, the Regions are needed only to show the progress."""
+PAUSE_PER_LOOK = 10
+"""The pause between two downloads of all Regions is at least this many times as long as one of them."""
+
 
 @dataclass(frozen=True, slots=True)
 class VerificationResult:
@@ -61,26 +67,32 @@ def wait_for(
     progress: Callable[[Snapshot, Verdict], None] = lambda _picture, _verdict: None,
     now: Callable[[], float] = time.monotonic,
     sleep: Callable[[float], object] = time.sleep,
+    glance: Callable[[Snapshot], Snapshot] | None = None,
 ) -> VerificationResult:
     """Repeat a check until it has passed and nothing has moved for ``stable_s``, or until ``timeout_s``.
 
     The check runs at least once. It ends early if it fails while nothing has moved for ``rest_s`` and PD has no
     operator. Raises ``ClusterError`` if PD does not answer at the timeout.
+
+    ``glance`` cheaply updates the stores and operators of a snapshot. With it, ``look`` is called rarely, and not at
+    all while the check passes and nothing moves. The result always comes from a look.
     """
     begun = moved_at = now()
     good_since: float | None = None
     last_fingerprint: object = None
     last: VerificationResult | None = None
+    looks = _Looks(look, glance, now)
     while True:
         problem: ClusterError | None = None
+        ends_at = min(begun + timeout_s, moved_at + rest_s if good_since is None else good_since + stable_s)
         try:
-            snapshot = look()
+            snapshot, is_whole = looks.take(None if now() >= ends_at else last)
         except ClusterError as error:
             problem, good_since = error, None
         else:
             verdict = judge(snapshot)
-            moved = snapshot.fingerprint() != last_fingerprint
-            last_fingerprint = snapshot.fingerprint()
+            fingerprint = snapshot.fingerprint(), _counts(snapshot)
+            moved, last_fingerprint = fingerprint != last_fingerprint, fingerprint
             if moved or snapshot.operators:
                 moved_at = now()
             if not verdict.good:
@@ -90,6 +102,9 @@ def wait_for(
             stable = good_since is not None and now() - good_since >= stable_s
             last = VerificationResult(snapshot, verdict, stable, now() - begun)
             progress(snapshot, verdict)
+            if not is_whole:
+                sleep(max(0.0, min(every_s, ends_at - now())))
+                continue
             if last.good:
                 return last
             if not verdict.good and now() - moved_at >= rest_s:
@@ -100,3 +115,32 @@ def wait_for(
                 raise problem or ClusterError("PD does not answer")
             return last
         sleep(min(every_s, left))
+
+
+@dataclass(slots=True)
+class _Looks:
+    """Decides when a glance is enough."""
+
+    look: Callable[[], Snapshot]
+    glance: Callable[[Snapshot], Snapshot] | None
+    now: Callable[[], float]
+    looked_at: float = 0.0
+    took_s: float = 0.0
+    counts: list[tuple[int, int]] | None = None
+
+    def take(self, last: VerificationResult | None) -> tuple[Snapshot, bool]:
+        """Return the next snapshot, and whether all of it is new. Without ``last``, it is."""
+        began = self.now()
+        if self.glance is not None and last is not None:
+            pause = max(BUSY_LOOK_EVERY_S if last.snapshot.operators else LOOK_EVERY_S, PAUSE_PER_LOOK * self.took_s)
+            is_outdated = not last.verdict.good or _counts(last.snapshot) != self.counts
+            if not is_outdated or began - self.looked_at < pause:
+                return self.glance(last.snapshot), False
+        snapshot = self.look()
+        self.looked_at = self.now()
+        self.took_s, self.counts = self.looked_at - began, _counts(snapshot)
+        return snapshot, True
+
+
+def _counts(snapshot: Snapshot) -> list[tuple[int, int]]:
+    return [(store.regions, store.leaders) for store in snapshot.tikv_stores]

@@ -124,6 +124,17 @@ def test_a_region_without_a_leader() -> None:
     run(test())
 
 
+def test_only_one_read_has_the_wrong_api_version() -> None:
+    async def test() -> None:
+        splits = tuple(b"r\0\0\1%d" % number for number in range(9))
+        async with ScriptedCluster(splits=splits, keyspaces={"one": 1}) as cluster:
+            assert (await read(cluster, retry_s=0)).read == 10
+            assert cluster.batches == [1, 1, 9]
+            assert [request.context.api_version for request in cluster.seen] == [0] + [2] * 10
+
+    run(test())
+
+
 def test_api_v2() -> None:
     async def test() -> None:
         async with ScriptedCluster(splits=(b"r\0\0\1m", b"x", b"y"), keyspaces={"one": 1}) as cluster:

@@ -1,0 +1,121 @@
+"""PD's placement rules, and the check that replicas are as isolated as the rules demand.
+
+PD knows whether each Region has the replicas of its rules (``/regions/replicated``). That answer ignores the isolation
+level, which PD applies only when it adds a replica. So isolation is checked here.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator, Mapping, Sequence
+
+    from ycsbpy.observe.pd_http import PdHttp
+
+__all__ = ["Rule", "common_voters", "read_rules", "rules_by_range"]
+
+
+@dataclass(frozen=True, slots=True)
+class Rule:
+    """How many replicas of which role the Regions in a range have, and on which stores."""
+
+    count: int
+    role: str = "voter"
+    start: bytes = b""
+    end: bytes = b""
+    group: str = "pd"
+    overrides: bool = False
+    """Whether it replaces the earlier rules of its group."""
+    overrides_groups: bool = False
+    constraints: tuple[tuple[str, str, tuple[str, ...]], ...] = ()
+    """Conditions for the labels of stores: key, operator and values."""
+    isolation: tuple[str, ...] = ()
+    """The location labels down to the isolation level. No two replicas may agree in all of them."""
+
+    @property
+    def is_for_tiflash(self) -> bool:
+        return any(key == "engine" and operator == "in" for key, operator, _ in self.constraints)
+
+    def isolation_problem(self, replicas: Iterable[tuple[str, Mapping[str, str]]]) -> str:
+        """Why replicas, each a role and the labels of its store, are not isolated; empty if they are."""
+        places = [
+            tuple(labels.get(key, "") for key in self.isolation)
+            for role, labels in replicas
+            if (role == "Learner") == (self.role == "learner") and self._allows(labels)
+        ]
+        if len(set(places)) >= min(self.count, len(places)):
+            return ""
+        crowded = max(sorted(places), key=places.count)
+        where = ", ".join(f"{key}={value or '(none)'}" for key, value in zip(self.isolation, crowded, strict=True))
+        return f"{places.count(crowded)} replicas are in {where}, although the isolation level is {self.isolation[-1]}"
+
+    def _allows(self, labels: Mapping[str, str]) -> bool:
+        return all(
+            (labels.get(key) in values if operator in ("in", "notIn") else key in labels) != operator.startswith("not")
+            for key, operator, values in self.constraints
+        )
+
+
+def read_rules(pd: PdHttp) -> tuple[Rule, ...]:
+    """The rules for TiKV's stores. If one has an isolation level, they are in the order in which PD applies them. If
+    placement rules are off, this is the one rule that PD's settings amount to."""
+    settings = pd.get("/config/replicate")
+    if str(settings.get("enable-placement-rules", "false")).lower() == "false":
+        isolation = _down_to(settings.get("isolation-level"), str(settings.get("location-labels", "")).split(","))
+        return (Rule(int(settings.get("max-replicas", 3)), isolation=isolation),)
+    shapes = pd.get("/config/rules")  # sorted by the group's id, then in the order of the group
+    overriding = set()
+    if any(shape.get("isolation_level") for shape in shapes) and len({shape["group_id"] for shape in shapes}) > 1:
+        groups = pd.get("/config/rule_groups")
+        overriding = {group["id"] for group in groups if group.get("override")}
+        indexes = {group["id"]: group.get("index", 0) for group in groups}
+        shapes = sorted(shapes, key=lambda shape: indexes.get(shape["group_id"], 0))
+    rules = (_rule(shape, overrides_groups=shape["group_id"] in overriding) for shape in shapes)
+    return tuple(rule for rule in rules if not rule.is_for_tiflash)
+
+
+def common_voters(rules: Sequence[Rule]) -> int:
+    """The number of voters of every Region; 0 if that number does not describe all their replicas."""
+    special = any(rule.start or rule.end or rule.overrides or rule.role == "learner" for rule in rules)
+    return 0 if special or len({rule.group for rule in rules}) > 1 else sum(rule.count for rule in rules)
+
+
+def rules_by_range(rules: Sequence[Rule]) -> Iterator[tuple[bytes, list[Rule]]]:
+    """Each key at which the rules change, in order, with the rules that apply from there on."""
+    for key in sorted({b"", *(rule.start for rule in rules), *(rule.end for rule in rules)}):
+        applied: list[Rule] = []
+        for rule in rules:
+            if rule.start <= key and (not rule.end or key < rule.end):
+                applied = [
+                    earlier
+                    for earlier in applied
+                    if not (rule.overrides if earlier.group == rule.group else rule.overrides_groups)
+                ]
+                applied.append(rule)
+        yield key, applied
+
+
+def _rule(shape: Any, *, overrides_groups: bool) -> Rule:
+    return Rule(
+        count=int(shape["count"]),
+        role=str(shape["role"]),
+        start=bytes.fromhex(shape.get("start_key") or ""),
+        end=bytes.fromhex(shape.get("end_key") or ""),
+        group=str(shape["group_id"]),
+        overrides=bool(shape.get("override")),
+        overrides_groups=overrides_groups,
+        constraints=tuple(
+            (one["key"].lower(), str(one["op"]), tuple(one.get("values") or ()))
+            for one in shape.get("label_constraints") or ()
+        ),
+        isolation=_down_to(shape.get("isolation_level"), shape.get("location_labels") or []),
+    )
+
+
+def _down_to(level: str | None, labels: Sequence[str]) -> tuple[str, ...]:
+    """Like PD, this takes an unknown level as the first one, and ignores the case of a label's key."""
+    if not level:
+        return ()
+    return tuple(label.lower() for label in labels[: labels.index(level) + 1 if level in labels else 1] if label)
