@@ -18,11 +18,12 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.report.document import Document
+    from ycsbpy.workload.base import Workload
 
 __all__ = ["Finding", "StrictResult", "expecting", "save_log", "strict_result"]
 
 
-def save_log(workload: CoreWorkload, path: str, began_ns: int) -> list[str]:
+def save_log(workload: Workload, path: str, began_ns: int) -> list[str]:
     """Write the log of a command that began at ``began_ns`` (since 1970). Return the problem if that fails."""
     data, ended_ns = workload.strict_data, time.time_ns()
     assert data is not None
