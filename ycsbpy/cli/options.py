@@ -46,7 +46,8 @@ __all__ = [
 ]
 
 MEASURING = ("catchup", "interval", "shard", "start_at", "allow_errors", "slo", "slo_abort", "give_up_after",
-             "no_events", "html_file", "metrics_listen", "verbose", "exporter", "hlog", "hgrm", "history")  # fmt: skip
+             "no_events", "no_diagnosis",
+             "html_file", "metrics_listen", "verbose", "exporter", "hlog", "hgrm", "history")  # fmt: skip
 """Flags of ``bench_options`` that have no effect in commands that send nothing."""
 FILES = "Read properties from a file or from a shipped workload such as workloada. Can be repeated."
 PROPERTIES = "Set a property; overrides files. Can be repeated."
@@ -279,6 +280,12 @@ def bench_options(command: Callable[..., None]) -> Callable[..., None]:
         help="Stop after this time without a successful operation; 0 for never. [default: 60]",
     )
     @click.option(
+        "--no-diagnosis",
+        cls=SharedOption,
+        is_flag=True,
+        help="Do not read the stores' metrics, and do not say what limited the run.",
+    )
+    @click.option(
         "--no-events",
         cls=SharedOption,
         is_flag=True,
@@ -335,6 +342,7 @@ def bench_options(command: Callable[..., None]) -> Callable[..., None]:
         html_file: str | None = None,
         verbose: bool = False,
         no_events: bool = False,
+        no_diagnosis: bool = False,
         **rest: Any,
     ) -> None:
         from ycsbpy.config import PROPERTY_TABLE
@@ -342,6 +350,8 @@ def bench_options(command: Callable[..., None]) -> Callable[..., None]:
         names = {entry.flag[2:].replace("-", "_"): entry.name for entry in PROPERTY_TABLE.values() if entry.flag}
         given = {flag: rest.pop(flag) for flag in names if flag in rest}
         flags = {names[flag]: placed(flag, _text(value)) for flag, value in given.items() if value not in (None, ())}
+        if no_diagnosis:
+            flags["diagnosis"] = placed("no_diagnosis", "false")
         if no_events:
             flags["events"] = placed("no_events", "false")
         arguments = replace(arguments, flags={**arguments.flags, **flags}, verbose=verbose)

@@ -507,6 +507,14 @@ _RUN_PROPERTIES = (
         flag="--no-events",
     ),
     Property(
+        "diagnosis",
+        Kind.BOOL,
+        "true",
+        "Whether to say what limited the run. For this, /metrics and /config of each store's status address are read.",
+        _RUN,
+        flag="--no-diagnosis",
+    ),
+    Property(
         "giveupafter",
         Kind.DURATION,
         "60",
