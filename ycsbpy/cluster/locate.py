@@ -184,7 +184,15 @@ def _ask(endpoint: str, timeout_s: float, tls: TlsFiles | None) -> PdInfo:
     if not members.header.cluster_id or not members.leader.client_urls:
         raise _NotReadyError(f"{endpoint}: PD has no leader")
     leader = members.leader.client_urls[0].partition("://")[2]
-    return PdInfo(members.header.cluster_id, leader, members.leader.binary_version)
+    return PdInfo(members.header.cluster_id, leader, members.leader.binary_version or _version(endpoint, tls))
+
+
+def _version(endpoint: str, tls: TlsFiles | None) -> str:
+    """PD tells its version only over HTTP."""
+    from ycsbpy.observe.pd_http import PdHttp, answer_or
+
+    answer = answer_or(lambda: PdHttp([endpoint], 1.0, tls).get("/version"), None)
+    return str(answer.get("version", "")) if isinstance(answer, dict) else ""
 
 
 def _is_listening(endpoint: str, timeout_s: float) -> bool:

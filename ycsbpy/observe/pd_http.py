@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config.tls import TlsFiles
 
-__all__ = ["PdHttp", "StoreView", "answer_or"]
+__all__ = ["PdHttp", "StoreView", "answer_or", "ssl_context"]
 
 TIMEOUT_S = 5.0
 SERVER_ERROR = 500
@@ -66,7 +66,7 @@ class PdHttp:
         self.tls = tls
         self.date: datetime | None = None
         self._scheme = "http" if tls is None else "https"
-        handlers = [] if tls is None else [urllib.request.HTTPSHandler(context=_context(tls))]
+        handlers = [] if tls is None else [urllib.request.HTTPSHandler(context=ssl_context(tls))]
         self._opener = urllib.request.build_opener(urllib.request.ProxyHandler({}), *handlers)
 
     def healthy(self) -> bool:
@@ -134,7 +134,8 @@ class PdHttp:
         raise refusal or ClusterError(f"PD does not answer ({problem})")
 
 
-def _context(tls: TlsFiles) -> ssl.SSLContext:
+def ssl_context(tls: TlsFiles) -> ssl.SSLContext:
+    """The context for HTTPS to the cluster. Raises ``ClusterError`` if the files cannot be used."""
     try:
         context = ssl.create_default_context(cafile=tls.ca)
         # Accept the same certificates as gRPC and the native engine. Python's strict mode, the default since 3.13,

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import asyncio
 from functools import partial
+from time import perf_counter
 from typing import TYPE_CHECKING, Any
 
 import grpc
@@ -20,6 +21,7 @@ from ycsbpy.minicluster.store.admission import Admitted, BadRequestError, Foreig
 from ycsbpy.minicluster.store.checks import RegionError, region_not_found
 from ycsbpy.minicluster.store.rawkv import StorageError
 from ycsbpy.minicluster.store.rawservice import DONE, PlannedWrite, RawCalls, error_response
+from ycsbpy.minicluster.store.timers import CALLS
 from ycsbpy.minicluster.store.unsupported import BATCH_RESPONSES
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 from ycsbpy.proto import storepb_pb2 as storepb
@@ -67,6 +69,7 @@ class BatchStream:
         self._health = health
         self._answers: list[bytes] = []
         self._ids: list[int] = []
+        self._began: dict[int, float] = {}
         self._commands = 0
         self._unsent_bytes = 0
         self._has_responses = asyncio.Event()
@@ -99,6 +102,7 @@ class BatchStream:
     def handle_message(self, data: bytes) -> None:
         """Handle one message of commands: answer the reads and propose the writes."""
         message = storepb.BatchRequest.FromString(data)
+        self._began.update(dict.fromkeys(message.request_ids, perf_counter()))
         reads, writes = self._calls.reads, self._calls.writes
         groups: dict[int, _Group] = {}
         for request_id, command in zip(message.request_ids, message.requests, strict=False):
@@ -123,6 +127,7 @@ class BatchStream:
             self._has_responses.set()
 
     def _answer(self, request_id: int, name: str, body: bytes) -> None:
+        CALLS[name].add(self._began.pop(request_id, None) or perf_counter())  # a client may use an id twice
         answer = TAGS[name] + encoding.varint(len(body)) + body
         self._answers.append(answer)
         self._ids.append(request_id)
@@ -207,6 +212,7 @@ class BatchStream:
         elif name in BATCH_RESPONSES:
             self._answer(request_id, name, BATCH_RESPONSES[name])
         else:
+            self._began.pop(request_id, None)
             self._answers.append(EMPTY_ANSWER)
             self._ids.append(request_id)
 

@@ -8,7 +8,10 @@ from __future__ import annotations
 
 import asyncio
 from contextlib import asynccontextmanager
+from time import perf_counter
 from typing import TYPE_CHECKING
+
+from ycsbpy.minicluster.store.timers import LATCHES
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Collection
@@ -33,13 +36,14 @@ class Latches:
         A command joins the queues of all its keys at once and waits only for earlier ones, so there is no deadlock. The
         caller must not be cancelled while it waits, because later commands wait only for this one.
         """
-        last = self._last
+        last, began = self._last, perf_counter()
         earlier = {last[key] for key in keys if key in last}
         end = asyncio.get_running_loop().create_future()
         last.update(dict.fromkeys(keys, end))
         try:
             for each in earlier:
                 await each
+            LATCHES.add(began)
             yield
         finally:
             end.set_result(None)

@@ -145,8 +145,10 @@ async def _status(stack: contextlib.AsyncExitStack, node: StoreNode, options: St
     except OSError as error:
         address = f"{options.host}:{options.status_port}"
         raise ClusterError(f"cannot serve the status on {address}: {error.strerror}") from None
+    raftstore = {"sync-log": options.sync, "raft-base-tick-interval": f"{options.raft.tick_ms}ms"}
+    config = {"raftstore": raftstore, "storage": {"enable-ttl": options.ttl_enabled}}
     api = "ycsbpy.minicluster.store.statusserver"
-    await stack.enter_async_context(serving_on_demand(listener, options.host, api, node, options.release))
+    await stack.enter_async_context(serving_on_demand(listener, options.host, api, node, options.release, config))
     return f"{options.host}:{listener.getsockname()[1]}"
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from functools import partial
+from time import perf_counter
 from typing import TYPE_CHECKING, Any, TypeAlias
 
 import grpc
@@ -14,6 +15,7 @@ from ycsbpy.minicluster.store.batch import BatchStream
 from ycsbpy.minicluster.store.checks import RegionError
 from ycsbpy.minicluster.store.rawkv import StorageError
 from ycsbpy.minicluster.store.rawservice import DONE, PlannedWrite, RawCalls, error_response
+from ycsbpy.minicluster.store.timers import CALLS
 from ycsbpy.minicluster.store.unsupported import UNARY_RESPONSES
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 from ycsbpy.proto import storepb_pb2 as storepb
@@ -114,6 +116,7 @@ def _handler_for(name: str, request_class: type[Message], call: Callable[[Any], 
     parse = request_class.FromString
 
     async def handler(data: bytes, context: Context) -> bytes:
+        began = perf_counter()
         try:
             return await call(parse(data))
         except (RegionError, StorageError) as refused:
@@ -122,6 +125,8 @@ def _handler_for(name: str, request_class: type[Message], call: Callable[[Any], 
             await context.abort(grpc.StatusCode.INVALID_ARGUMENT, str(error))
         except (BadRequestError, DecodeError):
             await context.abort(grpc.StatusCode.INTERNAL, f"cannot decode the {name} request")
+        finally:
+            CALLS[name].add(began)
         raise AssertionError  # abort raises
 
     return handler

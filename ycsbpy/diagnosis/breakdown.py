@@ -1,0 +1,169 @@
+"""Divides the mean latency of each kind of operation into parts. Only sums and means are used, because they add up.
+
+The client's clock gives the whole. The stages in the stores come from the answers if these have time details, and
+otherwise from the stores' metrics. Metrics that contradict the client are not used; their time stays unexplained.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ycsbpy.diagnosis.metrics import READS, WRITES
+from ycsbpy.drivers.tikv.tikv_errors import WRITE_CONFLICT
+from ycsbpy.measure.diagnosis import IN_STORES, PARTS, Breakdown
+from ycsbpy.measure.windows import added
+from ycsbpy.ops import TOTAL, OpKind, Outcome
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Mapping, Sequence
+
+    from ycsbpy.measure.store_facts import Store
+    from ycsbpy.measure.summary import Series, Summary
+
+__all__ = ["breakdowns"]
+
+Parts = dict[str, float]
+
+_TOLERANCE = 1.25
+"""The metrics do not cover exactly the time of the phase, so their means may exceed the client's by this factor."""
+_BUFFERED_S = 1.2
+"""A thread of TiKV publishes its samples once a second while it works, and keeps them while it is idle."""
+_ENDINGS = ["" if outcome is Outcome.OK else f"-{outcome.name}" for outcome in Outcome]
+_USUAL = {
+    "READ": ["get"],
+    "SCAN": ["scan"],
+    "INSERT": ["put"],
+    "DELETE": ["delete"],
+    "UPDATE": ["get", "put"],
+    "READ_MODIFY_WRITE": ["get", "put"],
+}
+
+
+def breakdowns(summary: Summary, stores: Sequence[Store]) -> tuple[Breakdown, ...]:
+    """One for each kind of operation, or one for all if it is not known which kind sent which requests."""
+    series = {
+        name: [summary.series[name + end] for end in _ENDINGS if name + end in summary.series]
+        for name, ended in sorted(summary.by_kind.items())
+        if ended.done
+    }
+    if not series:
+        return ()
+    times = summary.times
+    if TOTAL in times or (not times and series.keys() - OpKind.__members__ and any(one.figures for one in stores)):
+        name = TOTAL if len(series) > 1 else next(iter(series))
+        series = {name: [one for each in series.values() for one in each]}
+        times = {name: added(times.values())} if times else {}
+    sums: Mapping[str, Mapping[str, float]] = times or _estimated(summary, stores, series)
+    used = [kind for kind in (*READS, *WRITES) if any(each.get(f"{kind}.count") for each in sums.values())]
+    current = [store for store in stores if _is_current(store, used)]
+    stages = {kind: _from_metrics(kind, current, used) for kind in used}
+    return tuple(_breakdown(name, each, sums.get(name, {}), stages) for name, each in series.items() if each)
+
+
+def _breakdown(
+    name: str, series: Sequence[Series], sums: Mapping[str, float], stages: Mapping[str, Parts]
+) -> Breakdown:
+    count, service = sum(one.count for one in series), sum(one.service.sum_ns for one in series)
+    response = count * sum(one.latencies().sum_ns for one in series) / sum(one.latencies().total for one in series)
+    waits = _within({part: sums.get(f"{part}_ns", 0) for part in ("timestamps", "locks", "retries")}, service)
+    left = service - sum(waits.values())
+    requests = []
+    for kind, from_metrics in stages.items():
+        parts = _scaled(_from_answers(kind, sums) or from_metrics, sums.get(f"{kind}.count", 0))
+        seen = sums.get(f"{kind}.ns")
+        if sum(parts.values()) > _TOLERANCE * (seen or left):
+            parts = {}
+        requests.append(_filled(parts, seen, "rest") if seen else parts)
+    # The requests of a batch overlap, so their sum can exceed the time of the operation.
+    parts = {"client": response - service, **waits, **_filled(added(requests), left, "rest")}
+    return Breakdown(name, count, {part: round(parts[part] / count) for part in PARTS if parts.get(part, 0) >= count})
+
+
+def _from_answers(kind: str, sums: Mapping[str, float]) -> Parts:
+    """The stages of a mean request according to the time details of its answers; empty without them."""
+    answers = sums.get(f"{kind}.detailed")
+    if not answers:
+        return {}
+    parts = {stage: sums.get(f"{kind}.{stage}_ns", 0) for stage in IN_STORES}
+    commit = sums.get(f"{kind}.commit_ns", 0)
+    parts["sync"] = min(parts["sync"], commit or parts["sync"])  # the leader syncs while the followers do
+    parts["replication"] = commit - parts["sync"]
+    parts["read"] -= parts["block_read"]
+    return _scaled(_filled(parts, sums.get(f"{kind}.store_ns", 0), "store_rest"), 1 / answers)
+
+
+def _from_metrics(kind: str, stores: Sequence[Store], used: Collection[str]) -> Parts:
+    """The stages of a mean request according to the metrics."""
+    rate = sum(store.rate(f"{kind}.count") for store in stores)
+    return added(
+        _scaled(
+            _filled(_stages(kind, store, used), store.mean_ns(kind), "store_rest"), store.rate(f"{kind}.count") / rate
+        )
+        for store in stores
+        if store.count(kind)
+    )
+
+
+def _stages(kind: str, store: Store, used: Collection[str]) -> Parts:
+    calls = sum(store.count(each) for each in (READS if kind in READS else WRITES) if each in used)
+
+    def mean(timer: str) -> float:
+        """0 if a stage took longer than the calls, which shows that it has the samples of other ones."""
+        return store.mean_ns(timer) if store.mean_ns(timer) <= _TOLERANCE * store.mean_ns(kind) else 0.0
+
+    def per_call(timer: str) -> float:
+        return store.mean_ns(timer) * min(1.0, store.count(timer) / calls)
+
+    if kind in READS:
+        return {"read_queue": mean("read_queue"), "read": mean(f"{kind}.work"), "grpc": mean("grpc")}
+    raft = {"raft_queue": store.mean_ns("raft_queue"), "sync": store.mean_ns("sync")}
+    raft = _filled(raft, store.mean_ns("raft") or sum(raft.values()), "replication")
+    raft |= _filled({"apply_queue": store.mean_ns("apply_queue")}, store.mean_ns("apply"), "apply")
+    proposed = min(1.0, (store.count("apply") or calls) / calls)  # a write that meets a conflict is not proposed
+    parts = {"latch": per_call("latch"), "throttle": per_call("throttle"), "grpc": mean("grpc")}
+    parts |= _scaled(raft, proposed)
+    return parts | {"scheduler": min(mean("scheduler_queue"), store.mean_ns(kind) - sum(parts.values()))}
+
+
+def _is_current(store: Store, used: Collection[str]) -> bool:
+    """Whether a store has timed no more calls than it received. Otherwise it has samples of an earlier load."""
+    received = store.figures.get("requests", 0.0) + _BUFFERED_S * store.rate("requests")
+    return not received or sum(map(store.count, used)) <= received + 20
+
+
+def _estimated(summary: Summary, stores: Sequence[Store], names: Collection[str]) -> dict[str, Parts]:
+    """The requests of each kind of operation, for drivers that do not count them."""
+    seen = {kind: sum(store.rate(f"{kind}.count") for store in stores) * summary.seconds for kind in (*READS, *WRITES)}
+    if any(name not in OpKind.__members__ for name in names):
+        return {name: {f"{kind}.count": count for kind, count in seen.items()} for name in names}
+    is_raw = max(seen, key=seen.__getitem__).startswith("raw")
+    done = {name: summary.by_kind[name].done for name in names}
+    usual = {name: _USUAL[name.removeprefix("BATCH_")] for name in names}
+    writers = {name: count for name, count in done.items() if usual[name][-1] in ("put", "delete")}
+    conflicts = summary.attempts.failed.get(WRITE_CONFLICT, 0) if summary.attempts else 0
+    other_reads = sum(seen[kind] for kind in READS) - sum(done.values()) + sum(writers.values())
+    sums: dict[str, Parts] = {name: {} for name in names}
+    for name in names:
+        batch = "batch_" * name.startswith("BATCH_")
+        tries = 1 + conflicts / sum(writers.values()) if name in writers else 1
+        for call in usual[name]:
+            kind = f"{'raw' if is_raw else 'kv'}_{batch}{call}"
+            kind = kind if is_raw or kind in READS else "kv_prewrite"
+            if not (name.endswith("UPDATE") and call == "get" and other_reads < done[name] / 2):  # writeallfields
+                sums[name][f"{kind}.count"] = done[name] * tries
+    return sums
+
+
+def _scaled(parts: Mapping[str, float], factor: float) -> Parts:
+    return {name: ns * factor for name, ns in parts.items() if ns > 0}
+
+
+def _within(parts: Mapping[str, float], whole: float) -> Parts:
+    """The parts, made smaller if they exceed the whole."""
+    return _scaled(parts, min(1.0, whole / (sum(ns for ns in parts.values() if ns > 0) or 1)))
+
+
+def _filled(parts: Mapping[str, float], whole: float, rest: str) -> Parts:
+    """The parts, with what they leave of the whole added to the part ``rest``."""
+    fitted = _within(parts, whole)
+    return fitted | {rest: fitted.get(rest, 0.0) + max(0.0, whole - sum(fitted.values()))}

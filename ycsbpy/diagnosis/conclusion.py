@@ -1,0 +1,113 @@
+"""Makes the diagnosis of a phase from what was recorded. It asks no server, so it also works on saved reports."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from ycsbpy.diagnosis.breakdown import breakdowns
+from ycsbpy.diagnosis.figures import Figures
+from ycsbpy.diagnosis.metrics import POOLS, READS, WRITES
+from ycsbpy.diagnosis.rules import findings
+from ycsbpy.measure.diagnosis import Diagnosis
+from ycsbpy.wording import counted
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Sequence
+
+    from ycsbpy.measure.diagnosis import Finding, KeyMap
+    from ycsbpy.measure.store_facts import Store
+    from ycsbpy.measure.summary import Summary
+
+__all__ = ["diagnose", "diagnose_merged"]
+
+_FEWEST_OPERATIONS = 30
+_SHORTEST_S = 0.95
+_SCRAPED_S = 2.0
+"""A shorter phase may end before its second scrape."""
+_IDLE = 0.7
+
+
+def diagnose(
+    summary: Summary,
+    stores: Sequence[Store] = (),
+    keys: KeyMap | None = None,
+    *,
+    is_whole: bool = True,
+    problem: str = "",
+) -> Diagnosis:
+    """``is_whole`` is false for one shard of a phase, and ``problem`` says why there are no stores."""
+    parts = breakdowns(summary, stores)
+    run = Figures(summary, parts, stores, keys, is_whole)
+    diagnosis = Diagnosis(summary.throughput, (), parts, tuple(stores), keys)
+    if run.operations < _FEWEST_OPERATIONS or summary.seconds < _SHORTEST_S or not run.service_ns:
+        return replace(diagnosis, is_short=True, gap=problem or _unreachable(stores))
+    found = findings(run)
+    gap = problem or _unreachable(stores) or _missing(run)
+    return replace(diagnosis, findings=found, ruled_out=_ruled_out(run, found), gap=gap)
+
+
+def diagnose_merged(merged: Summary, shards: Collection[Summary]) -> Diagnosis | None:
+    """The diagnosis of all shards together, with the stores and keys that one of them has recorded."""
+    first = next((shard for shard in shards if shard.diagnosis), None)
+    if first is None or first.diagnosis is None:
+        return None
+    keys, stores = first.diagnosis.keys, first.diagnosis.stores
+    late_s = (first.started_wall_ns - merged.started_wall_ns) / 1e9
+    if keys is not None:
+        factor = merged.accounting.done / max(1, first.accounting.done)
+        keys = replace(keys, rates=tuple(tuple(round(rate * factor, 1) for rate in column) for column in keys.rates))
+    later = [
+        replace(
+            store,
+            begin_s=store.begin_s + late_s,
+            points=tuple(point._replace(second=round(point.second + late_s, 1)) for point in store.points),
+        )
+        for store in stores
+    ]
+    return diagnose(merged, later, keys, problem="" if stores else first.diagnosis.gap)
+
+
+def _ruled_out(run: Figures, found: Sequence[Finding]) -> str:
+    if not run.hosts or not all(store.seconds for store in run.stores):
+        return ""
+    host = run.hosts[0]
+    thread = max(store.rate(f"busiest.{pool}") for store in run.stores for pool in POOLS)
+    if max(thread, host.used / host.cores) > _IDLE or any(finding.rule == "full_pool" for finding in found):
+        return ""
+    where = " on the busiest machine" * (len(run.hosts) > 1)
+    return f"The stores' CPU is not the limit ({host.used:.1f} of {host.cores:g} cores{where})"
+
+
+def _unreachable(stores: Sequence[Store]) -> str:
+    silent = [store for store in stores if store.problem and not store.seconds]
+    return f"no metrics from {_some(silent)} ({silent[0].problem})" if silent else ""
+
+
+def _missing(run: Figures) -> str:
+    if late := [store for store in run.stores if not store.seconds]:
+        if run.summary.seconds < _SCRAPED_S:
+            return f"the stores' metrics need a run of {_SCRAPED_S:g} s"
+        return f"the metrics of {_some(late)} were read only once"
+    lacks = {store.id: names for store in run.stores if (names := _lacks(store))}
+    if not lacks:
+        return ""
+    names = [*dict.fromkeys(name for each in lacks.values() for name in each)]
+    return f"no {', '.join(names)} from {_some([store for store in run.stores if store.id in lacks])}"
+
+
+def _lacks(store: Store) -> list[str]:
+    is_idle = store.figures.get("requests", 0) < _FEWEST_OPERATIONS
+    syncs = sum(map(store.count, WRITES)) >= _FEWEST_OPERATIONS and store.config.get("raftstore.sync-log") != "false"
+    has = {
+        "/config": store.config,
+        "tikv_server_cpu_cores_quota": store.cores,
+        "tikv_thread_cpu_seconds_total": is_idle or any(store.rate(f"cpu.{pool}") for pool in POOLS),
+        "tikv_grpc_msg_duration_seconds": is_idle or any(map(store.count, (*READS, *WRITES))),
+        "raft_engine_sync_log_duration_seconds": not syncs or store.count("sync"),
+    }
+    return [name for name, value in has.items() if not value]
+
+
+def _some(stores: Sequence[Store]) -> str:
+    return f"store {stores[0].id}" if len(stores) == 1 else counted(len(stores), "store")

@@ -1,0 +1,193 @@
+"""The recorded figures of a phase, and what several rules compute from them."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from dataclasses import dataclass
+from functools import cached_property
+from statistics import median
+from typing import TYPE_CHECKING, NamedTuple
+
+from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.diagnosis.metrics import POOLS, READS, WRITES
+from ycsbpy.measure.store_facts import host_of
+from ycsbpy.measure.windows import added
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Collection, Sequence
+
+    from ycsbpy._native.recording import CoarseCounts
+    from ycsbpy.measure.diagnosis import Breakdown, KeyMap
+    from ycsbpy.measure.store_facts import Store
+    from ycsbpy.measure.summary import Summary
+
+__all__ = ["Figures", "Host", "Served", "Time", "pool_size"]
+
+_STALL_NS = 100_000_000
+
+
+class Time(NamedTuple):
+    """Some of the time: its mean over all operations, and the kind of operation of whose service time it is the
+    largest share."""
+
+    ns: float
+    share: float
+    operation: str
+
+
+class Host(NamedTuple):
+    """Stores that share cores, and how many of them are in use. This includes the client's if it runs there too."""
+
+    stores: tuple[int, ...]
+    cores: float
+    used: float
+
+
+class Served(NamedTuple):
+    """The requests to one store. ``stalled_ns`` is the part of their mean that is due to very slow ones."""
+
+    requests: float
+    mean_ns: float
+    stalled_ns: float = 0.0
+    latencies: CoarseCounts | None = None
+
+
+def pool_size(store: Store, pool: str) -> int:
+    """The number of threads of a pool; 0 if it is not known."""
+    size = store.config.get(POOLS[pool].setting, "") if POOLS[pool].setting else "1"
+    return int(size) if size.isdecimal() else 0
+
+
+@dataclass(frozen=True)
+class Figures:
+    """All that a rule may look at. ``is_whole`` is false for one shard of a phase."""
+
+    summary: Summary
+    breakdowns: Sequence[Breakdown]
+    stores: Sequence[Store] = ()
+    keys: KeyMap | None = None
+    is_whole: bool = True
+
+    @cached_property
+    def operations(self) -> int:
+        return sum(each.count for each in self.breakdowns)
+
+    @cached_property
+    def service_ns(self) -> float:
+        """The mean service time."""
+        return self.time(lambda each: each.service_ns).ns
+
+    @property
+    def in_flight(self) -> float:
+        """How many operations were in flight on average, by Little's law."""
+        return self.service_ns * self.operations / self.summary.elapsed_ns
+
+    def time(self, part: Callable[[Breakdown], float]) -> Time:
+        """The time that a function finds in each kind of operation."""
+        mean = sum(part(each) * each.count for each in self.breakdowns) / self.operations
+        frequent = [each for each in self.breakdowns if each.count >= self.operations / 100] or self.breakdowns
+        return Time(mean, *max((part(each) / max(1.0, each.service_ns), each.operation) for each in frequent))
+
+    def time_in(self, *parts: str) -> Time:
+        return self.time(lambda each: each.of(*parts))
+
+    @cached_property
+    def served(self) -> dict[int, Served]:
+        """The stores that got requests, as the client saw them. If the driver does not tell, as they saw themselves."""
+        totals = added(window.stores for window in self.summary.windows)
+        medians = (one.service.value_at_percentile(50) for name, one in self.summary.series.items() if "-" not in name)
+        limit_ns = max(_STALL_NS, 10 * max(medians, default=0))
+        served = {
+            store: Served(counts.total, counts.sum_ns / counts.total, _above(counts, limit_ns) / counts.total, counts)
+            for store, total in totals.items()
+            if (counts := total.service).total
+        }
+        for store in () if served else self.stores:
+            if rate := sum(store.rate(f"{kind}.count") for kind in (*READS, *WRITES)):
+                busy = sum(store.rate(f"{kind}.sum") for kind in (*READS, *WRITES))
+                served[store.id] = Served(rate * self.summary.seconds, busy / rate * NS_PER_SECOND)
+        return served
+
+    def share_of_requests(self, stores: Collection[int]) -> float:
+        served = self.served
+        return sum(served[each].requests for each in stores if each in served) / (
+            sum(each.requests for each in served.values()) or 1
+        )
+
+    def share_of_time(self, stores: Collection[int]) -> float:
+        """Which share of the time of all requests was spent on these stores."""
+        times = {store: each.requests * each.mean_ns for store, each in self.served.items()}
+        return sum(times.get(store, 0.0) for store in stores) / (sum(times.values()) or 1)
+
+    def usual_ns(self, store: int) -> float:
+        """How long the other stores would take for the requests of one; 0 if they got too few. A store that gets more
+        of the writes is expected to take longer."""
+        others = [other for other, each in self.served.items() if other != store and each.requests >= 10]
+        if not others:
+            return 0.0
+        usual = median(self.served[other].mean_ns for other in others)
+        costs = [self._costs[other] for other in others if other in self._costs]
+        return usual * max(1.0, self._costs.get(store, 0.0) / median(costs)) if costs else usual
+
+    @cached_property
+    def _costs(self) -> dict[int, float]:
+        """How long the mean request of each store would take on the store that is fastest for each type."""
+        best = {
+            kind: min(means)
+            for kind in (*READS, *WRITES)
+            if (means := [store.mean_ns(kind) for store in self.stores if store.mean_ns(kind)])
+            and (not self.summary.times or any(f"{kind}.count" in each for each in self.summary.times.values()))
+        }
+        return {
+            store.id: sum(store.count(kind) * ns for kind, ns in best.items()) / calls
+            for store in self.stores
+            if (calls := sum(map(store.count, best)))
+        }
+
+    @cached_property
+    def hosts(self) -> list[Host]:
+        """The machines of the stores, the busiest first."""
+        groups = defaultdict(list)
+        for store in self.stores:
+            if store.cores and store.rate("cpu"):
+                groups[host_of(store.address)].append(store)
+        hosts = []
+        for name, stores in groups.items():
+            cores, used = max(store.cores for store in stores), sum(store.rate("cpu") for store in stores)
+            if used > 1.1 * cores or any(store.cores != cores for store in stores):  # each has cores of its own
+                hosts += [Host((store.id,), store.cores, store.rate("cpu")) for store in stores]
+            else:
+                client = self.summary.cpu_ns / self.summary.elapsed_ns if name == "localhost" else 0.0
+                hosts.append(Host(tuple(store.id for store in stores), cores, min(cores, used + client)))
+        return sorted(hosts, key=lambda host: -host.used / host.cores)
+
+    @cached_property
+    def request_rates(self) -> tuple[float, float]:
+        """The requests a second that the stores received, and those of them that we did not send; 0 if not known."""
+        stores = [store for store in self.stores if store.rate("requests")]
+        if not self.is_whole or self.summary.attempts is None or not stores:
+            return 0.0, 0.0
+        sent, timed = 0.0, 0
+        for window in self.summary.windows:
+            begin_s, end_s = window.start_ns / NS_PER_SECOND, window.end_ns / NS_PER_SECOND
+            counts = {store: part.service.total + part.failed for store, part in window.stores.items()}
+            timed += sum(counts.values())
+            for store in stores:
+                overlap = min(end_s, store.begin_s + store.seconds) - max(begin_s, store.begin_s)
+                if overlap > 0:
+                    sent += counts.get(store.id, 0) * overlap / window.seconds / store.seconds
+        if not timed:
+            return 0.0, 0.0
+        sent *= max(1.0, self.summary.attempts.requests / timed)  # no operation waits for some requests
+        received = sum(store.rate("requests") for store in stores)
+        return received, max(0.0, received - sent)
+
+
+def _above(counts: CoarseCounts, limit_ns: int) -> float:
+    """The sum of the latencies above a limit."""
+    total, low = 0.0, limit_ns
+    while low < counts.max_ns:
+        high = low * 9 // 8
+        total += (counts.at_or_below(high) - counts.at_or_below(low)) * (low + high) / 2
+        low = high
+    return min(total, counts.sum_ns)

@@ -1,0 +1,105 @@
+"""Makes the map of requests over key range and time from the keys that the engine samples."""
+
+from __future__ import annotations
+
+import os
+from collections import Counter
+from dataclasses import dataclass
+from itertools import groupby
+from typing import TYPE_CHECKING, TypeAlias
+
+from ycsbpy.measure.diagnosis import KeyMap
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+__all__ = ["KeySamples"]
+
+Sample: TypeAlias = tuple[bytes, int, int]
+"""A key, and the ids of its Region and of the store that was asked."""
+
+_RANGES, _MOST_COLUMNS, _MOST_SAMPLES = 24, 96, 512
+_HOTTEST = 10
+_LONGEST_KEY = 64
+
+
+@dataclass(frozen=True, slots=True)
+class _Column:
+    end_s: float
+    windows: int
+    requests: int
+    samples: Sequence[Sample]
+
+    def until(self, later: _Column) -> _Column:
+        """Join two columns. Each keeps samples in proportion to its requests."""
+        both, requests = [one for one in (self, later) if one.samples and one.requests], self.requests + later.requests
+        density = min([_MOST_SAMPLES / max(1, requests), *(len(one.samples) / one.requests for one in both)])
+        samples = []
+        for one in both:
+            kept = round(one.requests * density)
+            samples += [one.samples[place * len(one.samples) // kept] for place in range(kept)]
+        return _Column(later.end_s, self.windows + later.windows, requests, samples)
+
+
+class KeySamples:
+    """The sampled keys of a phase, in constant memory: the longer it runs, the more windows share a column."""
+
+    def __init__(self) -> None:
+        self._columns: list[_Column] = []
+
+    def add(self, end_s: float, requests: int, samples: Sequence[Sample]) -> None:
+        """Add a window. This runs on the event loop, so it joins at most two columns."""
+        columns = self._columns
+        columns.append(_Column(end_s, 1, max(requests, len(samples)), samples))
+        if len(columns) > _MOST_COLUMNS:
+            at = min(range(_MOST_COLUMNS), key=lambda at: columns[at].windows + columns[at + 1].windows)
+            columns[at : at + 2] = [columns[at].until(columns[at + 1])]
+
+    def key_map(self) -> KeyMap | None:
+        """``None`` without samples."""
+        columns = self._columns
+        keys = sorted({key for column in columns for key, _, _ in column.samples})
+        if not keys:
+            return None
+        ranges = [[key for key, _ in group] for _, group in groupby(_placed(keys, 0, _RANGES), lambda pair: pair[1])]
+        range_of = {key: place for place, group in enumerate(ranges) for key in group}
+        by_key, by_region, leaders = Counter[bytes](), Counter[int](), {}
+        rates, begin_s = [], 0.0
+        for column in columns:
+            weight = 1000 * column.requests // max(1, len(column.samples))  # in thousandths of a request
+            counts = [0] * len(ranges)
+            for key, region, store in column.samples:
+                counts[range_of[key]] += weight
+                by_key[key] += weight
+                by_region[region] += weight
+                leaders[region] = store
+            rates.append(tuple(round(count / 1000 / max(column.end_s - begin_s, 1e-3), 1) for count in counts))
+            begin_s = column.end_s
+        whole = by_key.total()
+        return KeyMap(
+            samples=sum(len(column.samples) for column in columns),
+            first_keys=tuple(_text(group[0]) for group in ranges),
+            ends_s=tuple(round(column.end_s, 2) for column in columns),
+            rates=tuple(rates),
+            hot_keys=tuple((_text(key), round(count / whole, 4)) for key, count in by_key.most_common(_HOTTEST)),
+            hot_regions=tuple(
+                (region, leaders[region], round(count / whole, 4)) for region, count in by_region.most_common(_HOTTEST)
+            ),
+        )
+
+
+def _placed(keys: Sequence[bytes], begin: float, width: float) -> Iterator[tuple[bytes, int]]:
+    """Give sorted keys the numbers of their ranges. Where keys first differ, each byte that occurs gets the same width.
+    So the width of a range does not depend on its requests, and bytes that no key has take no room."""
+    if len(keys) == 1 or width < 1 / 16:
+        yield from ((key, int(begin + width / 2)) for key in keys)
+        return
+    at = len(os.path.commonprefix([keys[0], keys[-1]]))  # noqa: RUF071  these are no paths
+    groups = [[*group] for _, group in groupby(keys, lambda key: key[at : at + 1])]
+    for place, group in enumerate(groups):
+        yield from _placed(group, begin + place * width / len(groups), width / len(groups))
+
+
+def _text(key: bytes) -> str:
+    text = key[:_LONGEST_KEY].decode(errors="backslashreplace")
+    return "".join(sign if sign.isprintable() else ascii(sign)[1:-1] for sign in text) + "…" * (len(key) > _LONGEST_KEY)

@@ -1,0 +1,229 @@
+"""Takes the few figures that a diagnosis needs from a store's ``/metrics``, and adds up their growth.
+
+A scrape has 20,000 lines, most of them buckets and zeros. One regular expression skips those, so Python sees about 200.
+A timer becomes two figures, ``NAME.count`` and ``NAME.sum`` in seconds.
+"""
+
+from __future__ import annotations
+
+import math
+import re
+from collections import defaultdict
+from dataclasses import replace
+from itertools import pairwise
+from typing import TYPE_CHECKING, NamedTuple
+
+from ycsbpy.measure.store_facts import Store, StorePoint
+from ycsbpy.observe.thinned import Thinned
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping
+
+__all__ = ["POOLS", "READS", "SLOW_SYNC_S", "WRITES", "Growth", "Pool", "parse"]
+
+READS = ("raw_get", "raw_batch_get", "raw_scan", "kv_get", "kv_batch_get", "kv_scan")
+WRITES = (
+    *("raw_put", "raw_batch_put", "raw_delete", "raw_batch_delete", "raw_compare_and_swap"),
+    *("kv_prewrite", "kv_commit", "kv_pessimistic_lock"),
+)
+"""The types of requests. Each is a timer of whole calls; reads also have the timer ``TYPE.work``."""
+
+SLOW_SYNC_S = 0.004
+"""SSDs sync in less than 1 ms, and cloud disks in 1 to 3 ms. ``quick_syncs`` counts those below this time."""
+
+
+class Pool(NamedTuple):
+    """A pool of threads: its name for people, the names of its threads, the setting of its size, and the stages in
+    which requests wait for it. Its CPU time is the figure ``cpu.NAME``, that of one thread ``busiest.NAME``."""
+
+    title: str
+    threads: str
+    setting: str
+    stages: tuple[str, ...]
+
+
+POOLS = {
+    "grpc": Pool("gRPC pool", "grpc.server", "server.grpc-concurrency", ("grpc", "rest")),
+    "read": Pool("read pool", "unified.read", "readpool.unified.max-thread-count", ("read_queue",)),
+    "scheduler": Pool("scheduler pool", "sched.", "storage.scheduler-worker-pool-size", ("scheduler", "store_rest")),
+    "raft": Pool("raftstore pool", "raftstore.|rs_", "raftstore.store-pool-size", ("raft_queue", "replication")),
+    "log": Pool("log writer pool", "store.write", "raftstore.store-io-pool-size", ("replication",)),
+    "apply": Pool("apply pool", r"apply.\d", "raftstore.apply-pool-size", ("apply_queue",)),
+    "loop": Pool("event loop", "event_loop", "", ("store_rest", "rest")),  # of an embedded store
+}
+_POOL = re.compile("|".join(f"(?P<{name}>{pool.threads})" for name, pool in POOLS.items()))
+
+_TIMERS = {
+    "tikv_grpc_msg_duration_seconds": "call",
+    "tikv_grpc_batch_commands_wait_duration_seconds": "grpc",
+    "tikv_scheduler_command_duration_seconds": "work",
+    "tikv_scheduler_latch_wait_duration_seconds": "latch",
+    "tikv_scheduler_throttle_duration_seconds": "throttle",
+    "tikv_yatp_pool_schedule_wait_duration": "queue",
+    "tikv_raftstore_request_wait_time_duration_secs": "raft_queue",
+    "tikv_raftstore_store_duration_secs": "raft",
+    "tikv_raftstore_append_log_duration_seconds": "append",
+    "tikv_raftstore_apply_wait_time_duration_secs": "apply_queue",
+    "tikv_raftstore_apply_duration_secs": "apply",
+    "raft_engine_sync_log_duration_seconds": "sync",
+}
+_NAMES = {
+    **{f"{metric}_{end}": f"{name}.{end}" for metric, name in _TIMERS.items() for end in ("sum", "count")},
+    "raft_engine_sync_log_duration_seconds_bucket": "quick_syncs",
+    "process_cpu_seconds_total": "cpu",
+    "process_start_time_seconds": "started",
+    "tikv_thread_cpu_seconds_total": "thread",
+    "tikv_server_cpu_cores_quota": "cores",
+    # Threads buffer the samples of most metrics, but not of these two. Old versions lack the second.
+    "tikv_server_grpc_req_batch_size_sum": "streamed",
+    "tikv_grpc_resource_group_total": "requests",
+    "tikv_engine_cache_efficiency": "cache",
+    "tikv_engine_sst_read_micros": "block_read_us",
+    "tikv_engine_stall_micro_seconds": "stall_us",
+    "tikv_engine_pending_compaction_bytes": "debt",
+}
+_GAUGES = ("cores", "started", "debt", "block_read_us")
+_BY_TYPE = {
+    "block_cache_data_hit": "cache_hits",
+    "block_cache_data_miss": "cache_misses",
+    "sst_read_micros_average": "block_read_us",
+}
+
+
+def _any_of(names: Iterable[str]) -> str:
+    """A pattern for these names that compares each common beginning once."""
+    rests = defaultdict(list)
+    for name in names:
+        first, gap, rest = name.partition("_")
+        rests[first + gap].append(rest)
+    return f"(?:{'|'.join(first + (_any_of(rest) if any(rest) else '') for first, rest in rests.items())})"
+
+
+_LINE = re.compile(rf"\n({_any_of(_NAMES)})(\{{.*\}})? (?!0\n)(\S+)".encode())
+_LABEL = re.compile(r'(\w+)="([^"]*)"')
+_LONGEST_LINE = 1 << 16
+
+
+def parse(chunks: Iterable[bytes]) -> dict[str, float]:
+    """The figures in the text of ``/metrics``. Those that are missing, zero or no numbers are left out."""
+    lines, rest = [], b"\n"
+    for chunk in chunks:
+        text = rest + chunk
+        end = max(0, text.rfind(b"\n"))
+        lines += _LINE.findall(text, 0, end)
+        rest = text[end : end + _LONGEST_LINE]
+    figures: dict[str, float] = defaultdict(float)
+    for metric, labels, number in (*lines, *_LINE.findall(rest)):
+        try:
+            name = _name(_NAMES[metric.decode()], dict(_LABEL.findall(labels.decode())))
+            value = float(number)
+        except ValueError:
+            continue
+        if name and 0 < value < math.inf:
+            figures[name] = max(figures[name], value) if name == "quick_syncs" else figures[name] + value
+    return dict(figures)
+
+
+def _name(name: str, labels: Mapping[str, str]) -> str:
+    """The figure to which a series belongs; empty if to none."""
+    timer, _, end = name.partition(".")
+    kind = labels.get("type", "").replace("batch_get_command", "get")  # gets that the store has merged
+    if timer == "call":
+        name = f"{kind}.{end}" if kind in READS or kind in WRITES else ""
+    elif timer == "work":
+        kind = kind if kind in READS else f"kv_{kind}"
+        name = f"{kind}.{name}" if kind in READS else ""
+    elif timer in ("queue", "thread"):
+        pool = found.lastgroup if (found := _POOL.match(labels.get("name", ""))) else "other"
+        if timer == "thread":
+            return f"thread.{pool}.{labels.get('tid') or labels.get('name')}"
+        name = f"{pool}_{name}" if pool in ("read", "scheduler") else ""
+    elif name == "quick_syncs":
+        name = name if float(labels.get("le", "inf")) <= SLOW_SYNC_S else ""
+    elif name in ("cache", "block_read_us"):
+        name = _BY_TYPE.get(kind, "")
+    return name if labels.get("db", "kv") == "kv" else ""
+
+
+class _Total(NamedTuple):
+    """The growth until a scrape."""
+
+    at_s: float
+    seconds: float
+    cpu: float
+    syncs: float
+    sync_s: float
+    debt: float
+
+
+class Growth:
+    """Adds up by how much the figures of one store grow from scrape to scrape, in constant memory."""
+
+    SHORTEST_S = 0.5
+    """CPU time is counted in ticks of 10 ms for each thread, so a shorter time says little."""
+
+    def __init__(self, most_points: int = 240) -> None:
+        self._last: Mapping[str, float] = {}
+        self._grown: dict[str, float] = defaultdict(float)
+        self._seconds = 0.0
+        self._totals: Thinned[_Total] = Thinned(most_points)
+
+    def add(self, at_s: float, scraped: Mapping[str, float]) -> None:
+        """Add a scrape. The time in which a store was restarted does not count."""
+        if self._totals and at_s - self._totals[-1].at_s < self.SHORTEST_S:
+            return
+        last, self._last = self._last, scraped
+        restarted = scraped.get("started") != last.get("started") or scraped.get("cpu", 0) < last.get("cpu", 0)
+        if last and scraped and not restarted:
+            self._seconds += at_s - self._totals[-1].at_s
+            for name, value in scraped.items():
+                if name not in _GAUGES and value > last.get(name, 0.0):
+                    self._grown[name] += value - last.get(name, 0.0)
+        figures = self._figures()
+        cpu, syncs, sync_s = (figures.get(name, 0.0) for name in ("cpu", "sync.count", "sync.sum"))
+        self._totals.add(_Total(at_s, self._seconds, cpu, syncs, sync_s, scraped.get("debt", 0.0)))
+
+    def of(self, store: Store, origin_s: float) -> Store:
+        """The store with its figures. ``origin_s`` is when the phase began, on the clock of ``add``."""
+        store = replace(store, cores=self._last.get("cores", 0.0))
+        if not self._seconds:
+            return store
+        figures = self._figures() | {
+            "block_read_us": self._last.get("block_read_us", 0.0),
+            "first_debt": self._totals[0].debt,
+        }
+        return replace(
+            store,
+            begin_s=round(self._totals[0].at_s - origin_s, 3),
+            seconds=round(self._seconds, 3),
+            figures={name: round(value, 6) for name, value in sorted(figures.items()) if value},
+            points=tuple(_point(first, last, origin_s) for first, last in pairwise(self._totals)),
+        )
+
+    def _figures(self) -> dict[str, float]:
+        figures: dict[str, float] = defaultdict(float)
+        threads = 0.0
+        for name, value in self._grown.items():
+            if name.startswith("thread."):
+                pool = name.split(".")[1]
+                figures[f"cpu.{pool}"] += value
+                figures[f"busiest.{pool}"] = max(figures[f"busiest.{pool}"], value)
+                threads += value
+            else:
+                figures[name] = value
+        if threads and figures["cpu"].is_integer():  # TiKV counts the time of its process in whole seconds
+            figures["cpu"] = max(threads, figures["cpu"] - 1)
+        figures["requests"] = max(figures["requests"], figures.pop("streamed", 0.0))
+        for end in ("count", "sum"):  # without Raft Engine, only the whole write of the log is timed
+            figures.setdefault(f"sync.{end}", figures.pop(f"append.{end}", 0.0))
+        return dict(figures)
+
+
+def _point(first: _Total, last: _Total, origin_s: float) -> StorePoint:
+    seconds, syncs = last.seconds - first.seconds, last.syncs - first.syncs
+    return StorePoint(
+        round((first.at_s + last.at_s) / 2 - origin_s, 1),
+        round(max(0.0, last.cpu - first.cpu) / seconds, 2) if seconds and last.cpu else None,
+        round((last.sync_s - first.sync_s) / syncs * 1e9) if syncs > 0 else None,
+        last.debt,
+    )

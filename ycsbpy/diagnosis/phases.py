@@ -1,0 +1,127 @@
+"""Runs a phase while the stores are scraped, and adds the diagnosis to its summary."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import subprocess
+import sys
+import threading
+from contextlib import suppress
+from dataclasses import replace
+from functools import cache
+from typing import TYPE_CHECKING, Any
+
+from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.config.masking import MASK, masked
+from ycsbpy.diagnosis import scraper
+from ycsbpy.diagnosis.conclusion import diagnose
+from ycsbpy.diagnosis.keys import KeySamples
+from ycsbpy.measure.diagnosis import Diagnosis
+from ycsbpy.measure.progress import Observers, Silent
+from ycsbpy.measure.store_facts import stores_from_json
+from ycsbpy.runner.phases import run_phase
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from ycsbpy.config.tls import TlsFiles
+    from ycsbpy.measure.progress import Observer, Progress
+    from ycsbpy.measure.store_facts import Store
+    from ycsbpy.measure.summary import Summary
+    from ycsbpy.runner.plan import PhasePlan
+
+__all__ = ["run_diagnosed"]
+
+_START_S = 0.5
+"""A shorter phase needs no process: its stores are asked once, after its end."""
+_ANSWER_S = 5.0
+
+
+async def run_diagnosed(
+    pd: Sequence[str],
+    tls: TlsFiles | None,
+    plan: PhasePlan,
+    *arguments: Any,
+    observer: Observer | None = None,
+    **options: Any,
+) -> Summary:
+    """Like ``run_phase``, whose arguments follow those of the cluster."""
+    watcher = _Watcher(pd, tls)
+    try:
+        summary = await run_phase(plan, *arguments, observer=Observers(observer or Silent(), watcher), **options)
+        diagnosis = await asyncio.to_thread(watcher.diagnosis, summary, is_whole=plan.shard.is_whole)
+    finally:
+        watcher.close()
+    return replace(summary, diagnosis=diagnosis)
+
+
+class _Watcher(Silent):
+    """Keeps the sampled keys of a phase, and controls the scraper's process from a thread."""
+
+    def __init__(self, pd: Sequence[str], tls: TlsFiles | None) -> None:
+        self._pd, self._tls = pd, tls
+        self._keys = KeySamples()
+        self._begun, self._ended = threading.Event(), threading.Event()
+        self._origin_s: float | None = None
+        self._answer = b""
+        self._thread = threading.Thread(target=self._scrape, name="scraper", daemon=True)
+        self._thread.start()
+
+    def progress(self, progress: Progress) -> None:
+        if progress.elapsed_ns >= NS_PER_SECOND:
+            self._begun.set()
+        if (window := progress.window) is not None:
+            requests = sum(part.service.total for part in window.stores.values())
+            self._keys.add(window.end_ns / NS_PER_SECOND, requests, progress.keys)
+
+    def close(self) -> None:
+        self._ended.set()
+        self._begun.set()
+
+    def diagnosis(self, summary: Summary, *, is_whole: bool) -> Diagnosis:
+        self._origin_s = summary.started_wall_ns / NS_PER_SECOND
+        self.close()
+        self._thread.join()
+        try:
+            data = (
+                json.loads(self._answer) if self._answer else scraper.Scraper(self._pd, self._tls).end(self._origin_s)
+            )
+            stores = _without_secrets(stores_from_json(data))
+            return diagnose(summary, stores, self._keys.key_map(), is_whole=is_whole, problem=data["problem"])
+        except Exception as error:  # noqa: BLE001  whatever a store has sent, the figures of the run must not be lost
+            return Diagnosis(summary.throughput, gap=f"the diagnosis failed: {type(error).__name__}: {error}")
+
+    def _scrape(self) -> None:
+        if self._ended.wait(_START_S):
+            return
+        tls, pipe = self._tls, subprocess.PIPE
+        files = [str(path) for path in (tls.ca, tls.cert, tls.key) if path] if tls else []
+        command = [sys.executable, "-P", "-m", scraper.__name__]
+        with (
+            suppress(OSError, subprocess.TimeoutExpired),
+            # In a session of its own it does not get Ctrl-C, so an interrupted run has a diagnosis too.
+            subprocess.Popen(command, 0, None, pipe, pipe, subprocess.DEVNULL, start_new_session=True) as process,
+        ):
+            try:
+                assert process.stdin is not None
+                process.stdin.write(f"{json.dumps([self._pd, files])}\n".encode())
+                self._begun.wait()
+                if not self._ended.is_set():
+                    process.stdin.write(b"\n")
+                self._ended.wait()
+                if self._origin_s is not None:
+                    self._answer = process.communicate(f"{self._origin_s}\n".encode(), _ANSWER_S)[0]
+            finally:
+                process.kill()
+
+
+def _without_secrets(stores: Sequence[Store]) -> list[Store]:
+    @cache  # the stores share most of their thousand settings
+    def shown(name: str, value: str) -> str:
+        return MASK if "master-key." in name and not name.endswith(".type") else masked(name, value)
+
+    def all_shown(values: Mapping[str, str]) -> dict[str, str]:
+        return {name: shown(name, value) for name, value in values.items()}
+
+    return [replace(store, config=all_shown(store.config), labels=all_shown(store.labels)) for store in stores]

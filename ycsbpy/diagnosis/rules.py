@@ -1,0 +1,426 @@
+"""The rules. Each is a pure function of recorded figures that returns a finding or nothing.
+
+A ratio alone is no cause: a rule also needs a notable share of the time of an operation. Only too few clients, other
+traffic and compaction debt are reported without, because they say that the rate is not the cluster's lasting capacity.
+"""
+
+from __future__ import annotations
+
+import math
+from statistics import fmean, median
+from typing import TYPE_CHECKING
+
+from ycsbpy.diagnosis.figures import pool_size
+from ycsbpy.diagnosis.metrics import POOLS, READS, SLOW_SYNC_S
+from ycsbpy.drivers.tikv.tikv_errors import WRITE_CONFLICT
+from ycsbpy.measure.diagnosis import Finding
+from ycsbpy.ops import TOTAL
+from ycsbpy.runner.run_problems import client_is_limit
+from ycsbpy.wording import counted, duration, per_second, seconds
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from ycsbpy.diagnosis.figures import Figures, Host, Time
+    from ycsbpy.measure.store_facts import Store
+
+__all__ = ["RULES", "findings"]
+
+NOTABLE = 0.25
+"""A cause must explain this share of the time of one kind of operation."""
+FULL = 0.8
+"""Queues grow quickly in front of threads and cores that are busier than this."""
+_MS = 1_000_000
+_MIB = 1 << 20
+_QUEUES = ("read_queue", "scheduler", "raft_queue", "apply_queue", "grpc")
+_CONTENTION = (WRITE_CONFLICT, "locked", "deadlock")
+
+
+def findings(run: Figures) -> tuple[Finding, ...]:
+    """At most three, ordered by the time that they explain."""
+    found = [finding for rule in RULES if (finding := rule(run)) is not None]
+    causes = [finding for finding in found if not any(_follows_from(finding, other, run) for other in found)]
+    causes.sort(key=lambda finding: -finding.explains_ns)
+    return tuple(causes[:3])
+
+
+def _follows_from(finding: Finding, other: Finding, run: Figures) -> bool:
+    """Whether a finding is only a symptom of another one."""
+    if other is finding or other.rule == "few_clients":
+        return False
+    if finding.rule == "few_clients":  # all clients are busy whenever something else is the limit
+        return other.rule in ("client_cpu", "full_host", "one_stream") or other.explains_ns >= 0.4 * run.service_ns
+    if finding.rule == "slow_store":
+        return other.stores == finding.stores and other.explains_ns >= finding.explains_ns / 2
+    return finding.rule == "hot_keys" and other.rule == "conflicts"  # which names the keys
+
+
+# ---- the client
+
+
+def few_clients(run: Figures) -> Finding | None:
+    """All clients wait for answers, although these do not queue in the cluster."""
+    summary, waited = run.summary, run.time_in("client")
+    if run.in_flight < FULL * summary.clients or (summary.target and waited.ns < run.service_ns):
+        return None
+    successful = [summary.series[name].service for name in summary.by_kind if name in summary.series]
+    is_quick = all(counts.value_at_percentile(50) <= 6 * counts.min_ns for counts in successful)
+    has_queues = not is_quick or run.time_in(*_QUEUES).ns > run.service_ns / 2
+    if not successful or (has_queues and summary.clients > len(run.served)):
+        return None
+    most = summary.clients * summary.batch * 1e9 / run.service_ns
+    enough = math.ceil(summary.clients * (max(2, 1.5 * summary.target / most) if summary.target else 4))
+    evidence = (
+        f"at {duration(run.service_ns)} an operation, {counted(summary.clients, 'client')} cannot do more than "
+        f"{per_second(most)} a second"
+    )
+    return Finding("few_clients", "Too few clients", evidence, f"Try --threads {enough}", waited.ns)
+
+
+def client_cpu(run: Figures) -> Finding | None:
+    """A thread of the client has no time left, so answers wait for it."""
+    if not client_is_limit(run.summary):
+        return None
+    evidence = "its Python code uses a whole core"
+    if load := run.summary.client_load:
+        evidence = f"its busiest thread runs {load.cpu:.0%} of the time, and waits for a core {load.waiting:.0%}"
+    advice = "Give it more cores or a machine of its own, or use --workers"
+    return Finding("client_cpu", "Client's CPU", evidence, advice, run.time_in("client", "timestamps", "rest").ns)
+
+
+def slow_timestamps(run: Figures) -> Finding | None:
+    """PD answers from memory, so a timestamp should take no longer than a read."""
+    time = run.time_in("timestamps")
+    if time.ns < 2 * _MS or time.share < 2 * NOTABLE or client_is_limit(run.summary):
+        return None
+    evidence = f"an operation waits {duration(time.ns)} for PD, {_share(time)}"
+    advice = "Check the CPU of PD's leader and the network to it"
+    return Finding("slow_timestamps", "Slow timestamps", evidence, advice, time.ns)
+
+
+def other_traffic(run: Figures) -> Finding | None:
+    """The stores receive more requests than we send. These cause their share of all waiting for CPU."""
+    received, others = run.request_rates
+    if others < max(20, NOTABLE * received):
+        return None
+    evidence = f"{per_second(others)} of the {per_second(received)} requests a second to the stores are not ours"
+    advice = "Stop the other clients, or read the result as what they leave"
+    return Finding("other_traffic", "Other traffic", evidence, advice, _needs_cpu(run) * others / received)
+
+
+# ---- keys and their places
+
+
+def conflicts(run: Figures) -> Finding | None:
+    """Operations wait for each other, or fail, because they need the same keys."""
+    failed = run.summary.attempts.failed if run.summary.attempts else {}
+    repeated = sum(failed.get(name, 0) for name in _CONTENTION)
+    lost = sum(error.count for error in run.summary.errors if error.error in _CONTENTION)
+    time = run.time_in("latch", "locks")
+    if time.share < NOTABLE and lost < run.operations / 10:
+        return None
+    facts = [f"latches, locks and retries take {_share(time)}"] if time.share >= NOTABLE else []
+    if repeated or lost:
+        facts.append(f"{run.operations:,} operations met {max(repeated, lost):,} locks and conflicts")
+    keys = _hot_keys(run)
+    return Finding(
+        "conflicts",
+        "Conflicts on hot keys" if keys else "Conflicts and latches",
+        "; ".join(filter(None, (*facts, keys))),
+        "Spread the writes over more keys, or use fewer clients",
+        max(time.ns, run.service_ns * lost / run.operations),
+        tuple(store for store in run.served if run.share_of_time([store]) > 0.5),
+    )
+
+
+def hot_keys(run: Figures) -> Finding | None:
+    """A few keys get most requests, and these queue. No split can spread one key."""
+    store, excess = _overloaded(run)
+    keys = _hot_keys(run)
+    if not keys or not (store or run.in_flight >= max(8, FULL * run.summary.clients)):
+        return None
+    stores = (store,) if store else ()
+    advice = "One store serves each key: use more records or a flatter distribution"
+    return Finding("hot_keys", "Hot keys", keys, advice, _needs_cpu(run) * (excess or 0.5), stores)
+
+
+def uneven_load(run: Figures) -> Finding | None:
+    """One store gets far more than its share of the requests, and these queue."""
+    store, excess = _overloaded(run)
+    if not store or _hot_keys(run):
+        return None
+    share, ns = run.share_of_requests([store]), _needs_cpu(run) * excess
+    gets = f"{_named(run, [store])} gets {share:.0%} of the requests"
+    leaders = {each.id: each.leaders for each in run.stores}
+    regions = run.keys.hot_regions if run.keys else ()
+    hottest, region = max(((part, region) for region, leader, part in regions if leader == store), default=(0.0, 0))
+    if hottest < share / 2 and leaders.get(store, 0) > max(1, 1.5 * fmean(leaders.values() or [0]) + 0.5):
+        evidence = f"{gets}, and leads {leaders[store]:,} of {sum(leaders.values()):,} Regions"
+        advice = "Check PD's leader schedulers and weights (ycsbpy verify balance)"
+        return Finding("uneven_leaders", "Uneven leaders", evidence, advice, ns, (store,))
+    evidence = f"{gets}; Region {region} alone gets {hottest:.0%}" if region else gets
+    advice = "Split and scatter the table (load --pre-split), and avoid ascending keys"
+    return Finding("hot_region", "Hot Region" + "s" * (hottest < share / 2), evidence, advice, ns, (store,))
+
+
+def slow_store(run: Figures) -> Finding | None:
+    """One store is much slower than the others, always or in stalls. A store that stands still cannot time that, so
+    the client's figures decide."""
+    excess, store = max(((_slowness(run, store), store) for store in run.served), default=(0.0, 0))
+    if excess < 0.8 * NOTABLE:
+        return None
+    served, usual = run.served[store], run.usual_ns(store)
+    evidence = f"{_named(run, [store])} takes {duration(served.mean_ns)} for a request"
+    if usual:
+        evidence += f", the others {duration(usual)}"
+    if served.latencies is not None and served.stalled_ns > NOTABLE * served.mean_ns:
+        evidence += f"; it stalls for up to {duration(served.latencies.max_ns)}"
+    advice = "Check its machine for pauses, CPU limits, its disk and its network"
+    ns = excess * (run.service_ns - run.time_in("timestamps").ns)
+    return Finding("slow_store", "Slow store", evidence, advice, ns, (store,))
+
+
+# ---- CPU
+
+
+def full_host(run: Figures) -> Finding | None:
+    """The stores of a machine use its cores together, though none of them may look busy."""
+    hosts = _full_hosts(run)
+    stores = sorted(store for host in hosts for store in host.stores)
+    ns = _needs_cpu(run) * run.share_of_time(stores)
+    if ns < NOTABLE * run.service_ns:
+        return None
+    evidence = f"{hosts[0].used:.1f} of {hosts[0].cores:g} cores are busy on "
+    evidence += f"{'the machine of ' * (len(hosts) == 1)}{_named(run, stores)}"
+    if queued := run.time_in(*_QUEUES).ns:
+        evidence += f"; an operation waits {duration(queued)} for threads"
+    advice = "Give each store a machine of its own" if len(hosts[0].stores) > 1 else "Add cores or stores"
+    return Finding("full_host", "Stores' CPU", evidence, advice, ns * _own_part(run, stores), tuple(stores))
+
+
+def full_pool(run: Figures) -> Finding | None:
+    """All threads of a pool are busy, or requests queue for them while the machine has cores left."""
+    found = []
+    for name, pool in POOLS.items():
+        full = [store for store in run.stores if _is_full(run, store, name)]
+        stores, time = [store.id for store in full], run.time_in(*pool.stages)
+        share = run.share_of_time(stores)
+        if time.share * share < NOTABLE:
+            continue
+        used, size = max((store.rate(f"cpu.{name}"), pool_size(store, name)) for store in full)
+        threads = f" with {counted(size, 'thread')}" if size else ""
+        evidence = f"it uses {used:.1f} cores{threads} on {_named(run, stores)}, and takes up to {_share(time)}"
+        advice = f"Raise {pool.setting}" if pool.setting else "An embedded store has only one; measure a real TiKV"
+        if used < FULL * size:
+            advice = f"Its threads also wait for cores or the disk: look for other programs, or raise {pool.setting}"
+        ns = time.ns * share * _own_part(run, stores)
+        found.append(Finding("full_pool", f"Full {pool.title}", evidence, advice, ns, tuple(stores)))
+    return max(found, key=lambda finding: finding.explains_ns, default=None)
+
+
+def one_stream(run: Figures) -> Finding | None:
+    """One gRPC thread serves a whole connection, so it can be full while the others are idle."""
+    full = [store for store in run.stores if store.rate("busiest.grpc") >= FULL and not _is_full(run, store, "grpc")]
+    stores, time = [store.id for store in full], run.time_in(*POOLS["grpc"].stages)
+    if time.share * run.share_of_time(stores) < NOTABLE:
+        return None
+    worst = max(full, key=lambda store: store.rate("busiest.grpc"))
+    evidence = (
+        f"one gRPC thread is {min(1.0, worst.rate('busiest.grpc')):.0%} busy on {_named(run, stores)}, while all of "
+        f"them use {worst.rate('cpu.grpc'):.1f} cores"
+    )
+    advice = f"One thread serves a whole connection: try -p tikv.conncount={max(16, 4 * pool_size(worst, 'grpc'))}"
+    ns = time.ns * run.share_of_time(stores)
+    return Finding("one_stream", "Too few connections", evidence, advice, ns, tuple(stores))
+
+
+# ---- disks
+
+
+def slow_syncs(run: Figures) -> Finding | None:
+    """A write waits for the sync in progress, and then for its own."""
+    timed = [store for store in run.stores if store.count("sync") >= 10]
+    slow = [store for store in timed if store.mean_ns("sync") >= SLOW_SYNC_S * 1e9]
+    if len(slow) <= len(timed) / 2:  # a store that stands still has a few very long syncs, without a slow disk
+        slow = [store for store in slow if store.figures.get("quick_syncs", 0) < FULL * store.count("sync")]
+    stores = [store.id for store in slow]
+    if slow:
+        sync_ns, where = fmean(store.mean_ns("sync") for store in slow), f"on {_named(run, stores)}"
+    else:  # the answers of transactions tell it too
+        sync_ns, where = 0.0 if timed else max(each.of("sync") for each in run.breakdowns), "for an operation"
+    time = _waits_for_syncs(run)
+    # Without a free core, a thread also waits for one after each sync.
+    if sync_ns < SLOW_SYNC_S * 1e9 or time.share < NOTABLE * (2 if _full_hosts(run) else 1):
+        return None
+    evidence = f"syncing the Raft log takes {duration(sync_ns)} {where}, and explains {_share(time)}"
+    advice = "Put the Raft log on a faster disk (raft-engine.dir)"
+    return Finding("slow_syncs", "Slow disk" + "s" * (len(slow) != 1), evidence, advice, time.ns, tuple(stores))
+
+
+def cache_misses(run: Figures) -> Finding | None:
+    """Reads wait for blocks from the disk. A miss that the page cache serves costs next to nothing."""
+    misses, hits = (sum(store.rate(name) for store in run.stores) for name in ("cache_misses", "cache_hits"))
+    of_reads = _share_of_disk(run, run.stores)
+    # Threads that wait for the disk also cause their share of the queue.
+    time = run.time(
+        lambda each: (
+            (each.of("block_read") / each.of("read", "block_read") if each.of("block_read") else of_reads)
+            * each.of("read", "block_read", "read_queue")
+        )
+    )
+    if time.share < NOTABLE:
+        return None
+    evidence = f"reading blocks from disk explains {_share(time)}"
+    if misses:
+        evidence += f"; {misses / (misses + hits):.0%} of the blocks are not in the cache"
+    advice = "Raise storage.block-cache.capacity, or warm the cache (warmuptime)"
+    return Finding("cache_misses", "Block cache misses", evidence, advice, time.ns)
+
+
+def compaction_debt(run: Figures) -> Finding | None:
+    """Compaction falls behind. Flow control does not slow raw writes, so for them only the debt shows it."""
+    growing = [store for store in run.stores if _debt_grows(store)]
+    stalled = max((store.rate("stall_us") / 1e6 for store in run.stores), default=0.0)
+    time = run.time(lambda each: each.of("throttle") + (each.of("apply", "apply_queue") if stalled > 0.05 else 0.0))
+    facts = [f"the stores hold writes back for {_share(time)}"] if time.share >= NOTABLE else []
+    if growing:
+        worst = max(growing, key=lambda store: store.points[-1].debt_bytes)
+        first, last = worst.figures.get("first_debt", 0.0) / _MIB, worst.points[-1].debt_bytes / _MIB
+        facts.append(
+            f"data that waits for compaction grew from {first:,.0f} to {last:,.0f} MiB in {seconds(worst.seconds)} on "
+            f"{_named(run, [worst.id])}, so this rate will not last"
+        )
+    if not facts:
+        return None
+    advice = "Run longer to see the lasting rate; faster disks or more rocksdb.max-background-jobs raise it"
+    stores = tuple(store.id for store in growing)
+    return Finding("compaction_debt", "Compaction debt", "; ".join(facts), advice, time.ns, stores)
+
+
+RULES = (
+    *(conflicts, hot_keys, uneven_load, slow_store, slow_syncs, cache_misses, compaction_debt),
+    *(full_host, full_pool, one_stream, other_traffic, slow_timestamps, client_cpu, few_clients),
+)
+
+
+# ---- what the rules share
+
+
+def _waits_for_syncs(run: Figures) -> Time:
+    return run.time(lambda each: min(2 * each.of("sync"), each.of("sync", "replication", "raft_queue", "apply_queue")))
+
+
+def _needs_cpu(run: Figures) -> float:
+    """The part of the mean service time that grows if the stores lack CPU."""
+    other_ns = run.time_in("timestamps", "locks", "retries", "latch", "throttle", "block_read").ns
+    return max(0.0, run.service_ns - other_ns - _waits_for_syncs(run).ns)
+
+
+def _own_part(run: Figures, stores: Sequence[int]) -> float:
+    """The share of the load of these stores that is due neither to other clients nor to an uneven spread."""
+    (received, others), (overloaded, excess) = run.request_rates, _overloaded(run)
+    return (1 - others / (received or 1)) * (1 - excess if [*stores] == [overloaded] else 1)
+
+
+def _has_queue(run: Figures, servers: float) -> bool:
+    """Whether requests compete at all. A single client keeps a thread busy without ever waiting for it."""
+    return run.in_flight > 2 * servers or run.time_in(*_QUEUES).share >= 2 * NOTABLE
+
+
+def _full_hosts(run: Figures) -> list[Host]:
+    return [host for host in run.hosts if host.used >= FULL * host.cores and _has_queue(run, host.cores)]
+
+
+def _is_full(run: Figures, store: Store, pool: str) -> bool:
+    size = pool_size(store, pool)
+    if size and store.rate(f"cpu.{pool}") >= FULL * size:
+        return _has_queue(run, size)
+    # By Little's law, the waiting time per second is the mean length of the queue.
+    if store.rate(f"{pool}_queue.sum") < 2 * (size or 4) or store.mean_ns(f"{pool}_queue") < _MS:
+        return False
+    waits_for_disk = pool == "read" and _share_of_disk(run, [store]) > 0.5
+    return not waits_for_disk and not _on_full_host(run, store.id)
+
+
+def _overloaded(run: Figures) -> tuple[int, float]:
+    """The store that suffers from getting too many of the requests, and the share of all time that an even spread
+    would save; zeros if there is none."""
+    busiest = max(run.served, key=lambda store: run.served[store].requests, default=0)
+    share, fair = run.share_of_requests([busiest]), 1 / max(len(run.stores), len(run.served), 1)
+    if share < 1.75 * fair or (run.served[busiest].latencies is None and not all(one.seconds for one in run.stores)):
+        return 0, 0.0
+    served, of_time = run.served[busiest], run.share_of_time([busiest])
+    is_full = any(_is_full(run, store, pool) for store in run.stores if store.id == busiest for pool in POOLS)
+    is_slower = 0 < 1.5 * run.usual_ns(busiest) < served.mean_ns - served.stalled_ns
+    queues = is_slower or run.time_in(*_QUEUES).share >= NOTABLE or _on_full_host(run, busiest)
+    excess = of_time * (1 - fair / share)
+    if not (is_full or (queues and run.in_flight * of_time >= 4)) or served.stalled_ns > served.mean_ns / 2:
+        return 0, 0.0
+    return (busiest, excess) if excess * _needs_cpu(run) >= NOTABLE * run.service_ns else (0, 0.0)
+
+
+def _on_full_host(run: Figures, store: int) -> bool:
+    return any(store in host.stores for host in _full_hosts(run))
+
+
+def _slowness(run: Figures, store: int) -> float:
+    """The share of the time of all requests that is due to a store being slower than the others."""
+    served, usual = run.served[store], run.usual_ns(store)
+    stalls = median([each.stalled_ns for other, each in run.served.items() if other != store] or [0.0])
+    excess = served.stalled_ns - stalls if served.stalled_ns > 4 * stalls else 0.0
+    # On a full machine, the clients pile up at whichever store has a little more to do.
+    factor = 4 if _on_full_host(run, store) else 2
+    is_often = served.latencies is None or served.latencies.value_at_percentile(90) > factor * usual
+    if usual and served.requests >= 10 and served.mean_ns > max(factor * usual, usual + _MS) and (is_often or excess):
+        excess = served.mean_ns - usual
+    return run.share_of_time([store]) * excess / max(1.0, served.mean_ns)
+
+
+def _share_of_disk(run: Figures, stores: Sequence[Store]) -> float:
+    """The share of the time of reading that is spent on missed blocks. RocksDB's mean for a block covers the store's
+    whole life, so the time in which the readers had no CPU counts too, unless they waited for one."""
+    working = waiting = 0.0
+    for store in stores:
+        work, reads = (sum(store.rate(f"{kind}.work.{end}") for kind in READS) for end in ("sum", "count"))
+        misses = store.rate("cache_misses")
+        working += work
+        if misses >= max(reads, store.rate("cache_hits")) / 10:
+            off_cpu = work - store.rate("cpu.read") if store.rate("cpu.read") else 0.0
+            blocks = misses * store.figures.get("block_read_us", 0.0) / 1e6
+            waiting += min(work, blocks if _on_full_host(run, store.id) else max(blocks, off_cpu))
+    return waiting / (working or 1)
+
+
+def _debt_grows(store: Store) -> bool:
+    """Whether the debt stays above its earlier peaks. It rises and falls with each compaction, and moves every 10 s."""
+    debts = [store.figures.get("first_debt", 0.0), *(point.debt_bytes for point in store.points)]
+    third = max(1, len(debts) // 3)
+    early, late = max(debts[:third]), min(debts[-third:])
+    is_rising = debts[-1] > max(debts[:-third], default=0.0)
+    return store.seconds >= 20 and is_rising and late - early >= max(128, store.seconds) * _MIB
+
+
+def _hot_keys(run: Figures) -> str:
+    """Name the keys if up to ten get most requests. YCSB's skewed distributions give them at most 40 %."""
+    if run.keys is None or run.keys.samples < 50:
+        return ""
+    hot = [(key, share) for key, share in run.keys.hot_keys if share >= 0.03]
+    together = sum(share for _, share in hot)
+    if together < 0.5 and not (hot and hot[0][1] >= 0.3):
+        return ""
+    first = f"{hot[0][0]} gets {hot[0][1]:.0%}"
+    return f"{len(hot)} keys get {together:.0%} of the requests, {first}" if hot[1:] else f"{first} of the requests"
+
+
+def _share(time: Time) -> str:
+    whose = "the" if time.operation == TOTAL else f"{time.operation}'s"
+    return f"{min(1.0, time.share):.0%} of {whose} time"
+
+
+def _named(run: Figures, stores: Sequence[int]) -> str:
+    if len(stores) == 1:
+        addresses = {**{store.id: store.address for store in run.stores}, **run.summary.stores}
+        return f"store {stores[0]}" + (f" at {addresses[stores[0]]}" if stores[0] in addresses else "")
+    if len(stores) == len(run.stores):
+        return f"all {len(stores)} stores"
+    return f"stores {', '.join(map(str, stores[:5]))}" + (f" and {len(stores) - 5} more" if stores[5:] else "")

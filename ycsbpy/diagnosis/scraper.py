@@ -1,0 +1,222 @@
+"""Asks PD for the stores, and each store for its settings and metrics. It only reads.
+
+During a phase this is a process of its own, so clients in Python never wait for the interpreter because of it. It reads
+three lines: where the cluster is; an empty one when the load has begun; and, at the end, when the phase began. Then it
+writes the stores as JSON. It ends when its input does.
+"""
+
+from __future__ import annotations
+
+import json
+import sys
+import threading
+import time
+from contextlib import closing, suppress
+from dataclasses import replace
+from http import HTTPStatus
+from http.client import HTTPConnection, HTTPException, HTTPSConnection
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from ycsbpy.diagnosis.metrics import Growth, parse
+from ycsbpy.errors import ClusterError
+from ycsbpy.measure.store_facts import Store, host_of, stores_to_json
+from ycsbpy.observe.pd_http import PdHttp, ssl_context
+
+if TYPE_CHECKING:
+    import ssl
+    from collections.abc import Iterator, Mapping, Sequence
+
+    from ycsbpy.config.tls import TlsFiles
+
+__all__ = ["Scraper", "flattened", "pause_s", "status_address", "store_of"]
+
+TIMEOUT_S = 5.0
+LAST_WAIT_S = 0.5
+"""How long the result waits for the last scrapes, and 10 ms more for each store."""
+_STAGGER_S = 0.05
+"""Stores are asked one after the other, so that their answers do not fill the client's network."""
+_NEW_STORES_S = 10.0
+_MOST_BYTES = 64 << 20
+_ALL_POINTS = 2000
+
+
+def pause_s(stores: int, size: int) -> float:
+    """The time between two scrapes of a store whose answer has ``size`` bytes. A few stores send 1 MB a second in all.
+    Of many stores, three are asked in a second."""
+    return max(1.0, min(10.0, stores * size / 1e6), stores / 3)
+
+
+def store_of(entry: Mapping[str, Any]) -> Store:
+    """A store from an entry of PD's ``/stores``."""
+    meta = entry["store"]
+    return Store(
+        id=int(meta["id"]),
+        address=str(meta.get("address", "")),
+        version=str(meta.get("version", "")),
+        git_hash=str(meta.get("git_hash", "")),
+        leaders=int((entry.get("status") or {}).get("leader_count", 0)),
+        labels={str(label["key"]): str(label.get("value", "")) for label in meta.get("labels") or ()},
+    )
+
+
+def status_address(address: str, advertised: str) -> str:
+    """Where a store's status port is. A store may advertise the address that it listens on, such as ``0.0.0.0:20180``,
+    which would lead to the client's machine."""
+    host, _, port = advertised.rpartition(":")
+    if host in ("0.0.0.0", "[::]") or (host_of(advertised) == "localhost" != host_of(address)):  # noqa: S104
+        return f"{address.rpartition(':')[0]}:{port}"
+    return advertised
+
+
+def flattened(config: Mapping[str, Any], prefix: str = "") -> dict[str, str]:
+    """Nested settings as texts with dotted names."""
+    flat = {}
+    for name, value in config.items():
+        if isinstance(value, list) and any(isinstance(each, dict) for each in value):
+            flat |= flattened({str(place): each for place, each in enumerate(value)}, f"{prefix}{name}.")
+        elif isinstance(value, dict):
+            flat |= flattened(value, f"{prefix}{name}.")
+        else:
+            flat[prefix + name] = value if isinstance(value, str) else json.dumps(value)
+    return flat
+
+
+class _Source:
+    """The status port of one store."""
+
+    def __init__(self, store: Store, address: str, context: ssl.SSLContext | None, most_points: int) -> None:
+        self.store = store
+        self.size = 0
+        self.asked_s: float | None = None
+        """Since when an answer is due."""
+        self._address = address
+        self._context = context
+        self._config: dict[str, str] = {}
+        self._growth = Growth(most_points)
+        self._lock = threading.Lock()
+        self._problem = f"{address}: no answer in time"
+
+    def read_config(self) -> None:
+        if not self._config:
+            with suppress(OSError, HTTPException, ValueError, AttributeError, RecursionError):
+                self._config = flattened(json.loads(b"".join(self._get("/config"))))
+
+    def scrape(self) -> None:
+        try:
+            figures = parse(self._get("/metrics"))
+        except (OSError, HTTPException, ValueError) as error:
+            reason = "no valid HTTP" if isinstance(error, HTTPException) else getattr(error, "strerror", "") or error
+            self._problem = f"{self._address}: {reason}" if self._address else "PD knows no status address"
+            return
+        with self._lock:
+            self._growth.add(time.time(), figures)
+            self._problem = "" if figures else f"{self._address}: no metrics of TiKV"
+
+    def result(self, origin_s: float) -> Store:
+        with self._lock:
+            return self._growth.of(replace(self.store, config=self._config, problem=self._problem), origin_s)
+
+    def _get(self, path: str) -> Iterator[bytes]:
+        """The body of an answer, in pieces. No proxy is used, and no redirection is followed."""
+        if not self._address:
+            raise ValueError("no address")
+        connection = HTTPConnection(self._address, timeout=TIMEOUT_S)
+        if self._context is not None:
+            connection = HTTPSConnection(self._address, timeout=TIMEOUT_S, context=self._context)
+        self.asked_s, self.size = self.asked_s or time.monotonic(), 0
+        with closing(connection):
+            connection.request("GET", path)
+            with connection.getresponse() as answer:
+                self.asked_s = None
+                if answer.status != HTTPStatus.OK:
+                    raise ValueError(f"status {answer.status}")
+                while chunk := answer.read(1 << 16):
+                    self.size += len(chunk)
+                    if self.size > _MOST_BYTES:
+                        raise ValueError("the answer is too long")
+                    yield chunk
+                if answer.length:
+                    raise ValueError("the answer is incomplete")
+
+
+class Scraper:
+    """Follows all stores from ``begin`` to ``end``. Each has a thread, so one that hangs delays no other."""
+
+    def __init__(self, pd: Sequence[str], tls: TlsFiles | None) -> None:
+        self._sources: dict[int, tuple[_Source, threading.Thread]] = {}
+        self._begun, self._ended, self._listed = threading.Event(), threading.Event(), threading.Event()
+        self._problem = "PD did not list the stores in time"
+        threading.Thread(target=self._follow_pd, args=(pd, tls), name="stores", daemon=True).start()
+
+    def begin(self) -> None:
+        """The load has run for a while. Earlier scrapes would lack old samples that idle threads still hold."""
+        self._begun.set()
+
+    def end(self, origin_s: float) -> dict[str, Any]:
+        """Scrape a last time. Return the stores as ``stores_to_json`` does, and as ``problem`` why there are none."""
+        now_s = time.monotonic()
+        self._ended.set()
+        self._begun.set()
+        self._listed.wait(LAST_WAIT_S)
+        sources = [pair for _, pair in sorted(self._sources.copy().items())]
+        until_s = now_s + LAST_WAIT_S + len(sources) / 100
+        for source, thread in sources:
+            if now_s - (source.asked_s or now_s) < LAST_WAIT_S:
+                thread.join(max(0.0, until_s - time.monotonic()))
+        stores = [source.result(origin_s) for source, _ in sources]
+        return {**stores_to_json(stores), "problem": "" if stores else self._problem}
+
+    def _follow_pd(self, endpoints: Sequence[str], tls: TlsFiles | None) -> None:
+        while True:
+            try:
+                entries = PdHttp(endpoints, TIMEOUT_S, tls).get("/stores")["stores"]
+                self._update(entries, None if tls is None else ssl_context(tls))
+            except ClusterError as error:
+                self._problem = str(error)
+            except (KeyError, TypeError, ValueError, AttributeError):
+                self._problem = "PD's list of stores is invalid"
+            self._listed.set()
+            if self._ended.wait(_NEW_STORES_S):
+                return
+
+    def _update(self, entries: Sequence[Mapping[str, Any]], context: ssl.SSLContext | None) -> None:
+        for place, entry in enumerate(entries):
+            store = store_of(entry)
+            if store.id in self._sources:
+                self._sources[store.id][0].store = store
+            elif not store.labels.get("engine", "").startswith("tiflash"):
+                address = status_address(store.address, str(entry["store"].get("status_address", "")))
+                source = _Source(store, address, context, min(240, max(16, _ALL_POINTS // len(entries))))
+                thread = threading.Thread(target=self._follow_store, args=(source, place), name="scrapes", daemon=True)
+                thread.start()
+                self._sources[store.id] = source, thread
+
+    def _follow_store(self, source: _Source, place: int) -> None:
+        source.read_config()
+        self._begun.wait()
+        pause = place * _STAGGER_S
+        while not self._ended.wait(pause):
+            source.scrape()
+            pause = pause_s(len(self._sources), source.size)
+        source.scrape()
+        source.read_config()
+
+
+def _main() -> None:
+    pd, files = json.loads(sys.stdin.readline())
+    tls = None
+    if files:
+        from ycsbpy.config.tls import TlsFiles
+
+        tls = TlsFiles(*map(Path, files))
+    scraper = Scraper(pd, tls)
+    for line in sys.stdin:
+        if line.strip():
+            sys.stdout.write(json.dumps(scraper.end(float(line))))
+            return
+        scraper.begin()
+
+
+if __name__ == "__main__":
+    _main()

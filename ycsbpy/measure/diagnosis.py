@@ -1,0 +1,168 @@
+"""Why a phase was as fast as it was: where its time went, and what limited it. ``ycsbpy.diagnosis`` finds this out."""
+
+from __future__ import annotations
+
+from dataclasses import asdict, dataclass, field
+from typing import TYPE_CHECKING, Any
+
+from ycsbpy.measure.store_facts import Store, stores_from_json, stores_to_json
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+__all__ = ["IN_STORES", "PARTS", "Breakdown", "Diagnosis", "Finding", "KeyMap"]
+
+IN_STORES = {
+    "read_queue": "queue of the read pool",
+    "read": "reading",
+    "block_read": "reading blocks from disk",
+    "latch": "latches",
+    "scheduler": "scheduler",
+    "throttle": "flow control",
+    "raft_queue": "queue of the raftstore",
+    "sync": "syncing the Raft log",
+    "replication": "rest of the Raft commit",
+    "apply_queue": "apply queue",
+    "apply": "applying",
+    "grpc": "waiting for a gRPC thread",
+    "store_rest": "unexplained in the stores",
+}
+"""The stages inside a store, with their names for people."""
+
+PARTS = {
+    "client": "waiting in the client",
+    "timestamps": "timestamps from PD",
+    "locks": "locks and conflicts",
+    "retries": "other retries",
+    **IN_STORES,
+    "rest": "network and unexplained",
+}
+"""All parts of an operation's time."""
+
+
+@dataclass(frozen=True, slots=True)
+class Breakdown:
+    """Where the time of one kind of operation went, whatever its outcome. ``parts_ns`` has means by the names of
+    ``PARTS``. They add up to the mean latency."""
+
+    operation: str
+    count: int
+    parts_ns: Mapping[str, float]
+
+    @property
+    def mean_ns(self) -> float:
+        return sum(self.parts_ns.values())
+
+    @property
+    def service_ns(self) -> float:
+        """The mean time from sending to the answer."""
+        return self.mean_ns - self.of("client")
+
+    def of(self, *parts: str) -> float:
+        """The sum of some parts."""
+        return sum(self.parts_ns.get(part, 0.0) for part in parts)
+
+
+@dataclass(frozen=True, slots=True)
+class Finding:
+    """One cause. ``rule`` is a stable name for programs. ``explains_ns`` estimates how much of the mean latency of all
+    operations it explains; it is 0 for what limits only the rate. ``stores`` are the ids of those that it is about."""
+
+    rule: str
+    title: str
+    evidence: str
+    advice: str
+    explains_ns: float = 0.0
+    stores: tuple[int, ...] = ()
+
+    def __str__(self) -> str:
+        return f"{self.title}: {self.evidence}. {self.advice}."
+
+
+@dataclass(frozen=True, slots=True)
+class KeyMap:
+    """Requests over key range and time, estimated from the keys of ``samples`` requests.
+
+    ``first_keys`` has the lowest key that was seen in each range. ``rates`` has a column for each time, which ends at
+    its entry of ``ends_s``, with the requests per second to each range. ``hot_keys`` has the most frequent keys with
+    their share of the requests, and ``hot_regions`` the ids of such Regions, of their leader stores, and their share.
+    """
+
+    samples: int
+    first_keys: tuple[str, ...]
+    ends_s: tuple[float, ...]
+    rates: tuple[tuple[float, ...], ...]
+    hot_keys: tuple[tuple[str, float], ...]
+    hot_regions: tuple[tuple[int, int, float], ...]
+
+
+@dataclass(frozen=True, slots=True)
+class Diagnosis:
+    """The diagnosis of a phase that did ``rate`` operations a second. ``findings`` has at most three, the most
+    important first. ``ruled_out`` names what was not the limit, and ``gap`` what could not be measured."""
+
+    rate: float
+    findings: tuple[Finding, ...] = ()
+    breakdowns: tuple[Breakdown, ...] = ()
+    stores: tuple[Store, ...] = ()
+    keys: KeyMap | None = field(default=None, repr=False)
+    ruled_out: str = ""
+    gap: str = ""
+    is_short: bool = False
+    """Whether the phase was too short for findings."""
+
+    def to_json(self) -> dict[str, Any]:
+        return {
+            "rate": self.rate,
+            "findings": [_with_lists(asdict(finding)) for finding in self.findings],
+            "ruled_out": self.ruled_out,
+            "gap": self.gap,
+            "is_short": self.is_short,
+            "breakdowns": [asdict(each) | {"mean_ns": each.mean_ns} for each in self.breakdowns],
+            **stores_to_json(self.stores),
+            "keys": None if self.keys is None else _with_lists(asdict(self.keys)),
+        }
+
+    @classmethod
+    def from_json(cls, data: Mapping[str, Any]) -> Diagnosis:
+        """The reverse of ``to_json``. Raises ``KeyError``, ``TypeError`` or ``ValueError`` for invalid data."""
+        return cls(
+            rate=float(data["rate"]),
+            findings=tuple(map(_finding, data["findings"])),
+            breakdowns=tuple(map(_breakdown, data["breakdowns"])),
+            stores=stores_from_json(data),
+            keys=None if data["keys"] is None else _key_map(data["keys"]),
+            ruled_out=str(data["ruled_out"]),
+            gap=str(data["gap"]),
+            is_short=bool(data["is_short"]),
+        )
+
+
+def _with_lists(value: Any) -> Any:
+    if isinstance(value, dict):
+        return {name: _with_lists(each) for name, each in value.items()}
+    return [*map(_with_lists, value)] if isinstance(value, tuple) else value
+
+
+def _finding(data: Mapping[str, Any]) -> Finding:
+    rule, title, evidence, advice = (str(data[name]) for name in ("rule", "title", "evidence", "advice"))
+    return Finding(rule, title, evidence, advice, float(data["explains_ns"]), tuple(map(int, data["stores"])))
+
+
+def _breakdown(data: Mapping[str, Any]) -> Breakdown:
+    parts = {str(name): max(0.0, float(ns)) for name, ns in dict(data["parts_ns"]).items()}
+    return Breakdown(str(data["operation"]), int(data["count"]), parts)
+
+
+def _key_map(data: Mapping[str, Any]) -> KeyMap:
+    keys = KeyMap(
+        samples=int(data["samples"]),
+        first_keys=tuple(map(str, data["first_keys"])),
+        ends_s=tuple(map(float, data["ends_s"])),
+        rates=tuple(tuple(max(0.0, float(rate)) for rate in column) for column in data["rates"]),
+        hot_keys=tuple((str(key), float(share)) for key, share in data["hot_keys"]),
+        hot_regions=tuple((int(region), int(store), float(share)) for region, store, share in data["hot_regions"]),
+    )
+    if [*map(len, keys.rates)] != [len(keys.first_keys)] * len(keys.ends_s):
+        raise ValueError("the map of keys needs one rate for each range and time")
+    return keys

@@ -1,0 +1,148 @@
+"""What a report knows about each store: what it is, and what its own metrics said during a phase."""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from dataclasses import dataclass, field, fields
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping, Sequence
+
+__all__ = ["Store", "StorePoint", "differences", "host_of", "overview", "stores_from_json", "stores_to_json"]
+
+_PLACES = re.compile(r"(addr|dir|path|endpoints|filename|log-file)$|^server\.labels")
+"""Settings that say where a store is. They differ between any two clusters."""
+
+
+class StorePoint(NamedTuple):
+    """The time between two scrapes: its middle in seconds since the phase began, the cores in use, the mean time of a
+    sync of the Raft log, and the bytes that waited for compaction at its end."""
+
+    second: float
+    cpu: float | None
+    sync_ns: float | None
+    debt_bytes: float
+
+
+@dataclass(frozen=True, slots=True)
+class Store:
+    """One store. ``config`` has dotted names, and no secrets. ``cores`` is 0 if it is not known.
+
+    ``figures`` says by how much its metrics grew in the ``seconds`` after ``begin_s``, under the names of
+    ``diagnosis/metrics.py``. They include the requests of all clients. ``problem`` says why it could not be asked.
+    """
+
+    id: int
+    address: str
+    version: str = ""
+    git_hash: str = ""
+    cores: float = 0.0
+    leaders: int = 0
+    labels: Mapping[str, str] = field(default_factory=dict)
+    config: Mapping[str, str] = field(default_factory=dict, repr=False)
+    begin_s: float = 0.0
+    seconds: float = 0.0
+    figures: Mapping[str, float] = field(default_factory=dict, repr=False)
+    points: tuple[StorePoint, ...] = field(default=(), repr=False)
+    problem: str = ""
+
+    def rate(self, name: str) -> float:
+        """The growth of a figure per second. For CPU time, this is the number of cores in use."""
+        return self.figures.get(name, 0.0) / self.seconds if self.seconds else 0.0
+
+    def count(self, name: str) -> float:
+        """The number of samples of a timer."""
+        return self.figures.get(f"{name}.count", 0.0)
+
+    def mean_ns(self, name: str) -> float:
+        """The mean of a timer; 0 without samples."""
+        return self.figures.get(f"{name}.sum", 0.0) * 1e9 / self.count(name) if self.count(name) else 0.0
+
+
+def host_of(address: str) -> str:
+    """The host in ``host:port``. All addresses of the own machine give ``localhost``."""
+    host = address.rpartition(":")[0]
+    return "localhost" if host.startswith("127.") or host == "[::1]" else host
+
+
+def overview(stores: Sequence[Store]) -> dict[str, str]:
+    """Describe the stores together. What none of them told is left out."""
+    labels = sorted({name for store in stores for name in store.labels})
+    settings = sorted({name for store in stores for name in store.config})
+    facts = {
+        "stores": str(len(stores)),
+        "version": _together(store.version for store in stores if store.version),
+        "build": _together(store.git_hash[:10] for store in stores if store.git_hash),
+        "cores": _together(f"{store.cores:g}" for store in stores if store.cores),
+        **{f"label {name}": _together(store.labels.get(name, "unset") for store in stores) for name in labels},
+        **{
+            name: _together(store.config.get(name, "unset") or '""' for store in stores if store.config)
+            for name in settings
+            if not _PLACES.search(name)
+        },
+    }
+    return {name: text for name, text in facts.items() if text}
+
+
+def _together(values: Iterable[str]) -> str:
+    counts = Counter(values)
+    return ", ".join(value if len(counts) == 1 else f"{value} on {counts[value]}" for value in sorted(counts))
+
+
+def differences(old: Sequence[Store], new: Sequence[Store]) -> list[tuple[str, str, str]]:
+    """What differs between two clusters, as a name and both values. A setting that only one version has is no
+    difference, and neither is what only one cluster told."""
+    if not old or not new:
+        return []
+    before, after = overview(old), overview(new)
+    names = [name for name in before | after if name.startswith("label ") or (name in before and name in after)]
+    pairs = ((name, before.get(name, "unset"), after.get(name, "unset")) for name in names)
+    return [(name, was, now) for name, was, now in pairs if was != now]
+
+
+def stores_to_json(stores: Sequence[Store]) -> dict[str, Any]:
+    """The settings that all stores share are written once. A store whose settings are unknown has ``null``."""
+    first, *others = [store.config for store in stores if store.config] or [{}]
+    shared = {name: value for name, value in first.items() if all(other.get(name) == value for other in others)}
+    entries = []
+    for store in stores:
+        own = {name: value for name, value in store.config.items() if name not in shared}
+        entry = {each.name: getattr(store, each.name) for each in fields(store)}
+        entries.append(entry | {"config": own if store.config else None, "points": [*map(list, store.points)]})
+    return {"stores": entries, "shared_config": shared}
+
+
+def stores_from_json(data: Mapping[str, Any]) -> tuple[Store, ...]:
+    """The reverse of ``stores_to_json``. Raises ``KeyError``, ``TypeError`` or ``ValueError`` for invalid data."""
+    shared = _texts(data["shared_config"])
+    return tuple(
+        Store(
+            id=int(entry["id"]),
+            address=str(entry["address"]),
+            version=str(entry["version"]),
+            git_hash=str(entry["git_hash"]),
+            cores=float(entry["cores"]),
+            leaders=int(entry["leaders"]),
+            labels=_texts(entry["labels"]),
+            config={} if entry["config"] is None else shared | _texts(entry["config"]),
+            begin_s=float(entry["begin_s"]),
+            seconds=float(entry["seconds"]),
+            figures={name: float(value) for name, value in dict(entry["figures"]).items()},
+            points=tuple(
+                StorePoint(float(at), _number(cpu), _number(sync), float(debt))
+                for at, cpu, sync, debt, *_ in entry["points"]
+            ),
+            problem=str(entry["problem"]),
+        )
+        for entry in data["stores"]
+    )
+
+
+def _texts(data: Any) -> dict[str, str]:
+    return {str(name): str(value) for name, value in dict(data).items()}
+
+
+def _number(value: Any) -> float | None:
+    return None if value is None else float(value)

@@ -1,0 +1,109 @@
+"""The diagnosis on a page: findings, a stacked bar for each operation, the map of keys, and the stores' settings."""
+
+from __future__ import annotations
+
+import math
+from html import escape
+from itertools import groupby, pairwise
+from typing import TYPE_CHECKING
+
+from ycsbpy.measure.diagnosis import PARTS
+from ycsbpy.measure.store_facts import overview
+from ycsbpy.report.page.parts import table
+from ycsbpy.report.why import where_time_went
+from ycsbpy.wording import clock, counted, duration, per_second
+
+if TYPE_CHECKING:
+    from ycsbpy.measure.diagnosis import Breakdown
+    from ycsbpy.measure.summary import Summary
+
+__all__ = ["key_map_section", "store_settings", "why_section"]
+
+_NAMED = 0.01
+"""Smaller parts of a bar are named only while the mouse is over them."""
+_SHADES, _ROW, _LABELS = 12, 9, 6
+
+
+def why_section(summary: Summary) -> str:
+    """The findings, and where the time went."""
+    diagnosis = summary.diagnosis
+    if diagnosis is None or not (diagnosis.breakdowns or diagnosis.gap):
+        return ""
+    lead = "The run was too short to name a cause." if diagnosis.is_short else where_time_went(summary)
+    findings = "".join(
+        f"<li><b>{escape(each.title)}:</b> {escape(each.evidence)}. <span class=soft>{escape(each.advice)}.</span></li>"
+        for each in diagnosis.findings
+    )
+    parts = [
+        f"<h2>Why</h2>\n<p>{escape(lead)}</p>",
+        findings and f'<ol class="findings">{findings}</ol>',
+        diagnosis.gap and f'<p class="warn">Not measured: {escape(diagnosis.gap)}.</p>',
+        *(_bar(each) for each in diagnosis.breakdowns if each.mean_ns),
+    ]
+    return "\n".join(filter(None, parts))
+
+
+def _bar(breakdown: Breakdown) -> str:
+    pieces, names, begin = [], [], 0.0
+    for part, ns in breakdown.parts_ns.items():
+        share, name, style = ns / breakdown.mean_ns, escape(PARTS.get(part, part)), f"part-{escape(part)}"
+        pieces.append(
+            f'<rect class="{style}" x="{begin:.2%}" width="{share:.2%}" height="100%">'
+            f"<title>{name}: {duration(ns)}, {share:.0%}</title></rect>"
+        )
+        if share >= _NAMED:
+            names.append(f'<li><i class="swatch {style}"></i>{name} <b>{duration(ns)}</b></li>')
+        begin += share
+    return (
+        f'<figure class="parts"><figcaption><b>{escape(breakdown.operation)}</b> {duration(breakdown.mean_ns)} on '
+        f'average</figcaption><svg aria-hidden="true">{"".join(pieces)}</svg><ul>{"".join(names)}</ul></figure>'
+    )
+
+
+def key_map_section(summary: Summary) -> str:
+    """Requests over key range and time. Neighbours of the same shade are one rectangle."""
+    keys = summary.diagnosis.keys if summary.diagnosis else None
+    most = max((rate for column in keys.rates for rate in column), default=0.0) if keys else 0.0
+    if keys is None or not most or keys.ends_s[-1] <= 0:
+        return ""
+    rows, end_s = len(keys.first_keys), keys.ends_s[-1]
+    paths = [""] * (_SHADES + 1)
+    for (begin, end), column in zip(pairwise((0.0, *keys.ends_s)), keys.rates, strict=True):
+        row = 0
+        for shade, group in groupby(math.ceil(rate / most * _SHADES) for rate in column):
+            height = len([*group])
+            paths[shade] += f"M{begin:g} {row}H{end:g}v{height}H{begin:g}z"
+            row += height
+    cells = "".join(f'<path opacity="{shade / _SHADES:.2f}" d="{path}"/>' for shade, path in enumerate(paths) if shade)
+    step = math.ceil(rows / _LABELS)
+    height = rows * max(_ROW, 22 // step)
+    labels = "".join(
+        f'<text x="0" y="{row * height // rows + 10}">{escape(_short(key))}<title>{escape(key)}</title></text>'
+        for row, key in [*enumerate(keys.first_keys)][::step]
+    )
+    hottest = [f"Region {region} on store {store} got {share:.0%}" for region, store, share in keys.hot_regions[:1]]
+    hottest += [f"the key {key} got {share:.0%}" for key, share in keys.hot_keys[:1] if share * keys.samples >= 10]
+    return (
+        f"<h2>Requests by key range</h2>\n<p class=soft>Each row is a range of keys. The strongest colour is "
+        f"{per_second(most)} requests a second. Of {counted(keys.samples, 'sampled request')}, "
+        f"{escape(', and '.join(hottest))}.</p>\n"
+        f'<figure class="keymap"><svg height="{height}">{labels}</svg>'
+        f'<svg class="cells" height="{height}" viewBox="0 0 {end_s:g} {rows}" preserveAspectRatio="none" role="img" '
+        f'aria-label="Requests over key range and time">{cells}</svg>'
+        f"<figcaption><span>{clock(0)}</span><span>{clock(end_s)}</span></figcaption></figure>"
+    )
+
+
+def _short(key: str) -> str:
+    """The beginning of a key, after the name of its table if that leaves no room."""
+    name = key if len(key) <= 14 else key.partition(":")[2] or key
+    return name if len(name) <= 14 else f"{name[:13]}…"
+
+
+def store_settings(summary: Summary) -> str:
+    """The stores' versions, cores, labels and settings, closed at first."""
+    if summary.diagnosis is None or not summary.diagnosis.stores:
+        return ""
+    rows = [[escape(name), escape(text)] for name, text in overview(summary.diagnosis.stores).items()]
+    listed = table(["Name", "Value"], rows, kind="settings", texts=2)
+    return f"<details><summary>Versions, labels and settings of the stores</summary>\n{listed}</details>"
