@@ -45,6 +45,8 @@ _BUILT_IN: Mapping[str, str] = {
     "python": "ycsbpy.drivers.tikv.tikv_python:TikvPythonDriver",
     "tikv-client": "ycsbpy.drivers.tikv.tikv_client:TikvClientDriver",
 }
+_BASIC = "basic"
+"""What YCSB and go-ycsb call their database for tests."""
 _TIKV_DRIVERS = {"raw": ("native", "tikv-client", "python"), "txn": ("native", "python")}
 """The drivers that ``tikv.driver=auto`` tries, the fastest first. The transactions of tikv-client always need two
 phases, and fail if another one holds a lock for long."""
@@ -71,6 +73,8 @@ def driver_class(name: str) -> type[DriverBase]:
         module, _, attribute = _BUILT_IN[name].partition(":")
         return _checked(name, "ycsbpy", lambda: getattr(importlib.import_module(module), attribute))
     entries = _entry_points().get(name, [])
+    if not entries and name == _BASIC:
+        return driver_class("memory")
     if not entries:
         raise _unknown(name)
     if len(entries) > 1:
@@ -98,8 +102,6 @@ def choose_driver(
     Raises ``UsageError`` for an unknown name, ``DriverError`` if the driver cannot be imported, and
     ``NotSupportedError`` if no TiKV driver supports the properties.
     """
-    if database not in driver_names():
-        raise _unknown(database)
     if database != DATABASE_TIKV:
         return DriverChoice(database, driver_class(database))
     name = config.text("tikv.driver")
