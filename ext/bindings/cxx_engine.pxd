@@ -58,7 +58,11 @@ cdef extern from "engine/plan.hpp" namespace "ycsbpy::engine" nogil:
         bool async_commit
         uint64_t retries
 
+    cdef enum class ReplicaRead(uint8_t):
+        pass
+
     cdef cppclass Plan:
+        ReplicaRead replica_read
         uint32_t threads
         uint32_t clients_per_store
         uint64_t clients
@@ -137,6 +141,16 @@ cdef extern from "engine/messages.hpp" namespace "ycsbpy::engine" nogil:
         string service
         uint64_t failed
 
+    cdef cppclass TimeRow:
+        uint32_t kind
+        string name
+        uint64_t sum
+
+    cdef cppclass SentKey:
+        string key
+        uint64_t region_id
+        uint64_t store_id
+
     cdef cppclass ThreadLoad:
         int64_t lived_ns
         int64_t cpu_ns
@@ -183,6 +197,8 @@ cdef extern from "engine/engine.hpp" namespace "ycsbpy::engine" nogil:
         vector[LostStore] lost_stores() except +
         cppmap[uint64_t, string] addresses() except +
         vector[StoreRow] take_store_counts() except +
+        vector[TimeRow] take_times() except +
+        vector[SentKey] take_keys() except +
         void merge_into(CxxRecorder&) except +
         void merge_inner_into(CxxRecorder&) except +
         string broken()

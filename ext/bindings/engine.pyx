@@ -28,7 +28,10 @@ from cxx_engine cimport (
     LockTicket,
     LostStore,
     Plan,
+    ReplicaRead,
+    SentKey,
     StoreRow,
+    TimeRow,
     Totals,
     Wanted,
     has_tls,
@@ -67,6 +70,7 @@ cdef class Engine:
         bytes column_family not None=b"",
         uint64_t api_version=0,
         uint64_t keyspace_id=0,
+        str replica_read not None="leader",
         uint64_t ttl=0,
         samples=None,
         strict=None,
@@ -99,6 +103,7 @@ cdef class Engine:
         plan.column_family = column_family
         plan.api_version = api_version
         plan.keyspace_id = keyspace_id
+        plan.replica_read = <ReplicaRead> <unsigned char> ("leader", "follower", "mixed").index(replica_read)
         plan.ttl = ttl
         plan.transactions.are_on = transactions is not None
         if transactions is not None:
@@ -265,6 +270,20 @@ cdef class Engine:
         with nogil:
             rows = engine.take_store_counts()
         return [(row.id, <bytes> row.service, row.failed) for row in rows]
+
+    def take_times(self):
+        cdef CxxEngine* engine = self.checked()
+        cdef vector[TimeRow] rows
+        with nogil:
+            rows = engine.take_times()
+        return [(row.kind, row.name.decode(), row.sum) for row in rows]
+
+    def take_keys(self):
+        cdef CxxEngine* engine = self.checked()
+        cdef vector[SentKey] keys
+        with nogil:
+            keys = engine.take_keys()
+        return [(<bytes> one.key, one.region_id, one.store_id) for one in keys]
 
     def merge_into(self, recorder):
         cdef CxxRecorder* into = <CxxRecorder*> PyCapsule_GetPointer(recorder._capsule(), "ycsbpy.Recorder")

@@ -78,6 +78,7 @@ class BatchParts {
         Client& part = self()._clients[number];
         self().make_fresh(part);
         part.owner = index;
+        part.times = {owner.times.kind};
         part.op.kind = owner.op.kind;
         part.op.number = owner.op.number;
         part.deadline_ns = owner.deadline_ns;
@@ -172,6 +173,8 @@ class BatchParts {
         Batch& batch = *owner.batch;
         batch.settle(part.rows, outcome, error, detail);
         batch.uncertain = batch.uncertain || part.uncertain;
+        self()._times.end_delay(part.times, now);
+        owner.sent_ns = now;
         part.wait = Wait::nothing;
         ++part.turn;
         _free_parts.push_back(index);

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "engine/time_sums.hpp"
 #include "generators/operation.hpp"
 
 namespace ycsbpy::engine {
@@ -72,6 +73,7 @@ struct Client {
     bool uncertain = false;       ///< an earlier attempt of this write may have been applied
     std::string_view last_error;  ///< a string literal
     std::string last_detail;
+    TimeAccount times;
 
     [[nodiscard]] bool is_part() const noexcept { return owner != kNoClient; }
     [[nodiscard]] bool writes() const noexcept {

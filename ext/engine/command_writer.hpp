@@ -66,7 +66,7 @@ class CommandWriter {
     /// Write the new value of a client's row to `place_for(size)`.
     template <class PlaceFor>
     void write_value(const Client& client, PlaceFor&& place_for) const {
-        if (client.op.kind == OpKind::insert) {
+        if (_source.spec().writes_blindly(client.op.kind)) {
             write_row(client.op, client.key, place_for(OperationSource::row_size(client.op)));
             return;
         }
@@ -79,7 +79,7 @@ class CommandWriter {
     template <class Write>
     void write_values(const Client& part, const Batch& batch, Write&& write) const {
         const auto row = [&](std::size_t i) -> const BatchRow& { return batch.rows[part.rows[i]]; };
-        if (part.op.kind == OpKind::insert) {
+        if (_source.spec().writes_blindly(part.op.kind)) {
             write([&](std::size_t i) { return OperationSource::row_size(row(i).op); },
                   [&](std::size_t i, char* place) { return write_row(row(i).op, row(i).key, place); });
             return;

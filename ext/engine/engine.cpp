@@ -276,6 +276,18 @@ std::vector<StoreRow> Engine::take_store_counts() {
     return all.rows();
 }
 
+std::vector<TimeRow> Engine::take_times() {
+    std::vector<TimeRow> rows;
+    _parts->for_each([&](Worker& one) { one.times().move_to(rows); });
+    return rows;
+}
+
+std::vector<SentKey> Engine::take_keys() {
+    KeySample all(static_cast<std::uint64_t>(loop::now_ns()));
+    _parts->for_each([&](Worker& one) { one.key_sample().move_to(all); });
+    return all.take();
+}
+
 void Engine::merge_into(Recorder& recorder) {
     _parts->move_into(recorder, _parts->shared.plan.kinds(),
                       [](Worker& worker) -> Recorder& { return worker.recorder(); });

@@ -96,6 +96,12 @@ class Engine {
     /// What each store answered since the last call.
     [[nodiscard]] std::vector<StoreRow> take_store_counts();
 
+    /// Where the time went since the last call. Rows with the same kind and name must be added.
+    [[nodiscard]] std::vector<TimeRow> take_times();
+
+    /// A uniform sample of the requests since the last call.
+    [[nodiscard]] std::vector<SentKey> take_keys();
+
     /// Move everything recorded since the last call into `recorder`, which must have at least the plan's kinds.
     void merge_into(Recorder& recorder);
 

@@ -27,6 +27,9 @@ inline constexpr std::uint64_t kNoCount = std::numeric_limits<std::uint64_t>::ma
 /// One number for each kind of operation.
 using KindNumbers = std::array<std::uint8_t, kOpKinds>;
 
+/// Which replicas are asked to read.
+enum class ReplicaRead : std::uint8_t { leader = 0, follower = 1, mixed = 2 };
+
 /// How operations use transactions.
 struct TransactionOptions {
     bool are_on = false;  ///< each operation or batch is one transaction; otherwise, the raw commands are used
@@ -61,6 +64,7 @@ struct Plan {
     std::uint64_t keyspace_id = 0;
     std::uint64_t ttl = 0;  ///< seconds
     TransactionOptions transactions;
+    ReplicaRead replica_read = ReplicaRead::leader;
     std::uint64_t batch_size = 1;               ///< rows per operation; `count` counts rows
     KindNumbers recorded_as{0, 1, 2, 3, 4, 5};  ///< the kind under which each kind is recorded
 

@@ -65,9 +65,23 @@ class RequestQueue {
     /// Whether the client still waits for this request to be sent. Its operation may have timed out.
     [[nodiscard]] bool is_current(const Queued& queued) { return self()._clients[queued.client].turn == queued.turn; }
 
+    /// The first attempt of a read may go to a follower. All others go to the leader.
+    [[nodiscard]] const tikv::CachedRegion& replica_for(const Client& client, const tikv::CachedRegion& region) {
+        if (client.attempts != 0 || (client.stage != Stage::read && client.stage != Stage::scan)) {
+            return region;
+        }
+        return self()._followers.choose(region, self()._chance.next(), [this](std::uint64_t store_id) {
+            const std::string* const address = self()._regions.address(store_id);
+            return address != nullptr && !self().stores().is_unreachable(store_id, *address);
+        });
+    }
+
     /// Send a request to the leader of its Region. If the leader is unknown, ask PD first.
     void send(std::uint32_t index, std::string_view key, const tikv::CachedRegion* region) {
         Client& client = self()._clients[index];
+        if (region != nullptr && region->replicas != 0) [[unlikely]] {
+            region = &replica_for(client, *region);
+        }
         const std::string* const address = region == nullptr ? nullptr : self()._regions.address(region->store_id);
         if (address == nullptr) {
             client.wait = Wait::region;
@@ -95,6 +109,7 @@ class RequestQueue {
         client.connection = self()._links.connection_to(client.store_id, *address);
         ++client.attempts;
         ++self()._requests;
+        self()._key_sample.sent(key, *region);
         client.wait = Wait::answer;
         ++client.turn;
         http2::Buffer& commands =

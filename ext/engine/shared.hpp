@@ -94,7 +94,7 @@ struct Shared {
           operations(plan.operations()),
           tls(plan.tls.ca.empty() ? nullptr : std::make_unique<const loop::TlsContext>(plan.tls)),
           regions(static_cast<std::uint64_t>(plan.timeout_ns / 1'000'000), plan.api_version, plan.keyspace_id,
-                  plan.transactions.are_on),
+                  plan.transactions.are_on, plan.replica_read != ReplicaRead::leader),
           inboxes(plan.threads) {}
 
     Plan plan;  ///< constant while threads run

@@ -23,6 +23,7 @@
 #include "engine/connections.hpp"
 #include "engine/data_checks.hpp"
 #include "engine/error_counts.hpp"
+#include "engine/key_sample.hpp"
 #include "engine/messages.hpp"
 #include "engine/pacer.hpp"
 #include "engine/region_search.hpp"
@@ -39,6 +40,7 @@
 #include "loop/thread_clock.hpp"
 #include "recording/recorder.hpp"
 #include "tikv/backoff.hpp"
+#include "tikv/follower_reads.hpp"
 #include "tikv/region_map.hpp"
 #include "tikv/verdict.hpp"
 
@@ -136,6 +138,8 @@ class Worker : private BatchParts<Worker>,
     /// Recorder for the reads and updates inside read-modify-writes.
     [[nodiscard]] Recorder& inner() noexcept { return _inner; }
     [[nodiscard]] StoreCounts& store_counts() noexcept { return _store_counts; }
+    [[nodiscard]] TimeSums& times() noexcept { return _times; }
+    [[nodiscard]] KeySample& key_sample() noexcept { return _key_sample; }
     [[nodiscard]] const ErrorCounts& errors() const noexcept { return _errors; }
     [[nodiscard]] const AttemptCounts& attempts() const noexcept { return _attempts; }
     /// Number of commands given to connections. An operation may need several.
@@ -163,6 +167,7 @@ class Worker : private BatchParts<Worker>,
     void answered(std::uint32_t index, const kvproto::Answer& answer, std::int64_t now) {
         Client& client = _clients[index];
         const std::int64_t sent_ns = std::exchange(client.sent_ns, now);  // the next request is usually sent at once
+        _times.answered(client.times, answer, sent_ns, now);
         if (answer.command == 0) {
             attempt_failed(client, index, "not_supported", "the store does not know this command",
                            {tikv::Proof::attempt_dead, tikv::Next::give_up}, now);
@@ -182,6 +187,7 @@ class Worker : private BatchParts<Worker>,
 
     void timestamp_arrived(std::uint32_t index, std::uint64_t turn, std::uint64_t timestamp, std::int64_t now) {
         if (Client& client = _clients[index]; client.turn == turn) {
+            _times.waited_for_timestamp(client.times, client.sent_ns, now);
             continue_with(client, index, timestamp, now);
         }
     }
@@ -354,8 +360,13 @@ class Worker : private BatchParts<Worker>,
         explain_wait(client);
         const bool in_flight = client.wait == Wait::answer;
         if (in_flight) {
-            _store_counts.failed(client.store_id);
+            _store_counts.failed(client.store_id, now - client.sent_ns);
             ask_again(whole_key(client));  // the Region may have a new leader
+        }
+        if (client.wait == Wait::timestamp) {
+            _times.waited_for_timestamp(client.times, client.sent_ns, now);
+        } else if (client.times.delayed_ns == 0) {
+            _times.failed(client.times, client.sent_ns);
         }
         abandon_attempt(client);
         const std::string_view name = in_flight || client.last_error.empty() ? "timeout" : client.last_error;
@@ -424,6 +435,7 @@ class Worker : private BatchParts<Worker>,
             return;
         }
         ++_begun;
+        client.times = {_plan.recorded_as[static_cast<std::size_t>(client.op.kind)]};
         client.start_ns = client.sent_ns = now;
         if (_plan.paced) {
             _worst_lag_ns = std::max(_worst_lag_ns, now - client.intended_ns);
@@ -451,7 +463,7 @@ class Worker : private BatchParts<Worker>,
         issue(index);
     }
 
-    static void make_fresh(Client& client) {
+    void make_fresh(Client& client) const {
         client.stage = first_stage(client.op.kind);
         client.uncertain = false;
         client.read_ns = 0;
@@ -461,10 +473,10 @@ class Worker : private BatchParts<Worker>,
         client.last_detail.clear();
     }
 
-    [[nodiscard]] static Stage first_stage(OpKind kind) noexcept {
+    [[nodiscard]] Stage first_stage(OpKind kind) const noexcept {
         static constexpr Stage kFirst[kOpKinds] = {Stage::read, Stage::read_for_update, Stage::write, Stage::scan,
                                                    Stage::read, Stage::remove};
-        return kFirst[static_cast<std::size_t>(kind)];
+        return _source.spec().writes_blindly(kind) ? Stage::write : kFirst[static_cast<std::size_t>(kind)];
     }
 
     void never_begun(Client& client) {
@@ -513,8 +525,9 @@ class Worker : private BatchParts<Worker>,
                         tikv::Verdict verdict, std::int64_t now, std::uint64_t named_ms = 0) {
         _attempts.add(name);
         if (client.wait != Wait::region) {  // otherwise PD does not know the store
-            _store_counts.failed(client.store_id);
+            _store_counts.failed(client.store_id, client.wait == Wait::answer ? now - client.sent_ns : 0);
         }
+        _times.failed(client.times, client.sent_ns);
         client.last_error = name;
         client.last_detail = detail;
         if (client.writes() && verdict.proof == tikv::Proof::nothing) {
@@ -571,6 +584,7 @@ class Worker : private BatchParts<Worker>,
         if (_plan.transactions.are_on && !is_over(client, index, outcome, error, detail, now)) {
             return;
         }
+        _times.end_delay(client.times, now);
         const std::uint8_t kind = _plan.recorded_as[static_cast<std::size_t>(client.op.kind)];
         _recorder.record(kind, static_cast<std::size_t>(outcome), client.intended_ns, client.start_ns, now);
         if (client.op.kind == OpKind::read_modify_write && client.batch == nullptr) {
@@ -625,6 +639,9 @@ class Worker : private BatchParts<Worker>,
     bool _told_stop = false;
     bool _told_forced = false;
     StoreCounts _store_counts;
+    TimeSums _times;
+    KeySample _key_sample{_number};
+    tikv::FollowerReads _followers{_shared.regions, _plan.replica_read == ReplicaRead::mixed};
     ErrorCounts _errors;
     AttemptCounts _attempts;
     std::uint64_t _requests = 0;

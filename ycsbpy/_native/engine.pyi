@@ -72,6 +72,7 @@ class Engine:
         column_family: bytes = b"",
         api_version: int = 0,
         keyspace_id: int = 0,
+        replica_read: str = "leader",
         ttl: int = 0,
         samples: SampleQueue | None = None,
         samples_inner: bool = False,
@@ -166,6 +167,13 @@ class Engine:
     def take_store_counts(self) -> list[tuple[int, bytes, int]]:
         """What each store answered since the last call: its id, the service times of successful requests as packed
         ``CoarseCounts``, and the number of failed requests."""
+
+    def take_times(self) -> list[tuple[int, str, int]]:
+        """Where the time went since the last call: kind of operation, name and sum (``ext/engine/time_sums.hpp``).
+        Rows with the same kind and name must be added."""
+
+    def take_keys(self) -> list[tuple[bytes, int, int]]:
+        """A uniform sample of at most 256 requests since the last call: first key, Region and store."""
 
     def merge_into(self, recorder: Recorder) -> None:
         """Move everything recorded since the last call into a recorder. Raises ``ValueError`` if the recorder does not
