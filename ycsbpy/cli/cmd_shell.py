@@ -14,6 +14,7 @@ from ycsbpy.cli.shell.database import Database
 from ycsbpy.cli.shell.prompt import prompt_lines
 from ycsbpy.cli.shell.shell import Shell
 from ycsbpy.commands.existing_table import described
+from ycsbpy.config.input_files import MIB, numbered_lines
 from ycsbpy.drivers.rowcodec import field_names
 from ycsbpy.errors import Interrupted, YcsbpyError
 
@@ -21,6 +22,8 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
 __all__ = ["shell"]
+
+_LONGEST_LINE = 64 * MIB
 
 
 @click.command()
@@ -74,9 +77,7 @@ def _numbered(commands: tuple[str, ...]) -> Iterator[tuple[str, str]]:
     if commands:
         yield from (("-c", line) for line in commands)
         return
-    if isinstance(sys.stdin, io.TextIOWrapper):
-        sys.stdin.reconfigure(errors="surrogateescape")
-    for number, line in enumerate(sys.stdin, 1):
+    for number, line in numbered_lines("-", _LONGEST_LINE):
         yield f"line {number}", line
 
 
