@@ -19,7 +19,7 @@ from ycsbpy.commands.plans import phase_plans
 from ycsbpy.commands.prepare_table import check_inserts_of_shard, prepare_table
 from ycsbpy.commands.running_job import RunningJob, not_written
 from ycsbpy.commands.watchers import watched, with_metrics
-from ycsbpy.measure.progress import Observer, Silent
+from ycsbpy.measure.progress import Observer, Observers, Silent
 from ycsbpy.report.recording import check_outputs
 from ycsbpy.runner.common_start import CommonStart, start_text
 from ycsbpy.runner.stop import StopSignal
@@ -66,7 +66,8 @@ async def perform_async(
     """Do a job on the running event loop. Signals are not handled here: stop the job by ``stop`` or by cancelling it.
     With ``start``, its phases begin together with those of other load generators, and their client shows the
     progress."""
-    running = RunningJob(job, observer or Silent(), say, stop or StopSignal(), start or _own_start(job))
+    observers = Observers(observer or Silent(), job.journal)
+    running = RunningJob(job, observers, say, stop or StopSignal(), start or _own_start(job))
     choice, tikv = chosen_for(job)
     check_outputs(job.outputs)
     async with (

@@ -5,9 +5,9 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ycsbpy.commands.saving import saved
-from ycsbpy.report.document import check_writable, write_document
-from ycsbpy.report.page.run_report import write_page
+from ycsbpy.commands.journal import Journal
+from ycsbpy.commands.saving import saved_reports
+from ycsbpy.report.document import check_writable
 
 if TYPE_CHECKING:
     from ycsbpy.commands.baseline import Baseline
@@ -21,6 +21,7 @@ def with_reports(job: Job, json_file: str = "", html_file: str = "", baseline: B
     """Return the job with what ``concluded`` has to do. Raises ``UsageError`` if a file cannot be written."""
     for file in filter(None, (json_file, html_file)):
         check_writable(file)
+    job = replace(job, journal=Journal(json_file or html_file))
     return replace(job, json_file=json_file, html_file=html_file, baseline=baseline)
 
 
@@ -30,7 +31,4 @@ def concluded(job: Job, document: Document) -> tuple[Document, list[str]]:
     comparison: list[str] = []
     if job.baseline is not None:
         document, comparison = job.baseline.compare(document)
-    for file, write in ((job.json_file, write_document), (job.html_file, write_page)):
-        if file:
-            document = saved(document, file, write)
-    return document, comparison
+    return saved_reports(job, document), comparison

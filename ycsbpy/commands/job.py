@@ -8,6 +8,7 @@ from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any
 
+from ycsbpy.commands.journal import Journal
 from ycsbpy.config.outputs import OutputSettings
 from ycsbpy.config.settings import Command, RunSettings
 from ycsbpy.history.recorder import check_history_settings
@@ -64,6 +65,7 @@ class Job:
     measure: Callable[..., Coroutine[Any, Any, Summary]] = run_phase
     json_file: str = ""
     html_file: str = ""
+    journal: Journal = field(default_factory=Journal)
     baseline: Baseline | None = None
     has_own_workload: bool = False
     """Whether the workload was passed as an object, so that the configuration may not describe it."""

@@ -46,15 +46,16 @@ async def run_phases(
             client = driver if files.history is None else files.history.recorded(driver)
             keeper = None if is_new else await _keeper(running, workload, driver)
             observer = running.observer if keeper is None else Observers(running.observer, keeper)
+            sinks = job.journal.following(files.sinks, measured, running.document(), running.say)
             summary = await job.measure(
-                measured, workload, client, clock, stop=stop, observer=observer, sinks=files.sinks, start=running.start
+                measured, workload, client, clock, stop=stop, observer=observer, sinks=sinks, start=running.start
             )
             running.phases.append(summary)
             running.ran = True
             if keeper is not None:
                 await keeper.end(summary)
             await _finish_files(running, files, summary)
-    if job.outputs.write_log and isinstance(workload, CoreWorkload):
+    if job.outputs.write_log and running.phases and isinstance(workload, CoreWorkload):
         running.problems += map(not_written, save_log(workload, job.outputs.write_log, began_ns))
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
+from ycsbpy.config.masking import safe_text
 from ycsbpy.errors import (
     Interrupted,
     RunError,
@@ -51,7 +52,7 @@ class RunningJob:
     def warn(self, line: str) -> None:
         """Show a warning now, and keep it for the report."""
         self.warnings.append(line)
-        self.say(f"warning: {line}")
+        self.say(f"warning: {safe_text(line)}")
 
     def document(self) -> Document:
         """The document with the results so far."""
