@@ -139,7 +139,8 @@ def _stopped(plan: PhasePlan, summary: Summary, seen: Sequence[Problem]) -> Prob
         return Problem("Gave up", text, RunError.exit_code)
     if summary.stopped_by and plan.phase == Phase.LOAD:
         records = "records" if plan.batch == 1 else "batches of records"
-        text = f"{ended.ok:,} of {ended.planned:,} {records} were loaded before the time limit (maxexecutiontime)"
+        why = "the time limit (maxexecutiontime)" if summary.stopped_by == "time limit" else "the load was stopped"
+        text = f"{ended.ok:,} of {ended.planned:,} {records} were loaded before {why}"
         return Problem("Load incomplete", text, RunError.exit_code)
     return None
 
