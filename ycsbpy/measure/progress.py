@@ -37,6 +37,8 @@ class Progress:
     events: tuple[ClusterEvent, ...] = ()
     """The latest events in the cluster, the newest last."""
     batch: int = 1
+    keys: tuple[tuple[bytes, int, int], ...] = ()
+    """A uniform sample of the window's requests, each with its first key, Region and store."""
     error_counts: tuple[ErrorCount, ...] = ()
 
 
