@@ -115,7 +115,7 @@ def test_intervals_are_printed_as_they_end() -> None:
         (["load", "memory", "-P", "workloadaa"], 2, 'did you mean "workloada"?'),
         (["load", "memory", "-p", "recordcont=5"], 2, 'did you mean "recordcount"?'),
         (["load", "memory", "-p", "recordcount=1e3"], 2, "write 1000"),
-        (["run", "memory", "-P", "workloada", "--target", "-1"], 2, "target"),
+        (["run", "memory", "-P", "workloada", "--target", "-0.5"], 2, "target"),
         (["run", "memory", "-P", "workloada", "--threads", "0"], 2, "threadcount"),
         (["load", "memery", "-P", "workloada"], 2, 'did you mean "memory"?'),
         (["load", "memory", "-P", "workloada", "--json", "/no/such/folder/x.json"], 2, "/no/such/folder/x.json"),

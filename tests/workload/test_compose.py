@@ -112,7 +112,7 @@ def test_key_names_and_rows() -> None:
 @pytest.mark.parametrize(
     ("made", "name"),
     [
-        (lambda: parts.compose(mix=parts.Mix(read=2)), "readproportion"),
+        (lambda: parts.compose(mix=parts.Mix(read=-2)), "readproportion"),
         (lambda: parts.compose(mix=parts.Mix(read=1), names=parts.KeyNames(order="sorted")), "insertorder"),
         (lambda: parts.compose(mix=parts.Mix(read=1), fields=parts.Fields(0)), "fieldcount"),
         (lambda: parts.UniformLength(9, 3).draw(1, 1).__next__(), "fieldlength"),

@@ -10,13 +10,14 @@ from click.testing import CliRunner
 from phasekit import MS, OK, go
 
 from ycsbpy.cli.app import app
+from ycsbpy.commands.replay import replay_job
 from ycsbpy.config import make_config
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.runner.recorded_times import RecordedTimes
 from ycsbpy.testing import VirtualClock
 from ycsbpy.workload.core import CoreWorkload
-from ycsbpy.workload.trace import TraceWorkload, traced
+from ycsbpy.workload.trace import traced
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -33,15 +34,16 @@ def test_a_trace_contains_what_a_run_sends(tmp_path: Path) -> None:
     workload, same = (CoreWorkload.from_config(make_config(MIX), seed=5) for _ in range(2))
     file = tmp_path / "run.trace"
     file.write_text("\n".join(traced(same, Phase.RUN, 20, 200)))
-    replayed = TraceWorkload(file, "usertable")
-    assert len(replayed) == 200
+    with replay_job(file, "memory", make_config()) as job:
+        assert job.settings.operations == 200
+        replayed = [job.workload.draw(Phase.RUN, number) for number in range(200)]
     for number in range(220):
         drawn = workload.draw(Phase.RUN, number)
         if drawn.kind == OpKind.INSERT:
             workload.source.acknowledge(drawn.key_number, ok=True)
         if number < 20:
             continue
-        again = replayed.draw(Phase.RUN, number - 20)
+        again = replayed[number - 20]
         assert (again.kind, again.key, again.values) == (drawn.kind, drawn.key, drawn.values)
         assert drawn.kind != OpKind.SCAN or again.scan_length == drawn.scan_length
 
@@ -131,7 +133,6 @@ def test_a_trace_has_the_speed_of_its_run_or_another_one(tmp_path: Path) -> None
     [
         *("", "x", "[]", '{"kind": "read"}', '{"kind": "x", "key": ""}', '{"kind": "update", "key": ""}'),
         '{"kind": "read", "key": "", "at": "soon"}',
-        '{"kind": "read", "key": "", "at": 2}\n{"kind": "read", "key": "", "at": 1}',
         '{"kind": "read", "key": "", "at": 2}\n{"kind": "read", "key": ""}',
     ],
 )

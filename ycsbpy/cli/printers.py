@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 import click
 
 from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.config.masking import safe_text
 from ycsbpy.config.values import Latency
 from ycsbpy.report.capacity_curve import capacity_lines
 from ycsbpy.report.details import details, notes
@@ -62,6 +63,7 @@ class Printer(ABC):
     def notify(self, text: str) -> None:
         """Print a message to standard error."""
         self._told.add(text.removeprefix(_WARNING))
+        text = safe_text(text)
         if self._line is not None:
             self._line.print(text)
         else:

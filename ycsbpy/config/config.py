@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Self
 from ycsbpy.config import go_ycsb
 from ycsbpy.config.expansion import expanded, references
 from ycsbpy.config.input_files import file_name
-from ycsbpy.config.masking import MASK, is_secret, masked
+from ycsbpy.config.masking import MASK, is_secret, masked, remember
 from ycsbpy.config.properties import MAX_COUNT, PROPERTY_TABLE, find_property
 from ycsbpy.config.propsfile import read_properties
 from ycsbpy.config.shipped_workloads import shipped_workload, shipped_workloads
@@ -388,6 +388,8 @@ def _build(written: Sequence[_Written], notes: list[str], *, lenient: bool, extr
     variables = {name.lower() for item in written for name in references(item.text)}
     foreign = go_ycsb.OTHER_DATABASES - {name.partition(".")[0] for name in in_lower_case}
     secrets = {name for name, entry in in_lower_case.items() if entry.secret}
+    for item in written:
+        remember(item.name, item.text, secret=item.name.lower() in secrets)
     for name, item in last.items():
         entry = find_property(printable(name), in_lower_case)
         if entry is None:
@@ -401,6 +403,7 @@ def _build(written: Sequence[_Written], notes: list[str], *, lenient: bool, extr
             final, used = _expanded(item, last)
             if any(is_secret(one) or one.lower() in secrets for one in used):
                 entry = table[entry.name] = dataclasses.replace(entry, secret=True)
+            remember(item.name, final.text, secret=entry.secret)
             unset = [printable(one) for one, is_set in used.items() if not is_set]
             notes += [f"{item.where}: {item.name}: ${{{one}}} is not set, so it is empty" for one in unset]
             settings[item.name if entry.name.endswith(".*") else entry.name] = _setting(entry, final, notes)
@@ -441,7 +444,7 @@ def _with_implied_records(config: Config) -> Config:
 
 def _with_note_on_shipped(config: Config) -> Config:
     """Tell users of go-ycsb's keys or lines if a shipped workload differs from go-ycsb's file of that name."""
-    if "go-ycsb" not in (config.value("profile"), config.non_default().get("outputprofile")):
+    if "go-ycsb" not in (config.value("profile"), config.value("outputprofile")):
         return config
     for workload, values in go_ycsb.WORKLOAD_VALUES.items():
         if names := [name for name in values if config.origin(name).startswith(f"{_SHIPPED}{workload}:")]:

@@ -21,7 +21,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Generator, Iterator
     from os import PathLike
 
 __all__ = ["MAX_NESTING", "MIB", "file_name", "numbered_lines", "parse_json", "read_json", "read_text"]
@@ -72,7 +72,7 @@ def read_text(path: str | PathLike[str], limit: int, shown: str = "") -> str:
     return "".join(blocks).removeprefix(_MARK)
 
 
-def numbered_lines(path: str | PathLike[str], longest: int) -> Iterator[tuple[int, str]]:
+def numbered_lines(path: str | PathLike[str], longest: int) -> Generator[tuple[int, str], None, None]:
     """The lines of a file that are not blank, each with its number and, if it has one, its newline. Only one line is in
     memory. Raises ``UsageError``, also for a line of more than ``longest`` characters."""
     shown, number = file_name(path), 0

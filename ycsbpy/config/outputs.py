@@ -65,7 +65,7 @@ class OutputSettings:
         return cls(
             style=style,
             exporter=exporter,
-            as_go_ycsb=(config.non_default().get("outputprofile") or config.text("profile")) == "go-ycsb",
+            as_go_ycsb=(config.value("outputprofile") or config.text("profile")) == "go-ycsb",
             percentiles=_percentiles(config, _EXPORTED if exporter != "none" else _SHOWN),
             tables_file=tables_file,
             raw=raw,

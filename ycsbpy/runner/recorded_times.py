@@ -11,6 +11,8 @@ from ycsbpy.clock import NS_PER_SECOND
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from ycsbpy.workload.trace_store import Rows
+
 __all__ = ["RecordedTimes"]
 
 
@@ -23,25 +25,31 @@ class RecordedTimes:
 
     end_ns = NEVER_NS
 
-    def __init__(self, seconds: Sequence[float], speed: float = 1.0) -> None:
-        self._due = [round((at - seconds[0]) / speed * NS_PER_SECOND) for at in seconds]
-        pause = max(1, self._due[-1] // (len(seconds) - 1))
-        self._length = self._due[-1] + pause  # the first operation follows the last one after an average pause
+    def __init__(self, seconds: Sequence[float] | Rows, speed: float = 1.0) -> None:
+        self._seconds, self._count = seconds, len(seconds)
+        self._first: float = seconds[0]
+        self._scale = NS_PER_SECOND / speed
+        last = self._offset_ns(seconds[self._count - 1])
+        pause = max(1, last // (self._count - 1))
+        self._length = last + pause  # the first operation follows the last one after an average pause
+
+    def _offset_ns(self, at: float) -> int:
+        return round((at - self._first) * self._scale)
 
     @property
     def rate(self) -> float:
         """The average number of operations per second."""
-        return len(self._due) * NS_PER_SECOND / self._length
+        return self._count * NS_PER_SECOND / self._length
 
     def due_ns(self, number: int) -> int:
         """When an operation is due."""
-        turns, place = divmod(number, len(self._due))
-        return turns * self._length + self._due[place]
+        turns, place = divmod(number, self._count)
+        return turns * self._length + self._offset_ns(self._seconds[place])
 
     def due_before(self, offset_ns: int) -> int:
         """The number of operations that are due before a moment."""
         turns, rest = divmod(max(0, offset_ns), self._length)
-        return turns * len(self._due) + bisect_left(self._due, rest)
+        return turns * self._count + bisect_left(self._seconds, rest, key=self._offset_ns)
 
     def gap_before(self, number: int) -> int:
         """The time between an operation and the one before it."""

@@ -1,108 +1,104 @@
-"""Traces: the operations of a workload as lines of JSON, written without a database and run again later.
-
-A line may say when its operation was due: ``at``, in seconds since any moment. Then the trace has a speed.
-"""
+"""Traces: the operations of a workload, written without a database and run again later."""
 
 from __future__ import annotations
 
-import json
-import math
-from itertools import pairwise
-from typing import TYPE_CHECKING, Any
+import random
+from typing import TYPE_CHECKING
 
-from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.drivers.rowcodec import field_names
 from ycsbpy.errors import UsageError
 from ycsbpy.ops import Operation, OpKind, Phase
 from ycsbpy.workload.base import Workload
+from ycsbpy.workload.key_order import KeyOrder
+from ycsbpy.workload.trace_formats.own import line_of
+from ycsbpy.workload.trace_formats.request import unpacked
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
-    from pathlib import Path
 
+    from ycsbpy.config import Config
     from ycsbpy.workload.core import CoreWorkload
+    from ycsbpy.workload.trace_store import Rows, TraceStore
 
 __all__ = ["TraceWorkload", "traced"]
 
-_KINDS = {kind.name.lower(): kind for kind in list(OpKind)[:6]}
+_MOST_SKIPPED = 100_000_000
+_SAY_EVERY = 5_000_000
+_WRITES = frozenset((OpKind.UPDATE, OpKind.INSERT, OpKind.READ_MODIFY_WRITE))
+_NOISE_BYTES = 2**22
+_STRIDE = 2_592_223  # odd, and near the golden section of the noise, so that neighbours share no bytes
 
 
 def traced(
-    workload: CoreWorkload, phase: Phase, first: int, count: int, due_ns: Callable[[int], int] | None = None
+    workload: CoreWorkload,
+    phase: Phase,
+    first: int,
+    count: int,
+    due_ns: Callable[[int], int] | None = None,
+    say: Callable[[str], None] = lambda _: None,
 ) -> Iterator[str]:
     """Return operations ``first`` to ``first + count - 1`` of a phase, one line each. ``due_ns`` says when an operation
     is due, if the phase has a schedule.
 
     Inserts get their keys in order. So if the workload inserts records, all earlier operations are drawn too, and the
-    workload cannot be used again.
+    workload cannot be used again. Raises ``UsageError`` if that would take minutes.
     """
     source = workload.source
     inserts = phase != Phase.LOAD and workload.settings.proportions[OpKind.INSERT] > 0
+    if inserts and first > _MOST_SKIPPED:
+        raise UsageError(f"--from: the limit is {_MOST_SKIPPED}, because the keys depend on all earlier inserts")
     for number in range(0 if inserts else first, first + count):
         operation = source.draw(phase, number)
         if inserts and operation.kind == OpKind.INSERT:
             source.acknowledge(operation.key_number, ok=True)
         if number >= first:
-            yield _line(operation, None if due_ns is None else due_ns(number))
-
-
-def _line(operation: Operation, due_ns: int | None) -> str:
-    line: dict[str, Any] = {"number": operation.number, "kind": OpKind(operation.kind).name.lower()}
-    if due_ns is not None:
-        line["at"] = due_ns / NS_PER_SECOND
-    line["key"] = operation.key.decode("latin-1")
-    if operation.fields is not None:
-        line["fields"] = list(operation.fields)
-    if operation.kind == OpKind.SCAN:
-        line["scan_length"] = operation.scan_length
-    if operation.values is not None:
-        line["values"] = {name: value.decode("latin-1") for name, value in operation.values.items()}
-    return json.dumps(line)
+            yield line_of(operation, None if due_ns is None else due_ns(number))
+        elif number and not number % _SAY_EVERY:
+            say(f"{number:,} of {first:,} earlier operations drawn …")
 
 
 class TraceWorkload(Workload):
-    """Repeats the operations of a trace. After the last one, it begins again."""
+    """Repeats the operations of a trace. After the last one, it begins again. Where the trace has only the size of a
+    value, the first field gets so many random bytes."""
 
-    def __init__(self, path: Path, table: str) -> None:
-        """Raises ``UsageError`` if the file cannot be read or is not a trace."""
-        self.table = table
-        self._path = path
-        try:
-            self._lines = [line for line in path.read_bytes().splitlines() if line.strip()]
-        except OSError as error:
-            raise UsageError(f"{path}: cannot be read: {error.strerror}") from error
-        if not self._lines:
-            raise UsageError(f"{path}: contains no operations")
-        times = [self._parsed(place)[1] for place in range(len(self._lines))]
-        self.times = [at for at in times if at is not None]
-        """When each operation was due, in seconds; empty if the trace does not say it."""
-        if self.times and len(self.times) != len(times):
-            raise UsageError(f"{path}: only some operations have a time (at)")
-        if any(later < earlier for earlier, later in pairwise(self.times)):
-            raise UsageError(f"{path}: the operations are not in the order of their times (at)")
+    key_order: KeyOrder
 
-    def __len__(self) -> int:
-        return len(self._lines)
+    def __init__(self, store: TraceStore, config: Config, *, with_ttls: bool = False) -> None:
+        self.table = config.text("table")
+        self.key_order = KeyOrder()
+        self._store, self._operations, self._count = store, store.operations(), store.count
+        self._fields, self._field_length = field_names(config), config.integer("fieldlength")
+        self._with_ttls = with_ttls
+        self._noise = random.Random(0).randbytes(_NOISE_BYTES + max(store.largest, self._field_length))  # noqa: S311
+        self._needed: Rows | list[tuple[bytes, int | None]] = []
+        self._load_bytes = 0
+
+    def plan_preload(self, *, keep_misses: bool) -> int:
+        """Let a load write the records that the trace expects to exist. Return their number."""
+        self._needed, size, without_size = self._store.needed_keys(keep_misses=keep_misses)
+        self._load_bytes = size + without_size * len(self._fields) * self._field_length
+        return len(self._needed)
+
+    def load_bytes(self) -> int:
+        return self._load_bytes
 
     def draw(self, phase: Phase, number: int) -> Operation:
-        return self._parsed(number % len(self._lines), number)[0]
+        if phase is Phase.LOAD:
+            key, size = self._needed[number]
+            return Operation(number, OpKind.INSERT, key, values=self._values(number, size))
+        kind, key, size, ttl, details = self._operations[number % self._count]
+        fields, values, length = (None, None, 1) if details is None else unpacked(details)
+        if values is None and kind in _WRITES:
+            values = self._values(number, size)
+        # The records of a trace have no numbers, so that member carries the TTL to ``own_calls``.
+        return Operation(number, kind, key, key_number=ttl, fields=fields, values=values, scan_length=length)
 
-    def _parsed(self, place: int, number: int = 0) -> tuple[Operation, float | None]:
-        try:
-            line = json.loads(self._lines[place])
-            kind, values = _KINDS[line["kind"]], line.get("values")
-            if (values is None) != (kind in (OpKind.READ, OpKind.SCAN, OpKind.DELETE)):
-                raise ValueError("values are only for writes")
-            at = None if line.get("at") is None else float(line["at"])
-            if at is not None and not math.isfinite(at):
-                raise ValueError("at is not a time")
-            operation = Operation(
-                number,
-                kind,
-                line["key"].encode("latin-1"),
-                fields=line.get("fields"),
-                values=None if values is None else {name: text.encode("latin-1") for name, text in values.items()},
-                scan_length=int(line.get("scan_length", 1)),
-            )
-            return operation, at
-        except (ValueError, KeyError, TypeError, AttributeError) as error:
-            raise UsageError(f"{self._path}:{place + 1}: not an operation: {type(error).__name__}: {error}") from None
+    def _values(self, number: int, size: int | None) -> dict[str, bytes]:
+        if size is not None:
+            return {self._fields[0]: self._value(number, size)}
+        first = number * len(self._fields)
+        return {name: self._value(place, self._field_length) for place, name in enumerate(self._fields, first)}
+
+    def _value(self, number: int, size: int) -> bytes:
+        start = number * _STRIDE % _NOISE_BYTES
+        return self._noise[start : start + size]

@@ -1,0 +1,199 @@
+"""Makes the job that replays a trace: how much of it is read, at which speed it runs, and what is loaded first."""
+
+from __future__ import annotations
+
+import math
+import time
+from contextlib import closing, contextmanager
+from dataclasses import replace
+from functools import partial
+from typing import TYPE_CHECKING, Any
+
+from ycsbpy.commands.job import Job
+from ycsbpy.config.memory_limit import COPIES_IN_FLIGHT, lack_of_memory
+from ycsbpy.config.settings import RunSettings, WorkloadSettings
+from ycsbpy.config.stages import MAX_RATE, mean_rate
+from ycsbpy.drivers.registry import tikv_settings
+from ycsbpy.errors import UsageError
+from ycsbpy.measure.problems import TARGET_MISSED, Problem, worst_first
+from ycsbpy.runner.phases import run_phase
+from ycsbpy.runner.recorded_times import RecordedTimes
+from ycsbpy.runner.run_problems import client_is_limit
+from ycsbpy.wording import counted, seconds
+from ycsbpy.workload.trace import TraceWorkload
+from ycsbpy.workload.trace_formats.reader import TraceReader
+from ycsbpy.workload.trace_store import TraceStore
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from os import PathLike
+
+    from ycsbpy.commands.job import Say
+    from ycsbpy.config import Config
+    from ycsbpy.drivers.base import DriverBase
+    from ycsbpy.measure.summary import Summary
+    from ycsbpy.runner.plan import PhasePlan
+    from ycsbpy.workload.trace_formats.request import Request
+
+__all__ = ["replay_job"]
+
+_FASTEST = 300_000
+"""More operations per second than a replay reaches on a cluster."""
+_SLOWEST = 0.001
+_SPARE = 10_000
+"""Operations that are read beyond those that a run needs, because times may be out of order."""
+_FEW_WAITS, _WAITING_SHARE = 100, 0.1
+_SAY_EVERY_S = 2.0
+
+
+@contextmanager
+def replay_job(
+    file: str | PathLike[str],
+    database: str,
+    config: Config,
+    *,
+    speed: float | None = None,
+    preload: bool = False,
+    keep_misses: bool = False,
+    driver: DriverBase | None = None,
+    say: Say = lambda _: None,
+) -> Iterator[Job]:
+    """Read a trace, and return the job that replays it while the block runs. ``speed`` is a multiple of the recorded
+    one. ``preload`` first writes the records that the trace uses before it inserts them; with ``keep_misses``, not
+    those that were missing when it was recorded. Raises ``UsageError``."""
+    _check(config, speed, is_misused=keep_misses and not preload)
+    if not config.integer("recordcount"):
+        config = config.with_value("recordcount", "1", "replay")  # not used, but a run must have records
+    is_limited = any(config.value(name) for name in ("operationcount", "maxexecutiontime", "stages"))
+    limits = RunSettings.from_config(config, "run") if is_limited else None
+    speed_used = None if _other_rate(config) else speed or 1.0
+    has_tikv = tikv_settings(database, config) is not None if driver is None else driver.needs_tikv
+    can_expire = has_tikv and config.text("tikv.type") == "raw" and config.text("tikv.apiversion") != "V1"
+    with closing(TraceStore()) as store:
+        with closing(TraceReader(file, config.text("table"))) as reader:
+            store.fill(_needed_part(reader, limits, speed_used, say))
+        _check_size(reader.name, store, config)
+        times = _times(reader, store, speed_used)
+        if times is not None:
+            config = config.with_value("target", f"{times.rate:.9f}", reader.name)
+        elif speed is not None:
+            raise UsageError("--speed: this trace has no times; set a rate with --target")
+        if not is_limited:
+            config = config.with_value("operationcount", str(store.count), reader.name)
+        length = "" if times is None else f", which take {seconds(store.count / times.rate)}"
+        say(f"{reader.name}: {reader.format.name}; read {counted(store.count, 'operation')}{length}")
+        workload = TraceWorkload(store, config, with_ttls=can_expire)
+        workload.warnings = tuple(f"{reader.name}: {line}" for line in _warnings(reader, store, config, can_expire))
+        records = workload.plan_preload(keep_misses=keep_misses) if preload else 0
+        job = Job.of("run", database, config, driver=driver, workload=workload)
+        yield replace(job, preload=records, measure=partial(_measure, times, _why_missing(store, preload=preload)))
+
+
+def _other_rate(config: Config) -> str:
+    return next((name for name in ("target", "stages") if config.was_set(name)), "")
+
+
+def _check(config: Config, speed: float | None, *, is_misused: bool) -> None:
+    if config.text("dataintegrity") != "false":
+        raise config.error("dataintegrity", "replay cannot check values; write false")
+    if speed is not None and not 1e-9 <= speed <= 1e12:
+        raise UsageError(f"--speed: {speed:g} is not from 1e-09 to 1e+12; --target 0 runs as fast as possible")
+    if speed is not None and (other := _other_rate(config)):
+        raise config.error(other, "--speed sets the rate, too; use only one of them")
+    if is_misused:
+        raise UsageError("--keep-misses says what --preload leaves out; add --preload")
+    WorkloadSettings.from_config(config)  # checks the size of the records that a preload writes
+
+
+def _check_size(name: str, store: TraceStore, config: Config) -> None:
+    if not store.count:
+        raise UsageError(f"{name}: contains no operations")
+    in_flight = min(store.largest * config.integer("threadcount"), store.size)
+    if lack := lack_of_memory("the values that so many clients send", in_flight * COPIES_IN_FLIGHT):
+        raise config.error("threadcount", lack)
+
+
+def _needed_part(reader: TraceReader, limits: RunSettings | None, speed: float | None, say: Say) -> Iterator[Request]:
+    """The operations that a run with these limits can reach. So it can use the beginning of a trace of any length."""
+    most, last_at, beyond, said = math.inf, math.inf, 0, time.monotonic()
+    is_ending = False
+    for count, request in enumerate(reader, 1):
+        yield request
+        if count == 1 and limits is not None:
+            most = _most_operations(limits) + _SPARE
+            if speed and limits.max_seconds and request.at is not None:
+                last_at = request.at + limits.max_seconds * speed
+        if count >= most and speed and request.at is not None and reader.format.has_whole_seconds and not is_ending:
+            most, last_at, is_ending = most + _FASTEST, request.at, True  # the rate of a second needs all of it
+        beyond = beyond + 1 if request.at is not None and request.at > last_at else 0
+        if count >= most or beyond > _SPARE:
+            return
+        if not count % 1024 and time.monotonic() - said > _SAY_EVERY_S:
+            said = time.monotonic()
+            say(f"{reader.name}: {count:,} operations read …{' (--duration reads only a part)' * (limits is None)}")
+
+
+def _most_operations(limits: RunSettings) -> float:
+    if limits.stages:
+        return 1.01 * mean_rate(limits.stages) * sum(stage.seconds for stage in limits.stages)
+    in_time = 1.01 * (limits.max_seconds or math.inf) * min(limits.target or _FASTEST, _FASTEST)
+    return min(limits.operations or math.inf, in_time)
+
+
+def _times(reader: TraceReader, store: TraceStore, speed: float | None) -> RecordedTimes | None:
+    """Put the operations in order, and return when they are due; None if the trace does not say it, or without a
+    ``speed``."""
+    if reader.first_unordered:
+        store.sort()
+    if speed is None or store.times()[0] is None:
+        return None
+    if reader.format.has_whole_seconds:
+        store.spread()
+    recorded = store.times()
+    if recorded[0] == recorded[store.count - 1]:
+        return None
+    times = RecordedTimes(recorded, speed)
+    if not _SLOWEST <= times.rate <= MAX_RATE:
+        raise UsageError(
+            f"{reader.name}: its times give {times.rate:.3g} operations a second, not {_SLOWEST} to {MAX_RATE:,.0f}; "
+            "they count seconds, so for milliseconds write --speed 1000"
+        )
+    return times
+
+
+def _warnings(reader: TraceReader, store: TraceStore, config: Config, can_expire: bool) -> Iterator[str]:
+    yield from reader.format.warnings()
+    if line := reader.first_unordered:
+        yield f"times go back, first in line {line}; operations are sorted, but those on one key keep their order"
+    if store.has_ttls and not can_expire:
+        yield "ttl is ignored, so nothing expires; it needs TiKV with tikv.type=raw and tikv.apiversion=V1TTL or V2"
+    if config.value("shard") is not None:
+        yield "the operations on a key keep their order only within each shard"
+
+
+def _why_missing(store: TraceStore, *, preload: bool) -> str:
+    recorded = f"the trace itself records {store.misses:,} in {store.count:,}; " * bool(store.misses)
+    if preload:
+        return f"{recorded}these records were deleted, have expired, or were left out by --keep-misses"
+    return f"{recorded}--preload first writes the records that the trace expects, and --table selects another table"
+
+
+async def _measure(
+    times: RecordedTimes | None, why_missing: str, plan: PhasePlan, workload: TraceWorkload, *rest: Any, **watchers: Any
+) -> Summary:
+    workload.key_order.waits = 0
+    summary = await run_phase(replace(plan, recorded=times), workload, *rest, **watchers)
+    ended, problems = summary.accounting, list(summary.problems)
+    waits = min(workload.key_order.waits, ended.done)
+    if waits >= _FEW_WAITS and waits > _WAITING_SHARE * ended.done:
+        waited = f"{waits:,} of {ended.done:,} operations waited for an earlier one on their key"
+        missed = next((problem for problem in problems if problem.title == TARGET_MISSED), None)
+        if missed is not None and not client_is_limit(summary):  # its own reason takes waiting clients for slow ones
+            problems[problems.index(missed)] = replace(missed, text=f"{missed.text.partition(';')[0]}; {waited}")
+        else:
+            problems.append(Problem("Popular keys", f"{waited}, so fewer were in flight than there are clients"))
+    if ended.not_found:
+        problems.append(
+            Problem("Records not found", f"{ended.not_found:,} of {ended.done:,} operations; {why_missing}")
+        )
+    return replace(summary, problems=worst_first(problems))

@@ -1,0 +1,131 @@
+"""The traces of caches that Twitter and Meta have published. They have the sizes of keys and values, but no values.
+
+Sources: ``README.md`` of github.com/twitter/cache-trace, and ``KVReplayGenerator.h`` of github.com/facebook/CacheLib.
+"""
+
+from __future__ import annotations
+
+import csv
+import math
+import re
+from typing import TYPE_CHECKING
+
+from ycsbpy.config.settings import MAX_KEY_BYTES, MAX_ROW_BYTES
+from ycsbpy.config.values import printable
+from ycsbpy.ops import OpKind
+from ycsbpy.workload.trace_formats.request import MAX_TIME, MAX_TTL, LineFormat, Request, checked_key, listed
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+__all__ = ["CacheCsv", "csv_format"]
+
+_TWITTER = ("timestamp", "key", "key_size", "value_size", "client_id", "operation", "ttl")
+_CACHELIB = ("key", "op", "size", "op_count", "key_size", "ttl")
+_SAME = {"timestamp": "optime", "time": "optime", "anonymizedkey": "key", "valuesize": "size", "operation": "op"}
+_NUMBERS = {"size": MAX_ROW_BYTES, "keysize": MAX_KEY_BYTES, "ttl": MAX_TTL, "opcount": 1_000_000}
+_KNOWN = {"key", "op", "optime", *_NUMBERS, "clientid", "cachehits", "usecase", "subusecase", ""}
+_KINDS = {
+    **dict.fromkeys(("get", "gets", "get_lease"), int(OpKind.READ)),
+    **dict.fromkeys(("set", "set_lease", "add", "replace", "cas"), int(OpKind.INSERT)),
+    **dict.fromkeys(("append", "prepend", "incr", "decr"), int(OpKind.UPDATE)),
+    "delete": int(OpKind.DELETE),
+}
+_PADDING = b"."
+"""Fills a key to its recorded size. With CacheLib's zeros, the keys 1 and 10 would become the same."""
+
+
+def csv_format(line: str) -> CacheCsv | None:
+    """The format of a file that begins with this line; None if it is neither a header nor a row of such a trace."""
+    for separator in ",;\t|":
+        cells = _cells(line, separator)
+        words = [cell.strip().lower() for cell in cells]
+        if {"key", "op", "size"} <= set(map(_meaning, cells)):
+            return CacheCsv("CSV with a header", cells, separator, has_header=True)
+        if len(cells) >= len(_TWITTER) and words[-2] in _KINDS:
+            return CacheCsv("Twitter's CSV", _TWITTER, separator)
+        if 3 <= len(cells) <= len(_CACHELIB) and words[1] in _KINDS:
+            return CacheCsv("CacheLib's CSV", _CACHELIB[: len(cells)], separator)
+    return None
+
+
+class CacheCsv(LineFormat):
+    """Reads rows with these columns."""
+
+    has_whole_seconds = True
+
+    def __init__(self, name: str, columns: Sequence[str], separator: str, *, has_header: bool = False) -> None:
+        self.name, self.has_header = name, has_header
+        self._columns, self._separator = [column.strip() for column in columns], separator
+        places = {_meaning(column): place for place, column in enumerate(columns)}
+        self._key, self._op, self._time = places["key"], places["op"], places.get("optime")
+        self._size, self._key_size, self._ttl, self._count = (
+            (places.get(name), most) for name, most in _NUMBERS.items()
+        )
+
+    def requests(self, line: str, number: int) -> list[Request]:
+        cells = _cells(line, self._separator)
+        if (extra := len(cells) - len(self._columns)) > 0:  # Twitter's keys can contain commas, without quotes
+            parts = slice(self._key, self._key + extra + 1)
+            cells[parts] = [self._separator.join(cells[parts])]
+        kind = _KINDS.get(cells[self._op].strip().lower()) if extra >= 0 else None
+        if kind is None:
+            cells = [cell.strip() for cell in cells]
+            if cells == self._columns or not any(cells) or line.startswith("#"):  # joined files repeat the header
+                return []
+            if extra:
+                expected = printable(", ".join(self._columns))
+                raise ValueError(f"expected {len(self._columns)} columns, not {len(self._columns) + extra}: {expected}")
+            raise self._unexpected(cells, self._op, f"one of {', '.join(_KINDS)}")
+        whole = self._whole
+        key = cells[self._key].strip().encode(errors="surrogateescape").ljust(whole(cells, self._key_size), _PADDING)
+        request = Request(self._at(cells), kind, checked_key(key), whole(cells, self._size), whole(cells, self._ttl))
+        return [request] * whole(cells, self._count, 1)
+
+    def warnings(self) -> list[str]:
+        unknown = [column for column in self._columns if _meaning(column) not in _KNOWN]
+        return [f"unknown columns are ignored: {listed(unknown)}"] if unknown else []
+
+    def _whole(self, cells: list[str], column: tuple[int | None, int], default: int = 0) -> int:
+        place, most = column
+        if place is None:
+            return default
+        try:
+            number = int(cells[place].removesuffix(".0"))
+        except ValueError:
+            number = -1 if cells[place].strip() else default
+        if not 0 <= number <= most:
+            raise self._unexpected(cells, place, f"a whole number from 0 to {most}")
+        return number
+
+    def _at(self, cells: list[str]) -> float | None:
+        if self._time is None:
+            return None
+        try:
+            at = float(cells[self._time])
+        except ValueError:
+            at = math.nan
+        if not abs(at) <= MAX_TIME:
+            raise self._unexpected(cells, self._time, "a number of seconds")
+        if not at.is_integer():
+            self.has_whole_seconds = False
+        return at
+
+    def _unexpected(self, cells: list[str], place: int, expected: str) -> ValueError:
+        return ValueError(
+            f'{printable(self._columns[place], 40)} is "{printable(cells[place], 40)}"; expected {expected}'
+        )
+
+
+def _meaning(column: str) -> str:
+    name = re.sub(r"[\W_]", "", column.lower())
+    return _SAME.get(name, name)
+
+
+def _cells(line: str, separator: str) -> list[str]:
+    if '"' in line:
+        try:
+            return next(csv.reader([line], delimiter=separator, skipinitialspace=True, strict=True))
+        except csv.Error:
+            pass  # the quotes are part of a key
+    return line.removesuffix("\n").split(separator)

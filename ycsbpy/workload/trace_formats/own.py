@@ -1,0 +1,142 @@
+"""Our own format of traces: one JSON object on each line.
+
+Each line that ycsbpy writes has the version, so any selection of lines is a trace again. Texts are UTF-8, and
+``\\udc80`` to ``\\udcff`` stand for other bytes. Version 1 wrote each byte as one character; its lines are ASCII and
+have a ``number``, which tells them from people's own lines.
+"""
+
+from __future__ import annotations
+
+import json
+import math
+from typing import TYPE_CHECKING, Any
+
+from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.config.json_lines import json_object, member, unexpected, word
+from ycsbpy.config.settings import MAX_ROW_BYTES
+from ycsbpy.formats import Format
+from ycsbpy.ops import OpKind
+from ycsbpy.workload.trace_formats.request import (
+    MAX_SCAN,
+    MAX_TIME,
+    MAX_TTL,
+    MOST_LISTED,
+    LineFormat,
+    Request,
+    checked_key,
+    listed,
+    packed,
+)
+
+if TYPE_CHECKING:
+    from ycsbpy.ops import Operation
+
+__all__ = ["OwnFormat", "line_of"]
+
+_FORMAT = Format("trace", 2)
+_KINDS = {kind.name.lower(): int(kind) for kind in list(OpKind)[:6]}
+_WRITES = (OpKind.UPDATE, OpKind.INSERT, OpKind.READ_MODIFY_WRITE)
+_MEMBERS = ("at", "kind", "key", "fields", "scan_length", "values", "size", "ttl")
+_KNOWN = frozenset((*_MEMBERS, "number", _FORMAT.key))
+_VALUES = 'an object with texts, such as {"field0": "x"}'
+
+
+def line_of(operation: Operation, due_ns: int | None) -> str:
+    """The line of an operation."""
+    line: dict[str, Any] = {"number": operation.number, "kind": OpKind(operation.kind).name.lower()}
+    if due_ns is not None:
+        line["at"] = due_ns / NS_PER_SECOND
+    line["key"] = operation.key.decode(errors="surrogateescape")
+    if operation.fields is not None:
+        line["fields"] = list(operation.fields)
+    if operation.kind == OpKind.SCAN:
+        line["scan_length"] = operation.scan_length
+    if operation.values is not None:
+        line["values"] = {name: value.decode(errors="surrogateescape") for name, value in operation.values.items()}
+    return json.dumps(line | _FORMAT.marker)
+
+
+class OwnFormat(LineFormat):
+    """Reads lines of JSON. ``file`` is the name in messages."""
+
+    name = "JSON lines"
+
+    def __init__(self, file: str) -> None:
+        self._file = file
+        self._unknown: dict[str, int] = {}
+
+    def requests(self, line: str, number: int) -> list[Request]:
+        members = json_object(line)
+        version = _FORMAT.version_of(members, f"{self._file}:{number}") if _FORMAT.key in members else 1
+        if not _KNOWN.issuperset(members) and len(self._unknown) <= MOST_LISTED:
+            self._unknown |= {name: self._unknown.get(name, number) for name in members if name not in _KNOWN}
+        as_bytes = version == 1 and "number" in members and line.isascii()
+        kind = word(members, "kind", _KINDS)
+        key = checked_key(_encoded(member(members, "key", (str,), "a text"), as_bytes=as_bytes))
+        size, ttl = _whole(members, "size", MAX_ROW_BYTES), _whole(members, "ttl", MAX_TTL)
+        fields, values = _fields(members), _values(members, as_bytes=as_bytes)
+        if kind in _WRITES and values is None and size is None:
+            raise ValueError(f'{_named(kind)} needs "values", {_VALUES}, or a "size" in bytes')
+        if kind not in _WRITES and values is not None:
+            raise ValueError(f'{_named(kind)} has no "values"; they are only for writes')
+        length = _whole(members, "scan_length", MAX_SCAN)
+        is_plain = fields is None and values is None and length is None
+        details = None if is_plain else packed((fields, values, 1 if length is None else length))
+        at = _number(members, "at", -MAX_TIME, MAX_TIME, "a number of seconds")
+        return [Request(at, kind, key, size, ttl or 0, details)]
+
+    def warnings(self) -> list[str]:
+        if not self._unknown:
+            return []
+        unknown = f"{listed(self._unknown)} (from line {min(self._unknown.values())})"
+        return [f"unknown members are ignored: {unknown}; known are {', '.join(_MEMBERS)}"]
+
+
+def _named(kind: int) -> str:
+    return f"{'an' if kind in (OpKind.INSERT, OpKind.UPDATE) else 'a'} {OpKind(kind).name.lower()}"
+
+
+def _encoded(text: str, *, as_bytes: bool) -> bytes:
+    if text.isascii() or (as_bytes and max(text) <= "\xff"):
+        return text.encode("latin-1")
+    try:
+        return text.encode(errors="surrogateescape")
+    except UnicodeEncodeError:
+        raise ValueError("a \\uXXXX escape is only one half of a surrogate pair; write both halves") from None
+
+
+def _number(members: dict[str, Any], name: str, least: float, most: float, expected: str) -> float | None:
+    if (value := members.get(name)) is None:
+        return None
+    try:
+        number = float(value) if type(value) in (float, int, str) else math.nan
+    except ValueError:
+        number = math.nan
+    if not least <= number <= most:
+        raise unexpected(members, name, expected)
+    return number
+
+
+def _whole(members: dict[str, Any], name: str, most: int) -> int | None:
+    if name not in members:
+        return None
+    expected = f"a whole number from 0 to {most}"
+    number = _number(members, name, 0, most, expected)
+    if number is not None and not number.is_integer():
+        raise unexpected(members, name, expected)
+    return None if number is None else int(number)
+
+
+def _fields(members: dict[str, Any]) -> list[str] | None:
+    fields = members.get("fields")
+    if fields is None or (type(fields) is list and all(type(name) is str for name in fields)):
+        return fields
+    raise unexpected(members, "fields", 'a list of names, such as ["field0"]')
+
+
+def _values(members: dict[str, Any], *, as_bytes: bool) -> dict[str, bytes] | None:
+    if (values := members.get("values")) is None:
+        return None
+    if type(values) is not dict or not all(type(text) is str and name.isprintable() for name, text in values.items()):
+        raise unexpected(members, "values", _VALUES)
+    return {name: _encoded(text, as_bytes=as_bytes) for name, text in values.items()}
