@@ -23,11 +23,11 @@ from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.report.document import check_writable, write_whole
 from ycsbpy.wording import per_second, seconds
 from ycsbpy.workload.boundaries import region_boundaries, suggested_regions
-from ycsbpy.workload.core import CoreWorkload
-from ycsbpy.workload.explain import EARLIER_REGION_MIB, HOT, REGION_MIB, explain
+from ycsbpy.workload.explain import EARLIER_REGION_MIB, HOT, REGION_MIB
 
 if TYPE_CHECKING:
     from ycsbpy.config import Command
+    from ycsbpy.workload.base import Workload
     from ycsbpy.workload.explain import Explanation
 
 __all__ = ["dry_run", "explain_command", "show"]
@@ -62,10 +62,7 @@ def dry_run(command: Command, arguments: BenchArguments) -> None:
     if isinstance(job, UsageError):
         raise job
     choice, tikv = driver_of(job)
-    if isinstance(job.workload, CoreWorkload) or arguments.json_file:
-        show({command: job}, arguments)
-    else:
-        click.echo(f"{_command(command, job)}\nworkload {type(job.workload).__name__} creates its operations in Python")
+    show({command: job}, arguments)
     pd = ",".join(tikv.pd) if tikv is not None else ""
     where = f", PD at {pd}" if pd else ", on the cluster that is found when it runs" * (tikv is not None)
     click.echo(f"driver   {choice.name}{where}\nNothing was sent: this is a dry run.")
@@ -82,11 +79,16 @@ def show(jobs: dict[Command, Job | UsageError], arguments: BenchArguments) -> No
     if not usable:
         raise next(job for job in jobs.values() if isinstance(job, UsageError))
     workload = usable[0].workload
-    if not isinstance(workload, CoreWorkload):
-        raise NotSupportedError(f"explain: cannot explain {type(workload).__name__}, only the core workload")
-    plan = explain(workload)
     for warning in dict.fromkeys(line for job in usable for line in job.warnings):
         click.echo(f"warning: {warning}", err=True)
+    plan = workload.explanation()
+    if plan is None:
+        if arguments.json_file:
+            raise NotSupportedError("--json: this workload is explained only as text")
+        click.echo("\n".join(_command(name, job) for name, job in jobs.items()))
+        for line in workload.dry_run([job.command for job in usable]):
+            click.echo(line)
+        return
     operations = _operations(plan) if "run" in jobs else []
     splits = [key.decode(errors="backslashreplace") for key in _boundaries(jobs, workload)]
     lines = [*_records(plan), *_splits(splits), *(_command(name, job) for name, job in jobs.items()), *operations]
@@ -127,7 +129,7 @@ def _records(plan: Explanation) -> list[str]:
     return lines
 
 
-def _boundaries(jobs: dict[Command, Job | UsageError], workload: CoreWorkload) -> list[bytes]:
+def _boundaries(jobs: dict[Command, Job | UsageError], workload: Workload) -> list[bytes]:
     """The keys at which the load would split the table. A number that depends on the cluster is not known here."""
     load = jobs.get("load")
     if not isinstance(load, Job) or load.settings.pre_split == 1:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-__all__ = ["shipped_workload", "shipped_workloads"]
+__all__ = ["shipped_models", "shipped_workload", "shipped_workloads"]
 
 _PACKAGE = Path(__file__).resolve().parents[1]
 _FOLDERS = (_PACKAGE / "_workloads", _PACKAGE.parent / "workloads")
@@ -22,6 +22,11 @@ def shipped_workload(name: str) -> Path | None:
 def shipped_workloads() -> list[str]:
     """Names of all shipped workload files, sorted."""
     return sorted({name for folder in _FOLDERS for name in _names(folder)})
+
+
+def shipped_models() -> dict[str, Path]:
+    """The files of the shipped scenarios, by their names without ``.py``."""
+    return {path.stem: path for folder in reversed(_FOLDERS) for path in sorted(folder.glob("*.py"))}
 
 
 def _names(folder: Path) -> list[str]:

@@ -7,11 +7,12 @@ and kept sorted from then on, so workloads without scans have no cost for this.
 
 from __future__ import annotations
 
-import bisect
 from typing import TYPE_CHECKING, ClassVar
 
 from ycsbpy.drivers.base import Driver
+from ycsbpy.drivers.memory_access import MemoryAccess, MemoryPairs
 from ycsbpy.drivers.rowcodec import field_names
+from ycsbpy.drivers.sorted_keys import SortedKeys
 from ycsbpy.ops import Outcome, Result, Row
 
 if TYPE_CHECKING:
@@ -25,59 +26,12 @@ __all__ = ["MemoryDriver", "MemoryTables", "SortedKeys"]
 
 _DONE = Result(Outcome.OK)
 _MISSING = Result(Outcome.NOT_FOUND)
-_BLOCK = 512
-"""The number of keys in a block after a split. An insert moves at most twice as many pointers, in about a
-microsecond."""
-
-
-class SortedKeys:
-    """A sorted set of keys, as a list of sorted blocks. A binary search on the last keys of the blocks finds the right
-    one.
-
-    Adding and removing take O(log n + block) steps. A plain sorted list would have to move all keys after the new one.
-    """
-
-    def __init__(self, keys: Sequence[bytes] = ()) -> None:
-        """``keys`` must be sorted and without duplicates."""
-        self._blocks = [list(keys[i : i + _BLOCK]) for i in range(0, len(keys), _BLOCK)]
-        self._last = [block[-1] for block in self._blocks]
-
-    def add(self, key: bytes) -> None:
-        """Add a key that is not in the set."""
-        if not self._blocks:
-            self._blocks, self._last = [[key]], [key]
-            return
-        at = min(bisect.bisect_left(self._last, key), len(self._blocks) - 1)
-        block = self._blocks[at]
-        bisect.insort(block, key)
-        self._last[at] = block[-1]
-        if len(block) > 2 * _BLOCK:
-            self._blocks[at : at + 1] = [block[:_BLOCK], block[_BLOCK:]]
-            self._last[at : at + 1] = [block[_BLOCK - 1], block[-1]]
-
-    def remove(self, key: bytes) -> None:
-        """Remove a key that is in the set."""
-        at = bisect.bisect_left(self._last, key)
-        block = self._blocks[at]
-        del block[bisect.bisect_left(block, key)]
-        if block:
-            self._last[at] = block[-1]
-        else:
-            del self._blocks[at], self._last[at]
-
-    def starting_at(self, key: bytes) -> Iterator[bytes]:
-        """The keys from ``key`` on, including it, in order."""
-        at = bisect.bisect_left(self._last, key)
-        for number in range(at, len(self._blocks)):
-            block = self._blocks[number]
-            start = bisect.bisect_left(block, key) if number == at else 0
-            for position in range(start, len(block)):
-                yield block[position]
 
 
 class _Table:
     def __init__(self) -> None:
         self.rows: dict[bytes, dict[str, bytes]] = {}
+        self.pairs = MemoryPairs()
         self.order: SortedKeys | None = None
 
     def put(self, key: bytes, row: dict[str, bytes]) -> None:
@@ -144,6 +98,10 @@ class MemoryTables:
         self._table(table).remove(key)
         return _DONE
 
+    def pairs(self, table: str) -> MemoryPairs:
+        """The keys and values of a table, which are kept apart from its records."""
+        return self._table(table).pairs
+
     def clear(self) -> None:
         """Remove all tables."""
         self._tables.clear()
@@ -192,6 +150,9 @@ class MemoryDriver(Driver):
     async def close(self) -> None:
         if self._own:
             self.tables.clear()
+
+    def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> MemoryAccess:
+        return MemoryAccess(self.tables.pairs(table), atomic=atomic)
 
     async def read(self, table: str, key: bytes, fields: Sequence[str] | None) -> Result:
         return self.tables.read(table, key, fields)

@@ -10,10 +10,12 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.runner.calls import abandoned, checked, method_table, raised, with_own_calls
 from ycsbpy.runner.phase_state import NOT_STARTED, AnswerChecks, ClientsResult
+from ycsbpy.runner.python_delays import DelayWatch
 from ycsbpy.runner.read_modify_write import with_inner_times
 
 if TYPE_CHECKING:
     from ycsbpy.drivers.base import Driver
+    from ycsbpy.ops import Operation
     from ycsbpy.runner.calls import Methods
     from ycsbpy.runner.phase_state import PhaseState
 
@@ -45,13 +47,16 @@ async def run_coroutines(phase: PhaseState, driver: Driver) -> ClientsResult:
             task.cancel()
 
     try:
-        with phase.stop.listening(stopped):
+        with phase.stop.listening(stopped), DelayWatch(lambda: phase.dispenser.begun) as watch:
             await _all_done(tasks)
     finally:
         if watchdog is not None:
             watchdog.cancel()
     checks = clients.checks
-    return ClientsResult(clients.ended_ns, checks.violations, checks.violation_example)
+    is_remote = driver.needs_tikv  # otherwise the database itself may be what keeps the thread busy
+    delays = watch.blocked() or (watch.busy() if is_remote else None)
+    load = watch.load if is_remote else None
+    return ClientsResult(clients.ended_ns, checks.violations, checks.violation_example, client_load=load, delays=delays)
 
 
 class _Clients:
@@ -79,7 +84,7 @@ class _Clients:
         """Run one client: take operations and call the driver until the phase ends."""
         shared, phase = self._phase, self._phase.plan.phase
         dispenser, workload, clock = shared.dispenser, shared.workload, shared.clock
-        methods, waiting, check = self._methods, self.waiting, self.checks.check
+        methods, check = self._methods, self.checks.check
         now_ns, record, schedule = clock.now_ns, shared.recorder.record, dispenser.schedule
         this_task = asyncio.current_task()
         assert this_task is not None
@@ -89,25 +94,17 @@ class _Clients:
             intended = 0
             if schedule is not None:
                 intended = schedule.due_ns(number)
-                begins = dispenser.start_ns(number, intended, now_ns())
-                if begins is None:
-                    shared.give_up(operation, intended)
+                if not await self._wait_until_due(this_task, operation, number, intended):
                     workload.completed(phase, operation, NOT_STARTED)
+                    if this_task.cancelling():
+                        return
                     await asyncio.sleep(0)
                     continue
-                waiting.add(this_task)
-                try:
-                    await clock.sleep_until_ns(begins)
-                except asyncio.CancelledError:
-                    workload.completed(phase, operation, NOT_STARTED)
-                    return
-                finally:
-                    waiting.discard(this_task)
             start = now_ns()
             if not dispenser.begin(start):
                 workload.completed(phase, operation, NOT_STARTED)
                 return
-            cancelled = False
+            cancelled, begun = False, dispenser.begun
             try:
                 result = checked(await methods[kind](operation))
             except asyncio.CancelledError:
@@ -122,10 +119,33 @@ class _Clients:
             self.ended_ns = end
             if cancelled:
                 return
-            if end - self._yielded_ns >= _YIELD_AFTER_NS:
-                await asyncio.sleep(0)
-                if self._yielded_ns < end:  # otherwise another client has set it meanwhile
-                    self._yielded_ns = now_ns()
+            if dispenser.begun != begun:  # another client has run, so this one has waited
+                self._yielded_ns = end
+            elif end - self._yielded_ns >= _YIELD_AFTER_NS:
+                await self._yield(end)
+
+    async def _wait_until_due(self, task: asyncio.Task[None], operation: Operation, number: int, due_ns: int) -> bool:
+        """Return False if the operation is too late to begin, or the task is cancelled."""
+        phase = self._phase
+        now_ns = phase.clock.now_ns()
+        begins = phase.dispenser.start_ns(number, due_ns, now_ns)
+        if begins is None:
+            phase.give_up(operation, due_ns)
+            return False
+        if begins > now_ns:
+            self.waiting.add(task)
+            try:
+                await phase.clock.sleep_until_ns(begins)
+            except asyncio.CancelledError:
+                return False
+            finally:
+                self.waiting.discard(task)
+        return True
+
+    async def _yield(self, now_ns: int) -> None:
+        await asyncio.sleep(0)
+        if self._yielded_ns < now_ns:  # otherwise another client has set it meanwhile
+            self._yielded_ns = self._phase.clock.now_ns()
 
 
 async def _all_done(tasks: list[asyncio.Task[None]]) -> None:

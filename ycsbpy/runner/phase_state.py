@@ -21,6 +21,7 @@ if TYPE_CHECKING:
     from ycsbpy._native.recording import Recorder
     from ycsbpy.clock import Clock
     from ycsbpy.drivers.base import Driver, SyncDriver
+    from ycsbpy.measure.problems import Problem
     from ycsbpy.measure.sinks import Sinks
     from ycsbpy.measure.summary import Attempts, ClientLoad
     from ycsbpy.ops import Operation
@@ -45,6 +46,8 @@ class ClientsResult:
     violation_example: str = ""
     attempts: Attempts | None = None
     client_load: ClientLoad | None = None
+    delays: Problem | None = None
+    """Set if Python has delayed the operations."""
 
 
 class PhaseState:

@@ -279,6 +279,7 @@ class _PhaseRun:
             client_load=result.client_load,
             batch=self._plan.batch,
             short_batch=self._short_batch(),
+            problems=(result.delays,) if result.delays else (),
             windows=self._collector.windows,
             stores={} if self._engine is None else self._engine.addresses(),
         )

@@ -38,6 +38,7 @@ class InsertRetries:
 
     def __init__(self, retries: Retries, clock: Clock, *, repeats_lost: bool) -> None:
         self._again_after = (Outcome.FAILED, Outcome.UNKNOWN) if repeats_lost else (Outcome.FAILED,)
+        self._is_load = repeats_lost
         self._limit = retries.limit
         self._interval_ns = round(retries.interval * NS_PER_SECOND)
         self._clock = clock
@@ -60,7 +61,8 @@ class InsertRetries:
         return self._wrapped(methods, self._blocking)
 
     def _wrapped(self, methods: Methods, wrap: Callable[[Callable[[Operation], Any]], Any]) -> Methods:
-        return tuple(wrap(method) if kind in _INSERTS else method for kind, method in enumerate(methods))
+        inserts = (*_INSERTS, *range(len(OpKind), len(methods))) if self._is_load else _INSERTS  # also own load steps
+        return tuple(wrap(method) if kind in inserts else method for kind, method in enumerate(methods))
 
     def _coroutine(self, insert: Callable[[Operation], Any]) -> Callable[[Operation], Any]:
         async def inserted(op: Operation) -> Result:

@@ -15,13 +15,14 @@ from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.ops import KIND_NAMES
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable, Mapping, Sequence
+    from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping, Sequence
     from typing import Self
 
     from ycsbpy._native.workload import OperationSource, StrictData
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.ops import Operation, OpKind, Phase, Result
+    from ycsbpy.workload.explain import Explanation
 
 __all__ = ["Workload"]
 
@@ -48,6 +49,8 @@ class Workload(ABC):
     describes_table: bool = False
     """Whether a load stores its properties and its progress in the database, for later commands and ``--resume``. Its
     operation 0 must then write the record ``insertstart``, and it needs ``loaded_operations``."""
+    checks_table: bool = False
+    """Whether ``check_table`` is implemented, which ``verify data`` and ``chaos`` then call."""
     native_source: OperationSource | None = None
     """If set, the native engine may draw from this, and call no method of the workload."""
     strict_data: StrictData | None = None
@@ -92,6 +95,19 @@ class Workload(ABC):
         """The kinds of operations that are not the driver's method of that name, each with the function that does it.
         Raises ``NotSupportedError`` if the driver lacks what they need."""
         return {}
+
+    async def check_table(self, driver: DriverBase, say: Callable[[str], None]) -> str:
+        """Check the data while nothing writes them, and return one line about what holds. Raises
+        ``DataIntegrityError`` if they are wrong. ``say`` shows progress."""
+        raise NotSupportedError(f"{type(self).__name__} has no check of its data")
+
+    def dry_run(self, commands: Collection[str]) -> Iterable[str]:
+        """Lines about what ``load``, ``run`` or both would do, for ``--dry-run`` and ``explain``."""
+        return [f"workload {type(self).__name__} creates its operations in Python"]
+
+    def explanation(self) -> Explanation | None:
+        """The sizes, the mix and the skew. If there are such figures, they are shown instead of ``dry_run``."""
+        return None
 
     def with_seed(self, seed: int) -> Self:
         """Return this workload with other random choices, so that the steps of a search do not repeat their keys."""

@@ -11,6 +11,7 @@ from ycsbpy._native.workload import ABSENT, OperationSource, StrictData, encode_
 from ycsbpy.config.settings import WorkloadSettings
 from ycsbpy.ops import OpKind, Outcome, Phase
 from ycsbpy.workload.base import Workload
+from ycsbpy.workload.explain import Explanation, explain
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -101,6 +102,9 @@ class CoreWorkload(Workload):
         mix = [OpKind(kind) for kind, share in enumerate(self.settings.proportions) if share]
         kinds = [OpKind.INSERT] if phase == Phase.LOAD else mix
         return [(kind if self.settings.batchsize == 1 or kind is OpKind.SCAN else kind.batch).name for kind in kinds]
+
+    def explanation(self) -> Explanation:
+        return explain(self)
 
     def loaded_operations(self) -> int:
         return self._source.loaded

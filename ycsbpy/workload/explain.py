@@ -7,13 +7,14 @@ from __future__ import annotations
 
 from collections import Counter
 from dataclasses import asdict, dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Protocol
 
 from ycsbpy._native.workload import DOMAIN_LOAD, DOMAIN_RUN, encode_row
 from ycsbpy.ops import OpKind
 
 if TYPE_CHECKING:
-    from ycsbpy.workload.core import CoreWorkload
+    from ycsbpy._native.workload import OperationSource
+    from ycsbpy.config.settings import WorkloadSettings
 
 __all__ = ["Explanation", "explain"]
 
@@ -58,7 +59,14 @@ class Explanation:
         }
 
 
-def explain(workload: CoreWorkload, *, drawn: int = DRAWN) -> Explanation:
+class _Drawn(Protocol):
+    settings: WorkloadSettings
+
+    @property
+    def source(self) -> OperationSource: ...
+
+
+def explain(workload: _Drawn, *, drawn: int = DRAWN) -> Explanation:
     """Draw the first operations of a load and of a run and say what they are."""
     settings = workload.settings
     source = workload.source.clone()

@@ -4,27 +4,38 @@ entry point of ``ycsbpy.workloads``, or ``module:Class``."""
 from __future__ import annotations
 
 import sys
+from abc import ABC, abstractmethod
 from contextlib import contextmanager, nullcontext
 from importlib import import_module
 from importlib.metadata import entry_points
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from ycsbpy.config import Config
 from ycsbpy.errors import UsageError, did_you_mean
 from ycsbpy.workload.base import Workload
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterator, Sequence
 
-    from ycsbpy.config import Config
-
-__all__ = ["CLOSED_ECONOMY", "CORE_NAMES", "make_workload", "workload_names"]
+__all__ = ["CLOSED_ECONOMY", "CORE_NAMES", "ConfigWithWorkload", "make_workload", "workload_names"]
 
 CORE_NAMES = ("core", "site.ycsb.workloads.CoreWorkload", "com.yahoo.ycsb.workloads.CoreWorkload")
 CLOSED_ECONOMY = "closedeconomy"
 GROUP = "ycsbpy.workloads"
 COMMAND_LINE = "-p"
 """The origin of properties that were set on the command line."""
+
+
+class ConfigWithWorkload(Config, ABC):
+    """A configuration that brings its workload along, instead of naming it."""
+
+    @abstractmethod
+    def make_workload(self, seed: int) -> Workload: ...
+
+    @abstractmethod
+    def table_properties(self) -> Sequence[str]:
+        """Its own properties that determine what a load writes."""
 
 
 def workload_names() -> list[str]:
@@ -35,6 +46,8 @@ def workload_names() -> list[str]:
 def make_workload(config: Config, seed: int) -> Workload:
     """Create the workload that the configuration names. Raises ``UsageError`` if it does not exist or cannot be
     imported."""
+    if isinstance(config, ConfigWithWorkload):
+        return config.make_workload(seed)
     name = config.text("workload")
     if name in CORE_NAMES:
         from ycsbpy.workload.core import CoreWorkload
@@ -60,6 +73,8 @@ def _current_folder() -> Iterator[None]:
 
 
 def _load(name: str, where: str) -> type[Workload]:
+    if name.endswith(".py"):
+        raise UsageError(f"{where}: workload: a scenario is not a property; write ycsbpy run {name}")
     workload: object
     try:
         if ":" in name:

@@ -1,0 +1,154 @@
+"""The metadata of a file system, in the pattern of JuiceFS.
+
+Inodes begin with their lowest byte, so files scatter, while the keys of a directory are neighbours. Lone reads take no
+timestamp. Two rules keep conflicts rare: a process makes its changes of a directory one after another, and writes the
+directory's time only if that is 100 ms old.
+
+Each record is two files: one that stays, and a temporary one. Temporary files are created, renamed and unlinked; a scan
+of one key picks them, where JuiceFS gets a known name. The weights are examples.
+"""
+
+import asyncio
+import struct
+import time
+from weakref import WeakValueDictionary
+
+from ycsbpy import Db, Draw, Scenario
+
+files = Scenario("filesystem", recordcount=1000, transactions=True, read_timestamps=False)
+files.parameter("directories", 100, "The directories over which the files are spread.", minimum=1)
+
+ATTRIBUTES = struct.Struct(">cQ63x")  # the type, and the time of the last change
+FILE, DIRECTORY = b"f", b"d"
+SLICE = 24
+queues: WeakValueDictionary[bytes, asyncio.Lock] = WeakValueDictionary()
+
+
+def node(inode: int) -> bytes:
+    """The start of an inode's keys. I follows for attributes, D and a name for an entry, C for a chunk."""
+    return b"A" + inode.to_bytes(8, "little")
+
+
+def attributes(kind: bytes) -> bytes:
+    return ATTRIBUTES.pack(kind, time.time_ns())
+
+
+def new_entry(parent: bytes, draw: Draw) -> bytes:
+    return parent + b"Dtmp%012x" % draw.uniform(1 << 48)
+
+
+def new_node(draw: Draw) -> bytes:
+    return node(draw.between(1 << 61, 1 << 62))
+
+
+async def temporary_file(db: Db, near: bytes) -> tuple[bytes, bytes]:
+    """The entry and the node of a temporary file near an entry; empty if the directory has none."""
+    found = await db.scan(near, prefix=near[:-12], limit=1) or await db.scan(prefix=near[:-12], limit=1)
+    return found[0] if found else (b"", b"")
+
+
+async def touch(db: Db, parent: bytes, found: dict[bytes, bytes]) -> None:
+    old = found.get(parent + b"I")
+    if old is None or time.time_ns() - ATTRIBUTES.unpack(old)[1] >= 100_000_000:
+        await db.put(parent + b"I", attributes(DIRECTORY))
+
+
+@files.load(transaction=True)
+async def add_files(db: Db, draw: Draw, directories: int) -> None:
+    parent, file, temporary = node(draw.number % directories), node(directories + draw.number), new_node(draw)
+    if draw.number < directories:
+        await db.put(parent + b"I", attributes(DIRECTORY))
+    if await db.get(file + b"I") is None:
+        await db.put_many({parent + b"Dfile%d" % draw.number: file, file + b"I": attributes(FILE)})
+        await db.put_many({new_entry(parent, draw): temporary, temporary + b"I": attributes(FILE)})
+
+
+@files.operation(weight=35, name="getattr")
+async def get_attributes(db: Db, draw: Draw, recordcount: int, directories: int) -> None:
+    await db.get(node(directories + draw.zipfian(recordcount)) + b"I")
+
+
+@files.operation(weight=35)
+async def lookup(db: Db, draw: Draw, recordcount: int, directories: int) -> None:
+    number = draw.zipfian(recordcount)
+    if file := await db.get(node(number % directories) + b"Dfile%d" % number):
+        await db.get(file + b"I")
+
+
+@files.operation(weight=5, transaction=True)
+async def readdir(db: Db, draw: Draw, directories: int) -> None:
+    entries = await db.scan(prefix=node(draw.uniform(directories)) + b"D", limit=4096)
+    await db.get_many([file + b"I" for _, file in entries], lock=False)
+
+
+@files.operation(weight=8, transaction=True)
+async def write(db: Db, draw: Draw, recordcount: int, directories: int) -> None:
+    file = node(directories + draw.uniform(recordcount))
+    found = await db.get_many([file + b"I", file + b"C"])
+    if file + b"I" in found:
+        slices = found.get(file + b"C", b"")[-99 * SLICE :] + draw.bytes(SLICE)
+        await db.put_many({file + b"I": attributes(FILE), file + b"C": slices})
+
+
+@files.operation(weight=8)
+async def create(db: Db, draw: Draw, directories: int) -> None:
+    parent, file = node(draw.zipfian(directories)), new_node(draw)
+    entry = new_entry(parent, draw)
+
+    async def change(db: Db) -> None:
+        found = await db.get_many([parent + b"I", entry, file + b"I"])
+        if entry not in found and file + b"I" not in found:  # a run with the same seed draws them again
+            await db.put_many({entry: file, file + b"I": attributes(FILE)})
+            await touch(db, parent, found)
+
+    async with queues.setdefault(parent, asyncio.Lock()):
+        await db.transaction(change)
+
+
+@files.operation(weight=2)
+async def rename(db: Db, draw: Draw, directories: int) -> None:
+    parent, other = node(draw.zipfian(directories)), node(draw.zipfian(directories))
+    near, target = new_entry(parent, draw), new_entry(other, draw)
+
+    async def change(db: Db) -> None:
+        entry, file = await temporary_file(db, near)
+        found = await db.get_many([parent + b"I", other + b"I", file + b"I", entry, target]) if entry else {}
+        if entry in found and target not in found:
+            await db.delete(entry)
+            await db.put_many({target: file, file + b"I": attributes(FILE)})
+            await touch(db, parent, found)
+            await touch(db, other, found)
+
+    async with queues.setdefault(parent, asyncio.Lock()):
+        await db.transaction(change)
+
+
+@files.operation(weight=7)
+async def unlink(db: Db, draw: Draw, directories: int) -> None:
+    parent = node(draw.zipfian(directories))
+    near = new_entry(parent, draw)
+
+    async def change(db: Db) -> None:
+        entry, file = await temporary_file(db, near)
+        found = await db.get_many([parent + b"I", file + b"I", entry]) if entry else {}
+        if entry in found:
+            await db.delete_many([entry, file + b"I"])
+            await touch(db, parent, found)
+
+    async with queues.setdefault(parent, asyncio.Lock()):
+        await db.transaction(change)
+
+
+@files.check
+async def no_orphans(db: Db, recordcount: int) -> str:
+    named, existing = set(), set()
+    async for key, value in db.iterate():
+        if key[9:10] == b"D":
+            assert value not in named, f"the file {value!r} has two entries"
+            named.add(value)
+        elif key[9:] == b"I" and value.startswith(FILE):
+            existing.add(key[:9])
+    assert not named - existing, f"an entry names the file {min(named - existing)!r}, which does not exist"
+    assert not existing - named, f"the file {min(existing - named)!r} is in no directory"
+    assert len(existing) >= recordcount, f"there are {len(existing):,} files, but {recordcount:,} must stay"
+    return f"{len(existing):,} files have one entry each"

@@ -1,0 +1,72 @@
+"""Rows with a secondary index under pessimistic locks, in the pattern of TiDB under sysbench.
+
+A row has the indexed number k and 178 characters. TiDB sends ranges to the coprocessor, which a scan cannot stand in
+for. The weights are examples.
+"""
+
+import struct
+
+from ycsbpy import Db, Draw, Scenario
+
+indexed = Scenario("indexed", recordcount=1000, read_timestamps=False)
+indexed.parameter("skew", 0.0, "The Zipf exponent of the rows; 0 is uniform.", minimum=0)
+
+ROW = b"r%010d"
+INDEX = b"i%010d/"  # k; the key of the row follows
+K = struct.Struct(">Q")
+TEXT = 178
+
+
+def index_key(key: bytes, row: bytes) -> bytes:
+    return INDEX % K.unpack_from(row) + key
+
+
+async def write(db: Db, key: bytes, old: bytes | None, new: bytes) -> None:
+    """Write a row, and keep the index in step."""
+    if old is not None:
+        await db.delete(index_key(key, old))
+    await db.put_many({key: new, index_key(key, new): b"0"})
+
+
+async def locked(db: Db, key: bytes) -> bytes:
+    row = await db.get(key)
+    assert row is not None, "a row is missing; load the table first"
+    return row
+
+
+@indexed.load(transaction="optimistic")
+async def insert(db: Db, draw: Draw, recordcount: int) -> None:
+    key = ROW % draw.number
+    await write(db, key, await db.get(key), K.pack(draw.uniform(recordcount)) + draw.bytes(TEXT))
+
+
+@indexed.operation(weight=70)
+async def select(db: Db, draw: Draw, recordcount: int, skew: float) -> None:
+    await db.get(ROW % draw.zipfian(recordcount, skew))
+
+
+@indexed.operation(weight=10, transaction="optimistic")
+async def select_by_k(db: Db, draw: Draw, recordcount: int) -> None:
+    entries = await db.scan(INDEX % draw.uniform(recordcount), prefix=b"i", limit=10, keys_only=True)
+    await db.get_many([entry.partition(b"/")[2] for entry, _ in entries])
+
+
+@indexed.operation(weight=20, transaction="pessimistic")
+async def update(db: Db, draw: Draw, recordcount: int, skew: float) -> None:
+    """Increase one k, change one text, and replace one row. The order is random, so deadlocks are possible."""
+    first, second, third = (ROW % draw.zipfian(recordcount, skew) for _ in range(3))
+    row = await locked(db, first)
+    await write(db, first, row, K.pack(K.unpack_from(row)[0] + 1) + row[K.size :])
+    row = await locked(db, second)
+    await db.put(second, row[: K.size] + draw.bytes(TEXT))
+    await write(db, third, await locked(db, third), K.pack(draw.uniform(recordcount)) + draw.bytes(TEXT))
+
+
+@indexed.check
+async def index_matches_rows(db: Db, recordcount: int) -> str:
+    wanted = {index_key(key, row) async for key, row in db.iterate(prefix=b"r")}
+    entries = {key async for key, _ in db.iterate(prefix=b"i", keys_only=True)}
+    assert not entries - wanted, f"the index entry {min(entries - wanted)!r} matches no row"
+    assert not wanted - entries, f"the index entry {min(wanted - entries)!r} is missing"
+    assert len(wanted) >= recordcount, f"there are {len(wanted):,} rows instead of {recordcount:,}"
+    return f"{len(wanted):,} rows have one index entry each"

@@ -1,0 +1,61 @@
+"""A session store: raw keys that expire unless they are used, and are changed by compare-and-swap.
+
+TiKV needs storage.enable-ttl = true or API V2 for this. The weights are examples.
+"""
+
+import struct
+import time
+
+from ycsbpy import Db, Draw, Scenario
+
+sessions = Scenario("sessions", recordcount=1000, atomic=True)
+sessions.parameter("lifetime", 1800, "Seconds until an unused session expires.", minimum=1)
+sessions.parameter("size", 250, "Bytes of data in a session.", minimum=0)
+sessions.parameter("skew", 1.2, "The Zipf exponent of the users.", minimum=0)
+
+SESSION = b"session%010d"
+HEAD = struct.Struct(">QQ")  # the user, and the second at which the session expires
+GRACE = 120  # seconds, for slow writes and for clocks that differ
+
+
+def session(user: int, lifetime: int, data: bytes) -> bytes:
+    return HEAD.pack(user, int(time.time()) + lifetime) + data
+
+
+@sessions.load
+async def first_login(db: Db, draw: Draw, lifetime: int, size: int) -> None:
+    await db.put(SESSION % draw.number, session(draw.number, lifetime, draw.bytes(size)), ttl=lifetime)
+
+
+@sessions.operation(weight=5)
+async def login(db: Db, draw: Draw, recordcount: int, skew: float, lifetime: int, size: int) -> None:
+    user = draw.zipfian(recordcount, skew)
+    await db.put(SESSION % user, session(user, lifetime, draw.bytes(size)), ttl=lifetime)
+
+
+@sessions.operation(weight=84)
+async def visit(db: Db, draw: Draw, recordcount: int, skew: float) -> None:
+    await db.get(SESSION % draw.zipfian(recordcount, skew))
+
+
+@sessions.operation(weight=10)
+async def renew(db: Db, draw: Draw, recordcount: int, skew: float, lifetime: int) -> None:
+    user = draw.zipfian(recordcount, skew)
+    if old := await db.get(SESSION % user):  # a put could undo a logout that comes in between
+        await db.compare_and_swap(SESSION % user, old, session(user, lifetime, old[HEAD.size :]), ttl=lifetime)
+
+
+@sessions.operation(weight=1)
+async def logout(db: Db, draw: Draw, recordcount: int, skew: float) -> None:
+    await db.delete(SESSION % draw.zipfian(recordcount, skew))
+
+
+@sessions.check
+async def sessions_are_valid(db: Db) -> str:
+    count = 0
+    async for key, value in db.iterate():
+        user, expires = HEAD.unpack_from(value)
+        assert key == SESSION % user, f"{key!r} has the session of user {user}"
+        assert time.time() < expires + GRACE, f"{key!r} should have expired"
+        count += 1
+    return f"{count:,} sessions belong to their users, and none is overdue"

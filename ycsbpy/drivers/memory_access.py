@@ -1,0 +1,143 @@
+"""Calls on keys and values (``access``) for the memory driver.
+
+Transactions read a snapshot. Pessimistic ones do not wait for each other: they have a conflict if a key that they have
+locked was changed.
+"""
+
+from __future__ import annotations
+
+import math
+import time
+from itertools import islice, takewhile
+from typing import TYPE_CHECKING
+
+from ycsbpy.drivers.access import AccessError, AutoCommit, Transaction, refusal, with_own_writes
+from ycsbpy.drivers.sorted_keys import SortedKeys
+from ycsbpy.ops import Outcome
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping
+
+    from ycsbpy.drivers.access import Pair
+
+__all__ = ["MemoryAccess", "MemoryPairs"]
+
+_ABSENT = (None, math.inf)
+
+
+class MemoryPairs:
+    """The keys and values of one table."""
+
+    def __init__(self) -> None:
+        self._values: dict[bytes, tuple[bytes, float]] = {}
+        """Each value, and when it expires."""
+        self._order = SortedKeys()
+        self.snapshots: dict[object, dict[bytes, bytes | None]] = {}
+        """For each open transaction, the old values of the keys that have changed since it began."""
+
+    def get(self, key: bytes) -> bytes | None:
+        value, expires = self._values.get(_checked(key), _ABSENT)
+        return value if time.monotonic() < expires else None
+
+    def scan(self, start: bytes, end: bytes, count: int, *, reverse: bool) -> list[Pair]:
+        keys = self._order.before(end) if reverse else self._order.starting_at(start)
+        inside = takewhile(lambda key: _within(key, start, end), keys)
+        return list(islice(((key, value) for key in inside if (value := self.get(key)) is not None), count))
+
+    def write(self, key: bytes, value: bytes | None, ttl: int | None = None) -> None:
+        """``None`` deletes the key."""
+        for old in self.snapshots.values():
+            old.setdefault(key, self.get(key))
+        if value is not None:
+            if key not in self._values:
+                self._order.add(key)
+            self._values[key] = value, time.monotonic() + (ttl or math.inf)
+        elif self._values.pop(key, None):
+            self._order.remove(key)
+
+
+class MemoryAccess(AutoCommit):
+    """Has both transactions and the calls of raw data."""
+
+    def __init__(self, pairs: MemoryPairs, *, atomic: bool) -> None:
+        super().__init__(0)
+        self._pairs = pairs
+        self._atomic = atomic
+
+    def begin(self, *, pessimistic: bool = False) -> Transaction:
+        return _Transaction(self._pairs, pessimistic=pessimistic)
+
+    async def get(self, key: bytes, *, to_write: bool = False) -> bytes | None:
+        return self._pairs.get(key)
+
+    async def put_many(self, pairs: Mapping[bytes, bytes], *, ttl: int | None = None) -> None:
+        for key, value in pairs.items():
+            self._pairs.write(_checked(key), _checked(value), ttl)
+
+    async def compare_and_swap(
+        self, key: bytes, expected: bytes | None, value: bytes, *, ttl: int | None = None
+    ) -> tuple[bool, bytes | None]:
+        if not self._atomic:
+            raise refusal("atomic")
+        before = self._pairs.get(key)
+        if before == expected:
+            self._pairs.write(key, _checked(value), ttl)
+        return before == expected, before
+
+
+class _Transaction(Transaction):
+    def __init__(self, pairs: MemoryPairs, *, pessimistic: bool) -> None:
+        self._pairs = pairs
+        self._pessimistic = pessimistic
+        self._old = pairs.snapshots.setdefault(self, {})
+        self._own: dict[bytes, bytes | None] = {}
+        self._locked: set[bytes] = set()
+
+    async def get(self, key: bytes, *, to_write: bool = False) -> bytes | None:
+        if to_write and self._pessimistic:
+            self._locked.add(key)
+        return self._own.get(key, self._old.get(key, self._pairs.get(key)))
+
+    async def get_many(self, keys: Iterable[bytes], *, to_write: bool = False) -> dict[bytes, bytes]:
+        return {key: value for key in keys if (value := await self.get(key, to_write=to_write)) is not None}
+
+    async def scan(
+        self, start: bytes, end: bytes, count: int, *, reverse: bool = False, keys_only: bool = False
+    ) -> list[Pair]:
+        other = {key: value for key, value in (self._old | self._own).items() if _within(key, start, end)}
+        stored = self._pairs.scan(start, end, count + len(other), reverse=reverse)
+        return with_own_writes(stored, other, count, reverse=reverse, keys_only=keys_only)
+
+    async def put(self, key: bytes, value: bytes, *, ttl: int | None = None) -> None:
+        await self.put_many({key: value}, ttl=ttl)
+
+    async def put_many(self, pairs: Mapping[bytes, bytes], *, ttl: int | None = None) -> None:
+        if ttl:
+            raise refusal("ttl")
+        self._own |= {_checked(key): _checked(value) for key, value in pairs.items()}
+
+    async def delete(self, key: bytes) -> None:
+        await self.delete_many([key])
+
+    async def delete_many(self, keys: Iterable[bytes]) -> None:
+        self._own |= dict.fromkeys(map(_checked, keys))
+
+    async def commit(self) -> None:
+        await self.rollback()
+        if not self._old.keys().isdisjoint((*self._own, *self._locked)):
+            raise AccessError(Outcome.FAILED, "write_conflict")
+        for key, value in self._own.items():
+            self._pairs.write(key, value)
+
+    async def rollback(self) -> None:
+        self._pairs.snapshots.pop(self, None)
+
+
+def _within(key: bytes, start: bytes, end: bytes) -> bool:
+    return start <= key and (not end or key < end)
+
+
+def _checked(data: object) -> bytes:
+    if not isinstance(data, bytes):
+        raise TypeError(f"keys and values must be bytes, not {type(data).__name__}")
+    return data

@@ -1,0 +1,66 @@
+"""The order of keys in the memory driver."""
+
+from __future__ import annotations
+
+import bisect
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+__all__ = ["SortedKeys"]
+
+_BLOCK = 512
+"""The number of keys in a block after a split. An insert moves at most twice as many pointers, in about a
+microsecond."""
+
+
+class SortedKeys:
+    """A sorted set of keys, as a list of sorted blocks. A binary search on the last keys of the blocks finds the right
+    one.
+
+    Adding and removing take O(log n + block) steps. A plain sorted list would have to move all keys after the new one.
+    """
+
+    def __init__(self, keys: Sequence[bytes] = ()) -> None:
+        """``keys`` must be sorted and without duplicates."""
+        self._blocks = [list(keys[i : i + _BLOCK]) for i in range(0, len(keys), _BLOCK)]
+        self._last = [block[-1] for block in self._blocks]
+
+    def add(self, key: bytes) -> None:
+        """Add a key that is not in the set."""
+        if not self._blocks:
+            self._blocks, self._last = [[key]], [key]
+            return
+        at = min(bisect.bisect_left(self._last, key), len(self._blocks) - 1)
+        block = self._blocks[at]
+        bisect.insort(block, key)
+        self._last[at] = block[-1]
+        if len(block) > 2 * _BLOCK:
+            self._blocks[at : at + 1] = [block[:_BLOCK], block[_BLOCK:]]
+            self._last[at : at + 1] = [block[_BLOCK - 1], block[-1]]
+
+    def remove(self, key: bytes) -> None:
+        """Remove a key that is in the set."""
+        at = bisect.bisect_left(self._last, key)
+        block = self._blocks[at]
+        del block[bisect.bisect_left(block, key)]
+        if block:
+            self._last[at] = block[-1]
+        else:
+            del self._blocks[at], self._last[at]
+
+    def starting_at(self, key: bytes) -> Iterator[bytes]:
+        """The keys from ``key`` on, including it, in order."""
+        at = bisect.bisect_left(self._last, key)
+        for number in range(at, len(self._blocks)):
+            block = self._blocks[number]
+            start = bisect.bisect_left(block, key) if number == at else 0
+            for position in range(start, len(block)):
+                yield block[position]
+
+    def before(self, key: bytes) -> Iterator[bytes]:
+        """The keys before ``key``, the last one first; all keys if it is empty."""
+        blocks = self._blocks[: bisect.bisect_left(self._last, key) + 1] if key else self._blocks
+        for block in reversed(blocks):
+            yield from reversed(block[: bisect.bisect_left(block, key)] if key else block)

@@ -1,0 +1,127 @@
+"""Finds out whether Python delays the operations of clients that are coroutines.
+
+They share one thread. While it computes or blocks, answers wait, and that time looks like the database's. The thread's
+CPU time shows the first case. For the second, another thread looks where it is, 50 times a second. That thread gets the
+interpreter only if the first one blocks or computes for milliseconds, so it hardly ever finds it in harmless code.
+"""
+
+from __future__ import annotations
+
+import sys
+import threading
+import time
+from collections import Counter
+from pathlib import Path
+from typing import TYPE_CHECKING, Self
+
+from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.measure.problems import Problem
+from ycsbpy.measure.summary import ClientLoad
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+    from types import FrameType
+
+__all__ = ["PYTHON_DELAYS", "DelayWatch"]
+
+PYTHON_DELAYS = "Delayed by Python"
+"""The title of the problem."""
+
+_LOOK_S = 0.02
+_LEAST_NS = 200_000_000
+_BLOCKED_SHARE = 0.1
+_STALLED_SHARE = 0.01
+"""Long stalls change the 99th percentile from this share of the time on."""
+_BUSY_SHARE = 0.75
+"""An answer then waits for the thread about three times as long as the thread needs for it."""
+_CALLERS = ("ycsbpy.scenario.", "ycsbpy.runner.coroutines")
+"""The modules that call users' code."""
+
+
+class DelayWatch:
+    """Watches the thread that enters it. ``begun`` says how many operations have begun."""
+
+    def __init__(self, begun: Callable[[], int]) -> None:
+        self.load: ClientLoad | None = None
+        self._begun = begun
+        self._blocked_ns: Counter[str] = Counter()
+        self._stalled_ns = self._elapsed_ns = 0
+        self._over = threading.Event()
+
+    def __enter__(self) -> Self:
+        self._before = _thread_times()
+        self._thread = threading.Thread(target=self._look, args=(threading.get_ident(),), daemon=True)
+        self._thread.start()
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self._elapsed_ns, cpu, waited = (now - then for now, then in zip(_thread_times(), self._before, strict=True))
+        self.load = ClientLoad.of([(self._elapsed_ns, cpu, waited)])
+        self._over.set()
+        self._thread.join()
+
+    def blocked(self) -> Problem | None:
+        """The problem if users' code has held up the thread."""
+        elapsed, blocked = self._elapsed_ns, self._blocked_ns.total()
+        often = blocked >= max(_LEAST_NS, _BLOCKED_SHARE * elapsed)
+        if not often and self._stalled_ns < max(_LEAST_NS, _STALLED_SHARE * elapsed):
+            return None
+        return Problem(
+            PYTHON_DELAYS,
+            f"your code held up all clients for {min(1, blocked / elapsed):.0%} of the time, mostly at "
+            f"{self._blocked_ns.most_common(1)[0][0]}, so the figures are not the database's; await instead of "
+            "blocking, or use more processes with --workers N",
+        )
+
+    def busy(self) -> Problem | None:
+        """The problem if the thread had little time left. Its waits for a CPU are the machine's fault, not Python's."""
+        load = self.load
+        if (
+            load is None
+            or load.cpu * self._elapsed_ns < NS_PER_SECOND / 2
+            or load.cpu < _BUSY_SHARE * (1 - load.waiting)
+        ):
+            return None
+        return Problem(
+            PYTHON_DELAYS,
+            f"its thread was busy for {min(1, load.cpu + load.waiting):.0%} of the time, so operations waited for it "
+            "and the figures are not the database's; use more processes with --workers N",
+        )
+
+    def _look(self, thread: int) -> None:
+        last_ns, last_begun = time.monotonic_ns(), -1
+        while not self._over.wait(_LOOK_S):
+            place = _users_line(sys._current_frames().get(thread))  # noqa: SLF001  documented
+            now_ns, begun = time.monotonic_ns(), self._begun()
+            if place:
+                self._blocked_ns[place] += now_ns - last_ns
+                self._stalled_ns += (now_ns - last_ns) * (begun == last_begun)
+            last_ns, last_begun = now_ns, begun if place else -1
+
+
+def _users_line(frame: FrameType | None) -> str:
+    """``files.py:12`` if the stack ends in users' code, or in a library that it has called; otherwise empty."""
+    frames = []
+    while frame is not None and not _module(frame).startswith(("ycsbpy.", "asyncio.")):
+        frames.append(frame)
+        frame = frame.f_back
+    if frame is None or not frames:
+        return ""
+    is_own_task = _module(frames[-1]).startswith("scenario_")
+    if not is_own_task and not _module(frame).startswith(_CALLERS):
+        return ""
+    last = next(one for one in frames if one.f_globals is frames[-1].f_globals)
+    return f"{Path(last.f_code.co_filename).name}:{last.f_lineno}"
+
+
+def _module(frame: FrameType) -> str:
+    return str(frame.f_globals.get("__name__"))
+
+
+def _thread_times() -> tuple[int, int, int]:
+    """The time, this thread's CPU time, and how long it has waited for a CPU (only on Linux), in nanoseconds."""
+    try:
+        waited = int(Path("/proc/thread-self/schedstat").read_bytes().split()[1])
+    except OSError:
+        waited = 0
+    return time.monotonic_ns(), time.thread_time_ns(), waited

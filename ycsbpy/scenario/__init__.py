@@ -1,0 +1,1 @@
+"""Scenarios: the operations of an application, written as Python functions."""

@@ -1,0 +1,135 @@
+"""The configuration of a command that names a scenario. It carries the scenario, also to workers."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING, Any
+
+from ycsbpy.config.config import Config, Rank, Setting, load_config, make_config
+from ycsbpy.config.property_class import Property, Section
+from ycsbpy.config.values import Kind, shown
+from ycsbpy.errors import PropertyError, UsageError
+from ycsbpy.scenario.script import Script, is_script, scenario_in
+from ycsbpy.workload.registry import ConfigWithWorkload
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from ycsbpy.scenario.definition import Scenario
+    from ycsbpy.scenario.workload import ScenarioWorkload
+
+__all__ = ["ScenarioConfig", "configured"]
+
+_DEFAULT = "the scenario"
+"""The origin of the values that a scenario sets."""
+_RETRIES = 100
+_REFUSED = {
+    "workload": "the scenario is the workload",
+    "batch.size": "a scenario makes its own batches, with get_many and put_many",
+    "dataintegrity": "a scenario has its own checks, which verify data runs",
+    "history": "only operations on single records can be recorded, not those of a scenario",
+}
+_USED = {"workload", "table", "seed", "profile", "ignoremanifest", "presplit", "operationcount",
+         "recordcount", "insertstart", "insertcount"}  # fmt: skip
+"""The properties of records and operations that are not only for the core workload."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class ScenarioConfig(ConfigWithWorkload):
+    """Has the parameters and weights of a scenario as further properties."""
+
+    source: Script | Scenario
+
+    @property
+    def scenario(self) -> Scenario:
+        return scenario_in(self.source) if isinstance(self.source, Script) else self.source
+
+    def is_example(self, name: str) -> bool:
+        return self.origin(name) == _DEFAULT
+
+    def table_properties(self) -> Sequence[str]:
+        step = self.scenario.load_step
+        return [one.name for one in step.arguments if one.name in self.scenario.parameters] if step else []
+
+    def make_workload(self, seed: int) -> ScenarioWorkload:
+        from ycsbpy.scenario.workload import ScenarioWorkload
+
+        return ScenarioWorkload(self.scenario, self, seed, self.source if isinstance(self.source, Script) else None)
+
+
+def configured(files: Sequence[str | Scenario], *more: Any, extra: Sequence[Property] = (), **options: Any) -> Config:
+    """Like ``load_config``, but one of the files may be a scenario: its object, its Python file, or the name of a
+    shipped model. A file of properties cannot name one, because reading it must run no code."""
+    others = [file for file in files if isinstance(file, str) and not is_script(file)]
+    named = [file for file in files if file not in others]
+    if not named:
+        return load_config(others, *more, extra=extra, **options)
+    if len(named) > 1:
+        raise UsageError(f"a command runs one scenario, not {' and '.join(map(str, named))}")
+    source = Script.read(named[0]) if isinstance(named[0], str) else named[0]
+    scenario = scenario_in(source) if isinstance(source, Script) else source
+    extra = [*extra, *_properties(scenario, source.checksum if isinstance(source, Script) else None)]
+    config = _with_defaults(load_config(others, *more, extra=extra, **options), scenario, extra)
+    _check(config, scenario)
+    settings = {**config.settings, "workload": Setting(f"scenario {scenario.name}", scenario.name, Rank.FILE)}
+    return ScenarioConfig(config.properties, settings, (*config.warnings, *_warnings(config, scenario)), source=source)
+
+
+def _properties(scenario: Scenario, checksum: str | None) -> list[Property]:
+    timestamps = shown(bool(scenario.read_timestamps))
+    return [
+        *scenario.parameters.values(),
+        *(
+            Property(f"weight.{name}", Kind.FLOAT, shown(float(step.weight)), "Its weight.", minimum=0, maximum=1e18)
+            for name, step in scenario.operations.items()
+        ),
+        Property("scenario.readtimestamps", Kind.BOOL, timestamps, "Whether lone reads ask PD for a timestamp."),
+        Property("scenario.checksum", Kind.TEXT, checksum, "Shows whether two results are of the same file."),
+    ]
+
+
+def _with_defaults(config: Config, scenario: Scenario, extra: Sequence[Property]) -> Config:
+    """Add the scenario's properties. They override only the user's own file."""
+    values = dict(scenario.properties)
+    if scenario.has_transactions:
+        values.setdefault("tikv.type", "txn")
+    given = config.rank("tikv.type") >= Rank.FILE or "tikv.type" not in values
+    if (config.text("tikv.type") if given else values["tikv.type"]) == "txn":
+        values.setdefault("txn.retries", _RETRIES)
+    try:
+        defaults = make_config(values, extra=extra)
+    except PropertyError as error:
+        raise PropertyError(error.name, error.reason, f"scenario {scenario.name}") from None
+    settings = {
+        name: Setting(defaults.value(name), _DEFAULT, Rank.FILE)
+        for name in config.settings.keys() & defaults.settings.keys()
+        if defaults.was_set(name) and config.rank(name) < Rank.FILE
+    }
+    return replace(config, settings={**config.settings, **settings})
+
+
+def _check(config: Config, scenario: Scenario) -> None:
+    from ycsbpy.scenario.steps import with_parameters
+
+    for name, reason in _REFUSED.items():
+        if not config.is_default(name):
+            raise config.error(name, reason)
+    if scenario.atomic and config.text("tikv.type") != "raw":
+        raise config.error("tikv.type", "is txn, but atomic=True and compare-and-swap are only for raw data")
+    for step in filter(None, (scenario.load_step, *scenario.operations.values(), *scenario.checks.values())):
+        with_parameters(step, scenario, config)
+
+
+def _warnings(config: Config, scenario: Scenario) -> list[str]:
+    steps = filter(None, (scenario.load_step, *scenario.operations.values()))
+    used = _USED | {argument.name for step in steps for argument in step.arguments}
+    unused = [
+        name
+        for name, entry in config.properties.items()
+        if entry.section in (Section.RECORDS, Section.OPERATIONS) and config.rank(name) >= Rank.FILE
+        if name not in used and "insertion_retry" not in name
+    ]
+    warnings = [f"the scenario does not use {', '.join(unused)}"] * bool(unused)
+    if scenario.has_transactions and config.text("tikv.type") == "raw":
+        warnings.append("tikv.type=raw: the scenario's transactions run as single calls, neither atomic nor isolated")
+    return warnings

@@ -1,0 +1,190 @@
+"""``Scenario``: what a user declares. Mistakes in a declaration raise ``UsageError`` at once."""
+
+from __future__ import annotations
+
+import inspect
+import math
+import re
+from collections.abc import Callable, Coroutine
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any, Literal, TypeVar, overload
+
+from ycsbpy.config.properties import find_property
+from ycsbpy.config.property_class import Property
+from ycsbpy.config.values import Kind, shown
+from ycsbpy.errors import UsageError
+from ycsbpy.ops import TOTAL
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+__all__ = ["Function", "Scenario", "Step"]
+
+Function = Callable[..., Coroutine[Any, Any, Any]]
+Decorated = TypeVar("Decorated", bound=Function)
+Mode = bool | Literal["optimistic", "pessimistic"]
+
+_NAME = re.compile(r"[A-Za-z_][A-Za-z0-9_]{0,39}")
+_KINDS = {bool: Kind.BOOL, int: Kind.INT, float: Kind.FLOAT, str: Kind.TEXT}
+_MOST_OPERATIONS = 100
+
+
+@dataclass(frozen=True, slots=True)
+class Step:
+    """An operation, the load step or a check. ``arguments`` are those of its function after ``db`` and ``draw``."""
+
+    name: str
+    function: Function
+    arguments: tuple[inspect.Parameter, ...]
+    transaction: Mode = False
+    weight: float = 1
+
+
+class Scenario:
+    """The workload of your application: named operations, a load step, parameters and checks.
+
+    ``name`` is also the default table. A load calls the load step ``recordcount`` times. The data are transactional if
+    a step has ``transaction``, or with ``transactions``; otherwise they are raw. Without ``read_timestamps``, reads of
+    transactional data outside a transaction do not ask PD for a timestamp. ``atomic`` is TiKV's mode for raw data that
+    ``compare_and_swap`` needs. ``properties`` are further defaults, such as ``{"threadcount": 64}``.
+    """
+
+    def __init__(
+        self,
+        name: str,
+        *,
+        recordcount: int = 1000,
+        transactions: bool = False,
+        read_timestamps: bool = True,
+        atomic: bool = False,
+        properties: Mapping[str, object] | None = None,
+    ) -> None:
+        self.name = name
+        self.read_timestamps = read_timestamps
+        self.atomic = atomic
+        self.properties = {"table": name, "recordcount": recordcount, "operationcount": 1000, **(properties or {})}
+        self.parameters: dict[str, Property] = {}
+        self.operations: dict[str, Step] = {}
+        self.load_step: Step | None = None
+        self.checks: dict[str, Step] = {}
+        self._transactions = transactions
+
+    def __repr__(self) -> str:
+        return f"<scenario {self.name}: {', '.join(self.operations) or 'no operations'}>"
+
+    @property
+    def has_transactions(self) -> bool:
+        """Whether the scenario is written for transactional data."""
+        steps = (self.load_step, *self.operations.values())
+        return self._transactions or any(step.transaction for step in steps if step)
+
+    def parameter(
+        self,
+        name: str,
+        default: bool | float | str,
+        meaning: str = "",
+        *,
+        minimum: float | None = None,
+        maximum: float | None = None,
+        choices: Sequence[str] = (),
+    ) -> None:
+        """Declare a parameter, which ``-p NAME=VALUE`` sets. It has the type of its default. Each function with an
+        argument of this name gets its value."""
+        _check_name(name, "a parameter")
+        if find_property(name.lower()) is not None:
+            raise UsageError(f"{name} is a property of ycsbpy: use it without declaring it, or choose another name")
+        if type(default) not in _KINDS or (choices and not isinstance(default, str)):
+            wanted = "a str, because it has choices" if choices else "a bool, int, float or str"
+            raise UsageError(f"{name}: the default must be {wanted}, not {default!r:.40}")
+        kind = Kind.CHOICE if choices else _KINDS[type(default)]
+        try:
+            self.parameters[name] = Property(
+                name, kind, shown(default), meaning, choices=tuple(choices), minimum=minimum, maximum=maximum
+            )
+        except ValueError as error:
+            raise UsageError(str(error)) from None
+
+    @overload
+    def operation(self, function: Decorated, /) -> Decorated: ...
+    @overload
+    def operation(
+        self, *, weight: float = 1, transaction: Mode = False, name: str = ""
+    ) -> Callable[[Decorated], Decorated]: ...
+    def operation(
+        self, function: Function | None = None, /, *, weight: float = 1, transaction: Mode = False, name: str = ""
+    ) -> Callable[..., Any]:
+        """Decorate ``async def NAME(db, draw)``. A run chooses its operations by their ``weight``, which
+        ``-p weight.NAME=N`` changes.
+
+        With ``transaction``, the function is one transaction, and is called again with the same draws after a conflict.
+        Write ``"optimistic"``, ``"pessimistic"``, or ``True`` to let ``tikv.pessimistic`` decide.
+        """
+
+        def add(function: Function) -> Function:
+            step = _step(function, ("db", "draw"), name, transaction, weight)
+            _check_name(step.name, "an operation")
+            if step.name.upper() == TOTAL:
+                raise UsageError(f"{step.name}: results use this name for all operations together; choose another")
+            _put(self.operations, step)
+            if len(self.operations) > _MOST_OPERATIONS:
+                raise UsageError(f"a scenario can have at most {_MOST_OPERATIONS} operations")
+            return function
+
+        return add if function is None else add(function)
+
+    @overload
+    def load(self, function: Decorated, /) -> Decorated: ...
+    @overload
+    def load(self, *, transaction: Mode = False) -> Callable[[Decorated], Decorated]: ...
+    def load(self, function: Function | None = None, /, *, transaction: Mode = False) -> Callable[..., Any]:
+        """Decorate ``async def NAME(db, draw)``, which writes the record ``draw.number``, with any number of keys. It
+        is called for each number below ``recordcount``, in any order; ``--resume`` repeats a few."""
+
+        def add(function: Function) -> Function:
+            step = _step(function, ("db", "draw"), "", transaction)
+            _check_name(step.name, "a load step")
+            if self.load_step is not None and self.load_step.name != step.name:
+                raise UsageError(f"{step.name}: there is one load step, {self.load_step.name}; let it write all keys")
+            self.load_step = step
+            return function
+
+        return add if function is None else add(function)
+
+    @overload
+    def check(self, function: Decorated, /) -> Decorated: ...
+    @overload
+    def check(self) -> Callable[[Decorated], Decorated]: ...
+    def check(self, function: Function | None = None, /) -> Callable[..., Any]:
+        """Decorate ``async def NAME(db)``, which reads the data and asserts what must hold. It may return a line about
+        what it has seen. ``verify data`` and ``chaos`` call it."""
+        if function is None:
+            return self.check
+        _put(self.checks, _step(function, ("db",), "", transaction=False))
+        return function
+
+
+def _step(function: Function, first: tuple[str, ...], name: str, transaction: Mode, weight: float = 1) -> Step:
+    if not callable(function):
+        raise UsageError(f"{function!r:.40} is not a function; name the decorator's arguments, as in weight=20")
+    name = name or str(getattr(function, "__name__", ""))
+    arguments = tuple(inspect.signature(function).parameters.values())
+    if not inspect.iscoroutinefunction(function) or len(arguments) < len(first):
+        raise UsageError(f"write async def {name}({', '.join(first)})")
+    if transaction not in (False, True, "optimistic", "pessimistic"):
+        raise UsageError(f'{name}: transaction must be True, "optimistic" or "pessimistic", not {transaction!r:.40}')
+    if not isinstance(weight, int | float) or not 0 <= weight < math.inf:
+        raise UsageError(f"{name}: weight must be a number, 0 or more, not {weight!r:.40}")
+    named = (one for one in arguments[len(first) :] if one.kind not in (one.VAR_POSITIONAL, one.VAR_KEYWORD))
+    return Step(name, function, tuple(named), transaction, weight)
+
+
+def _put(steps: dict[str, Step], step: Step) -> None:
+    """Add a step. In a file, a second one of a name is a mistake. In a notebook, its cell was run again."""
+    if step.name in steps and "__file__" in getattr(step.function, "__globals__", ()):
+        raise UsageError(f"{step.name} is defined twice")
+    steps[step.name] = step
+
+
+def _check_name(name: str, what: str) -> None:
+    if not _NAME.fullmatch(name):
+        raise UsageError(f"{name!r:.50} cannot be the name of {what}; use up to 40 ASCII letters, digits and _")

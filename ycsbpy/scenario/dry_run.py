@@ -1,0 +1,116 @@
+"""Describes a scenario without a cluster: its parameters, its mix, and the calls of a few operations."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from ycsbpy.errors import RunError
+from ycsbpy.ops import Phase
+from ycsbpy.scenario.rehearsal import Rehearsal
+from ycsbpy.wording import counted
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterator
+
+    from ycsbpy.config import Config
+    from ycsbpy.scenario.definition import Scenario
+    from ycsbpy.scenario.rehearsal import Call, Rehearsed
+    from ycsbpy.workload.base import Workload
+
+__all__ = ["dry_run_lines"]
+
+_LOADED = 10_000
+_SEARCHED = 100_000
+_FIRST_OPERATIONS = 3
+_SHOWN_CALLS = 20
+_SHOWN_KEYS = 5
+_KEY_BYTES = 64
+_VALUE_BYTES = 20
+
+
+def dry_run_lines(
+    scenario: Scenario, config: Config, workload: Workload, records: range, commands: Collection[str]
+) -> Iterator[str]:
+    """The lines for ``load``, ``run`` or both. After the last one, raises ``RunError`` if an operation has failed."""
+    weights = {name: config.number(f"weight.{name}") for name in scenario.operations}
+    data = "raw" if config.text("tikv.type") == "raw" else "transactional"
+    yield f"table    {workload.table}, {data} data"
+    for name, parameter in scenario.parameters.items():
+        yield f"-p       {name}={config.everything()[name]}  {parameter.meaning}".rstrip()
+    if scenario.checks:
+        yield f"checks   {', '.join(scenario.checks)}"
+    rehearsal, shown = Rehearsal(scenario, config, workload.seed or 0), []
+    if scenario.load_step:
+        numbers = records[: _LOADED if "run" in commands else _FIRST_OPERATIONS]
+        loaded = rehearsal.perform(scenario.load_step, Phase.LOAD, numbers)
+        wanted = _FIRST_OPERATIONS if "load" in commands else 0
+        shown += [(one, "the load") for place, one in enumerate(loaded) if place < wanted or one.result.outcome]
+        if "run" in commands:
+            yield f"answers  from memory, with {len(loaded):,} of {counted(len(records), 'record')}"
+    for number, name in _examples(workload) if "run" in commands else ():
+        share = f"{100 * weights[name] / sum(weights.values()):.3g}% of the run"
+        shown += [(one, share) for one in rehearsal.perform(scenario.operations[name], Phase.RUN, [number])]
+    for operation, part in shown:
+        yield f"\n{operation.name} ({part}), number {operation.number}"
+        yield from _operation_lines(operation)
+    yield ""
+    if failed := [operation.name for operation, _ in shown if operation.result.outcome]:
+        raise RunError(f"failed in the dry run: {', '.join(dict.fromkeys(failed))}")
+
+
+def _examples(workload: Workload) -> Iterator[tuple[int, str]]:
+    """The first operations of a run, and the first one of each other name."""
+    missing = set(workload.operation_names(Phase.RUN))
+    for number in range(_SEARCHED if missing else 0):
+        name = workload.kind_names[workload.draw(Phase.RUN, number).kind]
+        if number < _FIRST_OPERATIONS or name in missing:
+            missing.discard(name)
+            yield number, name
+        elif not missing:
+            return
+
+
+def _operation_lines(operation: Rehearsed) -> Iterator[str]:
+    for call in operation.calls[:_SHOWN_CALLS]:
+        options = "".join(f", {name}" if on is True else f", {name} {on}" for name, on in call.options.items() if on)
+        for place, line in enumerate(_call_lines(call)):
+            yield f"{'':14}{line}" if place else f"  {call.name:11} {line}".rstrip() + options
+    if len(operation.calls) > _SHOWN_CALLS:
+        yield f"  and {counted(len(operation.calls) - _SHOWN_CALLS, 'more call')}"
+    if operation.result.outcome:
+        yield f"  failed: {operation.result.detail or operation.result.error}"
+
+
+def _call_lines(call: Call) -> list[str]:
+    """What a call has asked and got, with a line for each key."""
+    first: Any = call.arguments[0] if call.arguments else None
+    match call.name:
+        case "get" | "get_many":
+            found = {first: call.answer} if call.name == "get" else {key: call.answer.get(key) for key in first}
+            lines = [f"{_key(key)} -> {_value(value)}" for key, value in found.items()]
+        case "put" | "put_many":
+            pairs = {first: call.arguments[1]} if call.name == "put" else first
+            lines = [f"{_key(key)} = {_value(value)}" for key, value in pairs.items()]
+        case "delete" | "delete_many":
+            lines = [_key(key) for key in ([first] if call.name == "delete" else first)]
+        case "scan":
+            _, end, limit = call.arguments
+            found_keys = counted(len(call.answer), "key")
+            lines = [f"from {_key(first)}", f"to {_key(end) if end else 'the end'}, limit {limit} -> {found_keys}"]
+        case "compare_and_swap":
+            _, old, new = call.arguments
+            lines = [f"{_key(first)} = {_value(new)} if {_value(old)} -> {call.answer[0]}"]
+        case _:
+            lines = []
+    return [*lines[:_SHOWN_KEYS], f"and {len(lines) - _SHOWN_KEYS:,} more"] if lines[_SHOWN_KEYS:] else lines or [""]
+
+
+def _key(key: bytes) -> str:
+    return repr(key[:_KEY_BYTES])[1:] + "…" * (len(key) > _KEY_BYTES)
+
+
+def _value(value: bytes | None) -> str:
+    if value is None:
+        return "absent"
+    is_short_text = len(value) <= _VALUE_BYTES and value.isascii() and value.decode().isprintable()
+    return _key(value) if is_short_text else counted(len(value), "byte")

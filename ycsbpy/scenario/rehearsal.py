@@ -1,0 +1,115 @@
+"""Does operations of a scenario in memory, and notes their calls: for dry runs, and to see what a load will write."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass, replace
+from functools import partial
+from typing import TYPE_CHECKING, Any, NamedTuple, cast
+
+from ycsbpy.drivers.access import refusal
+from ycsbpy.drivers.memory import MemoryDriver
+from ycsbpy.ops import Operation, Outcome, Result
+from ycsbpy.scenario.steps import performer, table_of, with_parameters
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping
+
+    from ycsbpy.config import Config
+    from ycsbpy.drivers.access import Access
+    from ycsbpy.ops import Phase
+    from ycsbpy.scenario.definition import Scenario, Step
+
+__all__ = ["Call", "Rehearsal", "Rehearsed"]
+
+_SECONDS = 2.0
+_MOST_BYTES = 1 << 26
+
+
+class Call(NamedTuple):
+    """A call of ``drivers.access``, and its answer."""
+
+    name: str
+    arguments: tuple[Any, ...]
+    options: Mapping[str, Any]
+    answer: Any = None
+
+
+class Rehearsed(NamedTuple):
+    """One operation."""
+
+    name: str
+    number: int
+    calls: list[Call]
+    result: Result
+
+    @property
+    def written(self) -> dict[bytes, bytes]:
+        """The keys that it has put, with their values."""
+        pairs = {}
+        for call in self.calls:
+            if call.name == "put_many":
+                pairs.update(call.arguments[0])
+            elif call.name in ("put", "compare_and_swap"):
+                pairs[call.arguments[0]] = call.arguments[-1]
+        return pairs
+
+
+class Rehearsal:
+    """A table in memory, which keeps its data from one ``perform`` to the next."""
+
+    def __init__(self, scenario: Scenario, config: Config, seed: int) -> None:
+        self._scenario, self._config, self._seed = scenario, config, seed
+        self._calls: list[Call] = []
+        table = table_of(scenario, config, MemoryDriver())
+        self._table = replace(table, access=cast("Access", _Noting(table.access, self._calls, table.is_raw)))
+
+    def perform(self, step: Step, phase: Phase, numbers: Iterable[int]) -> list[Rehearsed]:
+        """Do operations one after another. This ends early at a failure, after 2 seconds, or after 64 MiB."""
+        with ThreadPoolExecutor(1) as thread:  # this thread may run an event loop already
+            return thread.submit(asyncio.run, self._perform(step, phase, numbers)).result()
+
+    async def _perform(self, step: Step, phase: Phase, numbers: Iterable[int]) -> list[Rehearsed]:
+        perform = performer(step, with_parameters(step, self._scenario, self._config), self._table, self._seed, phase)
+        done, size, deadline = [], 0, time.monotonic() + _SECONDS
+        for number in numbers:
+            self._calls.clear()
+            try:
+                async with asyncio.timeout(self._table.seconds):
+                    result = await perform(Operation(number, 0, b""))
+            except TimeoutError:
+                result = Result(Outcome.FAILED, error="timeout", detail=f"{step.name} did not end within tikv.timeout")
+            done.append(Rehearsed(step.name, number, self._calls.copy(), result))
+            size += sum(map(len, done[-1].written.values()))
+            if result.outcome or size > _MOST_BYTES or time.monotonic() > deadline:
+                break
+        return done
+
+
+@dataclass
+class _Noting:
+    """Passes calls on and notes them. It refuses what TiKV does not have for transactional data."""
+
+    target: Any
+    calls: list[Call]
+    is_raw: bool
+    locks: bool = False
+
+    def begin(self, *, pessimistic: bool) -> _Noting:
+        self.calls.append(Call("begin", (), {"pessimistic": pessimistic}))
+        return replace(self, target=self.target.begin(pessimistic=pessimistic), locks=pessimistic)
+
+    def __getattr__(self, name: str) -> Any:
+        return partial(self._call, name)
+
+    async def _call(self, name: str, *arguments: Any, **options: Any) -> Any:
+        if not self.is_raw and (name == "compare_and_swap" or options.get("ttl")):
+            raise refusal("swap" if name == "compare_and_swap" else "ttl")
+        if name.endswith("_many"):
+            arguments = (dict(arguments[0].items()) if name == "put_many" else list(arguments[0]),)
+        answer = await getattr(self.target, name)(*arguments, **options)
+        options["lock"] = options.pop("to_write", False) and self.locks
+        self.calls.append(Call(name, arguments, options, answer.copy() if isinstance(answer, dict | list) else answer))
+        return answer

@@ -1,0 +1,122 @@
+"""A scenario with its properties and a seed, as the ``Workload`` that the runner runs."""
+
+from __future__ import annotations
+
+import math
+import random
+from functools import cached_property
+from typing import TYPE_CHECKING
+
+from ycsbpy._native.workload import DrawSource
+from ycsbpy.config.shard import WHOLE, Shard
+from ycsbpy.ops import KIND_NAMES, Operation, Phase
+from ycsbpy.scenario.checks import run_checks
+from ycsbpy.scenario.dry_run import dry_run_lines
+from ycsbpy.scenario.rehearsal import Rehearsal
+from ycsbpy.scenario.steps import performer, table_of, with_parameters
+from ycsbpy.workload.base import Workload
+
+if TYPE_CHECKING:
+    from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping, Sequence
+    from typing import Self
+
+    from ycsbpy.config import Config
+    from ycsbpy.drivers.base import DriverBase
+    from ycsbpy.ops import Result
+    from ycsbpy.scenario.definition import Scenario
+    from ycsbpy.scenario.script import Script
+
+__all__ = ["ScenarioWorkload"]
+
+_FIRST_KIND = len(KIND_NAMES)
+_LOAD = Phase.LOAD  # looking it up takes as long as choosing an operation
+_SAMPLE_FOR_KEYS = 20_000
+_SAMPLE_FOR_SIZE = 200
+
+
+class ScenarioWorkload(Workload):
+    """Each step is a kind of operation. The load step is the last one."""
+
+    describes_table = True
+    seed: int
+
+    def __init__(self, scenario: Scenario, config: Config, seed: int, script: Script | None = None) -> None:
+        self.scenario, self.config, self.seed, self.script = scenario, config, seed, script
+        self.table = config.text("table")
+        self.weights = {name: config.number(f"weight.{name}") for name in scenario.operations}
+        self._steps = [step for step in (*scenario.operations.values(), scenario.load_step) if step]
+        self.kind_names = (*KIND_NAMES, *(step.name for step in self._steps))
+        weights = list(self.weights.values()) if any(self.weights.values()) else [1]
+        self._draws = {phase: DrawSource(seed, phase, weights).draw for phase in Phase}
+        self.checks_table = bool(scenario.checks)
+        self._first = self._next = config.integer("insertstart")
+        self._loading: set[int] = set()
+        self._first_failed = math.inf
+
+    def draw(self, phase: Phase, number: int) -> Operation:
+        if phase != _LOAD:
+            return Operation(number, _FIRST_KIND + self._draws[phase](number).operation, b"")
+        record = self._first + number
+        self._loading.add(record)
+        self._next = record + 1
+        return Operation(record, len(self.kind_names) - 1, b"")
+
+    def completed(self, phase: Phase, operation: Operation, result: Result) -> None:
+        if phase == _LOAD:
+            self._loading.discard(operation.number)
+            if result.outcome:
+                self._first_failed = min(self._first_failed, operation.number)
+
+    def loaded_operations(self) -> int:
+        shard = Shard.parse(self.config.text("shard")) if self.config.value("shard") else WHOLE
+        return shard.share(int(min(self._next, self._first_failed, *self._loading)) - self._first)
+
+    def operation_names(self, phase: Phase) -> Sequence[str]:
+        if phase == _LOAD:
+            return [self.scenario.load_step.name] if self.scenario.load_step else []
+        return [name for name, weight in self.weights.items() if weight]
+
+    def own_calls(self, driver: DriverBase, phase: Phase) -> Mapping[int, Callable[[Operation], Awaitable[Result]]]:
+        table = table_of(self.scenario, self.config, driver)
+        return {
+            kind: performer(step, with_parameters(step, self.scenario, self.config), table, self.seed, phase)
+            for kind, step in enumerate(self._steps, _FIRST_KIND)
+        }
+
+    async def check_table(self, driver: DriverBase, say: Callable[[str], None]) -> str:
+        return await run_checks(self.scenario, self.config, driver, say)
+
+    def dry_run(self, commands: Collection[str]) -> Iterable[str]:
+        yield f"scenario {self.script.path if self.script else self.scenario.name}"
+        yield from dry_run_lines(self.scenario, self.config, self, self.records, commands)
+
+    def with_seed(self, seed: int) -> Self:
+        return type(self)(self.scenario, self.config, seed, self.script)
+
+    @property
+    def records(self) -> range:
+        """The numbers for which a load calls the load step."""
+        count = self.config.optional_integer("insertcount")
+        return range(self._first, self._first + count if count else self.config.integer("recordcount"))
+
+    def load_keys(self) -> Sequence[bytes]:
+        return list({key for written in self._sample(_SAMPLE_FOR_KEYS) for key in written})
+
+    def load_bytes(self) -> int:
+        sample = self._sample(_SAMPLE_FOR_SIZE) if self.script else []  # see _stand_in
+        pairs = {key: value for written in sample for key, value in written.items()}
+        size = sum(len(self.table) + 1 + len(key) + len(value) for key, value in pairs.items())
+        return size * len(self.records) // max(1, len(sample))
+
+    @cached_property
+    def _stand_in(self) -> Scenario:
+        """The scenario for samples. A load step may have state, such as a file that it reads, so a script is run a
+        second time. A scenario without a script is sampled only if the user asks for splits."""
+        return self.script.run() if self.script else self.scenario
+
+    def _sample(self, most: int) -> list[dict[bytes, bytes]]:
+        """What the load step writes for some records."""
+        step = self._stand_in.load_step
+        numbers = random.Random(0).sample(self.records, min(most, len(self.records)))  # noqa: S311  no secret
+        done = Rehearsal(self._stand_in, self.config, self.seed).perform(step, _LOAD, numbers) if step else []
+        return [operation.written for operation in done]
