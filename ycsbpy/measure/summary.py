@@ -18,6 +18,7 @@ from ycsbpy._native.recording import CoarseCounts
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import UsageError, did_you_mean
 from ycsbpy.measure import notebook
+from ycsbpy.measure.diagnosis import Diagnosis, Finding  # noqa: TC001  reports are read by their annotations
 from ycsbpy.measure.histogram import percentiles
 from ycsbpy.measure.overview import Glance, over_time
 from ycsbpy.measure.problems import Problem, worst_first
@@ -332,6 +333,15 @@ class Summary:
     windows: Sequence[Window] = field(default=(), repr=False)
     stores: Mapping[int, str] = field(default_factory=dict)
     recovery: Recovery | None = None
+    times: Mapping[str, Mapping[str, int]] = field(default_factory=dict, repr=False)
+    """Where the time of each kind of operation went, as sums by name. Only the native driver measures this."""
+    diagnosis: Diagnosis | None = None
+    """Where the time went, what limited the phase, and the stores. Only phases on TiKV have one."""
+
+    @property
+    def findings(self) -> tuple[Finding, ...]:
+        """What limited the phase, the most important first. A healthy run has none."""
+        return self.diagnosis.findings if self.diagnosis else ()
 
     @property
     def seconds(self) -> float:
@@ -483,6 +493,9 @@ class Summary:
             ),
             scheduled_ns=max(self.scheduled_ns, other.scheduled_ns),
             batch=max(self.batch, other.batch),
+            times={
+                kind: added(one.times.get(kind, {}) for one in (self, other)) for kind in {**self.times, **other.times}
+            },
             short_batch=self.short_batch + other.short_batch,
             problems=worst_first((*self.problems, *other.problems)),
             load_generators=(*self.load_generators, *other.load_generators),

@@ -52,6 +52,7 @@ class BatchedWorkload(Workload):
         self._results: dict[int, Sequence[Result]] = {}
         self.table = workload.table
         self.checks = workload.checks
+        self.blind_updates = workload.blind_updates
 
     def draw(self, phase: Phase, number: int) -> Operation:
         first = number * self._size

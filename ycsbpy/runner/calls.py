@@ -32,7 +32,8 @@ def method_table(driver: Driver | SyncDriver, workload: Workload) -> Methods:
     if isinstance(workload, BatchedWorkload):
         return _batch_methods(driver, workload)
     table = workload.table
-    read, update, insert, scan = driver.read, driver.update, driver.insert, driver.scan
+    read, insert, scan = driver.read, driver.insert, driver.scan
+    update = insert if workload.blind_updates else driver.update
     modify, delete = driver.read_modify_write, driver.delete
     return (
         lambda op: read(table, op.key, op.fields),
@@ -70,7 +71,7 @@ def _not_found_if_empty(result: Result) -> Result:
 def _batch_methods(driver: Driver | SyncDriver, workload: BatchedWorkload) -> Methods:
     calls = {
         OpKind.BATCH_READ: driver.batch_read,
-        OpKind.BATCH_UPDATE: driver.batch_update,
+        OpKind.BATCH_UPDATE: driver.batch_insert if workload.blind_updates else driver.batch_update,
         OpKind.BATCH_INSERT: driver.batch_insert,
         OpKind.BATCH_READ_MODIFY_WRITE: driver.batch_read_modify_write,
         OpKind.BATCH_DELETE: driver.batch_delete,

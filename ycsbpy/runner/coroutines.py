@@ -18,6 +18,7 @@ if TYPE_CHECKING:
     from ycsbpy.ops import Operation
     from ycsbpy.runner.calls import Methods
     from ycsbpy.runner.phase_state import PhaseState
+    from ycsbpy.workload.key_order import Place
 
 __all__ = ["run_coroutines"]
 
@@ -82,6 +83,15 @@ class _Clients:
 
     async def run_one(self) -> None:
         """Run one client: take operations and call the driver until the phase ends."""
+        order = self._phase.workload.key_order
+        place = None if order is None else order.place()
+        try:
+            await self._run(place)
+        finally:
+            if place is not None:
+                place.leave()
+
+    async def _run(self, place: Place | None) -> None:  # noqa: C901, PLR0912  more calls cost CPU
         shared, phase = self._phase, self._phase.plan.phase
         dispenser, workload, clock = shared.dispenser, shared.workload, shared.clock
         methods, check = self._methods, self.checks.check
@@ -91,6 +101,8 @@ class _Clients:
         while (number := dispenser.take()) is not None:
             operation = workload.draw(phase, number)
             kind = operation.kind
+            if place is not None:
+                place.take(operation)
             intended = 0
             if schedule is not None:
                 intended = schedule.due_ns(number)
@@ -100,6 +112,8 @@ class _Clients:
                         return
                     await asyncio.sleep(0)
                     continue
+            if place is not None and place.must_wait:
+                await place.wait()
             start = now_ns()
             if not dispenser.begin(start):
                 workload.completed(phase, operation, NOT_STARTED)

@@ -111,6 +111,7 @@ class _ThreadClient:
     def __init__(self, phase: PhaseState, workload: Workload) -> None:
         self.phase = phase
         self.workload = workload
+        self._place = None if workload.key_order is None else workload.key_order.place()
         self._in_flight: list[_Call] = []
         """Holds at most one call. This thread or ``give_up`` removes and counts it."""
 
@@ -122,6 +123,10 @@ class _ThreadClient:
             return
         except BaseException as raised_here:  # noqa: BLE001  run_threads raises it
             error = raised_here
+        finally:
+            if self._place is not None:
+                with shared.lock:
+                    self._place.leave()
         shared.ended(error)
 
     def give_up(self, shared: _Shared) -> None:
@@ -143,9 +148,12 @@ class _ThreadClient:
         while True:
             with shared.lock:
                 number = None if shared.broken else dispenser.take()
-            if number is None:
-                return
-            operation = workload.draw(number_of, number)
+                if number is None:
+                    return
+                if self._place is not None:
+                    self._place.take(operation := workload.draw(number_of, number))
+            if self._place is None:
+                operation = workload.draw(number_of, number)
             intended = 0
             if dispenser.schedule is not None:
                 with shared.lock:
@@ -156,6 +164,8 @@ class _ThreadClient:
                     workload.completed(number_of, operation, NOT_STARTED)
                     continue
                 self._wait(shared, begins)
+            if self._place is not None and self._place.must_wait:
+                self._place.block(shared.stopped)
             start = now_ns()
             with shared.lock:
                 begins = dispenser.begin(start)

@@ -23,6 +23,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.ops import Operation, OpKind, Phase, Result
     from ycsbpy.workload.explain import Explanation
+    from ycsbpy.workload.key_order import KeyOrder
 
 __all__ = ["Workload"]
 
@@ -43,6 +44,10 @@ class Workload(ABC):
     """The name of each ``Operation.kind`` in results. Append names for kinds that ``own_calls`` does."""
     finds_all: bool = False
     """Whether each record that a run asks for must exist, unless records expire. A run that misses many then fails."""
+    absent_share: float = 0.0
+    """The share of reads that ask for an absent key on purpose, in spite of ``finds_all``."""
+    blind_updates: bool = False
+    """Whether an update replaces the record without reading it, like an insert."""
     appends_from: int = 0
     """If a run inserts numbered records after the loaded ones: the first number. With ``key`` and
     ``with_inserts_from``, it then begins after the records of earlier runs."""
@@ -51,6 +56,8 @@ class Workload(ABC):
     operation 0 must then write the record ``insertstart``, and it needs ``loaded_operations``."""
     checks_table: bool = False
     """Whether ``check_table`` is implemented, which ``verify data`` and ``chaos`` then call."""
+    key_order: KeyOrder | None = None
+    """If set, operations on one key run in the order of their numbers, with any number of clients."""
     native_source: OperationSource | None = None
     """If set, the native engine may draw from this, and call no method of the workload."""
     strict_data: StrictData | None = None
