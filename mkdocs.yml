@@ -49,6 +49,7 @@ nav:
       - consistency.md
       - transactions.md
       - library.md
+      - scenarios.md
       - plugins.md
       - shell.md
       - commandline.md

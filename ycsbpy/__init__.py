@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.version import __version__
 
 if TYPE_CHECKING:
+    from ycsbpy._native.workload import Draw
     from ycsbpy.api import load, load_async, run, run_async, table
     from ycsbpy.config import Config, Property, load_config, make_config
     from ycsbpy.drivers.base import Driver, SyncDriver
@@ -21,6 +22,8 @@ if TYPE_CHECKING:
     from ycsbpy.ops import Operation, OpKind, Outcome, Phase, Result
     from ycsbpy.report.document import Document, read_document, write_document
     from ycsbpy.runner.stop import StopSignal
+    from ycsbpy.scenario.db import Db
+    from ycsbpy.scenario.definition import Scenario
     from ycsbpy.workload.base import Workload
     from ycsbpy.workload.core import CoreWorkload
 
@@ -28,7 +31,9 @@ __all__ = [
     "Accounting",
     "Config",
     "CoreWorkload",
+    "Db",
     "Document",
+    "Draw",
     "Driver",
     "LatencyStats",
     "MemoryDriver",
@@ -38,6 +43,7 @@ __all__ = [
     "Phase",
     "Property",
     "Result",
+    "Scenario",
     "Series",
     "StopSignal",
     "Summary",
@@ -57,6 +63,7 @@ __all__ = [
 ]
 
 _HOMES = {
+    "ycsbpy._native.workload": ("Draw",),
     "ycsbpy.api": ("load", "load_async", "run", "run_async", "table"),
     "ycsbpy.config": ("Config", "Property", "load_config", "make_config"),
     "ycsbpy.drivers.base": ("Driver", "SyncDriver"),
@@ -66,6 +73,8 @@ _HOMES = {
     "ycsbpy.ops": ("OpKind", "Operation", "Outcome", "Phase", "Result"),
     "ycsbpy.report.document": ("Document", "read_document", "write_document"),
     "ycsbpy.runner.stop": ("StopSignal",),
+    "ycsbpy.scenario.db": ("Db",),
+    "ycsbpy.scenario.definition": ("Scenario",),
     "ycsbpy.workload.base": ("Workload",),
     "ycsbpy.workload.core": ("CoreWorkload",),
 }

@@ -49,7 +49,7 @@ MEASURING = ("catchup", "interval", "shard", "start_at", "allow_errors", "slo", 
              "no_events", "no_diagnosis",
              "html_file", "metrics_listen", "verbose", "exporter", "hlog", "hgrm", "history")  # fmt: skip
 """Flags of ``bench_options`` that have no effect in commands that send nothing."""
-FILES = "Read properties from a file or from a shipped workload such as workloada. Can be repeated."
+FILES = "A file of properties, a shipped workload such as workloada, or a scenario (FILE.py). Can be repeated."
 PROPERTIES = "Set a property; overrides files. Can be repeated."
 PD_HELP = "PD's address. [default: tikv.pd in your own file, else a running playground, else 127.0.0.1:2379]"
 PD_OF_WORKLOADS_HELP = "PD's address. [default: the property tikv.pd, else a cluster on this machine]"
@@ -93,20 +93,23 @@ class BenchArguments:
 
     def config(self) -> Config:
         """Read the files and build the configuration. Raises ``UsageError`` for invalid input."""
-        from ycsbpy.config import load_config, written_value
+        from ycsbpy.config import written_value
         from ycsbpy.drivers.registry import driver_properties
+        from ycsbpy.scenario.config import configured
+        from ycsbpy.scenario.script import is_script
 
-        arguments = (self.property_files, self.properties, self.flags)
-        extra = driver_properties(self.database, written_value("tikv.driver", *arguments, user_file=self.user_file))
-        return load_config(
-            *arguments, user_file=self.user_file, lenient=self.lenient, extra=extra, as_go_ycsb=self.as_go_ycsb
+        files, given = self.property_files, (self.properties, self.flags)
+        plain = [file for file in files if not is_script(file)]
+        extra = driver_properties(self.database, written_value("tikv.driver", plain, *given, user_file=self.user_file))
+        return configured(
+            files, *given, user_file=self.user_file, lenient=self.lenient, extra=extra, as_go_ycsb=self.as_go_ycsb
         )
 
 
 def record_options(command: Callable[..., None]) -> Callable[..., None]:
     """Add the argument DB and the flags for properties to a command. It is called with ``BenchArguments``."""
 
-    @click.argument("database", metavar="[DB]", default="tikv", shell_complete=complete_words.databases)
+    @click.argument("database", metavar="[DB|SCENARIO.py]", default="tikv", shell_complete=complete_words.databases)
     @click.option(
         "-P",
         "--property-file",
@@ -156,6 +159,8 @@ def record_options(command: Callable[..., None]) -> Callable[..., None]:
         force: bool = False,
         **rest: Any,
     ) -> None:
+        if _is_scenario(database):
+            database, property_files = "tikv", (database, *property_files)
         _check_database(database)
         given = {"tikv.pd": ("pd", pd), "table": ("table", table)}
         flags = {name: placed(flag, value) for name, (flag, value) in given.items() if value is not None}
@@ -177,6 +182,13 @@ def _check_cluster(pd: str | None, properties: tuple[str, ...]) -> None:
 
     if isinstance(pd, Placed) and (named := written_value("tikv.pd", overrides=properties)) not in (None, pd):
         raise UsageError(f"{pd.place}={pd} and -p tikv.pd={named} name different clusters; write --pd to choose one")
+
+
+def _is_scenario(name: str) -> bool:
+    from ycsbpy.drivers.registry import driver_names
+    from ycsbpy.scenario.script import is_script
+
+    return is_script(name) and name not in driver_names()
 
 
 def _check_database(name: str) -> None:

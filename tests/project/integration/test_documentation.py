@@ -61,6 +61,7 @@ INSTEAD = {
 """What stands there → what is run."""
 
 ELSEWHERE = {
+    "docs/scenarios.md": "tests/scenario/integration/test_scenario_commands.py runs them",
     "docs/kubernetes.md": "it needs a Kubernetes cluster",
     "docs/machines.md": "it needs machines; tests/fleet/integration/test_workers.py has a scheduler and workers",
 }
