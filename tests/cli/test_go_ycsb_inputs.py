@@ -1,0 +1,124 @@
+"""Files and command lines that go-ycsb runs."""
+
+import os
+import re
+import shlex
+from pathlib import Path
+
+import pytest
+from click.testing import CliRunner
+
+from ycsbpy.cli.app import app
+from ycsbpy.config import RunSettings, load_config
+from ycsbpy.config.lengths import LengthHistogram, read_length_histogram
+
+
+@pytest.fixture(autouse=True)
+def _folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def ran(line, file="", code=0, name="ycsbpy"):
+    Path("file").write_text(file.replace(" ", "\n"))
+    result = CliRunner().invoke(app, shlex.split(line), input=Path("file").read_bytes(), prog_name=name)
+    assert result.exit_code == code, result.output
+    return result
+
+
+def counts(result):
+    return {
+        name: int(count) for name, count in re.findall(r"^(\S+) +- .*Count: (\d+), OPS:", result.stdout, re.MULTILINE)
+    }
+
+
+@pytest.mark.parametrize(
+    ("line", "file"),
+    [
+        ("load memory -P file", "recordcount=7 operationcount=0 readproportion=0 updateproportion=0"),
+        ("load basic -P=file", "RecordCount=7 dataintegrity=OFF"),
+        ("load memory -p=workload=core -p=recordcount=7", ""),
+        ("load memory -p insertcount=7 -p insertstart=100", ""),
+        ("run memory -P workloada,file", "operationcount=7"),
+        ("run memory -P -", "recordcount=3 operationcount=7"),
+        ("run memory -P file -p rows=7", "operationcount=${recordcount} recordcount=${rows} rows=2"),
+        ("load memory -P file", "recordcount=7 threadcount= target=-1 batch.size=0 maxscanlength=0 tikv.batchsize=0"),
+    ],
+)
+def test_seven_operations_run(line, file):
+    assert counts(ran(line, file))["TOTAL"] == 7
+
+
+def test_properties_can_come_from_a_pipe():
+    reading, writing = os.pipe()
+    os.write(writing, b"recordcount=7")
+    os.close(writing)
+    with os.fdopen(reading):
+        assert counts(ran(f"load memory -P /dev/fd/{reading}"))["TOTAL"] == 7
+
+
+def test_weights_are_scaled():
+    line = "run memory -P workloada,file --seed 1"
+    weights, shares = "readproportion=6 updateproportion=2", "readproportion=.75 updateproportion=.25"
+    assert counts(ran(line, weights)) == counts(ran(line, shares))
+
+
+def test_other_databases_get_a_note():
+    assert "file:2: pg.host: has no effect" in ran("load memory -P file", "recordcount=1 pg.host=x").stderr
+
+
+def test_variables_of_the_environment_are_expanded_and_secrets_stay_secret(monkeypatch):
+    monkeypatch.setenv("TABLE", "carts")
+    monkeypatch.setenv("MY_TOKEN", "sesame-4711")
+    output = ran("load memory -P file", "recordcount=1 table=${TABLE}2 label=${MY_TOKEN}").output
+    assert '"table"="carts2"' in output
+    assert "sesame" not in output
+
+
+@pytest.mark.parametrize(
+    ("flags", "message"),
+    [
+        ("-p threads=4", 'mean "threadcount"'),
+        ("-p duration=4", 'mean "maxexecutiontime"'),
+        ("-p tikv.pd.addresses=x", 'mean "tikv.pd"'),
+        ("-p tikv.column_family=x", 'mean "tikv.cf"'),
+        ("-p tikv.tls.ca=x", 'mean "tikv.ca"'),
+        ("-p tikv.batch_size=1", 'mean "tikv.batchsize"'),
+        ("-threads 4", 'mean "--threads"'),
+        ("-target=4", 'mean "--target"'),
+        ("-p label=${a} -p a=${label}", "${a} refers to itself"),
+        ("-p readproportion=0 -p updateproportion=0", "nothing to do"),
+        ("-p tikv.pd=", "tikv.pd: is empty"),
+    ],
+)
+def test_mistakes_remain_errors(flags, message):
+    assert message in ran(f"run memory -P workloada {flags}", code=2).stderr
+
+
+def test_its_lines_can_be_chosen_without_its_keys():
+    line = "run memory -P workloadc -p operationcount=5 --target 10000"
+    assert set(counts(ran(line))) == {"READ", "TOTAL", "Intended-READ", "Intended-TOTAL"}
+    result = ran(f"{line} -p outputprofile=go-ycsb")
+    assert counts(result) == counts(ran(line, name="go-ycsb")) == {"READ": 5, "TOTAL": 5}
+    assert '"profile"="ycsb"' in result.stdout
+
+
+def test_its_name_selects_its_keys_and_workloads_and_its_profile_gets_a_note():
+    line, theirs = "trace -P workloads/workloade --seed 1", "-p requestdistribution=uniform -p maxscanlength=1"
+    assert ran(line, name="go-ycsb").stdout == ran(f"{line} -p profile=go-ycsb {theirs}").stdout != ran(line).stdout
+    assert theirs in ran("run memory -P workloads/workloade -p profile=go-ycsb -p operationcount=1").stderr
+
+
+def test_a_duration_overrides_the_count_of_a_file_only():
+    Path("file").write_text("recordcount=1\noperationcount=5\nwarmuptime=1m30s\ntikv.ttl=2d\nstatus.interval=500ms")
+    config = load_config(["file"], flags={"maxexecutiontime": "2min"})
+    run = RunSettings.from_config(config, "run")
+    assert (run.operations, run.max_seconds, run.warmup_seconds, run.interval_seconds) == (None, 120, 90, 0.5)
+    assert config.integer("tikv.ttl") == 172_800
+    assert counts(ran("run memory -P workloadc --duration 1h -p operationcount=3"))["READ"] == 3
+
+
+def test_files_from_other_editors():
+    Path("lengths").write_bytes("blocksize 8\r\n\r\n1  3\r\n0,2".encode("utf-16"))
+    assert read_length_histogram(Path("lengths")) == LengthHistogram(8, (2, 3))
+    result = CliRunner().invoke(app, ["shell", "memory"], input="INSERT k field0=é\r\n\r\nread k".encode("utf-8-sig"))
+    assert (result.exit_code, "é" in result.stdout) == (0, True)
