@@ -27,7 +27,7 @@ class StoreContacts {
         contact.received_ns = std::max(contact.received_ns, at);
         if (contact.silent_ns != 0 && contact.received_ns > contact.silent_ns) {
             contact.silent_ns = 0;
-            contact.lost = 0;
+            contact.affected = contact.waiting = contact.counted = 0;
             contact.failures = 0;
             _unreachable_stores -= std::exchange(contact.is_unreachable, false) ? 1 : 0;
         }
@@ -36,12 +36,14 @@ class StoreContacts {
     /// Count operations that have been waiting for a store since `since`.
     void waiting(std::uint64_t store_id, const std::string& address, std::int64_t since, std::uint64_t operations) {
         Contact& contact = silent(store_id, address, since);
+        contact.affected += operations - take(contact.counted, operations);
         contact.waiting += operations;
     }
 
     /// Count operations that were waiting on a connection that was lost.
     void lost(std::uint64_t store_id, const std::string& address, std::int64_t at, std::uint64_t operations) {
-        silent(store_id, address, at).lost += operations;
+        Contact& contact = silent(store_id, address, at);
+        contact.affected += operations - take(contact.waiting, operations);
     }
 
     /// A connection was lost because the store did not respond. `error` must be a string literal.
@@ -93,12 +95,12 @@ class StoreContacts {
     }
 
     /// Count one more operation that waits for a store that is unreachable.
-    void count_waiting(std::uint64_t store_id) { ++_contacts.at(store_id).lost; }
+    void count_waiting(std::uint64_t store_id) { ++_contacts.at(store_id).affected; }
 
-    /// Reset the counts of waiting operations.
+    /// Begin to count the waiting operations again. Those that have left for another leader remain affected.
     void forget_waiting() {
         for (auto& [store_id, contact] : _contacts) {
-            contact.waiting = 0;
+            contact.counted = std::exchange(contact.waiting, 0);
         }
     }
 
@@ -106,9 +108,7 @@ class StoreContacts {
     void add(const StoreContacts& other) {
         for (const auto& [store_id, theirs] : other._contacts) {
             if (theirs.silent_ns != 0) {
-                Contact& contact = silent(store_id, theirs.address, theirs.silent_ns);
-                contact.lost += theirs.lost;
-                contact.waiting += theirs.waiting;
+                silent(store_id, theirs.address, theirs.silent_ns).affected += theirs.affected;
             }
             _contacts[store_id].received_ns = std::max(_contacts[store_id].received_ns, theirs.received_ns);
         }
@@ -119,7 +119,7 @@ class StoreContacts {
         std::vector<LostStore> all;
         for (const auto& [store_id, contact] : _contacts) {
             if (contact.is_lost(now)) {
-                all.push_back({store_id, contact.address, contact.silent_ns, contact.lost + contact.waiting});
+                all.push_back({store_id, contact.address, contact.silent_ns, contact.affected});
             }
         }
         return all;
@@ -136,8 +136,9 @@ class StoreContacts {
         std::string detail;
         std::int64_t received_ns = 0;
         std::int64_t silent_ns = 0;  ///< since when the thread has waited without a response; 0: it does not wait
-        std::uint64_t lost = 0;      ///< operations since `silent_ns` whose connection was lost
+        std::uint64_t affected = 0;  ///< operations that have waited for it since `silent_ns`
         std::uint64_t waiting = 0;   ///< operations on connections that are still open
+        std::uint64_t counted = 0;   ///< those of the count before, which `affected` already includes
         bool is_unreachable = false;
         std::uint32_t failures = 0;  ///< failed connections since the store became unreachable
         std::int64_t retry_ns = 0;   ///< when to try the next connection
@@ -146,6 +147,13 @@ class StoreContacts {
             return silent_ns != 0 && received_ns <= silent_ns && now - silent_ns >= kLongNs;
         }
     };
+
+    /// Subtract up to `most` from a count, and return how much that was.
+    static std::uint64_t take(std::uint64_t& count, std::uint64_t most) noexcept {
+        const std::uint64_t taken = std::min(count, most);
+        count -= taken;
+        return taken;
+    }
 
     Contact& silent(std::uint64_t store_id, const std::string& address, std::int64_t since) {
         Contact& contact = _contacts[store_id];

@@ -6,9 +6,10 @@ from dataclasses import replace
 
 import reportkit
 
-from ycsbpy.commands.chaos import with_proofs
+from ycsbpy.commands.chaos import REPLICATED, with_proofs
 from ycsbpy.errors import ClusterError, DataIntegrityError, UsageError
 from ycsbpy.measure.events import ClusterEvent
+from ycsbpy.measure.recovery import Recovery
 from ycsbpy.report.details import notes
 from ycsbpy.report.document import from_json, to_json
 from ycsbpy.report.page.run_report import run_report
@@ -33,6 +34,18 @@ def test_what_was_proven_and_what_was_not() -> None:
     assert from_json(to_json(document)).proofs == ("after 1 fault, nothing is lost",)
     assert run_report(document).count("After 1 fault, nothing is lost") == 1
     assert with_proofs(checks[:2], reportkit.document()).exit_code == 4
+
+
+def test_the_page_begins_with_the_verdict_and_does_not_contradict_it() -> None:
+    run = reportkit.document()
+    phase = replace(run.phases[0], problems=(), recovery=Recovery(0, 100, 0, None, 0, 0, replicas_missing=True))
+    run = replace(run, phases=(phase,), events=(ClusterEvent(0, "fault", "chaos: kill store 1"),))
+    page = run_report(with_proofs([lambda: REPLICATED], run))
+    assert '<h1 class="good">The cluster survived 1 fault' in page
+    assert "still missing" not in page
+    page = run_report(with_proofs([lambda: fails_with(ClusterError("no leader")), lambda: "nothing is lost"], run))
+    assert '<h1 class="bad">Not proven: no leader' in page
+    assert "still missing" in page
 
 
 def test_a_log_that_could_not_be_written_is_a_failure_of_the_run() -> None:

@@ -92,6 +92,15 @@ def test_a_worker_that_died_leaves_what_it_has_sent() -> None:
     assert [problem.title for problem in summary.problems] == ["Worker lost"]
 
 
+def test_operations_that_were_due_after_a_worker_died_are_dropped() -> None:
+    member = heard(1, 4, 7, SECOND, Live(Seen()), READ=[5, 6, 7], READ_FAILED=[8])
+    summary = member.summary_of_lost(started_wall_ns=0, clients=3, target=10, due=60)
+    assert (summary.accounting.dropped, summary.accounting.not_started) == (53, 40)
+    assert "53 that were due later" in summary.problems[0].text
+    member.progress["planned"] = None  # a run with a time limit
+    assert member.summary_of_lost(started_wall_ns=0, clients=3, target=10, due=160).accounting.planned == 160
+
+
 def test_the_progress_of_all_workers_is_shown_as_one() -> None:
     observer = Seen()
     live = Live(observer, interval_s=1, plan=PhasePlan(Phase.RUN, None, batch=10))

@@ -65,6 +65,12 @@ def test_a_store_that_does_not_answer_for_a_while() -> None:
     )
 
 
+def test_the_worst_second_is_that_of_all_faults() -> None:
+    rates, events = windows(100, 100, 44, 100, 100, 100, 0, 100), [event(2, "lost"), event(6, "lost")]
+    assert "worst second 0 ops/s instead of 100, at 0:06" in recovery_of(rates, START, events).text
+    assert recovery_of(rates, START, events, is_steady=False).worst_rate == 44
+
+
 def test_failures_count_from_their_window() -> None:
     line = [*windows(100, 100), window(2, 40, 3), window(3, 20, 2, 1), window(4, 30)]
     recovery = recovery_of(line, START, [])

@@ -18,7 +18,7 @@ from ycsbpy.cli.options import FILE, BenchArguments, playground_options, report_
 from ycsbpy.cluster.playground import Playground
 from ycsbpy.cluster.topology import Spec
 from ycsbpy.commands.bench import perform, verdict
-from ycsbpy.commands.chaos import disturbed, planned_faults, together, with_proofs
+from ycsbpy.commands.chaos import REPLICATED, disturbed, planned_faults, together, with_proofs
 from ycsbpy.commands.job import Job
 from ycsbpy.commands.verify_economy import count_money
 from ycsbpy.drivers.tikv.keyspace import KeyCodec
@@ -81,6 +81,7 @@ def chaos(
             "operationcount": "0",
             "threadcount": str(threads),
             "seed": str(seed),
+            "diagnosis": "false",  # the causes are known, and each workload would be other traffic to the next
             **(_TRANSACTIONS if transactions else {}),
         }
         arguments = BenchArguments(
@@ -130,7 +131,7 @@ def _check_replication(playground: Playground) -> str:
     result = verify_replication(PdHttp(playground.endpoints), timeout_s=_REPLICATED_WITHIN_S)
     if not result.good:
         raise ClusterError(f"the cluster has not recovered: {result.why}")
-    return "every Region has its replicas and a leader"
+    return REPLICATED
 
 
 def _notify(line: str) -> None:

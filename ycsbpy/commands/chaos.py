@@ -22,6 +22,7 @@ from ycsbpy.commands.bench import perform_async
 from ycsbpy.errors import ClusterError, RunError, UsageError, YcsbpyError
 from ycsbpy.measure.events import ClusterEvent
 from ycsbpy.measure.problems import Problem
+from ycsbpy.measure.recovery import COMPLETE
 from ycsbpy.observe.pd_http import PdHttp
 from ycsbpy.observe.snapshot import take_snapshot
 from ycsbpy.processes.connections import cut_connections
@@ -39,7 +40,10 @@ if TYPE_CHECKING:
     from ycsbpy.observe.snapshot import RegionFacts
     from ycsbpy.report.document import Document
 
-__all__ = ["Fault", "disturbed", "planned_faults", "together", "with_proofs"]
+__all__ = ["REPLICATED", "Fault", "disturbed", "planned_faults", "together", "with_proofs"]
+
+REPLICATED = "every Region has its replicas and a leader"
+"""What the check of the replicas proves."""
 
 _KINDS = ("pause", "kill", "cut connections", "move leaders", "split")
 _FIRST_S = 2.0
@@ -108,12 +112,26 @@ def with_proofs(checks: Iterable[Callable[[], str]], document: Document) -> Docu
     proofs, problems = [], []
     for check in checks:
         try:
-            proofs.append(f"after {faults}, {check()}")
+            proof = check()
         except YcsbpyError as error:
             # The files to check come from the run itself, so if one cannot be used, the user's input was not wrong.
             code = RunError.exit_code if isinstance(error, UsageError) else error.exit_code
             problems.append(Problem("Not proven", str(error), code))
+        else:
+            proofs.append(f"after {faults}, {proof}")
+            document = _replicated(document) if proof == REPLICATED else document
     return replace(document, proofs=tuple(proofs), problems=(*document.problems, *problems))
+
+
+def _replicated(document: Document) -> Document:
+    """Record that the replicas are complete now, if some were still missing when the workload ended."""
+    *earlier, phase = document.phases
+    if phase.recovery is None or not phase.recovery.replicas_missing:
+        return document
+    event = ClusterEvent(time.time_ns(), "replicas", COMPLETE)
+    after_ns = event.wall_ns - phase.started_wall_ns - phase.recovery.first_error_ns
+    phase = replace(phase, recovery=replace(phase.recovery, replicas_missing=False, replicas_ns=after_ns))
+    return replace(document, phases=(*earlier, phase), events=(*document.events, event))
 
 
 class Injector:

@@ -27,7 +27,7 @@ async def watched(running: RunningJob, cluster: Cluster, *, has_client: bool) ->
     progress."""
     job = running.job
     with (
-        recording(job.outputs, job.settings.shown_latency) as files,  # empties the files of an earlier run
+        recording(job.outputs, job.settings.shown_latency, job.workload.kind_names) as files,
         nullcontext(running.observer) if has_client else shown_by_playground(running.observer, cluster) as observers,
         _events_of(job, cluster, observers) as events,
     ):

@@ -47,11 +47,11 @@ def diagnose(
     return replace(diagnosis, findings=found, ruled_out=_ruled_out(run, found), gap=gap)
 
 
-def diagnose_merged(merged: Summary, shards: Collection[Summary]) -> Diagnosis | None:
+def diagnose_merged(merged: Summary, shards: Collection[Summary], *, is_wanted: bool) -> Diagnosis | None:
     """The diagnosis of all shards together, with the stores and keys that one of them has recorded."""
     first = next((shard for shard in shards if shard.diagnosis), None)
     if first is None or first.diagnosis is None:
-        return None
+        return diagnose(merged, problem="the shard that reads the stores has no result") if is_wanted else None
     keys, stores = first.diagnosis.keys, first.diagnosis.stores
     late_s = (first.started_wall_ns - merged.started_wall_ns) / 1e9
     if keys is not None:

@@ -20,10 +20,9 @@ from ycsbpy.diagnosis.keys import KeySamples
 from ycsbpy.measure.diagnosis import Diagnosis
 from ycsbpy.measure.progress import Observers, Silent
 from ycsbpy.measure.store_facts import stores_from_json
-from ycsbpy.runner.phases import run_phase
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Awaitable, Callable, Mapping, Sequence
 
     from ycsbpy.config.tls import TlsFiles
     from ycsbpy.measure.progress import Observer, Progress
@@ -39,6 +38,7 @@ _ANSWER_S = 5.0
 
 
 async def run_diagnosed(
+    run_phase: Callable[..., Awaitable[Summary]],
     pd: Sequence[str],
     tls: TlsFiles | None,
     plan: PhasePlan,
@@ -46,7 +46,7 @@ async def run_diagnosed(
     observer: Observer | None = None,
     **options: Any,
 ) -> Summary:
-    """Like ``run_phase``, whose arguments follow those of the cluster."""
+    """Call ``run_phase`` with the arguments from ``plan`` on."""
     watcher = _Watcher(pd, tls)
     try:
         summary = await run_phase(plan, *arguments, observer=Observers(observer or Silent(), watcher), **options)

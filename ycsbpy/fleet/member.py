@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
@@ -11,8 +10,9 @@ from ycsbpy.fleet.task import unpacked
 from ycsbpy.measure.collector import window_of
 from ycsbpy.measure.problems import Problem
 from ycsbpy.measure.summary import TOTAL, Accounting, LoadGenerator, Series, Summary
+from ycsbpy.measure.totals import accounting_of
 from ycsbpy.measure.windows import WindowLog, added
-from ycsbpy.ops import Outcome, Phase
+from ycsbpy.ops import Phase
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -71,17 +71,21 @@ class Member:
             self.windows, self.total, self.inner, self.end_ns = WindowLog(), {}, {}, 0
         self.progress = progress
 
-    def summary_of_lost(self, *, started_wall_ns: int, clients: int, target: float | None) -> Summary:
-        """The result of a worker that was lost while it measured. Its operations in flight are of unknown outcome."""
-        by_kind = _accounting(self.total)
+    def summary_of_lost(self, *, started_wall_ns: int, clients: int, target: float | None, due: int = 0) -> Summary:
+        """The result of a worker that was lost while it measured. Its operations in flight are of unknown outcome.
+        ``due`` of its operations were due until the others ended; those that it did not report count as dropped."""
+        by_kind = accounting_of(self.total)
         done = sum(by_kind.values(), Accounting())
         begun = max(done.done, self.progress.get("begun", 0))
-        planned = max(begun, self.progress.get("planned") or 0)
+        planned = max(begun, self.progress.get("planned") or due)
+        dropped = max(0, min(due, planned) - begun)
+        unknown = done.unknown + begun - done.done
         accounting = Accounting(
-            planned, done.ok, done.not_found, done.failed, done.unknown + begun - done.done, 0, planned - begun
+            planned, done.ok, done.not_found, done.failed, unknown, dropped, planned - begun - dropped
         )
         rate = done.ok * 1e9 / self.end_ns if self.end_ns else 0.0
         why = f"{self.address}: {self.lost}; its operations in flight are of unknown outcome"
+        why += f", and {dropped:,} that were due later count as dropped" if dropped else ""
         return Summary(
             phase=Phase(self.progress.get("phase", Phase.RUN)).name.lower(),
             started_wall_ns=started_wall_ns,
@@ -102,11 +106,3 @@ class Member:
 def with_total(series: Mapping[str, Series]) -> dict[str, Series]:
     """The series with that of all successful operations."""
     return {**series, **added({TOTAL: one} for name, one in series.items() if "-" not in name)}
-
-
-def _accounting(series: Mapping[str, Series]) -> dict[str, Accounting]:
-    counts: dict[str, dict[str, int]] = defaultdict(lambda: dict.fromkeys(("ok", "not_found", "failed", "unknown"), 0))
-    for name, one in series.items():
-        kind, _, outcome = name.partition("-")
-        counts[kind][(outcome or Outcome.OK.name).lower()] += one.count
-    return {kind: Accounting(sum(by.values()), **by) for kind, by in counts.items()}

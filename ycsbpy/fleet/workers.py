@@ -42,10 +42,11 @@ from ycsbpy.fleet.merge import merge_shards
 from ycsbpy.fleet.search_phases import SearchPhases
 from ycsbpy.fleet.task import TOPIC, Order, deliver, facts, ignore_interrupts, run_shard
 from ycsbpy.measure.problems import Problem
-from ycsbpy.measure.progress import Silent
+from ycsbpy.measure.progress import Observers, Silent
 from ycsbpy.report.document import environment, from_json
 from ycsbpy.report.recording import recording
 from ycsbpy.runner.common_start import PAUSE_NS
+from ycsbpy.runner.pacing import due_times
 from ycsbpy.runner.phases import run_phase
 from ycsbpy.runner.stop import INTERRUPT, StopSignal
 from ycsbpy.version import __version__
@@ -116,7 +117,7 @@ async def open_fleet(where: str) -> AsyncIterator[Fleet]:
         import dask
         from distributed import Client, LocalCluster
     except ImportError as error:
-        raise DriverError(f"--workers needs Dask; install ycsbpy[fleet] ({error})") from error
+        raise DriverError(f"--workers needs Dask; run python -m pip install distributed ({error})") from error
     logging.getLogger("distributed").setLevel(logging.CRITICAL)  # what happens to workers is in the report
     async with AsyncExitStack() as stack:
         address: Any = where
@@ -197,7 +198,7 @@ class Fleet:
         if tikv is not None and tikv.pd:
             tikv = None  # perhaps only the workers can reach it
         async with AsyncExitStack() as stack:
-            files = stack.enter_context(recording(job.outputs, job.settings.shown_latency))
+            files = stack.enter_context(recording(job.outputs, job.settings.shown_latency, job.workload.kind_names))
             cluster = await stack.enter_async_context(cluster_for(config, tikv, say, may_start=not job.existing_data))
             observers = await stack.enter_async_context(with_metrics(observer or Silent(), job, say))
             observers = stack.enter_context(shown_by_playground(observers, cluster))
@@ -215,7 +216,8 @@ class Fleet:
                     plan, job.workload, None, SystemClock(), stop=stop, observer=observers, run=phases.run
                 )
                 return phases.with_result(measured)
-            live = Live(observers, files.sinks, job.settings.interval_seconds, plan, stop)
+            sinks = job.journal.following(files.sinks, plan, job.document((), cluster=cluster.facts), say)
+            live = Live(Observers(observers, job.journal), sinks, job.settings.interval_seconds, plan, stop)
             document = await self.run_shards(job, live, say, stop)
             if live.objectives.problem is not None:
                 document = replace(document, problems=(*document.problems, live.objectives.problem))
@@ -454,8 +456,13 @@ class _Run:
             member.lost = str(member.error)
         job = replace(self._job, settings=replace(self._job.settings, shard=member.shard))
         plan = phase_plans(job, load_first=False)[-1]
+        phases = (phase for one in self._members.values() if one.document for phase in one.document.phases)
+        ended_ns = max((phase.elapsed_ns for phase in phases), default=member.end_ns)
+        if plan.seconds:
+            ended_ns = min(ended_ns, round(plan.seconds * NS_PER_SECOND))
+        due = member.shard.share(times.due_before(ended_ns)) if (times := due_times(plan)) is not None else 0
         summary = member.summary_of_lost(
-            started_wall_ns=self._started_wall_ns, clients=plan.clients, target=plan.own_target
+            started_wall_ns=self._started_wall_ns, clients=plan.clients, target=plan.own_target, due=due
         )
         return self._job.document((summary,))
 

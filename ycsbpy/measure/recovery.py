@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from collections import Counter
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import islice
 from statistics import median
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.wording import counted, seconds
+from ycsbpy.wording import clock, counted, seconds
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -40,7 +40,8 @@ class Recovery:
     ``first_error_ns`` is since the phase began; the other times are since the first error. Rates are successful
     operations per second. ``back_ns`` is when the rate was back to 95 % of ``rate_before``, and ``replicas_ns`` when
     all replicas were complete again; ``None`` means that this did not happen while the phase ran, or is not known.
-    ``replicas_missing`` is true if PD still reported replicas as missing at the end.
+    ``replicas_missing`` is true if PD still reported replicas as missing at the end. ``worst_rate`` is the lowest of
+    the whole phase. If that was not in the first dip, ``worst_ns`` says when, since the phase began.
     """
 
     first_error_ns: int
@@ -51,6 +52,7 @@ class Recovery:
     unknown: int
     replicas_ns: int | None = None
     replicas_missing: bool = False
+    worst_ns: int | None = None
 
     @property
     def text(self) -> str:
@@ -59,6 +61,7 @@ class Recovery:
         parts = [f"first error after {_time(self.first_error_ns)}"]
         if self.rate_before:
             worst = f"worst second {self.worst_rate:,.0f} ops/s instead of {self.rate_before:,.0f}"
+            worst += "" if self.worst_ns is None else f", at {clock(self.worst_ns / NS_PER_SECOND)}"
             parts += [f"the rate {back}", worst]
         if self.failed or self.unknown:
             parts.append(f"{counted(self.failed, 'operation')} failed, {self.unknown:,} with an unknown outcome")
@@ -76,13 +79,19 @@ def _time(ns: int) -> str:
 
 
 def recovery_of(
-    windows: Sequence[Window], started_wall_ns: int, events: Iterable[ClusterEvent], conflicts: int = 0
+    windows: Sequence[Window],
+    started_wall_ns: int,
+    events: Iterable[ClusterEvent],
+    conflicts: int = 0,
+    *,
+    is_steady: bool = True,
 ) -> Recovery | None:
     """Describe how a phase recovered from its first fault; ``None`` if there was none, or if its time is not known.
 
     ``started_wall_ns`` is the time at which the phase began. Events after its end are ignored. ``conflicts`` is how
     many operations failed because another transaction had changed the same record. They are no fault. With conflicts,
     the fault is when the first store did not answer, because windows do not tell conflicts from other failures.
+    Unless the target ``is_steady``, a low rate after the first dip may be intended, and is not the worst one.
     """
     if not windows:
         return None
@@ -94,7 +103,10 @@ def recovery_of(
     if not faults:
         return None
     fault_ns, before, after, ended = min(faults), list[float](), list[tuple[int, float]](), Counter[str]()
+    whole = []
     for window in windows:
+        if window.seconds > _PART_OF_A_SECOND:
+            whole.append((_rate(window), window.start_ns))
         for name, part in window.series.items():
             ended[name.rpartition("-")[2]] += part.count
         if window.end_ns <= fault_ns:
@@ -103,8 +115,10 @@ def recovery_of(
             after.append((window.start_ns - fault_ns, _rate(window)))
     rate = median(before) if before else 0.0
     back_ns, worst = _dip(after, rate)
+    lowest, worst_ns = min(whole, default=(worst, 0))
     failed = ended["FAILED"] - conflicts
-    return Recovery(fault_ns, rate, worst, back_ns, failed, ended["UNKNOWN"], *_replicas(timed, fault_ns))
+    recovery = Recovery(fault_ns, rate, worst, back_ns, failed, ended["UNKNOWN"], *_replicas(timed, fault_ns))
+    return replace(recovery, worst_rate=lowest, worst_ns=worst_ns) if is_steady and lowest < worst else recovery
 
 
 def _is_failure(series: str) -> bool:

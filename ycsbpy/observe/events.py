@@ -52,7 +52,8 @@ def with_recovery(summary: Summary, events: Sequence[ClusterEvent]) -> Summary:
     bad = summary.accounting.failed + summary.accounting.unknown - conflicts
     if not bad and not any(event.kind == "lost" for event in events):
         return summary  # without reading all windows
-    return replace(summary, recovery=recovery_of(summary.windows, summary.started_wall_ns, events, conflicts))
+    recovery = recovery_of(summary.windows, summary.started_wall_ns, events, conflicts, is_steady=not summary.targets)
+    return replace(summary, recovery=recovery)
 
 
 class EventLog(Observers):

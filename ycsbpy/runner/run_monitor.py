@@ -134,7 +134,10 @@ class _Stores:
         self._back: list[Problem] = []
 
     def update(self, now_ns: int, lost: Sequence[LostStore]) -> None:
-        now_lost = {store.store_id: store for store in lost}
+        now_lost: dict[int, LostStore] = {}
+        for store in lost:  # the probe and the engine may both report it, and the probe forgets when others succeed
+            known = now_lost.get(store.store_id) or self._lost.get(store.store_id, store)
+            now_lost[store.store_id] = store._replace(operations=max(store.operations, known.operations))
         for store_id in [*self._lost]:
             if store_id not in now_lost:
                 self._back.append(_lost(self._lost.pop(store_id), now_ns, "was"))

@@ -44,6 +44,14 @@ MISSING_SHARE = 0.01
 
 _INSERTS = (OpKind.INSERT.name, OpKind.BATCH_INSERT.name)
 
+_ABSENT = {
+    "Worker lost": "a lost worker did not send its share",
+    "Shard missing": "a missing shard did not send its share",
+    "Ended early": "a shard that ended early did not send its share",
+    "Not together": "the shards did not run at the same time",
+}
+"""Problems of load generators, and how they explain a missed target."""
+
 LATE_SHARE = 0.02
 LATE_NS = 100_000_000
 """A target is missed if the phase exceeded its scheduled time by more than both of these."""
@@ -69,7 +77,7 @@ def problems_of(
         _stopped(plan, summary, seen),
         missing_records(plan, summary.by_kind),
         failed_operations(plan, summary.accounting, summary.errors),
-        _target_missed(summary, early_ns),
+        _target_missed(summary, early_ns, seen),
         *(verdict.problem for verdict in summary.objectives),
     )
     return worst_first([*(problem for problem in problems if problem is not None), *seen])
@@ -150,7 +158,7 @@ def _stopped(plan: PhasePlan, summary: Summary, seen: Sequence[Problem]) -> Prob
 # ---- the target
 
 
-def _target_missed(summary: Summary, early_ns: float) -> Problem | None:
+def _target_missed(summary: Summary, early_ns: float, seen: Sequence[Problem]) -> Problem | None:
     """Return a problem, with its reason, if a phase with a target fell behind its schedule."""
     ended, total = summary.accounting, summary.series.get(TOTAL)
     if not summary.target or not summary.due_rate or total is None or not summary.elapsed_ns:
@@ -165,7 +173,9 @@ def _target_missed(summary: Summary, early_ns: float) -> Problem | None:
     reached = (ended.done * summary.batch - summary.short_batch) / summary.seconds
     target = f"{per_second(summary.target)} a second{' on average' * bool(summary.targets)}"
     highest = max((rate / summary.batch for _, rate in summary.targets), default=calls_a_second)
-    return Problem(TARGET_MISSED, f"{per_second(reached)} of {target}; {_reason(summary, highest, early_ns, late_ns)}")
+    absent = next((_ABSENT[problem.title] for problem in seen if problem.title in _ABSENT), "")
+    reason = absent or _reason(summary, highest, early_ns, late_ns)
+    return Problem(TARGET_MISSED, f"{per_second(reached)} of {target}; {reason}")
 
 
 def client_is_limit(summary: Summary) -> bool:
@@ -184,8 +194,10 @@ def _reason(summary: Summary, calls_a_second: float, early_ns: float, late_ns: f
     latencies = [series.service for name, series in summary.series.items() if name != TOTAL]
     all_ns = sum(counts.sum_ns for counts in latencies)
     late_by_themselves = all_ns / summary.clients < late_ns / 2  # for longer than they waited for the cluster
-    if client_is_limit(summary) or late_by_themselves:
+    if client_is_limit(summary):
         return "this client's CPU was the limit: give it more cores, or a machine of its own"
+    if late_by_themselves:
+        return "this client sent late, not because of the cluster: it began late, was paused, or lacked a free core"
     count = sum(counts.total for counts in latencies)
     mean_ns = all_ns / count
     usual_ns = sum(counts.value_at_percentile(50) * counts.total for counts in latencies) / count

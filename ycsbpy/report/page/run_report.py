@@ -45,6 +45,8 @@ def run_report(document: Document) -> str:
     title = headline(measured) if measured is not None else "Nothing was measured"
     if document.capacity is not None:
         title = answer(document.capacity)[0].rstrip(".")
+    if document.proofs and (faults := sum(event.kind == "fault" for event in document.events)):
+        title = f"The cluster survived {counted(faults, 'fault')}: nothing was lost, and all checks passed"
     if problems:
         title = str(problems[0]) if len(str(problems[0])) <= _LONGEST_HEADLINE else problems[0].title
     kind = "bad" if problems else "good"
@@ -82,17 +84,19 @@ def _origin(document: Document) -> str:
 
 
 def verdict(document: Document, title: str) -> str:
-    """The problems, the objectives and the warnings, the worst first, without the one that is the title."""
+    """The failures, what was proven, the warnings and the objectives, without the one that is the title."""
     lines = [("bad" if problem.exit_code else "warn", str(problem)) for problem in document.headlines]
     lines += [("warn", text) for text in document.warnings if ("warn", text) not in lines]
     lines = [line for line in lines if line[1] != title]
     if document.is_embedded:
         lines.append(("warn", "The stores were embedded ones: these figures are not a benchmark of TiKV"))
-    lines += [("good", proof[:1].upper() + proof[1:]) for proof in document.proofs]
+    failures = sum(kind == "bad" for kind, _ in lines)
+    lines[failures:failures] = [("good", proof[:1].upper() + proof[1:]) for proof in document.proofs]
     for summary in document.phases:
         lines += [("good", objective.text) for objective in summary.objectives if objective.met]
         ended = summary.accounting
-        if ended.done and not ended.failed + ended.unknown + ended.dropped:
+        is_lost = any(problem.title == "Worker lost" for problem in summary.problems)
+        if ended.done and not is_lost and not ended.failed + ended.unknown + ended.dropped:
             lines.append(("good", f"All {ended.done:,} operations were answered"))
     return verdict_list(lines)
 
