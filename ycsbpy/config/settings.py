@@ -39,6 +39,7 @@ PROPORTIONS = (
 )
 """The properties of the mix, in the order of ``OpKind``."""
 
+YCSB_EXPONENT = 0.99
 MAX_KEY_BYTES = 8192
 """TiKV's default ``storage.max-key-size``."""
 MAX_ROW_BYTES = 64 * 2**20
@@ -92,6 +93,12 @@ class WorkloadSettings:
     go_ycsb_values: bool = False
     """Whether ``dataintegrity`` uses go-ycsb's values."""
     warnings: tuple[str, ...] = ()
+    zipfian_exponent: float = YCSB_EXPONENT
+    absentreadfraction: float = 0.0
+    blindupdates: bool = False
+    minkeylength: int = 0
+    maxkeylength: int = 0
+    keylengthdistribution: str = "uniform"
 
     @classmethod
     def from_config(cls, config: Config) -> WorkloadSettings:
@@ -103,7 +110,7 @@ class WorkloadSettings:
         _check_key_length(config)
         fieldlengths = _field_lengths(config)
         longest = config.integer("fieldlength") if fieldlengths is None else fieldlengths.longest
-        warnings = _row_warnings(config, longest)
+        warnings = _row_warnings(config, longest) + _exponent_warnings(config)
         shard = _shard(config)
         prefix = config.text("fieldnameprefix")
         strict = config.text("dataintegrity") == "strict"
@@ -120,6 +127,7 @@ class WorkloadSettings:
             "writeallfields": strict or config.boolean("writeallfields"),
             "compressibility": config.number("value.compressibility"),
             "insertorder": _key_order(config),
+            "minkeylength": _min_key_length(config),
             "shard": shard.index,
             "shards": shard.count,
             "batchsize": config.integer("batch.size"),
@@ -251,6 +259,8 @@ class TikvSettings:
     one_pc: bool = True
     pessimistic: bool = False
     txn_retries: int = 0
+    txn_timestamps: int = 1
+    replica_read: str = "leader"
 
     @property
     def tls_files(self) -> TlsFiles | None:
@@ -288,6 +298,8 @@ class TikvSettings:
             one_pc=config.boolean("tikv.one_pc"),
             pessimistic=config.boolean("tikv.pessimistic"),
             txn_retries=config.integer("txn.retries"),
+            txn_timestamps=config.integer("txn.timestamps"),
+            replica_read=config.text("tikv.replica_read"),
         )
 
 
@@ -313,9 +325,20 @@ def _key_order(config: Config) -> str:
 
 
 def _request_distribution(config: Config) -> str:
-    """The distribution for ``OperationSource``. The profile ``exact`` turns ``zipfian`` into ``zipfian-exact``."""
+    """The distribution for ``OperationSource``. The profile ``exact`` turns ``zipfian`` into ``zipfian-exact``, and so
+    does another exponent than YCSB's."""
     law = config.text("requestdistribution")
-    return "zipfian-exact" if law == "zipfian" and config.text("profile") == "exact" else law
+    is_exact = config.text("profile") == "exact" or config.number("zipfian.exponent") != YCSB_EXPONENT
+    return "zipfian-exact" if law == "zipfian" and is_exact else law
+
+
+def _exponent_warnings(config: Config) -> list[str]:
+    if config.number("zipfian.exponent") == YCSB_EXPONENT or _request_distribution(config) in (
+        "zipfian-exact",
+        "latest",
+    ):
+        return []
+    return [f"{_said(config, 'zipfian.exponent')} has no effect with {_said(config, 'requestdistribution')}"]
 
 
 def clash(config: Config, reason: str, *names: str) -> PropertyError:
@@ -494,6 +517,23 @@ def _check_key_length(config: Config) -> None:
         longest = max(parts, key=lambda name: parts[name])
         reason = f"keys would have {sum(parts.values())} bytes, but the limit is {MAX_KEY_BYTES}"
         raise config.error(longest, f"{reason}: the table's name, keyprefix and zeropadding together")
+
+
+def _min_key_length(config: Config) -> int:
+    """Check ``minkeylength`` and ``maxkeylength``, and return the length of the shortest keys; 0 if neither is set."""
+    name = "minkeylength" if config.integer("minkeylength") else "maxkeylength"
+    least, most = config.integer(name), config.integer("maxkeylength")
+    if least > most:
+        raise clash(config, "minkeylength is greater than maxkeylength", "minkeylength", "maxkeylength")
+    if len(config.text("table").encode()) + 1 + most > MAX_KEY_BYTES:
+        raise config.error("maxkeylength", f"with the table's name, keys would exceed {MAX_KEY_BYTES} bytes")
+    last = max(0, config.integer("recordcount") - 1)
+    digits = len(str(last)) if config.text("insertorder") == "ordered" else _DIGITS
+    needed = len(config.text("keyprefix").encode()) + max(digits, config.integer("zeropadding"))
+    if 0 < least < needed:
+        hint = "shorter keys need a shorter keyprefix or zeropadding, or insertorder=ordered"
+        raise config.error(name, f"is {least}, but the prefix and the number take {needed} bytes; {hint}")
+    return least
 
 
 def _field_lengths(config: Config) -> LengthHistogram | None:
