@@ -11,6 +11,7 @@ import click
 
 from ycsbpy import api
 from ycsbpy.cli import complete_words
+from ycsbpy.cli.time_flags import TimeRange
 from ycsbpy.config import load_config
 from ycsbpy.ops import Phase
 from ycsbpy.processes.cpus import usable_cpus
@@ -51,7 +52,7 @@ class Ceiling:
 @click.option("-p", "--prop", "properties", multiple=True, metavar="NAME=VALUE", help="Set a property of the "
                                                                                       "workload.",
               shell_complete=complete_words.properties)  # fmt: skip
-@click.option("--seconds", type=click.FloatRange(min=0.1, max=3600), default=2.0, show_default=True,
+@click.option("--seconds", type=TimeRange(0.1, 3600), default=2.0, show_default=True,
               help="Duration of each measurement.")  # fmt: skip
 @click.option("--json", "as_json", is_flag=True, help="Print the figures as JSON.")
 def ceiling(files: tuple[str, ...], properties: tuple[str, ...], seconds: float, as_json: bool) -> None:

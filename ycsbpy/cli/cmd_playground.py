@@ -13,6 +13,7 @@ import click
 from ycsbpy.cli import complete_words
 from ycsbpy.cli.columns import columns
 from ycsbpy.cli.options import playground_options
+from ycsbpy.cli.time_flags import TimeRange
 from ycsbpy.cluster import statedir
 from ycsbpy.cluster.playground import Playground
 from ycsbpy.cluster.topology import Display, Phase, Row, Spec
@@ -122,7 +123,7 @@ def scale_out(ctx: click.Context, kv: int, tag: str) -> None:
 @click.option(
     "--wait",
     "wait_s",
-    type=click.FloatRange(0),
+    type=TimeRange(0),
     default=0.0,
     metavar="S",
     help="Wait up to S seconds until the store has left.",

@@ -10,6 +10,7 @@ import click
 
 from ycsbpy.cli.keys import quit_pressed
 from ycsbpy.cli.options import cluster_http, pd_option
+from ycsbpy.cli.time_flags import TimeRange
 from ycsbpy.cli.tls import tls_options
 from ycsbpy.cli.top_screen import board, store_lines
 from ycsbpy.errors import ClusterError
@@ -27,7 +28,7 @@ __all__ = ["top"]
 
 @click.command()
 @pd_option
-@click.option("--interval", type=click.FloatRange(min=0.1), default=1.0, show_default=True, metavar="S",
+@click.option("--interval", type=TimeRange(0.1), default=1.0, show_default=True,
               help="Seconds between updates.")  # fmt: skip
 @tls_options
 @click.option("--once", is_flag=True, help="Print the current state once, as in a pipe.")
