@@ -15,6 +15,7 @@ from ycsbpy.measure.summary import TOTAL, Accounting
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.runner.calls import INTERRUPTED
 from ycsbpy.runner.client_estimate import needed
+from ycsbpy.runner.python_delays import PYTHON_DELAYS
 from ycsbpy.runner.stop import INTERRUPT, NO_PROGRESS
 from ycsbpy.wording import duration, per_second
 
@@ -73,6 +74,7 @@ def problems_of(
     """Return the problems, the worst first. ``seen`` are problems that were detected while the phase ran. ``early_ns``
     is the mean service time at its start, or 0."""
     problems = (
+        *(problem for problem in summary.problems if problem.title == PYTHON_DELAYS),
         _wrong_data(summary),
         _stopped(plan, summary, seen),
         missing_records(plan, summary.by_kind),
@@ -180,9 +182,15 @@ def _target_missed(summary: Summary, early_ns: float, seen: Sequence[Problem]) -
 
 def client_is_limit(summary: Summary) -> bool:
     """Whether the client, or one of several load generators, had no CPU time left for a higher rate."""
+    if _is_delayed_by_python(summary):
+        return True
     clients = [(one.load, one.cpu) for one in summary.load_generators]
     clients = clients or [(summary.client_load, summary.cpu_ns / max(1, summary.elapsed_ns))]
     return any(load.is_limit if load is not None else cpu >= BUSY_SHARE for load, cpu in clients)
+
+
+def _is_delayed_by_python(summary: Summary) -> bool:
+    return any(problem.title == PYTHON_DELAYS for problem in summary.problems)
 
 
 def _reason(summary: Summary, calls_a_second: float, early_ns: float, late_ns: float) -> str:
@@ -191,6 +199,8 @@ def _reason(summary: Summary, calls_a_second: float, early_ns: float, late_ns: f
     By Little's law, ``rate * service time`` clients are busy on average. If the clients would have been enough for the
     median service time, some slow operations were the cause: the cluster stalled at times. If operations took longer
     than at the start, the cluster became slower."""
+    if _is_delayed_by_python(summary):
+        return "Python was the limit"
     latencies = [series.service for name, series in summary.series.items() if name != TOTAL]
     all_ns = sum(counts.sum_ns for counts in latencies)
     late_by_themselves = all_ns / summary.clients < late_ns / 2  # for longer than they waited for the cluster
