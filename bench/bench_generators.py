@@ -22,7 +22,7 @@ from typing import TYPE_CHECKING
 from harness import Case, main
 
 from ycsbpy import MemoryDriver, load, run
-from ycsbpy._native.workload import DOMAIN_LOAD, DOMAIN_RUN, Operation, OperationSource, encode_row
+from ycsbpy._native.workload import DOMAIN_LOAD, DOMAIN_RUN, DrawSource, Operation, OperationSource, encode_row
 from ycsbpy.config import WorkloadSettings, make_config
 from ycsbpy.config.settings import PROPORTIONS
 
@@ -75,6 +75,15 @@ def as_python_objects(workload: str, domain: int) -> Callable[[int], object]:
     return run
 
 
+def scenario_draws(times: int) -> None:
+    """Choose one of three operations, a key by Zipf's law with the exponent 1.2, and a value of 72 bytes."""
+    new_draw = DrawSource(1, DOMAIN_RUN, (20, 30, 50)).draw
+    for number in range(times):
+        draw = new_draw(number)
+        draw.zipfian(RECORDS, 1.2)
+        draw.bytes(72)
+
+
 def through_the_runner(command: str) -> Callable[[int], object]:
     """Run complete operations with the asyncio runner and the memory driver. This shows the runner's maximum rate."""
     driver = MemoryDriver()
@@ -120,6 +129,7 @@ CASES = [
     ),
     Case("as Python objects, workload A", 300_000, partial(as_python_objects, "A", DOMAIN_RUN)),
     Case("as Python objects, load row", 200_000, partial(as_python_objects, "A", DOMAIN_LOAD)),
+    Case("scenario: operation, key and value", 500_000, lambda: scenario_draws),
     Case("memory driver, asyncio runner, workload A", 200_000, partial(through_the_runner, "run")),
     Case("memory driver, asyncio runner, load", 200_000, partial(through_the_runner, "load")),
 ]

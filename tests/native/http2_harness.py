@@ -35,8 +35,8 @@ Headers: TypeAlias = "Sequence[tuple[str | bytes, str | bytes]]"
 
 def build(*sources: Path) -> Path:
     """Compile a program, with sanitizers where they work."""
-    flags = ["-O0", "-g1", "-Werror", "-D_GLIBCXX_ASSERTIONS"]
-    return compiled(*sources, flags=flags if unusable(*SANITIZE) else [*flags, *SANITIZE])
+    flags = ["-O0", "-g1", "-Werror", "-D_GLIBCXX_ASSERTIONS", "-DYCSBPY_ZLIB"]
+    return compiled(*sources, flags=flags if unusable(*SANITIZE) else [*flags, *SANITIZE], libraries=["-lz"])
 
 
 def _pack(headers: Headers) -> bytes:

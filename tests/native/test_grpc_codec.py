@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import gzip
 import struct
+import zlib
 from typing import TYPE_CHECKING
 from urllib.parse import unquote_to_bytes
 
@@ -50,6 +52,23 @@ class TestMessages:
         for at in range(0, len(data), 100_000):
             answer = harness.value("feed", data[at : at + 100_000])
         assert list(map(bytes.fromhex, answer["messages"])) == [message, b"next"]
+
+    @pytest.mark.parametrize("compress", [gzip.compress, zlib.compress])
+    @pytest.mark.parametrize("limit", [100, 16_384, 70_001])
+    def test_inflated_up_to_the_limit(self, harness, compress, limit):
+        harness.ask(f"reader {limit}")
+        data = framed(compress(bytes(limit)), 1) + framed(b"plain") + framed(compress(b""), 1)
+        assert harness.value("feed", data[:9])["messages"] == []
+        answer = harness.value("feed", data[9:] + framed(compress(bytes(limit + 1)), 1))
+        assert list(map(bytes.fromhex, answer["messages"])) == [bytes(limit), b"plain", b""]
+        assert (answer["good"], answer["error"]) == (False, TOO_LARGE)
+
+    def test_damaged_compressed_messages(self, harness):
+        whole = gzip.compress(b"row" * 10)
+        for damaged in [*(whole[:size] for size in range(len(whole))), whole + b"x", whole[:-8] + bytes(8)]:
+            harness.ask("reader 100")
+            answer = harness.value("feed", framed(damaged, 1))
+            assert (answer["messages"], answer["error"]) == ([], COMPRESSED)
 
     @pytest.mark.parametrize("flag", [1, 2, 255])
     def test_compressed(self, harness: Harness, flag: int) -> None:

@@ -227,12 +227,11 @@ class TestTheirServer:
             assert wire.status(stream) == (0, b"")
             assert {event[1] for event in wire.of("released")} >= set(range(100))
 
-    def test_a_server_that_compresses_unasked_is_refused(self, harness: Harness) -> None:
+    @pytest.mark.parametrize("kind", [grpc.Compression.Gzip, grpc.Compression.Deflate])
+    def test_a_server_that_compresses_unasked(self, harness: Harness, kind: grpc.Compression) -> None:
         """gRPC's C core compresses if the server is configured so, even if the client does not accept it."""
-        with grpcio_server(compression=grpc.Compression.Gzip) as (_, _, port), connected(harness, port) as wire:
-            code, text, answers = wire.unary("/s/large", b"100000")
-            assert (code, answers) == (grpc.StatusCode.INTERNAL.value[0], [])
-            assert text == b"the answer is compressed, but only uncompressed answers were asked for"
+        with grpcio_server(compression=kind) as (_, _, port), connected(harness, port) as wire:
+            assert wire.unary("/s/echo", b"row" * 50_000) == (0, b"", [b"row" * 50_000])
             assert wire.unary("/s/echo", b"", limit=0) == (0, b"", [b""])  # too short for it to compress
 
     def test_cancelling(self, harness: Harness) -> None:

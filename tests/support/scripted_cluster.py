@@ -209,6 +209,8 @@ class ScriptedCluster:
         """The Regions that PD returns while its data is outdated; if empty, it returns the current ones."""
         self.names_siblings = True
         """Whether the error for a wrong epoch also describes the Regions that were split off."""
+        self.compression: grpc.Compression | None = None
+        """How the stores compress their answers. Set it before they start."""
         self.pd_hangs = False
         """Whether PD accepts requests but never answers."""
 
@@ -228,7 +230,7 @@ class ScriptedCluster:
 
     async def __aenter__(self) -> Self:
         for store_id in self._store_ids:
-            server = grpc.aio.server()
+            server = grpc.aio.server(compression=self.compression)
             handlers = {name: self._store_handler(store_id, name) for name in self.methods}
             handlers["BatchCommands"] = self._batch_handler(store_id)
             server.add_generic_rpc_handlers((grpc.method_handlers_generic_handler("tikvpb.Tikv", handlers),))

@@ -103,6 +103,10 @@ class EngineCounts(NamedTuple):
     lost_stores: Sequence[LostStore]
     stores: Mapping[int, StoreWindow]
     """What each leader store answered since the last call."""
+    times: Sequence[tuple[int, str, int]] = ()
+    """Where the time went since the last call: kind, name and sum."""
+    keys: Sequence[tuple[bytes, int, int]] = ()
+    """A sample of the requests since the last call: key, Region and store."""
 
 
 class EngineResult(NamedTuple):
@@ -177,7 +181,8 @@ class ReadyEngine:
             store_id: StoreWindow(CoarseCounts.unpack(service), failed)
             for store_id, service, failed in engine.take_store_counts()
         }
-        return EngineCounts(begun, engine.errors(), [LostStore(*store) for store in engine.lost_stores()], stores)
+        lost = [LostStore(*store) for store in engine.lost_stores()]
+        return EngineCounts(begun, engine.errors(), lost, stores, engine.take_times(), engine.take_keys())
 
     def addresses(self) -> dict[int, str]:
         """Return the addresses of the leader stores, by their id."""
@@ -229,6 +234,7 @@ def _make_engine(
             api_version=driver.codec.api_version,
             keyspace_id=driver.codec.keyspace_id,
             ttl=settings.ttl,
+            replica_read=settings.replica_read,
             batch_size=plan.batch,
             recorded_as=_recorded_as(plan.batch),
             tls=driver.tls,

@@ -26,6 +26,7 @@ from typing import TYPE_CHECKING, ClassVar
 
 from ycsbpy._native.workload import key_name
 from ycsbpy.config import make_config
+from ycsbpy.config.settings import YCSB_EXPONENT
 from ycsbpy.drivers.rowcodec import RowCodec
 from ycsbpy.ops import Phase
 from ycsbpy.workload.core import CoreWorkload
@@ -111,21 +112,31 @@ class UniformKeys(Keys):
 
 
 @dataclass(frozen=True, slots=True)
-class ZipfianKeys(Keys):
-    """A popular few, scattered over the table: YCSB's law, with its constant of 0.99."""
+class _ZipfKeys(Keys):
+    exponent: float = YCSB_EXPONENT
+
+    def properties(self) -> Properties:
+        """Return this workload as properties."""
+        other = {} if self.exponent == YCSB_EXPONENT else {"zipfian.exponent": self.exponent}
+        return {"requestdistribution": self.law, **other}
+
+
+@dataclass(frozen=True, slots=True)
+class ZipfianKeys(_ZipfKeys):
+    """A popular few, scattered over the table: YCSB's law, or the exact one if ``exponent`` is not 0.99."""
 
     law: ClassVar[str] = "zipfian"
 
 
 @dataclass(frozen=True, slots=True)
-class ExactZipfianKeys(Keys):
+class ExactZipfianKeys(_ZipfKeys):
     """A popular few, scattered over the table, each record with a rank of its own (no two share one, as YCSB's do)."""
 
     law: ClassVar[str] = "zipfian-exact"
 
 
 @dataclass(frozen=True, slots=True)
-class LatestKeys(Keys):
+class LatestKeys(_ZipfKeys):
     """The newest records most often, by the exact Zipf law for as many as there are."""
 
     law: ClassVar[str] = "latest"
