@@ -3,6 +3,7 @@
 from libc.stdint cimport int64_t, uint8_t, uint32_t, uint64_t
 from libcpp cimport bool
 from libcpp.map cimport map as cppmap
+from libcpp.memory cimport shared_ptr
 from libcpp.optional cimport optional
 from libcpp.string cimport string
 from libcpp.string_view cimport string_view
@@ -48,6 +49,9 @@ cdef extern from "engine/plan.hpp" namespace "ycsbpy" nogil:
 cdef extern from "engine/plan.hpp" namespace "ycsbpy::engine" nogil:
     const uint64_t kNoCount
 
+    cdef cppclass CallQueue:
+        pass
+
     cdef cppclass KindNumbers:
         size_t size()
         uint8_t* data()
@@ -90,6 +94,7 @@ cdef extern from "engine/plan.hpp" namespace "ycsbpy::engine" nogil:
         uint64_t batch_size
         KindNumbers recorded_as
         TlsFiles tls
+        shared_ptr[CallQueue] calls
 
 
 cdef extern from "engine/messages.hpp" namespace "ycsbpy::engine" nogil:

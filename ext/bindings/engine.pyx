@@ -4,16 +4,17 @@
 
 cimport cython
 from cpython.bytes cimport PyBytes_AsStringAndSize
-from cpython.pycapsule cimport PyCapsule_GetPointer
+from cpython.pycapsule cimport PyCapsule_GetPointer, PyCapsule_IsValid
 from cython.operator cimport dereference
 from libc.stdint cimport int64_t, uint32_t, uint64_t
 from libcpp cimport bool as cbool
-from libcpp.memory cimport make_unique, unique_ptr
+from libcpp.memory cimport make_unique, shared_ptr, unique_ptr
 from libcpp.optional cimport optional
 from libcpp.string_view cimport string_view
 from libcpp.vector cimport vector
 
 from cxx_engine cimport (
+    CallQueue,
     CxxEngine,
     CxxOperationSource,
     CxxRecorder,
@@ -54,19 +55,19 @@ cdef class Engine:
         self,
         source,
         *,
-        uint32_t threads,
+        uint32_t threads=1,
         uint32_t clients_per_store=1,
-        uint64_t clients,
+        uint64_t clients=0,
         uint32_t connections,
         uint32_t batch_limit,
-        int domain,
-        count,
-        schedule,
+        int domain=0,
+        count=None,
+        schedule=None,
         int catch_up=0,
         int64_t timeout_ns,
-        cbool repeats_writes,
-        bytes key_prefix not None,
-        bytes key_end not None,
+        cbool repeats_writes=False,
+        bytes key_prefix not None=b"",
+        bytes key_end not None=b"",
         bytes column_family not None=b"",
         uint64_t api_version=0,
         uint64_t keyspace_id=0,
@@ -123,9 +124,12 @@ cdef class Engine:
             raise ValueError(f"recorded_as: {plan.recorded_as.size()} kinds have a number each")
         for kind, number in enumerate(recorded_as):
             plan.recorded_as.data()[<size_t> kind] = number
-        cdef CxxOperationSource* drawn = <CxxOperationSource*> PyCapsule_GetPointer(
-            source._capsule(), "ycsbpy.OperationSource"
-        )
+        capsule = source._capsule()
+        if PyCapsule_IsValid(capsule, "ycsbpy.CallQueue"):
+            plan.calls = dereference(<shared_ptr[CallQueue]*> PyCapsule_GetPointer(capsule, "ycsbpy.CallQueue"))
+            self._engine = make_unique[CxxEngine](plan)
+            return
+        cdef CxxOperationSource* drawn = <CxxOperationSource*> PyCapsule_GetPointer(capsule, "ycsbpy.OperationSource")
         self._engine = make_unique[CxxEngine](plan, dereference(drawn))
 
     cdef CxxEngine* checked(self) except NULL:

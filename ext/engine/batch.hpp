@@ -91,7 +91,7 @@ inline constexpr std::size_t kPartRows = 512;
 inline constexpr std::size_t kPartBytes = std::size_t{1} << 20;
 
 /// How many of a part's first rows fit in one request: rows of the given Region, up to the limits above. Rows with the
-/// same key stay together, because their order matters. `value_size(row)` is what a row adds to the request in addition
+/// same key stay together, because their order matters. `value_size(i)` is what row i adds to the request in addition
 /// to its key.
 template <class ValueSize>
 [[nodiscard]] std::size_t rows_that_fit(const Batch& batch, const std::vector<std::uint32_t>& part,
@@ -102,9 +102,10 @@ template <class ValueSize>
     const auto is_new_key = [&](std::size_t i) { return batch.rows[part[i]].key != batch.rows[part[i - 1]].key; };
     for (std::size_t i = 0; i < part.size(); ++i) {
         const BatchRow& row = batch.rows[part[i]];
-        bytes += row.key.size() + value_size(row);
+        bytes += row.key.size() + value_size(part[i]);
         const bool is_enough = i >= kPartRows || bytes > kPartBytes;
-        if (i != 0 && is_new_key(i) && (is_enough || !region.contains(key.assign(prefix).append(row.key)))) {
+        if (i != 0 && is_new_key(i) &&
+            (is_enough || !region.contains(prefix.empty() ? row.key : key.assign(prefix).append(row.key)))) {
             return i;
         }
     }

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "engine/batch.hpp"
+#include "engine/calls.hpp"
 #include "engine/client.hpp"
 #include "engine/command_writer.hpp"
 #include "engine/row_check.hpp"
@@ -52,17 +53,17 @@ class BatchParts {
     void begin_parts(Client& client, std::uint32_t index) {
         std::vector<std::uint32_t> rows(client.batch->count);
         std::iota(rows.begin(), rows.end(), 0U);
-        begin_part(client, index, self().first_stage(client.op.kind), std::move(rows));
+        begin_part(client, index, self().first_stage(client.op.kind), rows);
     }
 
     /// Start a part with these rows. `cut_part` divides it when it is sent.
-    void begin_part(Client& client, std::uint32_t index, Stage stage, std::vector<std::uint32_t> rows) {
+    void begin_part(Client& client, std::uint32_t index, Stage stage, const std::vector<std::uint32_t>& rows) {
         client.wait = Wait::parts;
         ++client.turn;
         const std::uint32_t number = new_part(client, index);
         Client& part = self()._clients[number];
         part.stage = stage;
-        part.rows = std::move(rows);
+        part.rows = rows;
         part.key = client.batch->rows[part.rows.front()].key;
         self().issue(number);
     }
@@ -79,6 +80,7 @@ class BatchParts {
         self().make_fresh(part);
         part.owner = index;
         part.times = {owner.times.kind};
+        part.call = owner.call;
         part.op.kind = owner.op.kind;
         part.op.number = owner.op.number;
         part.deadline_ns = owner.deadline_ns;
@@ -92,8 +94,10 @@ class BatchParts {
     [[nodiscard]] std::uint32_t cut_part(Client& part, const tikv::CachedRegion& region) {
         const Batch& batch = batch_of(part);
         const std::size_t stay =
-            rows_that_fit(batch, part.rows, self()._plan.key_prefix, region,
-                          [&](const BatchRow& row) { return CommandWriter::value_size(part, row); });
+            rows_that_fit(batch, part.rows, self()._plan.key_prefix, region, [&](std::uint32_t row) {
+                return part.call != nullptr ? part.call->room[row].value.size()
+                                            : CommandWriter::value_size(part, batch.rows[row]);
+            });
         if (stay == part.rows.size()) {
             return kNoClient;
         }

@@ -28,6 +28,7 @@ enum class Stage : std::uint8_t {
     remove,           ///< RawDelete / KvPrewrite
     scan,             ///< RawScan / KvScan of one Region
     commit,           ///< KvCommit or KvBatchRollback, only in transactions
+    lock,             ///< KvPessimisticLock, only in transactions
 };
 
 /// What a client is waiting for.
@@ -44,6 +45,7 @@ enum class Wait : std::uint8_t {
 };
 
 struct Batch;
+struct Call;
 struct Transaction;
 
 struct Client {
@@ -68,6 +70,7 @@ struct Client {
     std::vector<std::uint32_t> rows;           ///< for a part of a batch: its rows, sorted by key
     std::shared_ptr<Batch> batch;              ///< only if the client sends batches
     std::shared_ptr<Transaction> transaction;  ///< only if operations are transactions; parts of batches have none
+    Call* call = nullptr;                      ///< only if the operation, or that of this part, is a call from Python
     Stage stage = Stage::read;
     Wait wait = Wait::nothing;
     bool uncertain = false;       ///< an earlier attempt of this write may have been applied

@@ -43,6 +43,7 @@ class CommandWriter {
                                    _plan.key_end, _options);
                 break;
             case Stage::commit:  // only in transactions
+            case Stage::lock:
                 break;
         }
     }

@@ -33,6 +33,15 @@ std::uint64_t share(std::uint64_t all, std::uint32_t parts, std::uint32_t part) 
     return all / parts + (part < all % parts ? 1 : 0);
 }
 
+/// The smallest valid workload, for workers without clients.
+OperationSource unused_source() {
+    WorkloadSpec spec;
+    spec.recordcount = spec.insertcount = spec.firstinsert = 1;
+    spec.proportions[0] = 1;
+    spec.fieldnames.resize(1);
+    return OperationSource(spec);
+}
+
 }  // namespace
 
 struct Engine::Parts {
@@ -113,6 +122,8 @@ Engine::Engine(Plan plan, const OperationSource& source) : _parts(std::make_uniq
         throw std::invalid_argument("batch_size: a scan is one request by itself; it cannot be part of a batch");
     }
 }
+
+Engine::Engine(Plan plan) : Engine(std::move(plan), unused_source()) {}
 
 Engine::~Engine() {
     stop(true);

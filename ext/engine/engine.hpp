@@ -29,6 +29,8 @@ class Engine {
   public:
     /// Throws std::invalid_argument if the plan is inconsistent or does not fit the workload.
     Engine(Plan plan, const OperationSource& source);
+    /// An engine that draws nothing, for a plan with calls.
+    explicit Engine(Plan plan);
     Engine(const Engine&) = delete;
     Engine& operator=(const Engine&) = delete;
     ~Engine();

@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <limits>
+#include <memory>
 #include <string>
 
 #include "generators/operation.hpp"
@@ -21,6 +22,8 @@ class StrictData;
 }
 
 namespace ycsbpy::engine {
+
+class CallQueue;
 
 inline constexpr std::uint64_t kNoCount = std::numeric_limits<std::uint64_t>::max();
 
@@ -72,6 +75,8 @@ struct Plan {
     integrity::StrictData* strict = nullptr;  ///< for `dataintegrity=strict`; null: off
     bool samples_inner = false;  ///< also record samples of the read and the update inside each read-modify-write
     loop::TlsFiles tls;
+    /// If not null, one thread serves these calls until it is stopped. Then there are no clients and no key prefix.
+    std::shared_ptr<CallQueue> calls;
 
     /// Number of operations of this engine. The last operation of the phase may have fewer rows.
     [[nodiscard]] std::uint64_t operations() const noexcept {

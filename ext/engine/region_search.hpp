@@ -25,8 +25,9 @@ class RegionSearch {
     /// Ask PD for the Regions in the unknown key range around a key.
     void ask(std::string_view key) {
         tikv::KeyRange gap = self()._regions.snapshot()->gap_around(key);
-        gap.start = std::max(gap.start, self()._plan.key_prefix);
-        gap.end = gap.end.empty() ? self()._plan.key_end : std::min(gap.end, self()._plan.key_end);
+        const tikv::KeyRange table = table_of(key);
+        gap.start = std::max(gap.start, table.start);
+        gap.end = gap.end.empty() ? table.end : std::min(gap.end, table.end);
         self()._shared.questions.ask_range(std::move(gap));
     }
 
@@ -108,6 +109,16 @@ class RegionSearch {
 
   private:
     static constexpr std::uint32_t kQuickAttempts = 8;  ///< attempts of one request without a pause
+
+    /// Calls can use any table. Its name follows the prefix of the keyspace, and ends with a colon.
+    [[nodiscard]] tikv::KeyRange table_of(std::string_view key) {
+        const Plan& plan = self()._plan;
+        if (plan.calls == nullptr) {
+            return {plan.key_prefix, plan.key_end};
+        }
+        const std::string name(key.substr(0, key.find(':', plan.api_version >= 2 ? 4 : 0)));
+        return {name + ':', name + ';'};
+    }
 
     [[nodiscard]] Worker& self() noexcept { return static_cast<Worker&>(*this); }
 };

@@ -13,6 +13,7 @@
 #include <string_view>
 #include <vector>
 
+#include "engine/call_writer.hpp"
 #include "engine/client.hpp"
 #include "http2/buffer.hpp"
 #include "tikv/region_map.hpp"
@@ -93,6 +94,9 @@ class RequestQueue {
             }
             return;
         }
+        if (client.call != nullptr && client.stage == Stage::scan && !self().cut_scan(client, *region)) {
+            return issue(index);
+        }
         client.revision = region->revision;
         client.store_id = region->store_id;
         if (self().stores().is_unreachable(client.store_id, *address)) {
@@ -112,11 +116,15 @@ class RequestQueue {
         self()._key_sample.sent(key, *region);
         client.wait = Wait::answer;
         ++client.turn;
-        http2::Buffer& commands =
-            self()._links.at(client.connection).command(index, client.slot, self()._plan.batch_limit);
+        auto& connection = self()._links.at(client.connection);
+        http2::Buffer& commands = client.call != nullptr && client.call->kind == CallKind::swap
+                                      ? connection.swap(index, client.slot)
+                                      : connection.command(index, client.slot, self()._plan.batch_limit);
         self()._links.mark_dirty(client.connection);
         if (is_transactional) {
             self().write_transactional(client, commands, *region);
+        } else if (client.call != nullptr) {
+            write_raw_call(client, commands, region->context(), self()._plan.column_family);
         } else if (client.is_part()) {
             self()._writer.write_part(client, self().batch_of(client), commands, region->context());
         } else {

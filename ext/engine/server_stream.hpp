@@ -1,4 +1,5 @@
-// One connection to a server, with one gRPC stream for all requests and responses.
+// One connection to a server, with one gRPC stream for requests and responses. Methods that the stream cannot carry
+// are unary calls beside it.
 //
 // All addresses of the server's host are tried in turn. If nothing is received for a while, the connection sends an
 // HTTP/2 PING, and closes if the PING is not answered. `flush`, called once per pass of the event loop, writes all
@@ -14,6 +15,7 @@
 #include <string>
 #include <string_view>
 #include <system_error>
+#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -161,15 +163,25 @@ class ServerStream {
             ready();
         }
     }
-    void on_head(http2::StreamRef, http2::Fields fields, bool end) { _call.on_head(fields, end); }
-    void on_data(http2::StreamRef, http2::Bytes data, bool end) {
-        _call.on_data(data, end, [this](http2::Bytes message) {
-            const bool good = received(http2::as_text(message));
-            _broken = _broken || !good;
-        });
+    void on_head(http2::StreamRef stream, http2::Fields fields, bool end) {
+        went_on(stream, call_of(stream).on_head(fields, end));
     }
-    void on_trailers(http2::StreamRef, http2::Fields fields) { _call.on_trailers(fields); }
-    void on_closed(http2::StreamRef, const http2::Closed& closed) { _call.on_closed(closed); }
+    void on_data(http2::StreamRef stream, http2::Bytes data, bool end) {
+        const auto on_message = [&](http2::Bytes message) {
+            if (stream.id != _stream) {
+                _unary[stream.id].answer = http2::as_text(message);
+            } else if (!received(http2::as_text(message))) {
+                _broken = true;
+            }
+        };
+        went_on(stream, call_of(stream).on_data(data, end, on_message));
+    }
+    void on_trailers(http2::StreamRef stream, http2::Fields fields) {
+        went_on(stream, call_of(stream).on_trailers(fields));
+    }
+    void on_closed(http2::StreamRef stream, const http2::Closed& closed) {
+        went_on(stream, call_of(stream).on_closed(closed));
+    }
     void on_released(std::uint64_t tag, http2::Sent sent) { released(tag, sent); }
     void on_pong(std::uint64_t) noexcept {}
     void on_goaway(std::uint32_t, http2::ErrorCode, std::string_view) noexcept { _leaving = true; }
@@ -178,13 +190,8 @@ class ServerStream {
     /// Does not connect yet; see `dial`. Uses TLS if `tls` is not null. The TLS context must outlive the connection.
     ServerStream(const std::string& address, const loop::TlsContext* tls, std::string_view path)
         : _http2(http2::Role::client, config(), *this), _address(address), _tls(tls) {
-        grpc::Request request;
-        request.path = path;
-        request.authority = _address;
-        request.user_agent = "ycsbpy-native";
-        request.secure = tls != nullptr;
         _call.start(grpc::CallKind::streaming);
-        _stream = _http2.open(grpc::request_head(request), 0);
+        _stream = _http2.open(head_of(path), 0);
     }
 
     /// Send a message, which must stay unchanged until `released` is called with this tag.
@@ -193,6 +200,21 @@ class ServerStream {
             released(tag, http2::Sent::nothing);
             _broken = true;  // the stream has ended; the next read of the socket tells why
         }
+    }
+
+    /// Like `send`, as a unary call. `unary_ended` gets the `id`, unless the connection is lost before.
+    void send_unary(std::string_view path, http2::Bytes message, std::uint64_t tag, std::uint64_t id) {
+        const std::uint32_t stream = _http2.open(head_of(path), id);
+        if (stream != 0 && _http2.send(stream, message, tag, true)) {
+            _unary[stream].call.start(grpc::CallKind::unary);
+            return;
+        }
+        released(tag, http2::Sent::nothing);
+        grpc::Status refused;
+        refused.code = grpc::StatusCode::resource_exhausted;
+        refused.message = "the connection takes no more calls; increase tikv.conncount";
+        refused.unprocessed = true;
+        unary_ended(id, refused, {});
     }
 
     /// Close the socket after the connection was lost.
@@ -217,6 +239,30 @@ class ServerStream {
     virtual void released(std::uint64_t tag, http2::Sent sent) = 0;
     /// Whether nobody waits for a response.
     [[nodiscard]] virtual bool is_idle() const noexcept = 0;
+
+    /// A call of `send_unary` has ended. If its status is OK, it has an answer.
+    virtual void unary_ended(std::uint64_t, const grpc::Status&, std::string_view) {}
+
+    struct Unary {
+        grpc::Call call{std::numeric_limits<std::uint32_t>::max()};
+        std::string answer;
+    };
+
+    [[nodiscard]] http2::hpack::Block head_of(std::string_view path) const {
+        return grpc::request_head({path, _address, "ycsbpy-native", _tls != nullptr});
+    }
+
+    [[nodiscard]] grpc::Call& call_of(http2::StreamRef stream) {
+        return stream.id == _stream ? _call : _unary[stream.id].call;
+    }
+
+    void went_on(http2::StreamRef stream, grpc::Progress progress) {
+        if (stream.id != _stream && progress == grpc::Progress::finished && _state != State::lost) {
+            const auto unary = _unary.extract(stream.id);
+            _http2.reset(stream.id, unary.mapped().call.reset_code());
+            unary_ended(stream.context, unary.mapped().call.status(), unary.mapped().answer);
+        }
+    }
 
     [[nodiscard]] static http2::Config config() {
         http2::Config config;
@@ -323,6 +369,7 @@ class ServerStream {
     const loop::TlsContext* _tls;
     grpc::Call _call{std::numeric_limits<std::uint32_t>::max()};  ///< stores answer up to 128 requests in one message
     std::uint32_t _stream = 0;
+    std::unordered_map<std::uint32_t, Unary> _unary;  ///< by their stream
     std::vector<loop::Endpoint> _endpoints;
     std::size_t _tried = 0;  ///< number of endpoints tried
     loop::Link _link;

@@ -21,6 +21,7 @@
 #include "engine/server_stream.hpp"
 #include "kvproto/answers.hpp"
 #include "kvproto/commands.hpp"
+#include "kvproto/swap.hpp"
 
 namespace ycsbpy::engine {
 
@@ -46,7 +47,7 @@ class StoreConnection final : public ServerStream {
 
     /// Whether the open batch has fewer than `fill` commands. False if there is no open batch.
     [[nodiscard]] bool is_filling(std::size_t fill) const noexcept {
-        return _open != nullptr && _open->ids.size() < fill;
+        return _open != nullptr && !_open->is_swap && _open->ids.size() < fill;
     }
 
     /// Reserve a slot for a command of `client` and return the buffer to write the command to. Starts a new batch if
@@ -54,7 +55,7 @@ class StoreConnection final : public ServerStream {
     [[nodiscard]] http2::Buffer& command(std::uint32_t client, std::uint32_t& slot, std::uint32_t limit) {
         if (_open == nullptr) {
             begin_batch();
-        } else if (_open->ids.size() >= limit) {
+        } else if (_open->ids.size() >= limit || _open->is_swap) {
             close_batch();
             begin_batch();
         }
@@ -70,6 +71,13 @@ class StoreConnection final : public ServerStream {
         place.batch = _open->number;
         _open->ids.push_back(std::uint64_t{place.generation} << kSlotBits | slot);
         return _open->bytes;
+    }
+
+    /// Like `command`, for a compare-and-swap. It is alone in its batch, which is sent as a unary call.
+    [[nodiscard]] http2::Buffer& swap(std::uint32_t client, std::uint32_t& slot) {
+        http2::Buffer& bytes = command(client, slot, 1);
+        _open->is_swap = true;
+        return bytes;
     }
 
     /// Do not send the command in this slot if the store is not ready yet. Otherwise, ignore its response. Returns
@@ -118,6 +126,7 @@ class StoreConnection final : public ServerStream {
         std::vector<std::uint64_t> ids;
         std::uint64_t number = 0;
         std::uint64_t place = 0;
+        bool is_swap = false;
     };
 
     // ---- called by the base class
@@ -136,7 +145,7 @@ class StoreConnection final : public ServerStream {
     void prepare() override {
         if (is_ready()) {
             for (Batch* const batch : std::exchange(_held, {})) {
-                send(batch->bytes.view(), batch->place);
+                send_batch(*batch);
             }
         }
         if (_open != nullptr) {
@@ -160,7 +169,29 @@ class StoreConnection final : public ServerStream {
         _free_batches.push_back(tag);
     }
 
+    void unary_ended(std::uint64_t id, const grpc::Status& status, std::string_view message) override {
+        constexpr auto kSwap = static_cast<std::uint32_t>(kvproto::Command::raw_swap);
+        kvproto::Answer answer;
+        const bool is_ok = status.code == grpc::StatusCode::ok;
+        if (is_ok ? kvproto::read_answer(kSwap, message, answer)
+                  : status.code == grpc::StatusCode::unimplemented && status.origin == grpc::Origin::server) {
+            return take_answer(id, answer);
+        }
+        std::erase(_unsent, _slots[slot_of(id)].batch);
+        if (const std::uint32_t client = free_slot(id); client != kNoClient) {
+            _owner.not_answered(client, is_ok ? "an answer cannot be read" : status.message, status.unprocessed);
+        }
+    }
+
     // ---- batches
+
+    void send_batch(const Batch& batch) {
+        if (batch.is_swap) {
+            send_unary(kvproto::kSwapPath, batch.bytes.view(), batch.place, batch.ids.front());
+        } else {
+            send(batch.bytes.view(), batch.place);
+        }
+    }
 
     void begin_batch() {
         if (_free_batches.empty()) {
@@ -171,15 +202,18 @@ class StoreConnection final : public ServerStream {
         _open = _batches[_free_batches.back()].get();
         _free_batches.pop_back();
         _open->number = ++_last_batch;
+        _open->is_swap = false;
         [[maybe_unused]] std::byte* const prefix = _open->bytes.extend(grpc::kPrefixSize);
     }
 
     void close_batch() {
         Batch* const batch = std::exchange(_open, nullptr);
-        kvproto::commands::close(batch->bytes, batch->ids);
+        if (!batch->is_swap) {
+            kvproto::commands::close(batch->bytes, batch->ids);
+        }
         grpc::write_prefix(batch->bytes.data(), static_cast<std::uint32_t>(batch->bytes.size() - grpc::kPrefixSize));
         if (is_ready()) {
-            send(batch->bytes.view(), batch->place);
+            send_batch(*batch);
         } else {
             _held.push_back(batch);
         }
@@ -198,16 +232,23 @@ class StoreConnection final : public ServerStream {
         }
     }
 
-    void take_answer(std::uint64_t id, const kvproto::Answer& answer) {
-        const auto slot = static_cast<std::uint32_t>(id & ((1U << kSlotBits) - 1));
+    [[nodiscard]] static std::uint32_t slot_of(std::uint64_t id) noexcept {
+        return static_cast<std::uint32_t>(id & ((1U << kSlotBits) - 1));
+    }
+
+    /// A command has ended. Returns the client that waits for it, or `kNoClient`.
+    [[nodiscard]] std::uint32_t free_slot(std::uint64_t id) {
+        const std::uint32_t slot = slot_of(id);
         if (slot >= _slots.size() || _slots[slot].generation != static_cast<std::uint32_t>(id >> kSlotBits)) {
-            return;  // not a response to any command in flight
+            return kNoClient;  // not a command in flight
         }
-        Slot& place = _slots[slot];
-        const std::uint32_t client = std::exchange(place.client, kNoClient);
-        ++place.generation;
+        ++_slots[slot].generation;
         _free_slots.push_back(slot);
-        if (client != kNoClient) {
+        return std::exchange(_slots[slot].client, kNoClient);
+    }
+
+    void take_answer(std::uint64_t id, const kvproto::Answer& answer) {
+        if (const std::uint32_t client = free_slot(id); client != kNoClient) {
             _owner.answered(client, answer, received_ns());
         }
     }

@@ -9,10 +9,12 @@
 #include <vector>
 
 #include "engine/batch.hpp"
+#include "engine/call_writer.hpp"
 #include "engine/client.hpp"
 #include "engine/command_writer.hpp"
 #include "engine/shared.hpp"
 #include "http2/buffer.hpp"
+#include "kvproto/pessimistic.hpp"
 #include "kvproto/timestamps.hpp"
 #include "kvproto/transactions.hpp"
 #include "tikv/region_map.hpp"
@@ -23,11 +25,15 @@ namespace ycsbpy::engine {
 struct Transaction {
     std::uint64_t start_ts = 0;
     std::uint64_t commit_ts = 0;
+    std::uint64_t for_update_ts = 0;  ///< of the latest pessimistic lock; 0: there is none
     std::string seen_locks;           ///< `resolved_locks` and `committed_locks`, encoded as fields of a Context
-    std::vector<std::uint32_t> rows;  ///< for a batch: the rows to write, one for each key; the first is the primary
+    std::vector<std::uint32_t> rows;  ///< for a batch: the rows to write, one for each key
+    std::size_t primary = 0;          ///< place of the primary in `rows`
+    std::size_t locking = 0;          ///< number of keys in the current request for pessimistic locks
     std::vector<std::string> keys;    ///< the keys to commit, or to roll back
     std::vector<std::string> others;  ///< keys in other Regions, to commit after `keys`, which have the primary
     std::uint32_t repeats = 0;        ///< how often the whole transaction was repeated
+    bool has_locks = false;           ///< a prewrite has succeeded
     bool is_plain = false;            ///< a store has refused one-phase commit and async commit
     bool may_commit_itself = false;   ///< a prewrite was sent that can commit without another request
     bool is_committed = false;        ///< by one-phase commit
@@ -51,6 +57,11 @@ class TransactionWriter {
                 commands::kv_get(out, context, key, txn.start_ts);
                 break;
             case Stage::scan:
+                if (const Call* const call = client.call) {
+                    commands::kv_scan(out, context, origin_of(*call), page_of(*call), call->bound, txn.start_ts,
+                                      {call->is_reverse, call->is_keys_only});
+                    break;
+                }
                 commands::kv_scan(out, context, {client.key, {}}, client.op.scan_length - client.scanned,
                                   end_of_scan(region), txn.start_ts);
                 break;
@@ -63,6 +74,7 @@ class TransactionWriter {
                 prewrite_one(client, txn, out, context, kvproto::MutationOp::remove, 0);
                 break;
             case Stage::commit:  // see `write_end`
+            case Stage::lock:    // see `PessimisticLocks`
                 break;
         }
     }
@@ -79,24 +91,32 @@ class TransactionWriter {
             return;
         }
         const bool is_all = count == txn.rows.size();
-        const kvproto::Prewrite prewrite = prewrite_of(txn, key_of(txn.rows.front()), part.sent_ns - start_ns, count,
-                                                       is_all, txn.rows.size() <= kAsyncKeys);
-        const bool has_primary = part.rows.front() == txn.rows.front();
+        const kvproto::Prewrite prewrite = prewrite_of(txn, key_of(txn.rows[txn.primary]), part.sent_ns - start_ns,
+                                                       count, is_all, txn.rows.size() <= kAsyncKeys);
+        const bool has_primary = std::ranges::binary_search(part.rows, txn.rows[txn.primary]);
         const std::size_t secondaries = prewrite.may_commit_async && has_primary ? txn.rows.size() - 1 : 0;
-        const auto secondary = [&](std::size_t i) { return key_of(txn.rows[i + 1]); };
-        const auto write = [&](kvproto::MutationOp op, auto&& size, auto&& value) {
+        const auto secondary = [&](std::size_t i) { return key_of(txn.rows[i < txn.primary ? i : i + 1]); };
+        const auto write = [&](auto&& op, auto&& size, auto&& value) {
             kvproto::commands::kv_prewrite(out, context, prewrite, op, count, key, size, value, secondaries, secondary);
         };
-        if (part.stage == Stage::remove) {
-            write(kvproto::MutationOp::remove, kNoSize, kNoValue);
+        if (part.call != nullptr) {
+            const auto row = [&](std::size_t i) -> const CallRow& { return part.call->room[part.rows[i]]; };
+            write([&](std::size_t i) { return static_cast<kvproto::MutationOp>(row(i).change); },
+                  [&](std::size_t i) { return row(i).value.size(); },
+                  [&](std::size_t i, char* place) { return std::ranges::copy(row(i).value, place).out; });
+        } else if (part.stage == Stage::remove) {
+            write(Always{kvproto::MutationOp::remove}, kNoSize, kNoValue);
         } else {
-            _rows.write_values(part, batch,
-                               [&](auto&& size, auto&& value) { write(kvproto::MutationOp::put, size, value); });
+            _rows.write_values(
+                part, batch, [&](auto&& size, auto&& value) { write(Always{kvproto::MutationOp::put}, size, value); });
         }
     }
 
     /// Write a commit, or a rollback.
     static void write_end(const Transaction& txn, http2::Buffer& out, std::string_view context) {
+        if (txn.commit_ts == 0 && txn.for_update_ts != 0) {
+            return kvproto::commands::kv_unlock(out, context, txn.start_ts, txn.for_update_ts, txn.keys);
+        }
         kvproto::commands::kv_end(out, context, txn.start_ts, txn.commit_ts, txn.keys.size(),
                                   [&](std::size_t i) { return kvproto::SplitKey{txn.keys[i], {}}; });
     }
@@ -109,6 +129,11 @@ class TransactionWriter {
     static constexpr auto kNoSize = [](std::size_t) { return std::size_t{0}; };
     static constexpr auto kNoValue = [](std::size_t, char* out) { return out; };
 
+    struct Always {
+        kvproto::MutationOp op;
+        kvproto::MutationOp operator()(std::size_t) const noexcept { return op; }
+    };
+
     /// Prewrite one key. Returns where to write its value, which has `size` bytes.
     char* prewrite_one(const Client& client, Transaction& txn, http2::Buffer& out, std::string_view context,
                        kvproto::MutationOp op, std::size_t size) const {
@@ -116,7 +141,7 @@ class TransactionWriter {
         const kvproto::Prewrite prewrite = prewrite_of(txn, key, client.sent_ns - client.start_ns, 1, true, true);
         char* value = nullptr;
         kvproto::commands::kv_prewrite(
-            out, context, prewrite, op, 1, [&](std::size_t) { return key; }, [&](std::size_t) { return size; },
+            out, context, prewrite, Always{op}, 1, [&](std::size_t) { return key; }, [&](std::size_t) { return size; },
             [&](std::size_t, char* place) {
                 value = place;
                 return place + size;
@@ -136,6 +161,7 @@ class TransactionWriter {
         const std::uint64_t age_ms = static_cast<std::uint64_t>(age_ns) / 1'000'000;
         kvproto::Prewrite prewrite{primary, txn.start_ts, age_ms + (is_small ? kLockMs : kLongLockMs), count, 0,
                                    false,   false};
+        prewrite.for_update_ts = txn.for_update_ts;
         prewrite.may_commit_async = _plan.transactions.async_commit && !txn.is_plain && is_small;
         prewrite.may_commit_at_once = _plan.transactions.one_pc && !txn.is_plain && is_all;
         if (prewrite.may_commit_async || prewrite.may_commit_at_once) {

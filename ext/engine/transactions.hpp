@@ -7,6 +7,9 @@
 // other keys after the primary's, helpers commit the keys while the client continues. A helper is a client of the
 // worker without an operation.
 //
+// A transaction from Python takes the same steps in several calls (`served_calls.hpp`), and may lock its keys first
+// (`pessimistic_locks.hpp`).
+//
 // All requests can be repeated: a store answers a repeated prewrite or commit like the first one. A transaction may
 // have been committed although its last answer is an error or was lost. Then the control plane settles it (`settle`),
 // and the result is only unknown if that fails.
@@ -43,19 +46,36 @@ class Transactions {
         begin_anew(client, index);
     }
 
+    /// Begin a call. The first one of a transaction gets the start timestamp.
+    void resume_transaction(Client& client, std::uint32_t index, std::int64_t now) {
+        CallTransaction& given = client.call->transaction;
+        client.start_ns = given.began_ns = given.began_ns != 0 ? given.began_ns : now;
+        if (given.start_ts == 0) {
+            return begin_transaction(client, index);
+        }
+        reset(*client.transaction);
+        client.transaction->for_update_ts = given.for_update_ts;
+        continue_with(client, index, given.start_ts, now);
+    }
+
     /// A client that waits for a timestamp got one.
     void continue_with(Client& client, std::uint32_t index, std::uint64_t timestamp, std::int64_t now) {
         Transaction& txn = *client.transaction;
         client.sent_ns = now;
-        if (client.stage == Stage::commit) {
-            txn.commit_ts = timestamp;
+        if (client.stage == Stage::commit || client.stage == Stage::lock) {
+            (client.stage == Stage::commit ? txn.commit_ts : txn.for_update_ts) = timestamp;
             self().issue(index);
             return;
         }
         txn.start_ts = timestamp;
         if (client.batch != nullptr && client.writes()) {
             choose_rows(*client.batch, txn);
+            if (client.call != nullptr && client.call->transaction.is_pessimistic) {
+                return self().begin_locks(client, index, now);
+            }
             self().begin_part(client, index, client.stage, txn.rows);
+        } else if (client.call != nullptr) {
+            self().begin_requests(client, index);
         } else {
             self().begin_steps(client, index);
         }
@@ -67,6 +87,8 @@ class Transactions {
         Transaction& txn = of(client);
         if (client.stage == Stage::commit) {
             TransactionWriter::write_end(txn, out, region.context());
+        } else if (client.stage == Stage::lock) {
+            self().write_lock(client, out, region);
         } else if (client.is_part()) {
             self()._transaction_writer.write_part(client, self().batch_of(client), txn,
                                                   self()._clients[client.owner].start_ns, out, region.context());
@@ -83,7 +105,8 @@ class Transactions {
         Transaction& txn = *client.transaction;
         const auto first =
             std::ranges::partition_point(txn.keys, [&](const auto& key) { return region.contains(key); });
-        txn.others.insert(txn.others.begin(), std::make_move_iterator(first), std::make_move_iterator(txn.keys.end()));
+        const auto place = std::ranges::lower_bound(txn.others, txn.keys.front());
+        txn.others.insert(place, std::make_move_iterator(first), std::make_move_iterator(txn.keys.end()));
         txn.keys.erase(first, txn.keys.end());
         if (txn.is_helper) {
             end_others(txn);
@@ -104,7 +127,9 @@ class Transactions {
             key_error(client, index, error, now);
             return;
         }
-        if (!client.writes()) {
+        if (client.stage == Stage::lock) {
+            self().locked(client, index, answer, now);
+        } else if (!client.writes()) {
             self().succeeded(client, index, answer, now);
         } else if (client.stage != Stage::commit) {
             prewritten(client, index, kvproto::read_prewritten(answer.body), now);
@@ -159,8 +184,10 @@ class Transactions {
             settle(client, index, error, detail, now);
             return false;
         }
-        if (outcome == Outcome::failed && error == kWriteConflict && txn.repeats < options().retries &&
-            client.deadline_ns > now && !self()._told_forced) {
+        const bool may_repeat =
+            client.call != nullptr ? client.call->transaction.is_alone : txn.repeats < options().retries;
+        if (outcome == Outcome::failed && error == kWriteConflict && may_repeat && client.deadline_ns > now &&
+            !self()._told_forced) {
             remove_locks(client);
             ++txn.repeats;
             self().make_fresh(client);
@@ -177,6 +204,36 @@ class Transactions {
             client.batch->settle_all(outcome);
         }
         return true;
+    }
+
+    /// Create a helper that commits keys at the transaction's `commit_ts`, or rolls them back if it is 0.
+    void new_helper(const Transaction& txn, std::vector<std::string> keys) {
+        if (self()._told_forced) {
+            return;  // the next client that meets the locks removes them
+        }
+        std::uint32_t index = static_cast<std::uint32_t>(self()._clients.size());
+        if (_free_helpers.empty()) {
+            self()._clients.add();
+            self()._clients[index].transaction = std::make_shared<Transaction>();
+        } else {
+            index = _free_helpers.back();
+            _free_helpers.pop_back();
+        }
+        Client& client = self()._clients[index];
+        self().make_fresh(client);
+        client.stage = Stage::commit;
+        client.key = keys.front().substr(self()._plan.key_prefix.size());
+        client.sent_ns = loop::now_ns();
+        client.deadline_ns = client.sent_ns + self()._plan.timeout_ns;
+        Transaction& helper = *client.transaction;
+        helper.start_ts = txn.start_ts;
+        helper.commit_ts = txn.commit_ts;
+        helper.for_update_ts = txn.for_update_ts;
+        helper.keys = std::move(keys);
+        helper.is_helper = true;
+        self()._operations.add(index);
+        ++_helpers;
+        self().issue(index);
     }
 
     [[nodiscard]] bool has_helpers() const noexcept { return _helpers != 0; }
@@ -219,11 +276,16 @@ class Transactions {
         return *(client.is_part() ? self()._clients[client.owner] : client).transaction;
     }
 
-    void begin_anew(Client& client, std::uint32_t index) {
-        Transaction& txn = *client.transaction;
-        txn.start_ts = txn.commit_ts = 0;
+    static void reset(Transaction& txn) noexcept {
+        txn.start_ts = txn.commit_ts = txn.for_update_ts = 0;
+        txn.primary = 0;
+        txn.has_locks = false;
         txn.seen_locks.clear();
         txn.is_plain = txn.may_commit_itself = txn.is_committed = txn.may_be_committed = txn.is_settling = false;
+    }
+
+    void begin_anew(Client& client, std::uint32_t index) {
+        reset(*client.transaction);
         want_timestamp(client, index);
     }
 
@@ -251,6 +313,7 @@ class Transactions {
 
     void prewritten(Client& client, std::uint32_t index, const kvproto::Prewritten& told, std::int64_t now) {
         Transaction& txn = of(client);
+        txn.has_locks = true;
         txn.is_committed = txn.is_committed || told.one_pc_commit_ts != 0;
         txn.is_plain = txn.is_plain || (told.one_pc_commit_ts == 0 && told.min_commit_ts == 0);
         txn.commit_ts = std::max(txn.commit_ts, told.min_commit_ts);
@@ -274,7 +337,9 @@ class Transactions {
         client.stage = Stage::commit;
         client.attempts = 0;
         txn.keys = keys_of(client);
-        txn.others.clear();
+        const auto primary = txn.keys.begin() + static_cast<std::ptrdiff_t>(txn.primary);
+        txn.others.assign(txn.keys.begin(), primary);
+        txn.keys.erase(txn.keys.begin(), primary);
         client.key = txn.keys.front().substr(self()._plan.key_prefix.size());
         want_timestamp(client, index);
         return true;
@@ -304,6 +369,7 @@ class Transactions {
             return {self()._plan.key_prefix + client.key};
         }
         std::vector<std::string> keys;
+        keys.reserve(client.transaction->rows.size());
         for (const std::uint32_t row : client.transaction->rows) {
             keys.push_back(self()._plan.key_prefix + client.batch->rows[row].key);
         }
@@ -313,9 +379,9 @@ class Transactions {
     /// Remove the locks that a transaction may have left. It was certainly not committed.
     void remove_locks(const Client& client) {
         const Transaction& txn = *client.transaction;
-        const bool may_have_locks = txn.start_ts != 0 && client.writes() && !txn.is_settling &&
-                                    (client.batch != nullptr || client.uncertain || client.stage == Stage::commit);
-        if (may_have_locks) {
+        const bool may_have_locks = txn.has_locks || txn.for_update_ts != 0 || client.uncertain ||
+                                    (client.batch != nullptr && client.batch->uncertain);
+        if (may_have_locks && (client.writes() || client.stage == Stage::lock) && !txn.is_settling) {
             Transaction end;
             end.start_ts = txn.start_ts;
             new_helper(end, keys_of(client));
@@ -323,35 +389,6 @@ class Transactions {
     }
 
     // ---- helpers
-
-    /// Create a helper that commits keys at the transaction's `commit_ts`, or rolls them back if it is 0.
-    void new_helper(const Transaction& txn, std::vector<std::string> keys) {
-        if (self()._told_forced) {
-            return;  // the next client that meets the locks removes them
-        }
-        std::uint32_t index = static_cast<std::uint32_t>(self()._clients.size());
-        if (_free_helpers.empty()) {
-            self()._clients.add();
-            self()._clients[index].transaction = std::make_shared<Transaction>();
-        } else {
-            index = _free_helpers.back();
-            _free_helpers.pop_back();
-        }
-        Client& client = self()._clients[index];
-        self().make_fresh(client);
-        client.stage = Stage::commit;
-        client.key = keys.front().substr(self()._plan.key_prefix.size());
-        client.sent_ns = loop::now_ns();
-        client.deadline_ns = client.sent_ns + self()._plan.timeout_ns;
-        Transaction& helper = *client.transaction;
-        helper.start_ts = txn.start_ts;
-        helper.commit_ts = txn.commit_ts;
-        helper.keys = std::move(keys);
-        helper.is_helper = true;
-        self()._operations.add(index);
-        ++_helpers;
-        self().issue(index);
-    }
 
     void release_helper(Client& client, std::uint32_t index) {
         self()._operations.remove(index);
@@ -381,10 +418,16 @@ class Transactions {
             client.uncertain = false;
             return want_timestamp(client, index);
         }
+        if (client.stage == Stage::lock && error.kind == kvproto::KeyErrorKind::conflict) {  // lock the newer version
+            note_lock(client);
+            return want_timestamp(client, index);
+        }
         std::string_view name = kvproto::kKeyErrorNames[static_cast<std::size_t>(error.kind)];
         std::string detail = "another transaction has written the key in the meantime";
         if (is_newer) {
             name = kWriteConflict;
+        } else if (error.kind == kvproto::KeyErrorKind::deadlock) {
+            detail = "transactions wait for each other's locks";
         } else if (error.kind != kvproto::KeyErrorKind::conflict) {
             const bool is_text =
                 error.kind == kvproto::KeyErrorKind::retryable || error.kind == kvproto::KeyErrorKind::abort;
@@ -401,18 +444,22 @@ class Transactions {
         self().finish(client, index, client.uncertain ? Outcome::unknown : Outcome::failed, name, detail, now);
     }
 
-    /// Most locks exist only for a few milliseconds, so first try again a few times. Then ask the control plane.
-    void met_lock(Client& client, std::uint32_t index, const kvproto::KeyError& error, std::int64_t now) {
+    void note_lock(Client& client) {
         client.last_error = "locked";
         client.last_detail = "another transaction has locked the key";
         self()._attempts.add(client.last_error);
-        if (client.attempts <= kShortPauses) {
+    }
+
+    /// Most locks exist only for a few milliseconds, so first try again a few times. Then ask the control plane.
+    void met_lock(Client& client, std::uint32_t index, const kvproto::KeyError& error, std::int64_t now) {
+        note_lock(client);
+        if (client.attempts <= kShortPauses && client.stage != Stage::lock) {  // else the store has waited
             return pause(client, index, short_pause_ns(client), now);
         }
         LockQuestion question;
         question.start_ts = of(client).start_ts;
         question.lock = error.body;
-        question.is_write = client.writes();
+        question.is_write = client.writes() || client.stage == Stage::lock;
         ask_about(client, index, std::move(question), error.lock_ts);
     }
 
@@ -439,6 +486,9 @@ class Transactions {
             const std::size_t size = locks.size();
             locks.resize(size + kvproto::number_field_size(field, answer.ticket.lock_ts));
             kvproto::write_number_field(locks.data() + size, field, answer.ticket.lock_ts);
+        } else if (answer.state == LockState::alive && self().locks_out_of_order(client)) {
+            return self().finish(client, index, Outcome::failed, "deadlock",
+                                 "it waited long for a lock while it held that of a later key", now);
         } else if (answer.state == LockState::alive) {
             return pause(client, index, std::min(answer.pause_ns, short_pause_ns(client)), now);
         } else if (answer.state == LockState::not_found_out) {
@@ -465,7 +515,7 @@ class Transactions {
         LockQuestion question;
         question.start_ts = txn.start_ts;
         question.keys = keys_of(client);
-        question.primary = question.keys.front();
+        question.primary = question.keys[txn.primary];
         ask_about(client, index, std::move(question), txn.start_ts);
     }
 

@@ -26,10 +26,12 @@
 #include "engine/key_sample.hpp"
 #include "engine/messages.hpp"
 #include "engine/pacer.hpp"
+#include "engine/pessimistic_locks.hpp"
 #include "engine/region_search.hpp"
 #include "engine/request_queue.hpp"
 #include "engine/row_reads.hpp"
 #include "engine/running_operations.hpp"
+#include "engine/served_calls.hpp"
 #include "engine/shared.hpp"
 #include "engine/silent_stores.hpp"
 #include "engine/store_connection.hpp"
@@ -51,7 +53,9 @@ class Worker : private BatchParts<Worker>,
                private SilentStores<Worker>,
                private RegionSearch<Worker>,
                private RequestQueue<Worker>,
+               private PessimisticLocks<Worker>,
                private RowReads<Worker>,
+               private ServedCalls<Worker>,
                private Transactions<Worker> {
   public:
     using Connection = StoreConnection<Worker>;
@@ -113,7 +117,10 @@ class Worker : private BatchParts<Worker>,
         const std::int64_t began = loop::now_ns();
         const loop::ThreadTimes before = loop::thread_times();
         begin_all();
-        while (_running != 0) {
+        if (_plan.calls != nullptr) {
+            _reactor.add(_plan.calls->sent.fd(), loop::kReadable, kCalls);
+        }
+        while (_running != 0 || (_plan.calls != nullptr && !_told_stop)) {
             pass();
         }
         for (const std::int64_t until = loop::now_ns() + kLastNs; has_helpers() && loop::now_ns() < until;) {
@@ -164,6 +171,12 @@ class Worker : private BatchParts<Worker>,
         issue(index);
     }
 
+    /// The client's unary call has failed, although its connection is not lost.
+    void not_answered(std::uint32_t index, std::string_view detail, bool is_dead) {
+        attempt_failed(_clients[index], index, "call_failed", detail,
+                       {is_dead ? tikv::Proof::attempt_dead : tikv::Proof::nothing, tikv::Next::pause}, loop::now_ns());
+    }
+
     void answered(std::uint32_t index, const kvproto::Answer& answer, std::int64_t now) {
         Client& client = _clients[index];
         const std::int64_t sent_ns = std::exchange(client.sent_ns, now);  // the next request is usually sent at once
@@ -195,13 +208,16 @@ class Worker : private BatchParts<Worker>,
   private:
     friend class BatchParts<Worker>;
     friend class DataChecks<Worker>;
+    friend class PessimisticLocks<Worker>;
     friend class RegionSearch<Worker>;
     friend class RequestQueue<Worker>;
     friend class RowReads<Worker>;
+    friend class ServedCalls<Worker>;
     friend class SilentStores<Worker>;
     friend class Transactions<Worker>;
 
     static constexpr std::uint64_t kInbox = ~std::uint64_t{0};
+    static constexpr std::uint64_t kCalls = kInbox - 1;
     static constexpr std::int64_t kLastNs = 2'000'000'000;  ///< time for the last commits in the background
     static constexpr std::uint64_t kMostDropped = 10'000;   ///< late operations that a client drops at a time
 
@@ -234,6 +250,7 @@ class Worker : private BatchParts<Worker>,
         run_timers(now);
         check_responses(now);
         flush_all(now);
+        return_calls();
     }
 
     /// Send all queued requests.
@@ -253,6 +270,8 @@ class Worker : private BatchParts<Worker>,
             if (event.data.u64 == kInbox) {
                 take_inbox();
                 take_lock_answers();
+            } else if (event.data.u64 == kCalls) {
+                take_calls();
             } else if (event.data.u64 >= Timestamps<Worker>::kFirstId) {
                 _timestamps.socket_event(event.data.u64, event.events);
             } else {
@@ -293,6 +312,9 @@ class Worker : private BatchParts<Worker>,
         if (is_stopped(now) && !_told_stop) {
             _told_stop = true;
             end_waiting();
+            if (_plan.calls != nullptr) {
+                take_calls();  // the last rollbacks
+            }
         }
         if (forced && !_told_forced) {
             _told_forced = true;
@@ -508,7 +530,9 @@ class Worker : private BatchParts<Worker>,
 
     /// The client's key with the table's prefix. `room` stores it if necessary.
     [[nodiscard]] std::string_view whole_key(const Client& client, std::string& room) const {
-        return client.stage == Stage::scan ? client.key : room.assign(_plan.key_prefix).append(client.key);
+        return client.stage == Stage::scan || _plan.key_prefix.empty()
+                   ? client.key
+                   : room.assign(_plan.key_prefix).append(client.key);
     }
     /// The same, valid until the next call.
     [[nodiscard]] std::string_view whole_key(const Client& client) { return whole_key(client, _whole_key); }
@@ -554,6 +578,9 @@ class Worker : private BatchParts<Worker>,
     }
 
     void succeeded(Client& client, std::uint32_t index, const kvproto::Answer& answer, std::int64_t now) {
+        if (client.call != nullptr) {
+            return call_answered(client, index, answer, now);
+        }
         if (client.is_part() && !client.writes()) {
             return part_read(client, index, answer, now);
         }
@@ -585,6 +612,9 @@ class Worker : private BatchParts<Worker>,
             return;
         }
         _times.end_delay(client.times, now);
+        if (client.call != nullptr) {
+            return call_ended(client, index, outcome, error, detail, now);
+        }
         const std::uint8_t kind = _plan.recorded_as[static_cast<std::size_t>(client.op.kind)];
         _recorder.record(kind, static_cast<std::size_t>(outcome), client.intended_ns, client.start_ns, now);
         if (client.op.kind == OpKind::read_modify_write && client.batch == nullptr) {

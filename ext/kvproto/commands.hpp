@@ -35,8 +35,11 @@ enum class Command : std::uint32_t {
     raw_scan = 19,
     raw_delete_range = 20,
     raw_batch_scan = 21,
+    kv_lock = 23,
+    kv_unlock = 24,
     raw_coprocessor = 34,
     empty = 255,
+    raw_swap = 256,  ///< not in the oneof; see `swap.hpp`
 };
 
 /// A key in two parts: the common prefix of the table, and the rest.
@@ -58,7 +61,14 @@ struct SplitKey {
 /// Options for all raw commands of a phase. An empty `cf` selects the default column family.
 struct RawOptions {
     std::string_view cf;
-    std::uint64_t ttl = 0;  ///< time to live of written values in seconds; 0: unlimited
+    std::uint64_t ttl = 0;   ///< time to live of written values in seconds; 0: unlimited
+    bool is_atomic = false;  ///< only for writes: they wait for a compare-and-swap of the same key
+};
+
+/// A reverse scan goes from `start` (exclusive) down to `end` (inclusive).
+struct ScanOptions {
+    bool is_reverse = false;
+    bool is_keys_only = false;
 };
 
 namespace commands {
@@ -92,9 +102,10 @@ inline char* write_key_command(char* out, std::string_view context, const SplitK
 /// Get or delete one key.
 inline void raw_key(http2::Buffer& batch, Command command, std::string_view context, const SplitKey& key,
                     const RawOptions& options = {}) {
-    const std::size_t size = key_command_size(context, key) + text_field_size(3, options.cf);
+    const std::size_t size =
+        key_command_size(context, key) + text_field_size(3, options.cf) + number_field_size(4, options.is_atomic);
     char* const out = write_key_command(open(batch, command, size), context, key);
-    write_text_field(out, 3, options.cf);
+    write_number_field(write_text_field(out, 3, options.cf), 4, options.is_atomic);
 }
 
 /// Returns where to write the value. The caller must write exactly `value_size` bytes before it changes the batch
@@ -102,19 +113,22 @@ inline void raw_key(http2::Buffer& batch, Command command, std::string_view cont
 [[nodiscard]] inline char* raw_put(http2::Buffer& batch, std::string_view context, const SplitKey& key,
                                    std::size_t value_size, const RawOptions& options = {}) {
     const std::size_t size = key_command_size(context, key) + text_field_size(4, options.cf) +
-                             number_field_size(5, options.ttl) + bytes_field_size(3, value_size);
+                             number_field_size(5, options.ttl) + number_field_size(6, options.is_atomic) +
+                             bytes_field_size(3, value_size);
     char* out = write_key_command(open(batch, Command::raw_put, size), context, key);
     out = write_number_field(write_text_field(out, 4, options.cf), 5, options.ttl);
-    return write_bytes_head(out, 3, value_size);
+    return write_bytes_head(write_number_field(out, 6, options.is_atomic), 3, value_size);
 }
 
 /// Scan at most `limit` keys from `start` (inclusive) to `end` (exclusive).
 inline void raw_scan(http2::Buffer& batch, std::string_view context, const SplitKey& start, std::uint64_t limit,
-                     std::string_view end, const RawOptions& options = {}) {
+                     std::string_view end, const RawOptions& options = {}, ScanOptions scan = {}) {
     const std::size_t size = key_command_size(context, start) + number_field_size(3, limit) +
-                             text_field_size(5, options.cf) + bytes_field_size(7, end.size());
+                             number_field_size(4, scan.is_keys_only) + text_field_size(5, options.cf) +
+                             number_field_size(6, scan.is_reverse) + bytes_field_size(7, end.size());
     char* out = write_key_command(open(batch, Command::raw_scan, size), context, start);
     out = write_text_field(write_number_field(out, 3, limit), 5, options.cf);
+    out = write_number_field(write_number_field(out, 4, scan.is_keys_only), 6, scan.is_reverse);
     write_bytes_field(out, 7, end);
 }
 
@@ -122,7 +136,8 @@ inline void raw_scan(http2::Buffer& batch, std::string_view context, const Split
 template <class KeyAt>
 void raw_batch_keys(http2::Buffer& batch, Command command, std::string_view context, std::size_t count, KeyAt&& key_at,
                     const RawOptions& options = {}) {
-    std::size_t size = bytes_field_size(1, context.size()) + text_field_size(3, options.cf);
+    std::size_t size =
+        bytes_field_size(1, context.size()) + text_field_size(3, options.cf) + number_field_size(4, options.is_atomic);
     for (std::size_t i = 0; i < count; ++i) {
         size += bytes_field_size(2, key_at(i).size());
     }
@@ -131,7 +146,7 @@ void raw_batch_keys(http2::Buffer& batch, Command command, std::string_view cont
         const SplitKey key = key_at(i);
         out = key.write(write_bytes_head(out, 2, key.size()));
     }
-    write_text_field(out, 3, options.cf);
+    write_number_field(write_text_field(out, 3, options.cf), 4, options.is_atomic);
 }
 
 /// Put `count` pairs, whose keys are in one Region. `write_value(i, out)` must write exactly `value_size(i)` bytes and
@@ -144,8 +159,8 @@ void raw_batch_put(http2::Buffer& batch, std::string_view context, std::size_t c
     };
     // Old servers read `ttl`, newer ones `ttls`. A single value in `ttls` applies to all pairs.
     const std::size_t ttls = options.ttl == 0 ? 0 : bytes_field_size(6, varint_size(options.ttl));
-    std::size_t size =
-        bytes_field_size(1, context.size()) + text_field_size(3, options.cf) + number_field_size(4, options.ttl) + ttls;
+    std::size_t size = bytes_field_size(1, context.size()) + text_field_size(3, options.cf) +
+                       number_field_size(4, options.ttl) + number_field_size(5, options.is_atomic) + ttls;
     for (std::size_t i = 0; i < count; ++i) {
         size += bytes_field_size(2, pair_size(i));
     }
@@ -157,6 +172,7 @@ void raw_batch_put(http2::Buffer& batch, std::string_view context, std::size_t c
         out = write_value(i, write_bytes_head(out, 3, value_size(i)));
     }
     out = write_number_field(write_text_field(out, 3, options.cf), 4, options.ttl);
+    out = write_number_field(out, 5, options.is_atomic);
     if (options.ttl != 0) {
         write_varint(write_bytes_head(out, 6, varint_size(options.ttl)), options.ttl);
     }

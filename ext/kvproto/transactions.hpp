@@ -4,6 +4,7 @@
 // generated values last, which protobuf allows.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdint>
@@ -15,7 +16,7 @@
 namespace ycsbpy::kvproto {
 
 /// A kvrpcpb.Op.
-enum class MutationOp : std::uint8_t { put = 0, remove = 1 };
+enum class MutationOp : std::uint8_t { put = 0, remove = 1, lock = 2 };
 
 /// What all prewrites of one transaction have in common, and how it may be committed.
 struct Prewrite {
@@ -26,6 +27,7 @@ struct Prewrite {
     std::uint64_t max_commit_ts = 0;  ///< 0: no limit
     bool may_commit_async = false;
     bool may_commit_at_once = false;  ///< one-phase commit
+    std::uint64_t for_update_ts = 0;  ///< not 0: all keys have pessimistic locks
 };
 
 namespace commands {
@@ -38,11 +40,13 @@ inline void kv_get(http2::Buffer& batch, std::string_view context, const SplitKe
 
 /// Scan at most `limit` keys from `start` (inclusive) to `end` (exclusive) as of `version`.
 inline void kv_scan(http2::Buffer& batch, std::string_view context, const SplitKey& start, std::uint64_t limit,
-                    std::string_view end, std::uint64_t version) {
+                    std::string_view end, std::uint64_t version, ScanOptions scan = {}) {
     const std::size_t size = key_command_size(context, start) + number_field_size(3, limit) +
-                             number_field_size(4, version) + bytes_field_size(7, end.size());
+                             number_field_size(4, version) + number_field_size(5, scan.is_keys_only) +
+                             number_field_size(6, scan.is_reverse) + bytes_field_size(7, end.size());
     char* out = write_key_command(open(batch, Command::kv_scan, size), context, start);
     out = write_number_field(write_number_field(out, 3, limit), 4, version);
+    out = write_number_field(write_number_field(out, 5, scan.is_keys_only), 6, scan.is_reverse);
     write_bytes_field(out, 7, end);
 }
 
@@ -63,21 +67,22 @@ void kv_batch_get(http2::Buffer& batch, std::string_view context, std::size_t co
 }
 
 /// Prewrite `count` keys of one Region. `value_size(i)` and `write_value(i, out)` are those of the i-th value; they are
-/// not used for `MutationOp::remove`. `secondary_at(i)` returns one of `secondaries` other keys of the transaction,
+/// used if `op_at(i)` is a put. `secondary_at(i)` returns one of `secondaries` other keys of the transaction,
 /// which the lock of the primary must list for an async commit.
-template <class KeyAt, class ValueSize, class WriteValue, class SecondaryAt>
-void kv_prewrite(http2::Buffer& batch, std::string_view context, const Prewrite& prewrite, MutationOp op,
+template <class OpAt, class KeyAt, class ValueSize, class WriteValue, class SecondaryAt>
+void kv_prewrite(http2::Buffer& batch, std::string_view context, const Prewrite& prewrite, OpAt&& op_at,
                  std::size_t count, KeyAt&& key_at, ValueSize&& value_size, WriteValue&& write_value,
                  std::size_t secondaries, SecondaryAt&& secondary_at) {
-    const bool is_put = op == MutationOp::put;
-    const auto op_number = static_cast<std::uint64_t>(op);
+    const auto is_put = [&](std::size_t i) { return op_at(i) == MutationOp::put; };
+    const auto op_number = [&](std::size_t i) { return static_cast<std::uint64_t>(op_at(i)); };
+    const std::uint64_t min_commit_ts = std::max(prewrite.start_ts, prewrite.for_update_ts) + 1;
     const auto mutation_size = [&](std::size_t i) {
-        return number_field_size(1, op_number) + bytes_field_size(2, key_at(i).size()) +
-               (is_put ? bytes_field_size(3, value_size(i)) : 0);
+        return number_field_size(1, op_number(i)) + bytes_field_size(2, key_at(i).size()) +
+               (is_put(i) ? bytes_field_size(3, value_size(i)) : 0);
     };
     std::size_t size = bytes_field_size(1, context.size()) + bytes_field_size(3, prewrite.primary.size()) +
                        number_field_size(4, prewrite.start_ts) + number_field_size(5, prewrite.lock_ttl_ms) +
-                       number_field_size(8, prewrite.keys_in_region) + number_field_size(10, prewrite.start_ts + 1) +
+                       number_field_size(8, prewrite.keys_in_region) + number_field_size(10, min_commit_ts) +
                        number_field_size(11, static_cast<std::uint64_t>(prewrite.may_commit_async)) +
                        number_field_size(13, static_cast<std::uint64_t>(prewrite.may_commit_at_once)) +
                        number_field_size(14, prewrite.max_commit_ts);
@@ -87,11 +92,19 @@ void kv_prewrite(http2::Buffer& batch, std::string_view context, const Prewrite&
     for (std::size_t i = 0; i < count; ++i) {
         size += bytes_field_size(2, mutation_size(i));
     }
+    if (prewrite.for_update_ts != 0) {
+        size += bytes_field_size(7, count) + number_field_size(9, prewrite.for_update_ts);
+    }
     char* out = write_bytes_field(open(batch, Command::kv_prewrite, size), 1, context);
+    if (prewrite.for_update_ts != 0) {
+        constexpr char kMustBeLocked = 1;
+        out = std::fill_n(write_bytes_head(out, 7, count), count, kMustBeLocked);
+        out = write_number_field(out, 9, prewrite.for_update_ts);
+    }
     out = prewrite.primary.write(write_bytes_head(out, 3, prewrite.primary.size()));
     out = write_number_field(write_number_field(out, 4, prewrite.start_ts), 5, prewrite.lock_ttl_ms);
     out = write_number_field(out, 8, prewrite.keys_in_region);
-    out = write_number_field(out, 10, prewrite.start_ts + 1);  // min_commit_ts
+    out = write_number_field(out, 10, min_commit_ts);
     out = write_number_field(out, 11, static_cast<std::uint64_t>(prewrite.may_commit_async));
     out = write_number_field(out, 13, static_cast<std::uint64_t>(prewrite.may_commit_at_once));
     out = write_number_field(out, 14, prewrite.max_commit_ts);
@@ -101,9 +114,9 @@ void kv_prewrite(http2::Buffer& batch, std::string_view context, const Prewrite&
     }
     for (std::size_t i = 0; i < count; ++i) {
         const SplitKey key = key_at(i);
-        out = write_number_field(write_bytes_head(out, 2, mutation_size(i)), 1, op_number);
+        out = write_number_field(write_bytes_head(out, 2, mutation_size(i)), 1, op_number(i));
         out = key.write(write_bytes_head(out, 2, key.size()));
-        if (is_put) {
+        if (is_put(i)) {
             out = write_value(i, write_bytes_head(out, 3, value_size(i)));
         }
     }

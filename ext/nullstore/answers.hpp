@@ -36,7 +36,8 @@ class Answers {
     explicit Answers(std::string_view value) {
         _row.resize(kvproto::bytes_field_size(3, value.size()));
         kvproto::write_bytes_field(_row.data(), 3, value);
-        add_pair(kKey, _pair);
+        _locked.resize(kvproto::bytes_field_size(5, value.size()));
+        kvproto::write_bytes_field(_locked.data(), 5, value);
         _raw_get = in_batch(static_cast<std::uint32_t>(kvproto::Command::raw_get), _row);
         _kv_get = in_batch(static_cast<std::uint32_t>(kvproto::Command::kv_get), _row);
     }
@@ -76,9 +77,14 @@ class Answers {
                 }
                 [[fallthrough]];
             case kvproto::Command::kv_scan:
-                for (std::uint64_t left = std::min<std::uint64_t>(number_in(request, 3), kMaxRows); left != 0; --left) {
-                    body += _pair;
-                }
+                add_scanned(request, body);
+                break;
+            case kvproto::Command::kv_lock:
+                add_locked(request, body);
+                break;
+            case kvproto::Command::raw_swap:
+                body += "\x18\x01";  // it has succeeded
+                body += _locked;
                 break;
             case kvproto::Command::raw_batch_get:
             case kvproto::Command::kv_batch_get:
@@ -90,7 +96,6 @@ class Answers {
     }
 
   private:
-    static constexpr std::string_view kKey = "usertable:user0";
     static constexpr std::uint64_t kMaxRows = 10'240;
 
     [[nodiscard]] static std::string in_batch(std::uint32_t command, std::string_view body) {
@@ -120,6 +125,33 @@ class Answers {
         kvproto::write_number_field(body.data() + before, field, commit_ts);
     }
 
+    /// Append as many pairs as a scan asks for. Each has the lowest key of the range.
+    void add_scanned(std::string_view request, std::string& body) const {
+        const std::uint32_t lowest = number_in(request, 6) != 0 ? 7 : 2;  // the end of a reverse scan, or the start
+        std::string_view key;
+        kvproto::Reader reader(request);
+        for (kvproto::Field field; reader.next(field);) {
+            key = field.number == lowest ? field.bytes : key;
+        }
+        std::string pair;
+        add_pair(key, pair);
+        for (std::uint64_t left = std::min<std::uint64_t>(number_in(request, 3), kMaxRows); left != 0; --left) {
+            body += pair;
+        }
+    }
+
+    /// Append the value of each locked key, if the request asks for them.
+    void add_locked(std::string_view request, std::string& body) const {
+        constexpr std::uint32_t kReturnValues = 10;
+        constexpr std::string_view kExists("\x30\x00", 2);
+        kvproto::Reader reader(number_in(request, kReturnValues) != 0 ? request : std::string_view());
+        for (kvproto::Field field; reader.next(field);) {
+            if (field.number == 2) {
+                body.append(_locked).append(kExists);
+            }
+        }
+    }
+
     /// Append a pair for each requested key.
     void add_pairs(std::string_view request, std::string& body) const {
         kvproto::Reader reader(request);
@@ -139,7 +171,7 @@ class Answers {
     }
 
     std::string _row;      ///< the value, encoded as a field of RawGetResponse and KvPair
-    std::string _pair;     ///< one encoded KvPair of a list
+    std::string _locked;   ///< the same as a field of PessimisticLockResponse and RawCASResponse
     std::string _raw_get;  ///< a RawGetResponse as part of a batch
     std::string _kv_get;   ///< a GetResponse as part of a batch
 };
@@ -180,13 +212,16 @@ class BatchAnswerer {
         std::string_view path;
         kvproto::Command command;
     };
-    static constexpr std::array<Known, 14> kKnown{{
+    static constexpr std::array<Known, 17> kKnown{{
         {"/tikvpb.Tikv/KvGet", kvproto::Command::kv_get},
         {"/tikvpb.Tikv/KvScan", kvproto::Command::kv_scan},
         {"/tikvpb.Tikv/KvPrewrite", kvproto::Command::kv_prewrite},
         {"/tikvpb.Tikv/KvCommit", kvproto::Command::kv_commit},
         {"/tikvpb.Tikv/KvBatchGet", kvproto::Command::kv_batch_get},
         {"/tikvpb.Tikv/KvBatchRollback", kvproto::Command::kv_batch_rollback},
+        {"/tikvpb.Tikv/KvPessimisticLock", kvproto::Command::kv_lock},
+        {"/tikvpb.Tikv/KVPessimisticRollback", kvproto::Command::kv_unlock},
+        {"/tikvpb.Tikv/RawCompareAndSwap", kvproto::Command::raw_swap},
         {"/tikvpb.Tikv/RawGet", kvproto::Command::raw_get},
         {"/tikvpb.Tikv/RawBatchGet", kvproto::Command::raw_batch_get},
         {"/tikvpb.Tikv/RawPut", kvproto::Command::raw_put},

@@ -7,6 +7,7 @@ over.
 from collections.abc import Sequence
 from typing import final
 
+from ycsbpy._native.calls import Caller
 from ycsbpy._native.recording import Recorder, SampleQueue
 from ycsbpy._native.workload import OperationSource, Schedule, StrictData
 
@@ -15,7 +16,8 @@ HAS_TLS: bool
 
 @final
 class Engine:
-    """Runs one phase with operations from ``source``.
+    """Runs one phase with operations from ``source``. If that is a ``Caller``, one thread serves its calls until
+    ``stop``; then the engine must have no clients and no key range.
 
     Times are nanoseconds of ``time.monotonic_ns()``.
 
@@ -54,21 +56,21 @@ class Engine:
 
     def __init__(
         self,
-        source: OperationSource,
+        source: OperationSource | Caller,
         *,
-        threads: int,
+        threads: int = 1,
         clients_per_store: int = 1,
-        clients: int,
+        clients: int = 0,
         connections: int,
         batch_limit: int,
-        domain: int,
-        count: int | None,
-        schedule: Schedule | None,
+        domain: int = 0,
+        count: int | None = None,
+        schedule: Schedule | None = None,
         catch_up: int = 0,
         timeout_ns: int,
-        repeats_writes: bool,
-        key_prefix: bytes,
-        key_end: bytes,
+        repeats_writes: bool = False,
+        key_prefix: bytes = b"",
+        key_end: bytes = b"",
         column_family: bytes = b"",
         api_version: int = 0,
         keyspace_id: int = 0,

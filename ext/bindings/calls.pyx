@@ -1,0 +1,575 @@
+# cython: language_level=3
+# cython: binding=False, auto_pickle=False
+"""Python's side of ``ext/engine/calls.hpp``. Types and docstrings are in ``calls.pyi``."""
+
+cimport cython
+from cpython.bytes cimport PyBytes_AS_STRING, PyBytes_FromStringAndSize, PyBytes_GET_SIZE
+from cpython.pycapsule cimport PyCapsule_New
+from libc.stdint cimport UINT64_MAX, int64_t, uint8_t, uint64_t
+from libcpp.memory cimport make_shared, shared_ptr
+from libcpp.string cimport string
+from libcpp.string_view cimport string_view
+from libcpp.vector cimport vector
+
+from cxx_calls cimport Call, CallKind, CallQueue, CallRow, CallTransaction, Change, now_ns
+
+import asyncio as _asyncio
+
+
+cdef enum:
+    FAILED = 2
+    UNKNOWN = 3
+    HOLD_NS = 500_000  # the longest that calls are held back, while other clients continue
+
+cdef enum Shape:  # of an answer
+    NOTHING
+    VALUE
+    VALUES
+    PAIRS
+    SWAPPED
+
+
+cdef inline int check(data, str what) except -1:
+    if not isinstance(data, bytes):
+        raise TypeError(f"a {what} must be bytes, not {type(data).__name__}")
+    return 0
+
+
+cdef dict checked_keys(keys):
+    """The different keys, each with the value None."""
+    cdef dict different = {}
+    for key in keys:
+        check(key, "key")
+        different[key] = None
+    return different
+
+
+cdef dict checked_pairs(pairs):
+    cdef dict plain = pairs if type(pairs) is dict else dict(pairs)
+    for key, value in plain.items():
+        check(key, "key")
+        check(value, "value")
+    return plain
+
+
+cdef inline string_view view(data) noexcept:
+    return string_view(PyBytes_AS_STRING(data), PyBytes_GET_SIZE(data))
+
+
+cdef inline object key_of(Call* call, size_t row):
+    cdef string* key = &call.room[row].key
+    return PyBytes_FromStringAndSize(key.data() + call.prefix_size, key.size() - call.prefix_size)
+
+
+cdef inline object value_of(Call* call, size_t row):
+    return <bytes> call.room[row].value if call.room[row].exists else None
+
+
+@cython.final
+@cython.freelist(64)
+cdef class _Pending:
+    """A call that can be awaited. For the task that waits, it is a future, but one that resumes the task without
+    another pass of the event loop. For ``asyncio.create_task`` and ``gather``, it is a coroutine."""
+
+    cdef public object _asyncio_future_blocking
+    cdef readonly object _loop
+    cdef Call* call
+    cdef Shape shape
+    cdef Transaction transaction
+    cdef dict own  # what the transaction knows about the keys of a read
+    cdef object count  # of a scan
+    cdef bint is_done
+    cdef object value
+    cdef object error
+    cdef object callback
+    cdef object context
+    cdef int64_t ended_ns
+
+    def __await__(self):
+        if not self.is_done:
+            self._asyncio_future_blocking = True
+            yield self
+        return self.result()
+
+    def send(self, _):
+        if self.is_done:
+            raise StopIteration(self.result())
+        self._asyncio_future_blocking = True
+        return self
+
+    def throw(self, error, *_):
+        raise error
+
+    def close(self):
+        pass
+
+    def get_loop(self):
+        return self._loop
+
+    cpdef result(self):
+        if self.error is not None:
+            raise self.error
+        return self.value
+
+    def add_done_callback(self, callback, *, context):
+        if self.callback is not None:
+            raise RuntimeError("the call is being awaited already")
+        self.callback = callback
+        self.context = context
+
+    def cancel(self, msg=None):
+        """Stop waiting. The engine completes the call."""
+        if self.is_done:
+            return False
+        self.end(_asyncio.CancelledError() if msg is None else _asyncio.CancelledError(msg))
+        return True
+
+    cdef end(self, error):
+        """End without an answer of the engine."""
+        if not self.is_done:
+            self.is_done = True
+            self.error = error
+        callback, self.callback = self.callback, None
+        if callback is not None:
+            self._loop.call_soon(callback, self, context=self.context)
+
+    cdef object answer(self, contract):
+        cdef Call* call = self.call
+        cdef size_t row
+        if self.shape == VALUE:
+            return value_of(call, 0)
+        if self.shape == SWAPPED:
+            return call.has_swapped, value_of(call, 0)
+        if self.shape == VALUES:
+            for row in range(call.count):
+                if call.room[row].exists:
+                    self.own[key_of(call, row)] = value_of(call, row)
+            return self.own
+        if self.shape == NOTHING:
+            return None
+        pairs = [(key_of(call, row), value_of(call, row)) for row in range(call.count)]
+        if not self.own:
+            return pairs
+        return contract.with_own_writes(
+            pairs, self.own, self.count, reverse=call.is_reverse, keys_only=call.is_keys_only
+        )
+
+
+cdef _Pending ready(value):
+    cdef _Pending pending = _Pending.__new__(_Pending)
+    pending.is_done = True
+    pending.value = value
+    return pending
+
+
+@cython.final
+cdef class Caller:
+    cdef shared_ptr[CallQueue] queue
+    cdef vector[Call*] unsent
+    cdef vector[Call*] ended
+    cdef list running  # by the numbers of their calls
+    cdef object loop
+    cdef object contract
+    cdef object problem  # why it is closed
+    cdef bint will_flush
+    cdef int64_t timeout_ns
+    cdef readonly size_t in_flight
+    cdef readonly uint64_t answers
+    cdef readonly int64_t waited_ns
+
+    def __cinit__(self, loop, contract, int64_t timeout_ns):
+        self.queue = make_shared[CallQueue]()
+        self.running = []
+        self.loop = loop
+        self.contract = contract
+        self.timeout_ns = timeout_ns
+        loop.add_reader(self.queue.get().ended.fd(), self._receive)
+
+    def _capsule(self):
+        return PyCapsule_New(&self.queue, "ycsbpy.CallQueue", NULL)
+
+    def flush(self):
+        self.will_flush = False
+        self.queue.get().sent.put(self.unsent)
+
+    def close(self, str problem not None):
+        cdef _Pending pending
+        if self.problem is not None:
+            return
+        self.problem = problem
+        self.loop.remove_reader(self.queue.get().ended.fd())
+        for pending in self.take_ended():
+            pending.end(None)
+        for pending in self.running:
+            if pending is not None:
+                is_write = pending.call.kind in (CallKind.write, CallKind.swap)
+                pending.call.outcome = UNKNOWN if is_write else FAILED
+                pending.call.error = b"interrupted"
+                pending.call.detail = problem.encode()
+                self.complete(pending.call).end(None)
+
+    def _receive(self):
+        cdef list answered = self.take_ended()
+        cdef _Pending pending
+        cdef int64_t now, flushed = now_ns()
+        self.will_flush = True
+        try:
+            for pending in answered:
+                callback, pending.callback = pending.callback, None
+                if callback is None:
+                    continue
+                now = now_ns()
+                if now - flushed > HOLD_NS:
+                    self.queue.get().sent.put(self.unsent)
+                    flushed = now
+                self.answers += 1
+                self.waited_ns += now - pending.ended_ns
+                pending.context.run(callback, pending)
+        except BaseException:  # tasks pass on SystemExit and KeyboardInterrupt
+            for pending in answered:
+                pending.end(None)
+            raise
+        finally:
+            self.flush()
+
+    cdef list take_ended(self):
+        self.queue.get().ended.take(self.ended)
+        return [self.complete(self.ended[place]) for place in range(self.ended.size())]
+
+    cdef _Pending complete(self, Call* call):
+        cdef _Pending pending = self.running[call.number]
+        self.running[call.number] = None
+        self.in_flight -= call.kind != CallKind.roll_back
+        error = None
+        if call.outcome != 0:
+            error = self.contract.AccessError(call.outcome, call.error.decode(), call.detail.decode("utf-8", "replace"))
+        if not pending.is_done:
+            pending.is_done = True
+            pending.ended_ns = call.ended_ns
+            pending.error = error
+            pending.value = pending.answer(self.contract) if error is None else None
+        if pending.transaction is not None:
+            pending.transaction.answered(call, error)
+        self.queue.get().release(call)
+        return pending
+
+    cdef _Pending send(self, _Pending pending):
+        cdef Call* call = pending.call
+        if self.problem is not None:
+            return self.refuse(pending, self.contract.AccessError(FAILED, "closed", self.problem))
+        while <size_t> len(self.running) <= call.number:
+            self.running.append(None)
+        self.running[call.number] = pending
+        self.in_flight += call.kind != CallKind.roll_back
+        self.unsent.push_back(call)
+        if not self.will_flush:
+            self.will_flush = True
+            self.loop.call_soon(self.flush)
+        return pending
+
+    cdef _Pending refuse(self, _Pending pending, error):
+        """End a call that is not sent."""
+        self.queue.get().release(pending.call)
+        pending.end(error)
+        return pending
+
+
+@cython.final
+cdef class Access:
+    cdef Caller caller
+    cdef bytes prefix
+    cdef bytes end
+    cdef bint is_txn
+    cdef bint is_atomic
+    cdef uint64_t read_ts
+    cdef uint64_t ttl
+    cdef uint8_t operation
+
+    def __cinit__(
+        self,
+        Caller caller not None,
+        bytes prefix not None,
+        bytes end not None,
+        *,
+        bint is_txn,
+        bint atomic,
+        bint read_timestamps,
+        uint64_t ttl,
+        uint8_t kind,
+    ):
+        self.caller = caller
+        self.prefix = prefix
+        self.end = end
+        self.is_txn = is_txn
+        self.is_atomic = atomic
+        self.read_ts = 0 if read_timestamps else UINT64_MAX
+        self.ttl = ttl
+        self.operation = kind
+
+    def get(self, key, *, to_write=False):
+        check(key, "key")
+        return self.send(self.read_one(CallKind.get, key))
+
+    def get_many(self, keys, *, to_write=False):
+        return self.send(self.read_many(CallKind.get, checked_keys(keys), {}))
+
+    def scan(self, start, end, count, *, bint reverse=False, bint keys_only=False):
+        return self.send(self.read_range(start, end, count, reverse, keys_only, {}))
+
+    def put(self, key, value, *, ttl=None):
+        return self.send(self.write_one(CallKind.write, key, value, ttl))
+
+    def put_many(self, pairs, *, ttl=None):
+        return self.send(self.write_many(checked_pairs(pairs), self.life(ttl)))
+
+    def delete(self, key):
+        return self.delete_many((key,))
+
+    def delete_many(self, keys):
+        return self.send(self.write_many(checked_keys(keys), 0))
+
+    def compare_and_swap(self, key, expected, value, *, ttl=None):
+        if self.is_txn or not self.is_atomic:
+            raise self.caller.contract.refusal("swap" if self.is_txn else "atomic")
+        if expected is not None:
+            check(expected, "value")
+        cdef _Pending pending = self.write_one(CallKind.swap, key, value, ttl)
+        pending.shape = SWAPPED
+        pending.call.expects_value = expected is not None
+        pending.call.expected = expected or b""
+        return self.send(pending)
+
+    def begin(self, *, pessimistic=False):
+        if not self.is_txn:
+            raise self.caller.contract.refusal("begin")
+        return Transaction.__new__(Transaction, self, pessimistic)
+
+    cdef _Pending send(self, _Pending pending):
+        cdef CallTransaction alone
+        if pending.is_done:
+            return pending
+        if self.is_txn:
+            alone.is_alone = True
+            alone.start_ts = 0 if pending.shape == NOTHING else self.read_ts
+            pending.call.transaction = alone
+        return self.caller.send(pending)
+
+    cdef uint64_t life(self, ttl) except? 1:
+        if ttl is None:
+            return self.ttl
+        if self.is_txn and ttl:
+            raise self.caller.contract.refusal("ttl")
+        if not isinstance(ttl, int) or ttl < 0:
+            raise ValueError(f"ttl must be a whole number of seconds, at least 0, not {ttl!r}")
+        return ttl
+
+    # The following make calls, and do not send them. Those without keys are done at once.
+
+    cdef _Pending make(self, CallKind kind, Shape shape):
+        cdef _Pending pending = _Pending.__new__(_Pending)
+        pending._loop = self.caller.loop
+        pending.shape = shape
+        pending.call = self.caller.queue.get().make(kind)
+        pending.call.prefix_size = len(self.prefix)
+        pending.call.is_atomic = self.is_atomic
+        pending.call.operation = self.operation
+        return pending
+
+    cdef CallRow* add_key(self, Call* call, key) except NULL:
+        return call.add(view(self.prefix), view(key), string_view(), Change.none)
+
+    cdef CallRow* add_write(self, Call* call, key, value) except NULL:
+        if value is None:
+            return call.add(view(self.prefix), view(key), string_view(), Change.remove)
+        return call.add(view(self.prefix), view(key), view(value), Change.put)
+
+    cdef _Pending read_one(self, CallKind kind, key):
+        cdef _Pending pending = self.make(kind, VALUE)
+        self.add_key(pending.call, key)
+        return pending
+
+    cdef _Pending read_many(self, CallKind kind, keys, dict own):
+        if not keys:
+            return ready(own)
+        cdef _Pending pending = self.make(kind, VALUES)
+        pending.own = own
+        for key in keys:
+            self.add_key(pending.call, key)
+        return pending
+
+    cdef _Pending read_range(self, start, end, count, bint reverse, bint keys_only, dict known):
+        check(start, "key")
+        check(end, "key")
+        if count < 1 or (end and start >= end):
+            return ready([])
+        own = {key: value for key, value in known.items() if start <= key and (not end or key < end)}
+        cdef uint64_t limit = min(count + list(own.values()).count(None), 2**63)
+        cdef _Pending pending = self.make(CallKind.scan, PAIRS)
+        pending.own = own
+        pending.count = count
+        pending.call.start = self.prefix + start
+        pending.call.end = self.prefix + end if end else self.end
+        pending.call.limit = limit
+        pending.call.is_reverse = reverse
+        pending.call.is_keys_only = keys_only
+        return pending
+
+    cdef _Pending write_one(self, CallKind kind, key, value, ttl):
+        check(key, "key")
+        check(value, "value")
+        cdef uint64_t life = self.life(ttl)
+        cdef _Pending pending = self.make(kind, NOTHING)
+        pending.call.ttl = life
+        self.add_write(pending.call, key, value)
+        return pending
+
+    cdef _Pending write_many(self, dict writes, uint64_t life):
+        if not writes:
+            return ready(None)
+        cdef _Pending pending = self.make(CallKind.write, NOTHING)
+        pending.call.ttl = life
+        for key, value in writes.items():
+            self.add_write(pending.call, key, value)
+        return pending
+
+
+@cython.final
+cdef class Transaction:
+    """Collects the writes. A call that changes the state (the first one, or one that locks) makes later ones wait."""
+
+    cdef Access access
+    cdef CallTransaction state
+    cdef dict writes  # None: delete the key
+    cdef dict locked  # None: the key is absent
+    cdef list waiting  # None: no call changes the state
+    cdef object failure  # the transaction can only be rolled back
+    cdef bint has_ended
+
+    def __cinit__(self, Access access not None, bint pessimistic):
+        self.access = access
+        self.state.is_pessimistic = pessimistic
+        self.writes = {}
+        self.locked = {}
+
+    def get(self, key, *, bint to_write=False):
+        self.check_open()
+        check(key, "key")
+        if self.knows(key):
+            return ready(self.known(key))
+        return self.send(self.access.read_one(self.reading(to_write), key))
+
+    def get_many(self, keys, *, bint to_write=False):
+        self.check_open()
+        own, others = {}, []
+        for key in checked_keys(keys):
+            if not self.knows(key):
+                others.append(key)
+            elif (value := self.known(key)) is not None:
+                own[key] = value
+        return self.send(self.access.read_many(self.reading(to_write), others, own))
+
+    def scan(self, start, end, count, *, bint reverse=False, bint keys_only=False):
+        self.check_open()
+        return self.send(self.access.read_range(start, end, count, reverse, keys_only, self.locked | self.writes))
+
+    def put(self, key, value, *, ttl=None):
+        check(key, "key")
+        check(value, "value")
+        self.check_open()
+        self.access.life(ttl)
+        self.writes[key] = value
+        return ready(None)
+
+    def put_many(self, pairs, *, ttl=None):
+        self.check_open()
+        self.access.life(ttl)
+        self.writes.update(checked_pairs(pairs))
+        return ready(None)
+
+    def delete(self, key):
+        return self.delete_many((key,))
+
+    def delete_many(self, keys):
+        self.check_open()
+        self.writes.update(checked_keys(keys))
+        return ready(None)
+
+    def commit(self):
+        self.check_open()
+        if not self.writes and self.failure is None:
+            return self.rollback()
+        self.has_ended = True
+        return self.send(self.access.make(CallKind.write, NOTHING))
+
+    def rollback(self):
+        if not self.has_ended:
+            self.has_ended = True
+            self.unlock()
+        return ready(None)
+
+    cdef int check_open(self) except -1:
+        if self.has_ended:
+            raise self.access.caller.contract.refusal("ended")
+        return 0
+
+    cdef bint knows(self, key) except -1:
+        return key in self.writes or key in self.locked
+
+    cdef object known(self, key):
+        return self.writes[key] if key in self.writes else self.locked[key]
+
+    cdef CallKind reading(self, bint to_write) noexcept:
+        return CallKind.lock if to_write and self.state.is_pessimistic else CallKind.get
+
+    cdef unlock(self):
+        if self.state.is_pessimistic:
+            self.send(self.access.make(CallKind.roll_back, NOTHING))
+
+    cdef _Pending send(self, _Pending pending):
+        cdef Caller caller = self.access.caller
+        cdef Call* call = pending.call
+        if call == NULL:
+            return pending
+        if self.waiting is not None:
+            self.waiting.append(pending)
+            return pending
+        if call.kind == CallKind.roll_back:
+            if not self.locked:
+                return caller.refuse(pending, None)
+            self.add_rows(call, {})
+        elif self.has_failed():
+            if call.kind == CallKind.write:
+                self.unlock()
+            return caller.refuse(pending, self.failure)
+        elif call.kind == CallKind.write:
+            self.add_rows(call, self.writes)
+        elif (call.kind == CallKind.lock or self.state.start_ts == 0) and caller.problem is None:
+            pending.transaction = self
+            self.waiting = []
+        call.transaction = self.state
+        return caller.send(pending)
+
+    cdef bint has_failed(self) except -1:
+        cdef Caller caller = self.access.caller
+        if self.failure is None and self.state.began_ns != 0 and now_ns() - self.state.began_ns > caller.timeout_ns:
+            self.failure = caller.contract.AccessError(FAILED, "timeout", "the transaction is older than tikv.timeout")
+        return self.failure is not None
+
+    cdef add_rows(self, Call* call, dict writes):
+        for key, value in writes.items():
+            self.access.add_write(call, key, value).is_locked = key in self.locked
+        for key in self.locked:
+            if key not in writes:
+                self.access.add_key(call, key).is_locked = True
+
+    cdef answered(self, Call* call, error):
+        """The call that changes the state has ended."""
+        cdef size_t row
+        self.state = call.transaction
+        self.failure = error
+        if call.kind == CallKind.lock and error is None:  # otherwise the engine removes the locks of this call
+            for row in range(call.count):
+                self.locked[key_of(call, row)] = value_of(call, row)
+        waiting, self.waiting = self.waiting, None
+        for pending in waiting:
+            self.send(pending)

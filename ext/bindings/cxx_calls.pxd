@@ -1,0 +1,73 @@
+# Cython declarations of ext/engine/calls.hpp. They generate no code.
+
+from libc.stdint cimport int64_t, uint8_t, uint64_t
+from libcpp cimport bool
+from libcpp.string cimport string
+from libcpp.string_view cimport string_view
+from libcpp.vector cimport vector
+
+
+cdef extern from "loop/clock.hpp" namespace "ycsbpy::loop" nogil:
+    int64_t now_ns()
+
+
+cdef extern from "engine/calls.hpp" namespace "ycsbpy::engine" nogil:
+    cdef enum class CallKind(uint8_t):
+        get
+        scan
+        write
+        swap
+        lock
+        roll_back
+
+    cdef enum class Change(uint8_t):
+        put
+        remove
+        none
+
+    cdef cppclass CallRow:
+        string key
+        string value
+        bool exists
+        bool is_locked
+
+    cdef cppclass CallTransaction:
+        uint64_t start_ts
+        int64_t began_ns
+        bool is_pessimistic
+        bool is_alone
+
+    cdef cppclass Call:
+        CallKind kind
+        uint8_t operation
+        size_t count
+        size_t prefix_size
+        uint64_t ttl
+        uint64_t limit
+        bool is_atomic
+        bool is_reverse
+        bool is_keys_only
+        bool expects_value
+        bool has_swapped
+        size_t number
+        vector[CallRow] room
+        string start
+        string end
+        string expected
+        CallTransaction transaction
+        int outcome
+        string error
+        string detail
+        int64_t ended_ns
+        CallRow* add(string_view, string_view, string_view, Change) except +
+
+    cdef cppclass CallLane:
+        int fd()
+        void put(vector[Call*]&) except +
+        void take(vector[Call*]&)
+
+    cdef cppclass CallQueue:
+        CallLane sent
+        CallLane ended
+        Call* make(CallKind) except +
+        void release(Call*) except +
