@@ -5,7 +5,7 @@
 cimport cython
 from cpython.bytes cimport PyBytes_AS_STRING, PyBytes_FromStringAndSize, PyBytes_GET_SIZE
 from cpython.pycapsule cimport PyCapsule_New
-from libc.stdint cimport UINT64_MAX, int64_t, uint8_t, uint64_t
+from libc.stdint cimport UINT32_MAX, UINT64_MAX, int64_t, uint16_t, uint32_t, uint64_t
 from libcpp.memory cimport make_shared, shared_ptr
 from libcpp.string cimport string
 from libcpp.string_view cimport string_view
@@ -283,7 +283,7 @@ cdef class Access:
     cdef bint is_atomic
     cdef uint64_t read_ts
     cdef uint64_t ttl
-    cdef uint8_t operation
+    cdef uint32_t operation
 
     def __cinit__(
         self,
@@ -295,7 +295,6 @@ cdef class Access:
         bint atomic,
         bint read_timestamps,
         uint64_t ttl,
-        uint8_t kind,
     ):
         self.caller = caller
         self.prefix = prefix
@@ -304,7 +303,20 @@ cdef class Access:
         self.is_atomic = atomic
         self.read_ts = 0 if read_timestamps else UINT64_MAX
         self.ttl = ttl
-        self.operation = kind
+        self.operation = UINT32_MAX  # none
+
+    def counted_as(self, uint16_t kind):
+        cdef Access copy = Access(
+            self.caller,
+            self.prefix,
+            self.end,
+            is_txn=self.is_txn,
+            atomic=self.is_atomic,
+            read_timestamps=self.read_ts == 0,
+            ttl=self.ttl,
+        )
+        copy.operation = kind
+        return copy
 
     def get(self, key, *, to_write=False):
         check(key, "key")

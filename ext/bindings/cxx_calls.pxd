@@ -1,6 +1,6 @@
 # Cython declarations of ext/engine/calls.hpp. They generate no code.
 
-from libc.stdint cimport int64_t, uint8_t, uint64_t
+from libc.stdint cimport int64_t, uint8_t, uint32_t, uint64_t
 from libcpp cimport bool
 from libcpp.string cimport string
 from libcpp.string_view cimport string_view
@@ -39,7 +39,7 @@ cdef extern from "engine/calls.hpp" namespace "ycsbpy::engine" nogil:
 
     cdef cppclass Call:
         CallKind kind
-        uint8_t operation
+        uint32_t operation
         size_t count
         size_t prefix_size
         uint64_t ttl

@@ -50,7 +50,7 @@ struct CallTransaction {
 /// The parts of a call that begin with defaults.
 struct CallOptions {
     CallKind kind = CallKind::get;
-    std::uint8_t operation = 0;   ///< the kind of operation under which its times are counted
+    std::uint32_t operation = 0;  ///< the kind of operation under which its times are counted
     std::size_t count = 0;        ///< number of rows
     std::size_t prefix_size = 0;  ///< all keys begin with the prefix of their table
     std::uint64_t ttl = 0;

@@ -130,6 +130,7 @@ class ServedCalls {
         Client& client = self()._clients[index];
         client.call = &call;
         client.op.kind = kind_of(call);
+        client.times = {call.operation};
         client.start_ns = client.sent_ns = now;
         client.deadline_ns = now + self()._plan.timeout_ns;
         ++self()._running;

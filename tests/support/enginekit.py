@@ -11,9 +11,9 @@ from ycsbpy._native.recording import Recorder
 from ycsbpy._native.workload import DOMAIN_LOAD, OperationSource
 from ycsbpy.config import TikvSettings, WorkloadSettings, make_config
 from ycsbpy.drivers.tikv.keyspace import KeyCodec
+from ycsbpy.drivers.tikv.lock_answers import LockAnswers
+from ycsbpy.drivers.tikv.lookups import Lookups
 from ycsbpy.drivers.tikv.pd_directory import PdDirectory
-from ycsbpy.runner.lock_answers import LockAnswers
-from ycsbpy.runner.lookups import Lookups
 
 if TYPE_CHECKING:
     from ycsbpy.drivers.tikv.lock_questions import LockResolver

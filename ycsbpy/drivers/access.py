@@ -128,6 +128,11 @@ class Access(Calls, Protocol):
     def begin(self, *, pessimistic: bool = False) -> Transaction:
         """Begin a transaction. Nothing is sent yet."""
 
+    def counted_as(self, kind: int) -> Access:
+        """The same table. If the driver sums up where the time of calls goes, it does so under this kind of
+        operation."""
+        return self
+
 
 class AutoCommit(Access):
     """Single calls for a database that has only transactions. Conflicts are repeated for ``seconds``."""
