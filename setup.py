@@ -217,6 +217,7 @@ extensions = [  # those that take longest first
         zlib=bool(BUILDS) and has_zlib(),
     ),
     extension("workload", "generators", "integrity", "pacing"),
+    extension("calls", "engine", "loop"),
     extension("nullstore", "generators", "grpc", "http2", "kvproto", "loop", "nullstore", "recording"),
     extension("recording", "recording"),
 ]
