@@ -41,6 +41,7 @@ nav:
       - playground.md
       - security.md
       - load.md
+      - traces.md
       - machines.md
       - kubernetes.md
       - report.md
@@ -56,6 +57,7 @@ nav:
   - Reference:
       - cli.md
       - properties.md
+      - limits.md
       - api.md
   - How it works:
       - design.md
