@@ -328,19 +328,28 @@ def key_name(uint64_t number, *, str prefix not None, uint64_t zeropadding, str 
     return PyBytes_FromStringAndSize(room.data(), dereference(names).write(number, room.data()))
 
 
-def encode_row(values, columns):
+cdef enum:
+    NAMED = 1 << 25  # from this column on, a value begins with the name of its field and a byte that UTF-8 lacks
+
+
+def encode_row(values, columns, cbool any_names=False):
     cdef dict fields = values if type(values) is dict else dict(values)
     cdef vector[int64_t] numbers
     cdef size_t size = 0 if fields else 1
     cdef cbool in_order = True
     cdef int64_t column
     cdef bytes value
+    cdef list row_values = []
     for name, value in fields.items():
-        column = columns[name]
+        if any_names and name not in columns:
+            column = NAMED + numbers.size()
+            value = b"\xff".join(((<str?> name).encode(), value))
+        else:
+            column = columns[name]
+        row_values.append(value)
         in_order = in_order and (numbers.empty() or numbers.back() < column)
         numbers.push_back(column)
         size += header_size(column, len(value)) + len(value)
-    cdef list row_values = list(fields.values())
     if not in_order:
         in_column_order = sorted(zip(numbers, row_values, strict=True))
         numbers = [column for column, _ in in_column_order]
@@ -358,7 +367,7 @@ def encode_row(values, columns):
     return row
 
 
-def decode_row(bytes data not None, names, fields=None):
+def decode_row(bytes data not None, names, fields=None, cbool any_names=False):
     cdef unique_ptr[RowReader] reader = make_unique[RowReader](
         ByteSpan(<const unsigned char*> PyBytes_AS_STRING(data), PyBytes_GET_SIZE(data))
     )
@@ -369,6 +378,12 @@ def decode_row(bytes data not None, names, fields=None):
     cdef dict row = {}
     while not dereference(reader).done():
         field = dereference(reader).next()
+        if any_names and field.column >= NAMED:
+            value = PyBytes_FromStringAndSize(<const char*> field.value.data(), field.value.size())
+            if (cut := value.find(255)) >= 0:
+                name = (<bytes> value)[:cut].decode()
+                if fields is None or name in fields:
+                    row[name] = value[cut + 1 :]
         if field.column < 0 or field.column >= count:
             continue
         in_order = in_order and field.column > last
@@ -378,7 +393,7 @@ def decode_row(bytes data not None, names, fields=None):
             row[name] = PyBytes_FromStringAndSize(<const char*> field.value.data(), field.value.size())
     if in_order:
         return row
-    return {name: row[name] for name in names if name in row}
+    return {name: row[name] for name in names if name in row} | row
 
 
 @cython.final

@@ -190,12 +190,16 @@ class Draw:
 
 def fnv64(number: int) -> int: ...
 def key_name(number: int, *, prefix: str, zeropadding: int, order: str) -> bytes: ...
-def encode_row(values: Mapping[str, bytes], columns: Mapping[str, int]) -> bytes:
+def encode_row(values: Mapping[str, bytes], columns: Mapping[str, int], any_names: bool = False) -> bytes:
     """Encode a row in go-ycsb's format. Each field consists of 0x08, the column as a zigzag varint, 0x02, the length as
     a zigzag varint, and the bytes. An empty row is one zero byte. Fields are written in column order. Raises
-    ``KeyError`` if a field is not in `columns`."""
+    ``KeyError`` if a field is not in `columns`.
 
-def decode_row(data: bytes, names: Sequence[str], fields: Sequence[str] | None = None) -> dict[str, bytes]:
+    With ``any_names``, a field that has no column is stored together with its name."""
+
+def decode_row(
+    data: bytes, names: Sequence[str], fields: Sequence[str] | None = None, any_names: bool = False
+) -> dict[str, bytes]:
     """Decode a row. The result is in the order of `names`; unknown columns are omitted. With `fields`, returns only
     those. Raises ``ValueError`` with the position of the error if the row is invalid."""
 

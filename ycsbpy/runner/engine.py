@@ -15,14 +15,14 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from ycsbpy._native.recording import CoarseCounts
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.drivers.rowcodec import table_range
+from ycsbpy.drivers.tikv.lock_answers import LockAnswers
+from ycsbpy.drivers.tikv.lookups import Lookups
 from ycsbpy.drivers.tikv.tikv_native import TikvNativeDriver
 from ycsbpy.errors import DriverError, RunError
 from ycsbpy.measure.summary import Attempts, ClientLoad, LostStore
 from ycsbpy.measure.windows import StoreWindow
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.runner.blocking import to_its_end
-from ycsbpy.runner.lock_answers import LockAnswers
-from ycsbpy.runner.lookups import Lookups
 from ycsbpy.runner.pacing import CATCH_UP, due_times
 from ycsbpy.runner.phase_state import ClientsResult
 
