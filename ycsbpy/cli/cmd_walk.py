@@ -14,6 +14,7 @@ import click
 from ycsbpy.cli.options import FILE, playground_options, report_option
 from ycsbpy.cli.progress import ProgressLine, loading
 from ycsbpy.cli.signals import stopped_by_sigterm
+from ycsbpy.cli.time_flags import TimeRange
 from ycsbpy.cli.top_screen import board
 from ycsbpy.cluster.topology import Spec
 from ycsbpy.commands.walk import Plan
@@ -58,7 +59,7 @@ POSITIVE = click.IntRange(1)
 @click.option("--tolerance", type=click.FloatRange(min=0), metavar="SHARE",
               help="Largest allowed difference of Region counts, as a share of their mean. [default: what PD "
                    "tolerates]")  # fmt: skip
-@click.option("--timeout", type=click.FloatRange(min=1), default=600.0, show_default=True, metavar="S",
+@click.option("--timeout", type=TimeRange(1), default=600.0, show_default=True,
               help="Time limit for balancing.")  # fmt: skip
 @click.option("--keep", is_flag=True, help="Keep the cluster running at the end.")
 @report_option
