@@ -53,7 +53,7 @@ class WordsOption(SharedOption):
 def name_variables(command: click.Command, path: Sequence[str]) -> None:
     """Set the environment variables of all flags of a command and its subcommands. ``path`` has the command's names."""
     for option in command.params:
-        if isinstance(option, click.Option) and not option.hidden:
+        if isinstance(option, click.Option) and (not option.hidden or option.callback):  # old flags too
             shared = isinstance(option, SharedOption)
             option.envvar = "_".join([PREFIX, *([] if shared else map(_upper, path)), _flag(option)])
             option.show_envvar = True

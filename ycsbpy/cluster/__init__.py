@@ -16,6 +16,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
+from ycsbpy.deprecated import keep_old_names
+
 if TYPE_CHECKING:
     from ycsbpy.cluster.playground import Playground
     from ycsbpy.cluster.topology import Display, Instance, Spec, Topology
@@ -52,3 +54,6 @@ def __getattr__(name: str) -> Any:
     from importlib import import_module
 
     return getattr(import_module(MODULES[name]), name)
+
+
+keep_old_names(__name__)

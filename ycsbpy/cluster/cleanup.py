@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.cluster import control, statedir
 from ycsbpy.cluster.host import DATA_LOCK
 from ycsbpy.cluster.marker import MARKER, read_marker
-from ycsbpy.errors import ClusterError
+from ycsbpy.errors import ClusterError, YcsbpyError
 from ycsbpy.processes import reaper
 
 if TYPE_CHECKING:
@@ -35,6 +35,7 @@ def clean(home: statedir.Home, notify: Callable[[str], None], *, stop_s: float =
 
     Raises ``ClusterError`` if it cannot be stopped.
     """
+    home.check_version()
     topology = home.read()
     if home.alive():
         notify(f"Stop playground {home.tag}" + (f", pid: {topology.pid}" if topology is not None else ""))
@@ -92,7 +93,7 @@ def _clean_data(home: statedir.Home, topology: Topology, notify: Callable[[str],
         return
     try:
         there = read_marker(data)
-    except ClusterError as error:
+    except YcsbpyError as error:
         notify(f"Data in {data} were kept: {error}")
         return
     if there is None:

@@ -11,7 +11,7 @@ import json
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ycsbpy.cluster.statedir import replace_file
+from ycsbpy.cluster.statedir import FOLDER, replace_file
 from ycsbpy.cluster.topology import Topology
 from ycsbpy.errors import ClusterError
 
@@ -27,9 +27,11 @@ MARKER = "playground.json"
 
 def read_marker(folder: Path) -> Topology | None:
     """Read the marker file of a data folder. Returns ``None`` if there is none; raises ``ClusterError`` if it is
-    invalid."""
+    invalid, and ``UsageError`` if it is of a newer version."""
     try:
-        return Topology.from_json(json.loads((folder / MARKER).read_text()))
+        stored = json.loads((folder / MARKER).read_text())
+        FOLDER.version_of(stored, str(folder))
+        return Topology.from_json(stored)
     except FileNotFoundError:
         return None
     except OSError as error:
@@ -44,7 +46,7 @@ def read_marker(folder: Path) -> Topology | None:
 def write_marker(folder: Path, topology: Topology) -> None:
     """Replace the marker file. Raises ``ClusterError`` if that fails."""
     try:
-        replace_file(folder / MARKER, json.dumps(topology.to_json()))
+        replace_file(folder / MARKER, json.dumps(FOLDER.marker | topology.to_json()))
     except OSError as error:
         raise ClusterError(f"cannot write in {folder}: {error.strerror}") from None
 

@@ -23,6 +23,7 @@ from typing import TYPE_CHECKING, Any, Self
 
 from ycsbpy.cluster import control, statedir
 from ycsbpy.cluster.topology import Display, Instance, Spec, Topology
+from ycsbpy.deprecated import keep_old_names
 from ycsbpy.errors import ClusterError
 from ycsbpy.processes.child import OWNER_FD, READY_FD, Child, python_environment
 
@@ -169,3 +170,6 @@ class Playground:
             host.stop(STOP_WAIT_S)
         if not keeps:
             home.remove_if_dead()
+
+
+keep_old_names(__name__)

@@ -31,6 +31,7 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.cluster.topology import Phase, Spec, Topology
 from ycsbpy.config.user_folders import state_folder
 from ycsbpy.errors import ClusterError, UsageError
+from ycsbpy.formats import Format
 from ycsbpy.processes import reaper
 from ycsbpy.processes.folders import make_writable
 
@@ -38,6 +39,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
 __all__ = [
+    "FOLDER",
     "AlreadyRunningError",
     "Home",
     "boot_id",
@@ -52,6 +54,7 @@ __all__ = [
     "valid_tag",
 ]
 
+FOLDER = Format("playground folder")
 TAG = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}")
 LOCK_TRIES, LOCK_PAUSE_S = 40, 0.05
 """A process that only checks the lock holds it for a moment. A new owner that meets it tries again."""
@@ -142,10 +145,15 @@ class Home:
         except (KeyError, TypeError, ValueError, AttributeError):
             return None
 
+    def check_version(self) -> None:
+        """Raise ``UsageError`` if a newer ycsbpy has made the folder, so that this one does not change it."""
+        if isinstance(state := read_json(self.path / "state.json"), dict):
+            FOLDER.version_of(state, str(self.path))
+
     def write(self, topology: Topology) -> None:
         """Replace the state file. Raises ``ClusterError`` if that fails."""
         try:
-            replace_file(self.path / "state.json", json.dumps(topology.to_json(), indent=1) + "\n")
+            replace_file(self.path / "state.json", json.dumps(FOLDER.marker | topology.to_json(), indent=1) + "\n")
         except OSError as error:
             raise ClusterError(f"cannot write the playground's state in {self.path}: {error.strerror}") from None
 
@@ -221,6 +229,7 @@ def prepare(spec: Spec) -> Home:
     """
     tag = valid_tag(spec.tag) if spec.tag else _new_tag()
     home = Home(root() / tag)
+    home.check_version()
     make_writable(home.path)
     if home.alive():
         with home.held():  # raises an error that names the owner
@@ -238,6 +247,7 @@ def running(tag: str = "") -> Home:
         if not home.alive():
             what_is = "; its data exist (see ycsbpy playground ps)" if home.path.is_dir() else ""
             raise ClusterError(f"playground {tag} is not running{what_is}")
+        home.check_version()
         return home
     there = homes()
     alive = [home for home in there if home.alive()]
@@ -250,6 +260,7 @@ def running(tag: str = "") -> Home:
     if len(alive) > 1:
         names = ", ".join(home.tag for home in alive)
         raise UsageError(f"several playgrounds are running ({names}): choose one with --tag")
+    alive[0].check_version()
     return alive[0]
 
 

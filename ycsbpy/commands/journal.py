@@ -32,8 +32,8 @@ if TYPE_CHECKING:
 
 __all__ = ["Journal"]
 
-_EVERY_NS = 10 * NS_PER_SECOND
-"""At first it saves more often: whenever the run has become a tenth longer."""
+_FIRST_NS, _EVERY_NS = 2 * NS_PER_SECOND, 30 * NS_PER_SECOND
+"""In between, it saves whenever the run has become about twice as long. Saving can delay clients that run in Python."""
 
 
 class Journal(Silent):
@@ -49,7 +49,7 @@ class Journal(Silent):
         """Whether the last of the folders can be written."""
         self._thread: ThreadPoolExecutor | None = None
         self._saving: Future[str] | None = None
-        self._due_ns = 0
+        self._due_ns = _FIRST_NS
         self._total: dict[str, Series] = {}
         self._inner: dict[str, Series] = {}
         self._seen: list[Problem] = []
@@ -91,7 +91,7 @@ class Journal(Silent):
             self._say(f"warning: results are no longer saved during the run, only at its end: {reason}")
             self._thread = None
             return
-        self._due_ns = progress.elapsed_ns + min(_EVERY_NS, progress.elapsed_ns // 10)
+        self._due_ns = progress.elapsed_ns + min(_EVERY_NS, progress.elapsed_ns * 3 // 4)
         windows, self._new_windows = self._new_windows, []
         self._saving = self._thread.submit(self._save, self._summary(progress, windows), tuple(self._events))
 

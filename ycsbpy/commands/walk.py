@@ -28,6 +28,7 @@ from ycsbpy.commands.bench import perform, verdict
 from ycsbpy.commands.job import Job
 from ycsbpy.commands.verify_data import READ_EVERY_RECORD, count_records
 from ycsbpy.config import load_config
+from ycsbpy.deprecated import keep_old_names
 from ycsbpy.errors import ClusterError, YcsbpyError
 from ycsbpy.formats import Format
 from ycsbpy.measure.summary import TOTAL, LatencyStats
@@ -399,3 +400,6 @@ def during_facts(phase: Summary, timeline_began_at: float, joined_s: float) -> d
         "joined_s": round(joined_s, 3),
         "seconds": seconds,
     }  # fmt: skip
+
+
+keep_old_names(__name__)

@@ -1,0 +1,212 @@
+"""The old names of released versions. They keep working, with a ``DeprecationWarning``.
+
+All are in the tables below, and ``docs/upgrading.md`` lists them. A module that has old names ends with
+``keep_old_names(__name__)``. Type checkers do not see them, so that new code does not use them.
+"""
+
+from __future__ import annotations
+
+import sys
+import warnings
+from functools import wraps
+from importlib import import_module
+from importlib.machinery import ModuleSpec
+from typing import TYPE_CHECKING, Any
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable
+    from types import ModuleType
+
+    import click
+
+__all__ = ["OLD_DRIVERS", "OldModules", "current_driver", "keep_old_flag", "keep_old_names"]
+
+_MODULES = {
+    "ycsbpy.cluster.picture": "ycsbpy.observe.snapshot",
+    "ycsbpy.cluster.verdict": "ycsbpy.observe.health",
+    "ycsbpy.cluster.verification": "ycsbpy.observe.verification",
+    "ycsbpy.cluster.waiting": "ycsbpy.observe.waiting",
+    "ycsbpy.parts": "ycsbpy.workload.compose",
+    "ycsbpy.walk": "ycsbpy.commands.walk",
+}
+_NAMES = {
+    "ycsbpy.cluster": {"Judged": "ycsbpy.observe.waiting.VerificationResult"},
+    "ycsbpy.cluster.picture": {
+        "Picture": "ycsbpy.observe.snapshot.Snapshot",
+        "StoreFacts": "ycsbpy.observe.snapshot.StoreFacts",
+        "take_picture": "ycsbpy.observe.snapshot.take_snapshot",
+    },
+    "ycsbpy.cluster.verdict": {
+        "balance": "ycsbpy.observe.health.balance",
+        "replication": "ycsbpy.observe.health.replication",
+    },
+    "ycsbpy.cluster.waiting": {"Judged": "ycsbpy.observe.waiting.VerificationResult"},
+    "ycsbpy.errors": {"SloMissedError": "ycsbpy.errors.ObjectiveMissed"},
+    "ycsbpy.measure.summary": {"WindowStats": "ycsbpy.measure.window_stats.WindowStats"},
+    "ycsbpy.workload.base": {"Phase": "ycsbpy.ops.Phase"},
+}
+_PARAMETERS = {
+    "Judged": {"picture": "snapshot"},
+    "StoreFacts": {
+        name: name for name in ("id", "address", "state", "regions", "leaders", "size_mib", "score", "tiflash")
+    },
+    "balance": {"picture": "snapshot"},
+    "replication": {"picture": "snapshot"},
+}
+"""The first parameters that some of ``_NAMES`` had, in their order, with today's names."""
+_KEYWORDS = {
+    "ycsbpy.cluster.playground": {"Playground.__init__": ("say", "notify"), "Playground.attach": ("say", "notify")},
+    "ycsbpy.commands.walk": {"walk": ("say", "notify")},
+    "ycsbpy.drivers.base": {"modified": ("found", "reads")},
+}
+_MEMBERS = {
+    "ycsbpy.measure.summary": {"Series.merged": "__add__"},
+    "ycsbpy.observe.waiting": {"VerificationResult.picture": "snapshot"},
+}
+_FLAGS = {
+    "explain": ("interval", "allow_errors", "verbose", "exporter", "hlog", "hgrm"),
+    "data": ("allow_errors", "exporter"),
+}
+OLD_DRIVERS = {"tikv-python": "python"}
+
+
+class OldModules:
+    """Finds and loads modules by their old paths, for ``sys.meta_path``."""
+
+    def find_spec(self, name: str, _path: object = None, _target: object = None) -> ModuleSpec | None:
+        return ModuleSpec(name, self) if name in _MODULES else None  # type: ignore[arg-type]  # importlib.abc is slow
+
+    def create_module(self, _spec: ModuleSpec) -> None: ...
+
+    def exec_module(self, module: ModuleType) -> None:
+        new, old_names = import_module(_MODULES[module.__name__]), _NAMES.get(module.__name__, {})
+        _warn(module.__name__, new.__name__)
+        vars(module).update({name: one for name, one in vars(new).items() if name[0] != "_" and name not in old_names})
+        vars(module)["__all__"] = new.__all__
+        keep_old_names(module.__name__)
+
+
+def keep_old_names(path: str) -> None:
+    """Add the old names, members and keywords to a module."""
+    module = sys.modules[path]
+    for place, (old, new) in _KEYWORDS.get(path, {}).items():
+        owner, name = _owner(module, place)
+        there = vars(owner)[name]
+        function = _with_keyword(getattr(there, "__func__", there), old, new)
+        setattr(owner, name, classmethod(function) if isinstance(there, classmethod) else function)
+    for place, new in _MEMBERS.get(path, {}).items():
+        owner, name = _owner(module, place)
+        setattr(owner, name, _OldMember(place, new))
+    if path in _NAMES:
+        _add_names(module, _NAMES[path])
+
+
+def keep_old_flag(command: click.Command, option: Any) -> bool:
+    """If the command once had this flag, which it no longer offers, hide it and return True."""
+    if option.name not in _FLAGS.get(command.name or "", ()):
+        return False
+
+    def used(context: click.Context, _option: object, value: object) -> object:
+        if getattr(context.get_parameter_source(option.name), "name", "") != "COMMANDLINE":
+            return None  # a variable is meant for the commands that still offer the flag
+        warnings.warn(f"{option.opts[-1]} of {context.command_path} is deprecated", DeprecationWarning, stacklevel=1)
+        return value
+
+    option.hidden, option.callback = True, used
+    return True
+
+
+def current_driver(name: str) -> str:
+    """Today's name of a driver."""
+    if name in OLD_DRIVERS:
+        _warn(f"the driver {name}", OLD_DRIVERS[name])
+    return OLD_DRIVERS.get(name, name)
+
+
+def _warn(old: str, new: str) -> None:
+    """Warn at the line of the user's program, because Python shows the warning only then."""
+    frame, level = sys._getframe(), 1  # noqa: SLF001
+    while frame.f_back is not None and frame.f_globals.get("__name__", "").partition(".")[0] == "ycsbpy":
+        frame, level = frame.f_back, level + 1
+    warnings.warn(f"{old} is deprecated; use {new}", DeprecationWarning, stacklevel=level)
+
+
+def _owner(module: ModuleType, place: str) -> tuple[Any, str]:
+    owner, _, name = place.rpartition(".")
+    return getattr(module, owner) if owner else module, name
+
+
+class _Listed(str):
+    """An old name in ``__all__``. ``import *`` asks for this very object, and gets no warning."""
+
+    __slots__ = ()
+
+
+def _add_names(module: Any, names: dict[str, str]) -> None:
+    others = vars(module).get("__getattr__")
+
+    def find(name: str) -> object:
+        if name not in names:
+            if others is None:
+                raise AttributeError(f"module {module.__name__!r} has no attribute {name!r}")
+            return others(name)
+        if not isinstance(name, _Listed):
+            _warn(f"{module.__name__}.{name}", names[name])
+        home, _, new = names[name].rpartition(".")
+        value = getattr(import_module(home), new)
+        return _with_parameters(value, _PARAMETERS[name]) if name in _PARAMETERS else value
+
+    module.__getattr__ = find
+    module.__all__ = _in_order({*map(_Listed, names), *module.__all__})
+
+
+def _in_order(names: Iterable[str]) -> list[str]:
+    return sorted(names, key=lambda name: (not name.isupper(), not name[0].isupper(), name))
+
+
+class _OldMember:
+    def __init__(self, old: str, new: str) -> None:
+        self._old, self._new = old, new
+
+    def __get__(self, instance: object, owner: type) -> object:
+        if instance is not None:
+            _warn(self._old, self._new.replace("__add__", "+"))
+        return getattr(owner if instance is None else instance, self._new)
+
+
+def _with_keyword(function: Callable[..., Any], old: str, new: str) -> Callable[..., Any]:
+    """Let a function accept an argument by its old name too."""
+    import inspect
+
+    @wraps(function)
+    def call(*arguments: Any, **keywords: Any) -> Any:
+        if old not in keywords:
+            return function(*arguments, **keywords)
+        _warn(f"{old}= of {function.__qualname__}", f"{new}=")
+        return function(*arguments, **{new: keywords.pop(old)}, **keywords)
+
+    signature = inspect.signature(function)
+    parameters = [*signature.parameters.values(), inspect.Parameter(old, inspect.Parameter.KEYWORD_ONLY, default=None)]
+    if signature.parameters[new].default is signature.empty:  # now one of the two is enough
+        parameters = [one.replace(default=None) if one.default is one.empty else one for one in parameters]
+    vars(call)["__signature__"] = signature.replace(parameters=sorted(parameters, key=lambda one: one.kind))
+    return call
+
+
+def _with_parameters(value: Any, first: dict[str, str]) -> Any:
+    """A function or class that is called with its old parameters. The objects of the class are today's."""
+    import inspect
+
+    now = inspect.signature(value).parameters
+    rest = [one for name, one in now.items() if name not in first.values()]
+    signature = inspect.Signature([*(now[new].replace(name=old) for old, new in first.items()), *rest])
+
+    def call(*arguments: Any, **keywords: Any) -> Any:
+        given = signature.bind(*arguments, **keywords).arguments
+        return value(**{first.get(name, name): argument for name, argument in given.items()})
+
+    if isinstance(value, type):
+        same = {"__call__": staticmethod(call), "__instancecheck__": lambda _, one: isinstance(one, value)}
+        return type("Alias", (type,), same)(value.__name__, (value,), {"__signature__": signature})
+    vars(wraps(value)(call))["__signature__"] = signature
+    return call
