@@ -47,6 +47,7 @@ _NAMES = {
 }
 _PARAMETERS = {
     "Judged": {"picture": "snapshot"},
+    "Picture": {name: name for name in ("stores", "regions", "operators", "schedulers", "schedule", "replication")},
     "StoreFacts": {
         name: name for name in ("id", "address", "state", "regions", "leaders", "size_mib", "score", "tiflash")
     },
@@ -203,6 +204,8 @@ def _with_parameters(value: Any, first: dict[str, str]) -> Any:
 
     def call(*arguments: Any, **keywords: Any) -> Any:
         given = signature.bind(*arguments, **keywords).arguments
+        if "replication" in given:  # a Picture took this number from its settings
+            given.setdefault("max_replicas", int(given["replication"].get("max-replicas", 3)))
         return value(**{first.get(name, name): argument for name, argument in given.items()})
 
     if isinstance(value, type):
