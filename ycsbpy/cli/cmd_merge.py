@@ -24,12 +24,12 @@ def merge(files: tuple[str, ...], output: str | None) -> None:
     ycsbpy run -P workloada --seed 1 --shard 1/2 --json 1.json      (on another one)
     ycsbpy merge 0.json 1.json -o all.json
     """
-    from ycsbpy.fleet.merge import merge_documents
+    from ycsbpy.fleet.merge_files import merge_files
     from ycsbpy.report.details import notes
-    from ycsbpy.report.document import check_writable, read_document, write_document
+    from ycsbpy.report.document import check_writable, write_document
     from ycsbpy.report.screen import Result, notices
 
-    document = merge_documents({file: read_document(file) for file in dict.fromkeys(files)})
+    document = merge_files(files)
     if output:
         check_writable(output)
         write_document(document, output)

@@ -1,0 +1,84 @@
+"""Merges reports from files. Unlike the documents of workers, they can be damaged, private or of an earlier version."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from functools import reduce
+from typing import TYPE_CHECKING
+
+from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.config import PROPERTY_TABLE, make_config
+from ycsbpy.config.shard import Shard
+from ycsbpy.config.values import printable
+from ycsbpy.errors import UsageError
+from ycsbpy.fleet.merge import merge_documents
+from ycsbpy.measure.objectives import Objective
+from ycsbpy.measure.problems import Problem, worst_first
+from ycsbpy.measure.summary import Summary
+from ycsbpy.report.document import read_document
+from ycsbpy.report.schema1 import OLD_REPORT
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping
+
+    from ycsbpy.report.document import Document
+
+__all__ = ["merge_files"]
+
+_DAY_NS = 86_400 * NS_PER_SECOND
+_NO_TIME_LINE = Problem("No time line", "the seconds of schema 1 have no histograms, so they cannot be merged")
+
+
+def merge_files(paths: Iterable[str]) -> Document:
+    """Merge the reports of all load generators of a run. Raises ``UsageError``."""
+    documents = {path: read_document(path) for path in paths}
+    if all(OLD_REPORT.title in (one.title for one in document.problems) for document in documents.values()):
+        merged = _without_shards(documents)
+    else:
+        begun = [phase.started_wall_ns for document in documents.values() for phase in document.phases]
+        if begun and max(begun) - min(begun) > _DAY_NS:
+            raise UsageError("these reports began more than a day apart, so they are not of the same run")
+        merged = merge_documents({path: _with_settings(path, document) for path, document in documents.items()})
+    return replace(merged, private=any(document.is_private for document in documents.values()))
+
+
+def _with_settings(path: str, document: Document) -> Document:
+    """Check the settings that merging uses. Those that the report's version did not have get their defaults."""
+    everything = {**make_config().everything(), **document.everything}
+    try:
+        Shard.parse(document.config.get("shard", "0/1"))
+        for name in ("target", "allowerrors", "giveupafter"):
+            PROPERTY_TABLE[name].parse(everything[name])
+        for text in filter(None, everything["slo"].split(",")):
+            Objective.parse(text)
+    except ValueError as error:
+        raise UsageError(f"{path}: a setting in it is damaged: {printable(str(error))}") from None
+    return replace(document, everything=everything)
+
+
+def _without_shards(documents: Mapping[str, Document]) -> Document:
+    """Merge reports of schema 1. It had no shards: each load generator ran a command of its own."""
+    (first_path, first), *others = documents.items()
+    if not others:
+        return first
+    phases: dict[str, Summary] = {}
+    for path, document in documents.items():
+        if [phase.phase for phase in document.phases] != [first.command]:
+            raise UsageError(f"{path}: has not measured a {first.command}, the command of {first_path}")
+        ours = document.phases[0]
+        for other, theirs in phases.items():
+            if ours.started_wall_ns == theirs.started_wall_ns:
+                raise UsageError(f"{path}: is the same run as {other}")
+            if not -ours.elapsed_ns < ours.started_wall_ns - theirs.started_wall_ns < theirs.elapsed_ns:
+                raise UsageError(f"{path}: did not run at the same time as {other}")
+            if ours.batch != theirs.batch:
+                raise UsageError(f"{path}: has another batch.size than {other}")
+        phases[path] = ours
+    merged = reduce(Summary.merged, phases.values())
+    ended_ns = max(phase.started_wall_ns + phase.elapsed_ns for phase in phases.values())
+    return replace(
+        first,
+        phases=(replace(merged, elapsed_ns=ended_ns - merged.started_wall_ns),),
+        problems=worst_first((*(one for document in documents.values() for one in document.problems), _NO_TIME_LINE)),
+        warnings=tuple(dict.fromkeys(line for document in documents.values() for line in document.warnings)),
+    )
