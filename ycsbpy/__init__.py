@@ -6,9 +6,11 @@ event loops and clients.
 
 from __future__ import annotations
 
+import sys
 from importlib import import_module
 from typing import TYPE_CHECKING
 
+from ycsbpy.deprecated import OldModules
 from ycsbpy.version import __version__
 
 if TYPE_CHECKING:
@@ -79,6 +81,8 @@ _HOMES = {
     "ycsbpy.workload.core": ("CoreWorkload",),
 }
 _HOME_OF = {name: home for home, names in _HOMES.items() for name in names}
+
+sys.meta_path.append(OldModules())
 
 
 if not TYPE_CHECKING:  # otherwise, type checkers would accept every name

@@ -14,6 +14,7 @@ from ycsbpy.cli import complete_words
 from ycsbpy.cli.time_flags import TimeRange
 from ycsbpy.cli.userfile import user_file
 from ycsbpy.cli.variables import SharedOption, WordsOption, placed
+from ycsbpy.deprecated import keep_old_flag
 from ycsbpy.errors import ClusterError, UsageError
 
 if TYPE_CHECKING:
@@ -374,7 +375,7 @@ def bench_options(command: Callable[..., None]) -> Callable[..., None]:
 
 def without_options(command: click.Command, *names: str) -> None:
     """Remove flags of ``bench_options`` that make no sense for a command."""
-    command.params = [parameter for parameter in command.params if parameter.name not in names]
+    command.params = [one for one in command.params if one.name not in names or keep_old_flag(command, one)]
 
 
 def set_help(command: click.Command, **texts: str) -> None:
