@@ -23,6 +23,7 @@ from ycsbpy.cli.options import (
     workers_option,
 )
 from ycsbpy.cli.progress import ProgressLine, loading
+from ycsbpy.cli.time_flags import TimeRange
 from ycsbpy.cli.tls import tls_options
 from ycsbpy.cli.top_screen import store_lines
 from ycsbpy.commands.strict_checks import StrictResult, expecting, strict_result
@@ -51,7 +52,7 @@ if TYPE_CHECKING:
 __all__ = ["check_history", "verify"]
 
 _SHOWN_KEYS = 20
-SECONDS = click.FloatRange(min=0)
+SECONDS = TimeRange(0)
 
 
 @click.group()

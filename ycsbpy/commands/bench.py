@@ -15,6 +15,7 @@ from ycsbpy.commands.connection import chosen_for, cluster_for, driver_for
 from ycsbpy.commands.event_loop import run_and_close, stopped_by_signals
 from ycsbpy.commands.job import Job
 from ycsbpy.commands.job_phases import run_phases
+from ycsbpy.commands.memory_check import check_memory
 from ycsbpy.commands.plans import phase_plans
 from ycsbpy.commands.prepare_table import check_inserts_of_shard, prepare_table
 from ycsbpy.commands.running_job import RunningJob, not_written
@@ -69,6 +70,7 @@ async def perform_async(
     observers = Observers(observer or Silent(), job.journal)
     running = RunningJob(job, observers, say, stop or StopSignal(), start or _own_start(job))
     choice, tikv = chosen_for(job)
+    check_memory(job, choice)
     check_outputs(job.outputs)
     async with (
         with_metrics(running.observer, job, say) as running.observer,
