@@ -70,6 +70,8 @@ def _operations(summary: Summary) -> str:
         text += f", each a batch of up to {summary.batch} records"
     if summary.stopped_by:
         text += f", stopped by {summary.stopped_by}"
+    if any(problem.title == "Worker lost" for problem in summary.problems):
+        return f"{text}, as far as reported: {_endings(done).replace(' (no client was free in time)', '')}"
     if done.ok == done.planned:
         return f"{text}, all successful"
     return f"{text}: {_endings(done)}"

@@ -138,6 +138,15 @@ def test_the_others_continue_if_a_worker_dies(stores: NullCluster, dask: DaskClu
     assert "Worker lost" in [problem.title for problem in document.headlines]
 
 
+def test_the_due_operations_of_a_dead_worker_count_as_dropped(stores: NullCluster, dask: DaskCluster) -> None:
+    document = run(stores, dask.address, When(2000, dask.workers[0].kill), operationcount=0, maxexecutiontime=5)
+    ended = document.phases[0].accounting
+    assert (ended.planned, ended.not_started, ended.adds_up) == (15_000, 0, True)
+    assert ended.dropped >= 1000
+    missed = next(problem for problem in document.headlines if problem.title == "Target missed")
+    assert missed.text.endswith("a lost worker did not send its share")
+
+
 def test_what_was_measured_is_reported_if_the_scheduler_dies(stores: NullCluster, dask: DaskCluster) -> None:
     document = run(stores, dask.address, When(2000, dask.scheduler.kill), operationcount=0, maxexecutiontime=600)
     phase = document.phases[0]
