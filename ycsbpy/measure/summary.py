@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy._native.recording import CoarseCounts
 from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.deprecated import keep_old_names
 from ycsbpy.errors import UsageError, did_you_mean
 from ycsbpy.measure import notebook
 from ycsbpy.measure.diagnosis import Diagnosis, Finding  # noqa: TC001  reports are read by their annotations
@@ -215,6 +216,8 @@ class Series:
 
     service: LatencyCounts
     response: LatencyCounts | None = None
+    name: str = field(default="", compare=False, kw_only=True)
+    """Its key in ``Summary.series``."""
 
     @property
     def count(self) -> int:
@@ -229,10 +232,10 @@ class Series:
         service = self.service.copy()
         service.add(other.service)
         if self.response is None or other.response is None:
-            return Series(service)
+            return Series(service, name=self.name)
         response = self.response.copy()
         response.add(other.response)
-        return Series(service, response)
+        return Series(service, response, name=self.name)
 
 
 def with_inner(series: Mapping[str, Series], inner: Mapping[str, Series]) -> Mapping[str, Series]:
@@ -342,6 +345,9 @@ class Summary:
     def findings(self) -> tuple[Finding, ...]:
         """What limited the phase, the most important first. A healthy run has none."""
         return self.diagnosis.findings if self.diagnosis else ()
+
+    def __post_init__(self) -> None:
+        object.__setattr__(self, "series", {name: replace(one, name=name) for name, one in self.series.items()})
 
     @property
     def seconds(self) -> float:
@@ -526,3 +532,6 @@ def merge_errors(*parts: Iterable[ErrorCount]) -> tuple[ErrorCount, ...]:
             count = error.count + (previous.count if previous else 0)
             merged[key] = ErrorCount(*key, count, (previous.example if previous else "") or error.example)
     return tuple(sorted(merged.values(), key=lambda error: (-error.count, error.kind, error.error)))
+
+
+keep_old_names(__name__)

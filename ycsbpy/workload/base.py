@@ -11,6 +11,7 @@ from abc import ABC, abstractmethod
 from inspect import signature
 from typing import TYPE_CHECKING
 
+from ycsbpy.deprecated import keep_old_names
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.ops import KIND_NAMES
 
@@ -139,3 +140,6 @@ class Workload(ABC):
     def load_bytes(self) -> int:
         """About how many bytes of keys and values the whole load writes; 0 if that is not known."""
         return 0
+
+
+keep_old_names(__name__)
