@@ -120,6 +120,8 @@ class _PhaseRun:
         """Stores that the engine cannot reach."""
         self._stores: Mapping[int, StoreWindow] = {}
         """What the stores answered to the engine since the last window."""
+        self._keys: Sequence[tuple[bytes, int, int]] = ()
+        self._times: dict[str, dict[str, int]] = {}
         self._collector = Collector(
             [state.recorder],
             state.origin_ns,
@@ -165,6 +167,10 @@ class _PhaseRun:
         for kind, outcome, name, count, example in counts.errors:
             self._state.errors.put(kind, outcome, name, count, example)
         self._lost_stores, self._stores = counts.lost_stores, counts.stores
+        self._keys = counts.keys
+        for kind, name, more in counts.times:
+            sums = self._times.setdefault(self._state.workload.kind_names[kind], {})
+            sums[name] = sums.get(name, 0) + more
 
     async def _tick(self) -> None:
         """End windows and intervals on time until cancelled."""
@@ -207,6 +213,7 @@ class _PhaseRun:
                 self._objectives.verdicts,
                 tuple(self._lost_stores),
                 batch=self._plan.batch,
+                keys=tuple(self._keys),
                 error_counts=self._state.errors.counts(),
             )
         )
@@ -281,6 +288,7 @@ class _PhaseRun:
             short_batch=self._short_batch(),
             problems=(result.delays,) if result.delays else (),
             windows=self._collector.windows,
+            times=self._times,
             stores={} if self._engine is None else self._engine.addresses(),
         )
         summary = replace(summary, objectives=tuple(one.judge(summary) for one in self._plan.objectives))

@@ -54,6 +54,7 @@ class CoreWorkload(Workload):
         self.checks = settings.dataintegrity
         self.strict_data = strict_data or (_new_strict_data(settings) if settings.strict else None)
         self.warnings = settings.warnings
+        self.absent_share, self.blind_updates = settings.absentreadfraction, settings.blindupdates
         self._deletes = settings.proportions[OpKind.DELETE] > 0
         self._follows_settings = all(
             getattr(type(self), name) is getattr(CoreWorkload, name) for name in _DONE_BY_ENGINE
