@@ -15,6 +15,7 @@ import click
 from ycsbpy.cli.cmd_load_run import report
 from ycsbpy.cli.cmd_verify import check_history, check_logs
 from ycsbpy.cli.options import FILE, BenchArguments, playground_options, report_option
+from ycsbpy.cli.time_flags import TimeRange
 from ycsbpy.cluster.playground import Playground
 from ycsbpy.cluster.topology import Spec
 from ycsbpy.commands.bench import perform, verdict
@@ -42,7 +43,7 @@ _TRANSACTIONS = {"tikv.type": "txn", "txn.retries": "1000"}
 
 @click.command()
 @playground_options
-@click.option("--seconds", type=click.FloatRange(min=5), default=60.0, show_default=True, help="Length of the run.")
+@click.option("--seconds", type=TimeRange(5), default=60.0, show_default=True, help="Length of the run.")
 @click.option("--records", type=POSITIVE, default=1000, show_default=True, metavar="N", help="Records of the table.")
 @click.option("--threads", type=POSITIVE, default=16, show_default=True, metavar="N", help="Clients of each workload.")
 @click.option(
