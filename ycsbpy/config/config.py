@@ -94,6 +94,8 @@ class Config:
     settings: Mapping[str, Setting]
     warnings: tuple[str, ...] = ()
     """Warnings about values without effect and, if unknown properties are allowed, about those."""
+    unknown: Mapping[str, str] = dataclasses.field(default_factory=dict, repr=False)
+    """The unknown properties that were allowed, as they were written."""
 
     def value(self, name: str) -> Value | None:
         """The value of a property; None if it is unset."""
@@ -390,9 +392,11 @@ def _build(written: Sequence[_Written], notes: list[str], *, lenient: bool, extr
     secrets = {name for name, entry in in_lower_case.items() if entry.secret}
     for item in written:
         remember(item.name, item.text, secret=item.name.lower() in secrets)
+    unknown = {}
     for name, item in last.items():
         entry = find_property(printable(name), in_lower_case)
         if entry is None:
+            unknown[item.name] = item.text
             if name.partition(".")[0] in foreign:
                 notes.append(f"{item.where}: {printable(item.name)}: has no effect: it is for another database")
             elif name not in variables:
@@ -409,7 +413,7 @@ def _build(written: Sequence[_Written], notes: list[str], *, lenient: bool, extr
             settings[item.name if entry.name.endswith(".*") else entry.name] = _setting(entry, final, notes)
     if len(notes) > _MOST_WARNINGS:
         notes[_MOST_WARNINGS:] = [f"further warnings about properties: {len(notes) - _MOST_WARNINGS:,}"]
-    return Config(table, settings, tuple(notes))
+    return Config(table, settings, tuple(notes), unknown)
 
 
 def _unknown(item: _Written, table: Mapping[str, Property], *, lenient: bool, with_hint: bool) -> str:

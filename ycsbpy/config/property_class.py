@@ -10,6 +10,7 @@ import re
 from dataclasses import dataclass
 
 from ycsbpy.config.values import Bounds, Kind, Value, parse_value
+from ycsbpy.deprecated import current_driver
 
 __all__ = ["Property", "Refusal", "Section", "Tool"]
 
@@ -92,7 +93,7 @@ class Property:
     def parse(self, text: str) -> Value:
         """Parse `text`. Raises ``ValueError`` with a reason that continues a sentence after the property's name."""
         if self.aliases:
-            text = text.strip()
+            text = current_driver(text.strip()) if self.name == "tikv.driver" else text.strip()
             text = next((value for alias, value in self.aliases if alias.lower() == text.lower()), text)
         return parse_value(self.kind, text, Bounds(self.choices, self.minimum, self.maximum))
 

@@ -81,12 +81,12 @@ class WorkloadSettings:
     readallfieldsbyname: bool
     writeallfields: bool
     dataintegrity: bool
-    strict: bool
+    strict: bool = False
     """Whether rows have stamps (``dataintegrity=strict``). Each write then replaces the whole record."""
-    compressibility: float
-    keyprefix: str
-    zeropadding: int
-    insertorder: str
+    compressibility: float = 0.0
+    keyprefix: str = "user"
+    zeropadding: int = 1
+    insertorder: str = "hashed"
     shard: int = 0
     shards: int = 1
     batchsize: int = 1
@@ -191,6 +191,8 @@ class RunSettings:
     abort_seconds: float = 0.0
     """A run ends if it misses an objective for this time; 0 for never."""
     warnings: tuple[str, ...] = ()
+    command: Command = "run"
+    label: str = ""
 
     @classmethod
     def from_config(cls, config: Config, command: Command, *, paced: bool = False) -> RunSettings:
@@ -209,6 +211,8 @@ class RunSettings:
             warnings += _mix_warnings(config)
             _check_batches(config)
         return cls(
+            command=command,
+            label=config.text("label"),
             threadcount=config.integer("threadcount"),
             operations=operations,
             target=target or None,
