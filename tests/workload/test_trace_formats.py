@@ -64,6 +64,7 @@ def test_twitter(read):
         *((INSERT, b"a:1.", 30), (READ, b"a:1.", None), (READ, b"b,2", None)),
         *((UPDATE, b"c", 5), (DELETE, b"a:1.", None), (READ, b"d", None)),
     ]
+    assert read(TWITTER.replace("\n", ",\n") + ",") == read(TWITTER)
     assert read("Timestamp,anonymized key,key size,value size,client id,operation,TTL\n" + TWITTER) == read(TWITTER)
 
 

@@ -16,6 +16,7 @@ from ycsbpy.config.stages import MAX_RATE, mean_rate
 from ycsbpy.drivers.registry import tikv_settings
 from ycsbpy.errors import UsageError
 from ycsbpy.measure.problems import TARGET_MISSED, Problem, worst_first
+from ycsbpy.ops import OpKind
 from ycsbpy.runner.phases import run_phase
 from ycsbpy.runner.recorded_times import RecordedTimes
 from ycsbpy.runner.run_problems import client_is_limit
@@ -82,7 +83,7 @@ def replay_job(
             config = config.with_value("operationcount", str(store.count), reader.name)
         length = "" if times is None else f", which take {seconds(store.count / times.rate)}"
         say(f"{reader.name}: {reader.format.name}; read {counted(store.count, 'operation')}{length}")
-        workload = TraceWorkload(store, config, with_ttls=can_expire)
+        workload = TraceWorkload(store, config, with_ttls=can_expire and OpKind.INSERT in store.kinds_with_ttl)
         workload.warnings = tuple(f"{reader.name}: {line}" for line in _warnings(reader, store, config, can_expire))
         records = workload.plan_preload(keep_misses=keep_misses) if preload else 0
         job = Job.of("run", database, config, driver=driver, workload=workload)
@@ -165,7 +166,9 @@ def _warnings(reader: TraceReader, store: TraceStore, config: Config, can_expire
     yield from reader.format.warnings()
     if line := reader.first_unordered:
         yield f"times go back, first in line {line}; operations are sorted, but those on one key keep their order"
-    if store.has_ttls and not can_expire:
+    if store.kinds_with_ttl & {OpKind.UPDATE, OpKind.READ_MODIFY_WRITE}:
+        yield "the ttl of updates is ignored; only inserts can have one"
+    if OpKind.INSERT in store.kinds_with_ttl and not can_expire:
         yield "ttl is ignored, so nothing expires; it needs TiKV with tikv.type=raw and tikv.apiversion=V1TTL or V2"
     if config.value("shard") is not None:
         yield "the operations on a key keep their order only within each shard"

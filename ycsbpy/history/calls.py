@@ -102,13 +102,17 @@ def read_history(path: Path) -> tuple[list[Call], bool]:
     return [call for call in calls if (call.key, call.value) in written], False
 
 
+def _nanoseconds(line: dict[str, Any], name: str) -> int:
+    text = line.get(name)
+    is_quoted = isinstance(text, str) and text.isdecimal() and len(text) <= 20  # usual for numbers of 64 bits
+    return int(line[name] if is_quoted else member(line, name, (int, float), "a number of nanoseconds"))
+
+
 def _parsed(line: dict[str, Any]) -> Call | None:
     writes, outcome = word(line, "kind", _KINDS), word(line, "outcome", _OUTCOMES)
     if not writes and outcome not in (Outcome.OK, Outcome.NOT_FOUND):
         return None
-    began, ended = (
-        int(member(line, name, (int, float), "a number of nanoseconds")) for name in ("began_ns", "ended_ns")
-    )
+    began, ended = _nanoseconds(line, "began_ns"), _nanoseconds(line, "ended_ns")
     if ended < began:
         raise ValueError("the call ends before it begins")
     key = str(member(line, "key", (str, int), "a text"))

@@ -35,7 +35,7 @@ class TraceStore:
         self.query("CREATE TABLE trace (at REAL, kind, key, size, ttl, details)")
         self.count = self.size = self.largest = self.misses = 0
         """The operations, the bytes of all values and of the largest, and the reads recorded as misses."""
-        self.has_ttls = False
+        self.kinds_with_ttl: set[int] = set()
 
     def fill(self, requests: Iterable[Request]) -> None:
         """Append operations."""
@@ -43,13 +43,14 @@ class TraceStore:
             self._database.executemany("INSERT INTO trace VALUES (?, ?, ?, ?, ?, ?)", requests)
         except sqlite3.OperationalError as error:
             raise _no_room(error) from None
-        [figures] = self.query(
-            "SELECT count(), sum(bytes), max(bytes), sum(size = 0 AND kind = ?1), sum(ttl > 0 AND kind != ?1) "
+        [(*figures, kinds)] = self.query(
+            "SELECT count(), sum(bytes), max(bytes), sum(size = 0 AND kind = ?1), "
+            "group_concat(DISTINCT CASE WHEN ttl > 0 THEN kind END) "
             "FROM (SELECT *, ifnull(size, 0) + ifnull(length(details), 0) AS bytes FROM trace)",
             OpKind.READ,
         )
-        self.count, self.size, self.largest, self.misses, ttls = (figure or 0 for figure in figures)
-        self.has_ttls = ttls > 0
+        self.count, self.size, self.largest, self.misses = (figure or 0 for figure in figures)
+        self.kinds_with_ttl = set(map(int, kinds.split(","))) if kinds else set()
 
     def sort(self) -> None:
         """Sort by time. An operation is never due before one on its key that stands above it."""

@@ -44,6 +44,8 @@ def csv_format(line: str) -> CacheCsv | None:
             return CacheCsv("CSV with a header", cells, separator, has_header=True)
         if len(cells) >= len(_TWITTER) and words[-2] in _KINDS:
             return CacheCsv("Twitter's CSV", _TWITTER, separator)
+        if len(cells) > len(_TWITTER) and words[-3] in _KINDS and not words[-1]:
+            return CacheCsv("Twitter's CSV", (*_TWITTER, ""), separator)
         if 3 <= len(cells) <= len(_CACHELIB) and words[1] in _KINDS:
             return CacheCsv("CacheLib's CSV", _CACHELIB[: len(cells)], separator)
     return None
@@ -77,8 +79,10 @@ class CacheCsv(LineFormat):
                 expected = printable(", ".join(self._columns))
                 raise ValueError(f"expected {len(self._columns)} columns, not {len(self._columns) + extra}: {expected}")
             raise self._unexpected(cells, self._op, f"one of {', '.join(_KINDS)}")
+        if not (text := cells[self._key].strip()):
+            raise self._unexpected(cells, self._key, "a text")
         whole = self._whole
-        key = cells[self._key].strip().encode(errors="surrogateescape").ljust(whole(cells, self._key_size), _PADDING)
+        key = text.encode(errors="surrogateescape").ljust(whole(cells, self._key_size), _PADDING)
         request = Request(self._at(cells), kind, checked_key(key), whole(cells, self._size), whole(cells, self._ttl))
         return [request] * whole(cells, self._count, 1)
 
