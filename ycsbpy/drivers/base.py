@@ -36,6 +36,7 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from typing import TYPE_CHECKING, ClassVar
 
+from ycsbpy.deprecated import keep_old_names
 from ycsbpy.errors import NotSupportedError
 from ycsbpy.ops import Outcome, Result
 
@@ -243,3 +244,6 @@ def modified(reads: Sequence[Result], written: Sequence[Result]) -> list[Result]
     found."""
     left = iter(written)
     return [next(left)._replace(row=read.row) if read.outcome is Outcome.OK else read for read in reads]
+
+
+keep_old_names(__name__)

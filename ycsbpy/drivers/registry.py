@@ -13,6 +13,7 @@ import importlib.metadata
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.config import PROPERTY_TABLE, TikvSettings
+from ycsbpy.deprecated import OLD_DRIVERS, current_driver
 from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver
 from ycsbpy.errors import DriverError, NotSupportedError, UsageError, did_you_mean
 
@@ -69,6 +70,7 @@ def driver_names() -> list[str]:
 def driver_class(name: str) -> type[DriverBase]:
     """Return the driver of that name. Raises ``UsageError`` if there is none, ``DriverError`` if it cannot be
     imported."""
+    name = current_driver(name)
     if name in _BUILT_IN:
         module, _, attribute = _BUILT_IN[name].partition(":")
         return _checked(name, "ycsbpy", lambda: getattr(importlib.import_module(module), attribute))
@@ -205,7 +207,7 @@ def _entry_points() -> dict[str, list[importlib.metadata.EntryPoint]]:
     """Third-party entry points by name. Several packages may declare the same name."""
     entries: dict[str, list[importlib.metadata.EntryPoint]] = {}
     for entry in importlib.metadata.entry_points(group=ENTRY_POINT_GROUP):
-        if entry.name not in _BUILT_IN and entry.name != DATABASE_TIKV:
+        if entry.name not in (*_BUILT_IN, *OLD_DRIVERS, DATABASE_TIKV):
             entries.setdefault(entry.name, []).append(entry)
     return entries
 
