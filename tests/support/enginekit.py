@@ -29,6 +29,7 @@ class Ended(NamedTuple):
     counts: Counter[tuple[int, int]]
     errors: list[tuple[int, int, str, int, str]]
     attempts: dict[str, int]
+    engine: Engine
 
 
 def source_of(**properties: Any) -> OperationSource:
@@ -76,4 +77,4 @@ def run_engine(
     assert engine.broken == ""
     engine.merge_into(recorder)
     counts = Counter({(kind, outcome): latencies.total for (kind, outcome, _), latencies in recorder.take().items()})
-    return Ended(engine.totals(), counts, engine.errors(), engine.attempts())
+    return Ended(engine.totals(), counts, engine.errors(), engine.attempts(), engine)

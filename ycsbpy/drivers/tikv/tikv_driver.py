@@ -83,6 +83,7 @@ class TikvDriver(Driver):
     """Stores rows in TiKV. Each subclass uses one client library."""
 
     needs_tikv: ClassVar[bool] = True
+    reads_from_followers: ClassVar[bool] = False
     package: ClassVar[str]
     """The name of the library's distribution, for the report."""
 
@@ -118,6 +119,8 @@ class TikvDriver(Driver):
         refused = {}
         if settings.keyspace != DEFAULT_KEYSPACE and settings.apiversion != "V2":
             refused["tikv.keyspace"] = "there are keyspaces only in API V2; write tikv.apiversion=V2"
+        if settings.replica_read != "leader" and not cls.reads_from_followers:
+            refused["tikv.replica_read"] = f"{cls.name} reads only from leaders; write tikv.driver=native"
         return refused
 
     # -- implemented by subclasses

@@ -25,6 +25,7 @@ __all__ = ["TikvNativeDriver"]
 
 class TikvNativeDriver(TikvPythonDriver):
     name: ClassVar[str] = "native"
+    reads_from_followers: ClassVar[bool] = True
 
     @classmethod
     def refusals(cls, settings: TikvSettings) -> Mapping[str, str]:
