@@ -148,24 +148,30 @@ def test_auto_takes_the_fastest_that_is_installed() -> None:
     assert (choice.name, choice.reason) == ("native", "")
 
 
-def test_auto_passes_over_native_for_a_workload_that_decides_in_python() -> None:
-    pytest.importorskip("tikv_client", reason="its wheels are for CPython 3.11")
-    choice = choose_driver("tikv", make_config(), natively_drawn=False)
-    assert choice.name == "tikv-client"
-    assert choice.reason == "native: it cannot run a workload that is written in Python"
+@pytest.mark.parametrize(
+    "properties", [{"core_workload_insertion_retry_limit": 3}, {"tikv.type": "txn", "tikv.pessimistic": True}]
+)
+def test_auto_takes_native_also_if_python_makes_the_calls(properties) -> None:
+    assert choose_driver("tikv", make_config(properties)).name == "native"
 
 
+@pytest.fixture
+def without_engine(monkeypatch):
+    monkeypatch.setattr("ycsbpy.drivers.tikv.tikv_native.find_spec", lambda _: None)
+
+
+@pytest.mark.usefixtures("without_engine")
 def test_auto_takes_no_driver_that_needs_two_phases_for_a_transaction() -> None:
     properties = {"tikv.type": "txn", "tikv.one_pc": False, "tikv.async_commit": False}
-    assert choose_driver("tikv", make_config(properties), natively_drawn=False).name == "python"
+    assert choose_driver("tikv", make_config(properties)).name == "python"
 
 
-@pytest.mark.usefixtures("without_tikv_client")
+@pytest.mark.usefixtures("without_tikv_client", "without_engine")
 def test_auto_says_why_it_passed_one_over() -> None:
-    choice = choose_driver("tikv", make_config(), natively_drawn=False)
+    choice = choose_driver("tikv", make_config())
     assert choice.name == "python"
     assert choice.reason == (
-        "native: it cannot run a workload that is written in Python; "
+        "tikv.driver: the native engine is not built; reinstall ycsbpy; "
         "driver \"tikv-client\" of ycsbpy cannot be imported: No module named 'tikv_client'"
     )
 

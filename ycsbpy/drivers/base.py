@@ -85,6 +85,11 @@ class DriverBase(ABC):
         own = getattr(type(self), "read_modify_write", None)
         return own in (Driver.read_modify_write, SyncDriver.read_modify_write)
 
+    @property
+    def unwrapped(self) -> DriverBase:
+        """The driver that reaches the database: this one, unless it only passes calls on."""
+        return self
+
     def unreachable_stores(self) -> Sequence[tuple[int, str]]:
         """The database servers that cannot be reached now, by id and address. This is called on a separate thread while
         no operation succeeds, and may take some seconds."""

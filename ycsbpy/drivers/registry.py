@@ -93,13 +93,10 @@ def tikv_settings(database: str, config: Config) -> TikvSettings | None:
     return TikvSettings.from_config(config)
 
 
-def choose_driver(
-    database: str, config: Config, *, tikv: TikvSettings | None = None, natively_drawn: bool = True
-) -> DriverChoice:
+def choose_driver(database: str, config: Config, *, tikv: TikvSettings | None = None) -> DriverChoice:
     """Select the driver for a command's DB argument.
 
-    ``tikv`` are the settings for TiKV; without them they are read from ``config``. ``natively_drawn`` is True if the
-    native engine can run the workload; otherwise ``tikv.driver=auto`` selects another driver.
+    ``tikv`` are the settings for TiKV; without them they are read from ``config``.
 
     Raises ``UsageError`` for an unknown name, ``DriverError`` if the driver cannot be imported, and
     ``NotSupportedError`` if no TiKV driver supports the properties.
@@ -108,7 +105,7 @@ def choose_driver(
         return DriverChoice(database, driver_class(database))
     name = config.text("tikv.driver")
     if name == "auto":
-        return _choose_tikv_driver(config, tikv or TikvSettings.from_config(config), natively_drawn=natively_drawn)
+        return _choose_tikv_driver(tikv or TikvSettings.from_config(config))
     return DriverChoice(name, driver_class(name))
 
 
@@ -137,14 +134,11 @@ def _unknown(name: str) -> UsageError:
     return UsageError(f'unknown database "{name}"; available: {", ".join(names)}{did_you_mean(name, names)}')
 
 
-def _choose_tikv_driver(config: Config, tikv: TikvSettings, *, natively_drawn: bool) -> DriverChoice:
+def _choose_tikv_driver(tikv: TikvSettings) -> DriverChoice:
     """Select the fastest driver that can be imported and supports the settings."""
     passed_over: list[str] = []
     refused = False
     for name in _TIKV_DRIVERS[tikv.type]:
-        if name == "native" and (why := not_native(config, natively_drawn=natively_drawn)):
-            passed_over.append(f"native: {why}")
-            continue
         try:
             driver = driver_class(name)
         except DriverError as error:
@@ -159,12 +153,17 @@ def _choose_tikv_driver(config: Config, tikv: TikvSettings, *, natively_drawn: b
     raise NotSupportedError(message) if refused else DriverError(message)
 
 
-def checked_driver(database: str, config: Config, *, natively_drawn: bool) -> tuple[DriverChoice, TikvSettings | None]:
+def checked_driver(
+    database: str,
+    config: Config,
+    *,
+    natively_drawn: bool = True,  # noqa: ARG001
+) -> tuple[DriverChoice, TikvSettings | None]:
     """Select the driver and check that it supports the properties. No cluster is needed for that. Return it with the
     settings for TiKV, or ``None`` if it does not need TiKV. Raises the errors of ``tikv_settings`` and
     ``choose_driver``."""
     tikv = tikv_settings(database, config)
-    choice = choose_driver(database, config, tikv=tikv, natively_drawn=natively_drawn)
+    choice = choose_driver(database, config, tikv=tikv)
     chosen = choice.driver_class
     for name, reason in _refusals(chosen, tikv).items():
         raise NotSupportedError(f"{name}: {reason}")
@@ -185,13 +184,13 @@ def create_driver(chosen: type[DriverBase], config: Config, tikv: TikvSettings |
 
 
 def not_native(config: Config, *, natively_drawn: bool) -> str:
-    """Why the native engine cannot run a phase; an empty string if it can."""
+    """Why the native engine cannot run a phase by itself; an empty string if it can."""
     if not natively_drawn:
-        return "it cannot run a workload that is written in Python"
+        return "its engine does not draw a workload that is written in Python"
     if config.integer("core_workload_insertion_retry_limit"):
-        return "its engine does not retry failed inserts"
+        return "its engine leaves retries of inserts to Python"
     if config.boolean("tikv.pessimistic"):
-        return "its engine has no pessimistic transactions"
+        return "its engine leaves the steps of pessimistic transactions to Python"
     return ""
 
 

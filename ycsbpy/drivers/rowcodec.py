@@ -67,8 +67,10 @@ class RowCodec:
     ``decode`` and ``merge`` raise ``ValueError`` if the bytes are not a valid row.
     """
 
-    def __init__(self, fields: Sequence[str]) -> None:
-        """Raises ``DriverError`` if a name occurs twice."""
+    def __init__(self, fields: Sequence[str], *, any_names: bool = False) -> None:
+        """With ``any_names``, a record may also have other fields. They are stored with their names, in columns that
+        go-ycsb ignores. Raises ``DriverError`` if a name occurs twice."""
+        self._any_names = any_names
         self._names = list(fields)
         self._columns = {name: column for column, name in enumerate(fields)}
         if len(self._columns) != len(self._names):
@@ -85,21 +87,21 @@ class RowCodec:
     def encode(self, values: Mapping[str, bytes]) -> bytes:
         """Encode ``values`` as a row. Raises ``DriverError`` for an unknown field."""
         try:
-            return encode_row(values, self._columns)
+            return encode_row(values, self._columns, self._any_names)
         except KeyError as error:
             raise DriverError(f"field {error} is not one of the {len(self._names)} fields of a record") from None
 
     def decode(self, data: bytes, fields: Sequence[str] | None = None) -> dict[str, bytes]:
         """Return the fields of a row in field order; only those in ``fields`` if it is not ``None``."""
-        return decode_row(data, self._names, fields)
+        return decode_row(data, self._names, fields, self._any_names)
 
     def merge(self, data: bytes, values: Mapping[str, bytes]) -> bytes:
         """Return the row ``data`` with the fields in ``values`` changed. Columns that are not configured are kept."""
-        row = decode_row(data, self._all_names)
-        if len(encode_row(row, self._all_columns)) != len(data):  # some columns were not decoded
+        row = decode_row(data, self._all_names, None, self._any_names)
+        if len(encode_row(row, self._all_columns, self._any_names)) != len(data):  # some columns were not decoded
             raise ValueError(f"the row has a column above {len(self._all_names)}, or a column twice")
         row.update(values)
         try:
-            return encode_row(row, self._all_columns)
+            return encode_row(row, self._all_columns, self._any_names)
         except KeyError as error:
             raise DriverError(f"field {error} is not one of the {len(self._names)} fields of a record") from None

@@ -2,6 +2,8 @@
 
 Python gives the engine the plan, answers its questions about Regions and locks, and reads its counts once per window.
 Apart from these questions, operations never wait for the Python interpreter.
+
+If the clients run in Python, the phase gets an engine that only serves their calls (``serving_engine``).
 """
 
 from __future__ import annotations
@@ -13,12 +15,9 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy._native.recording import CoarseCounts
-from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.drivers.rowcodec import table_range
-from ycsbpy.drivers.tikv.lock_answers import LockAnswers
-from ycsbpy.drivers.tikv.lookups import Lookups
 from ycsbpy.drivers.tikv.tikv_native import TikvNativeDriver
-from ycsbpy.errors import DriverError, RunError
+from ycsbpy.errors import RunError
 from ycsbpy.measure.summary import Attempts, ClientLoad, LostStore
 from ycsbpy.measure.windows import StoreWindow
 from ycsbpy.ops import OpKind, Phase
@@ -33,12 +32,14 @@ if TYPE_CHECKING:
     from ycsbpy._native.recording import Recorder
     from ycsbpy.clock import Clock
     from ycsbpy.drivers.base import DriverBase
+    from ycsbpy.drivers.tikv.lock_answers import LockAnswers
+    from ycsbpy.drivers.tikv.lookups import Lookups
     from ycsbpy.measure.sinks import Sinks
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.runner.stop import StopSignal
     from ycsbpy.workload.base import Workload
 
-__all__ = ["ReadyEngine", "ready_engine", "runs_natively"]
+__all__ = ["CountingEngine", "ReadyEngine", "ready_engine", "runs_natively", "serving_engine"]
 
 _CONNECT_NS = 2_000_000_000
 """How long the phase waits for connections before it begins without them."""
@@ -73,11 +74,31 @@ async def ready_engine(
     assert isinstance(driver, TikvNativeDriver)
     start, end = map(driver.codec.key, table_range(workload.table, b""))
     engine = _make_engine(plan, driver, workload, start, end, sinks)
-    lookups = Lookups(engine, driver.directory(), needs_timestamps=driver.codec.is_txn)
-    locks = None
-    if driver.codec.is_txn:
-        locks = LockAnswers(engine, driver.lock_resolver(), driver.settings.timeout_seconds)
+    lookups, locks = driver.answerers(engine)
+    try:
+        await _prepare(engine, lookups, start, end, stop)
+        yield ReadyEngine(engine, lookups, locks, stop)
+    finally:
+        engine.stop()
+        lookups.cancel()
 
+
+async def serving_engine(driver: DriverBase, table: str, stop: StopSignal) -> CountingEngine | None:
+    """Give the native driver a new engine for calls from Python, prepared like that of ``ready_engine``. Return
+    ``None`` for other drivers, and after a stop."""
+    if not isinstance(driver, TikvNativeDriver):
+        return None
+    start, end = map(driver.codec.key, table_range(table, b""))
+    engine = driver.new_engine(driver.caller)
+    lookups, locks = driver.answerers(engine)
+    await _prepare(engine, lookups, start, end, stop)
+    if stop.reason:
+        return None
+    await driver.serve_with(engine, lookups, locks)
+    return CountingEngine(engine)
+
+
+async def _prepare(engine: Engine, lookups: Lookups, start: bytes, end: bytes, stop: StopSignal) -> None:
     def stopped() -> None:
         engine.stop()
         lookups.cancel()
@@ -86,12 +107,8 @@ async def ready_engine(
         lookups.load(start, end)
         engine.connect(time.monotonic_ns() + _CONNECT_NS)
 
-    try:
-        with stop.listening(stopped):
-            await to_its_end(prepare, cancel=stopped)
-        yield ReadyEngine(engine, lookups, locks, stop)
-    finally:
-        stopped()
+    with stop.listening(stopped):
+        await to_its_end(prepare, cancel=stopped)
 
 
 class EngineCounts(NamedTuple):
@@ -120,12 +137,39 @@ class EngineResult(NamedTuple):
     stopped_ns: int
 
 
-class ReadyEngine:
+class CountingEngine:
+    """What an engine counts during a phase. One that serves calls records no operations, only requests."""
+
+    def __init__(self, engine: Engine) -> None:
+        self._engine = engine
+
+    def attempts(self) -> Attempts:
+        return Attempts(int(self._engine.totals()["requests"]), self._engine.attempts())
+
+    def collect_counts(self, recorder: Recorder, inner_recorder: Recorder) -> EngineCounts:
+        """Add the latencies since the last call to the recorders, and return the other counts."""
+        engine = self._engine
+        engine.merge_into(recorder)
+        begun = int(engine.totals()["begun"])  # read after the latencies, so that it includes all that have ended
+        engine.merge_inner_into(inner_recorder)
+        stores = {
+            store_id: StoreWindow(CoarseCounts.unpack(service), failed)
+            for store_id, service, failed in engine.take_store_counts()
+        }
+        lost = [LostStore(*store) for store in engine.lost_stores()]
+        return EngineCounts(begun, engine.errors(), lost, stores, engine.take_times(), engine.take_keys())
+
+    def addresses(self) -> dict[int, str]:
+        """Return the addresses of the leader stores, by their id."""
+        return self._engine.addresses()
+
+
+class ReadyEngine(CountingEngine):
     """An engine that is connected to the stores. ``ready_engine`` creates it."""
 
     def __init__(self, engine: Engine, lookups: Lookups, locks: LockAnswers | None, stop: StopSignal) -> None:
         """``locks`` is needed if the operations are transactions."""
-        self._engine = engine
+        super().__init__(engine)
         self._lookups = lookups
         self._locks = locks
         self._stop = stop
@@ -171,23 +215,6 @@ class ReadyEngine:
         begun, given_up = int(totals["begun"]), int(totals["dropped"])
         return EngineResult(_clients_result(engine, origin_ns), begun, given_up, stopped_by, stopped_ns)
 
-    def collect_counts(self, recorder: Recorder, inner_recorder: Recorder) -> EngineCounts:
-        """Add the latencies since the last call to the recorders, and return the other counts."""
-        engine = self._engine
-        engine.merge_into(recorder)
-        begun = int(engine.totals()["begun"])  # read after the latencies, so that it includes all that have ended
-        engine.merge_inner_into(inner_recorder)
-        stores = {
-            store_id: StoreWindow(CoarseCounts.unpack(service), failed)
-            for store_id, service, failed in engine.take_store_counts()
-        }
-        lost = [LostStore(*store) for store in engine.lost_stores()]
-        return EngineCounts(begun, engine.errors(), lost, stores, engine.take_times(), engine.take_keys())
-
-    def addresses(self) -> dict[int, str]:
-        """Return the addresses of the leader stores, by their id."""
-        return self._engine.addresses()
-
 
 def _clients_result(engine: Engine, origin_ns: int) -> ClientsResult:
     totals = engine.totals()
@@ -195,7 +222,7 @@ def _clients_result(engine: Engine, origin_ns: int) -> ClientsResult:
         ended_ns=int(totals["ended_ns"]) or origin_ns,
         violations=int(totals["violations"]),
         violation_example=str(totals["violation"]),
-        attempts=Attempts(int(totals["requests"]), engine.attempts()),
+        attempts=CountingEngine(engine).attempts(),
         client_load=ClientLoad.of(engine.loads()),
     )
 
@@ -209,42 +236,27 @@ def _make_engine(
     sinks: Sinks,
 ) -> Engine:
     """``start`` and ``end`` are the bounds of the table's keys on TiKV."""
-    from ycsbpy._native.engine import Engine
-
     assert workload.native_source is not None
     settings = driver.settings
-    try:
-        return Engine(
-            workload.native_source,
-            threads=driver.threads,
-            clients_per_store=1 if settings.native_threads else _CLIENTS_PER_STORE,
-            clients=plan.busy_clients,
-            connections=settings.conncount,
-            batch_limit=settings.batchsize,
-            domain=int(plan.phase),
-            count=plan.count,
-            shard=(plan.shard.index, plan.shard.count),
-            schedule=due_times(plan),
-            catch_up=CATCH_UP[plan.catch_up],
-            timeout_ns=round(settings.timeout_seconds * NS_PER_SECOND),
-            repeats_writes=plan.phase == Phase.LOAD,
-            key_prefix=start,
-            key_end=end,
-            column_family=driver.column_family.encode(),
-            api_version=driver.codec.api_version,
-            keyspace_id=driver.codec.keyspace_id,
-            ttl=settings.ttl,
-            replica_read=settings.replica_read,
-            batch_size=plan.batch,
-            recorded_as=_recorded_as(plan.batch),
-            tls=driver.tls,
-            samples=sinks.samples,
-            samples_inner=sinks.samples_inner,
-            strict=workload.strict_data,
-            transactions=driver.transactions,
-        )
-    except RuntimeError as error:  # certificates that OpenSSL does not take
-        raise DriverError(f"native: {error}") from None
+    return driver.new_engine(
+        workload.native_source,
+        threads=driver.threads,
+        clients_per_store=1 if settings.native_threads else _CLIENTS_PER_STORE,
+        clients=plan.busy_clients,
+        domain=int(plan.phase),
+        count=plan.count,
+        shard=(plan.shard.index, plan.shard.count),
+        schedule=due_times(plan),
+        catch_up=CATCH_UP[plan.catch_up],
+        repeats_writes=plan.phase == Phase.LOAD,
+        key_prefix=start,
+        key_end=end,
+        batch_size=plan.batch,
+        recorded_as=_recorded_as(plan.batch),
+        samples=sinks.samples,
+        samples_inner=sinks.samples_inner,
+        strict=workload.strict_data,
+    )
 
 
 def _recorded_as(batch_size: int) -> list[int]:

@@ -33,7 +33,7 @@ from ycsbpy.drivers.tikv.keyspace import DEFAULT_KEYSPACE
 from ycsbpy.drivers.tikv.pd_directory import PdDirectory
 from ycsbpy.drivers.tikv.tikv_errors import Failure, Proof
 from ycsbpy.errors import ClusterError, NotSupportedError, PropertyError, YcsbpyError
-from ycsbpy.ops import Outcome, Result
+from ycsbpy.ops import OpKind, Outcome, Result
 from ycsbpy.processes.open_files import raise_file_limit
 
 if TYPE_CHECKING:
@@ -56,6 +56,7 @@ _PAUSE_SECONDS = 0.1
 _MISSING = Result(Outcome.NOT_FOUND)
 _OK = Outcome.OK
 _DONE = Result(_OK)
+_READ, _UPDATE, _INSERT = OpKind.READ, OpKind.UPDATE, OpKind.INSERT  # looking up a member takes long
 _HOPELESS = frozenset(
     {
         "pd_unreachable",
@@ -92,9 +93,9 @@ class TikvDriver(Driver):
         table_prefix(table)
         self.settings = settings
         self._table = table
-        self._codec = RowCodec(fields)
+        self._codec = RowCodec(fields, any_names=True)
         self._is_txn = settings.type == "txn"
-        self._access = lru_cache(maxsize=256)(self.access)
+        self._access = lru_cache(maxsize=256)(lambda table, kind: self.access(table).counted_as(kind))
         self._clock = SystemClock() if clock is None else clock
 
     @classmethod
@@ -213,13 +214,13 @@ class TikvDriver(Driver):
 
     async def read(self, table: str, key: bytes, fields: Sequence[str] | None) -> Result:
         try:
-            return self._row_read(await self._access(table).get(key), fields)
+            return self._row_read(await self._access(table, _READ).get(key), fields)
         except AccessError as error:
             return error.result
 
     async def scan(self, table: str, start_key: bytes, count: int, fields: Sequence[str] | None) -> Result:
         try:
-            pairs = await self._access(table).scan(start_key, b"", count)
+            pairs = await self._access(table, OpKind.SCAN).scan(start_key, b"", count)
             rows = [self._codec.decode(value, fields) for _, value in pairs]
         except AccessError as error:
             return error.result
@@ -227,12 +228,15 @@ class TikvDriver(Driver):
             return _bad_row(error)
         return Result(_OK, rows=rows, keys=[key for key, _ in pairs])
 
-    async def insert(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
+    async def insert(self, table: str, key: bytes, values: Mapping[str, bytes], ttl: int | None = None) -> Result:
+        """``ttl`` replaces ``tikv.ttl`` for this record."""
         value = self._codec.encode(values)
         if self._is_txn:
-            return await self._perform_one(table, lambda calls: _written(calls.put(key, value)))
+            return await self._perform_one(
+                self._access(table, _INSERT), lambda calls: _written(calls.put(key, value, ttl=ttl))
+            )
         try:
-            await self._access(table).put(key, value)
+            await self._access(table, _INSERT).put(key, value, ttl=ttl)
         except AccessError as error:
             return error.result
         return _DONE
@@ -242,10 +246,10 @@ class TikvDriver(Driver):
             old = await calls.get(key, to_write=True)
             return _MISSING if old is None else await self._merge(calls, key, old, values)
 
-        return await self._perform_one(table, update)
+        return await self._perform_one(self._access(table, _UPDATE), update)
 
     async def delete(self, table: str, key: bytes) -> Result:
-        return await self._perform_one(table, lambda calls: _written(calls.delete(key)))
+        return await self._perform_one(self._access(table, OpKind.DELETE), lambda calls: _written(calls.delete(key)))
 
     async def read_modify_write(
         self, table: str, key: bytes, fields: Sequence[str] | None, values: Mapping[str, bytes]
@@ -260,7 +264,7 @@ class TikvDriver(Driver):
                 return read
             return (await self._merge(calls, key, old, values))._replace(row=read.row)
 
-        return await self._perform_one(table, modify)
+        return await self._perform_one(self._access(table, OpKind.READ_MODIFY_WRITE), modify)
 
     async def change(
         self, table: str, keys: Sequence[bytes], change: Callable[[Sequence[Row]], Sequence[Row]]
@@ -277,18 +281,22 @@ class TikvDriver(Driver):
             await calls.put_many(new)
             return _DONE
 
-        return await self._perform_one(table, work)
+        return await self._perform_one(self._access(table, OpKind.READ_MODIFY_WRITE), work)
 
     async def batch_read(self, table: str, rows: Sequence[Operation]) -> list[Result]:
         try:
-            stored = await self._access(table).get_many([row.key for row in rows])
+            stored = await self._access(table, OpKind.BATCH_READ).get_many([row.key for row in rows])
         except AccessError as error:
             return [error.result] * len(rows)
         return [self._row_read(stored.get(row.key), row.fields) for row in rows]
 
     async def batch_insert(self, table: str, rows: Sequence[Operation]) -> list[Result]:
         pairs = {row.key: self._codec.encode(row.values or {}) for row in rows}
-        return [await self._perform_one(table, lambda calls: _written(calls.put_many(pairs)))] * len(rows)
+        return [
+            await self._perform_one(
+                self._access(table, OpKind.BATCH_INSERT), lambda calls: _written(calls.put_many(pairs))
+            )
+        ] * len(rows)
 
     async def batch_update(self, table: str, rows: Sequence[Operation]) -> list[Result]:
         """Several changes to the same key are applied in order."""
@@ -296,11 +304,15 @@ class TikvDriver(Driver):
         async def update(calls: Calls) -> list[Result]:
             return await self._update_all(calls, rows, await calls.get_many([row.key for row in rows], to_write=True))
 
-        return await self._perform(table, update, len(rows))
+        return await self._perform(self._access(table, OpKind.BATCH_UPDATE), update, len(rows))
 
     async def batch_delete(self, table: str, rows: Sequence[Operation]) -> list[Result]:
         keys = [row.key for row in rows]
-        return [await self._perform_one(table, lambda calls: _written(calls.delete_many(keys)))] * len(rows)
+        return [
+            await self._perform_one(
+                self._access(table, OpKind.BATCH_DELETE), lambda calls: _written(calls.delete_many(keys))
+            )
+        ] * len(rows)
 
     async def batch_read_modify_write(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
         if self.modifies_in_two_calls:
@@ -312,7 +324,7 @@ class TikvDriver(Driver):
             existing = [row for row, read in zip(rows, reads, strict=True) if read.outcome is _OK]
             return modified(reads, await self._update_all(calls, existing, stored))
 
-        return await self._perform(table, modify, len(rows))
+        return await self._perform(self._access(table, OpKind.BATCH_READ_MODIFY_WRITE), modify, len(rows))
 
     async def _merge(self, calls: Calls, key: bytes, old: bytes, values: Mapping[str, bytes]) -> Result:
         try:
@@ -345,21 +357,21 @@ class TikvDriver(Driver):
 
     # -- operations
 
-    async def _perform_one(self, table: str, work: Callable[[Calls], Awaitable[Result]]) -> Result:
+    async def _perform_one(self, access: Access, work: Callable[[Calls], Awaitable[Result]]) -> Result:
         if not self._is_txn:
             try:
-                return await work(self._access(table))
+                return await work(access)
             except AccessError as error:
                 return error.result
 
         async def listed(calls: Calls) -> list[Result]:
             return [await work(calls)]
 
-        return (await self._perform(table, listed, 1))[0]
+        return (await self._perform(access, listed, 1))[0]
 
-    async def _perform(self, table: str, work: Work, count: int) -> list[Result]:
+    async def _perform(self, access: Access, work: Work, count: int) -> list[Result]:
         """Do the work of one operation on ``count`` records, and return a result for each."""
-        access, settings = self._access(table), self.settings
+        settings = self.settings
         if not self._is_txn:
             try:
                 return await work(access)

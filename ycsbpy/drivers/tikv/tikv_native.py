@@ -1,23 +1,33 @@
 """The native driver. It runs whole phases of the core workload in ``ext/engine``, without the GIL.
 
-The engine cannot run workloads that decide each operation in Python. This driver extends the driver in pure Python and
-uses it for their single calls. ``tikv.driver=auto`` therefore selects this driver only if the engine can run the whole
-phase.
+For workloads that decide each operation in Python, a thread of the engine serves single calls (``call_engine``). The
+client in pure Python, which this driver extends, only opens the cluster and answers rare questions about locks.
 """
 
 from __future__ import annotations
 
+import asyncio
 from importlib.util import find_spec
-from typing import TYPE_CHECKING, ClassVar
+from typing import TYPE_CHECKING, Any, ClassVar
 
+from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.drivers import access as contract
+from ycsbpy.drivers.rowcodec import table_range
+from ycsbpy.drivers.tikv.call_engine import CallEngine
+from ycsbpy.drivers.tikv.lock_answers import LockAnswers
+from ycsbpy.drivers.tikv.lookups import Lookups
 from ycsbpy.drivers.tikv.pd_client import read_pem
 from ycsbpy.drivers.tikv.tikv_python import TikvPythonDriver
+from ycsbpy.errors import DriverError
 from ycsbpy.processes.cpus import usable_cpus
 from ycsbpy.version import __version__
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
+    from ycsbpy._native.calls import Caller
+    from ycsbpy._native.engine import Engine
+    from ycsbpy._native.workload import OperationSource
     from ycsbpy.config import TikvSettings
 
 __all__ = ["TikvNativeDriver"]
@@ -26,6 +36,9 @@ __all__ = ["TikvNativeDriver"]
 class TikvNativeDriver(TikvPythonDriver):
     name: ClassVar[str] = "native"
     reads_from_followers: ClassVar[bool] = True
+
+    _caller: Caller | None = None
+    _serving: CallEngine | None = None
 
     @classmethod
     def refusals(cls, settings: TikvSettings) -> Mapping[str, str]:
@@ -57,6 +70,82 @@ class TikvNativeDriver(TikvPythonDriver):
         """The engine's settings for transactions; ``None`` for the raw API."""
         settings = self.settings
         return (settings.one_pc, settings.async_commit, settings.txn_retries) if settings.type == "txn" else None
+
+    # -- engines
+
+    def new_engine(self, source: OperationSource | Caller, **plan: Any) -> Engine:
+        """Create an engine for this cluster. ``plan`` has its other arguments."""
+        from ycsbpy._native.engine import Engine
+
+        settings = self.settings
+        try:
+            return Engine(
+                source,
+                connections=settings.conncount,
+                batch_limit=settings.batchsize,
+                timeout_ns=round(settings.timeout_seconds * NS_PER_SECOND),
+                column_family=self.column_family.encode(),
+                api_version=self.codec.api_version,
+                keyspace_id=self.codec.keyspace_id,
+                ttl=settings.ttl,
+                tls=self.tls,
+                transactions=self.transactions,
+                replica_read=settings.replica_read,
+                **plan,
+            )
+        except RuntimeError as error:  # certificates that OpenSSL does not take
+            raise DriverError(f"native: {error}") from None
+
+    def answerers(self, engine: Engine) -> tuple[Lookups, LockAnswers | None]:
+        """Create what answers an engine's questions about Regions, and about transactions if there are any."""
+        is_txn = self.codec.is_txn
+        locks = LockAnswers(engine, self.lock_resolver(), self.settings.timeout_seconds) if is_txn else None
+        return Lookups(engine, self.directory(), needs_timestamps=is_txn), locks
+
+    # -- calls from Python
+
+    @property
+    def caller(self) -> Caller:
+        """Raises ``DriverError`` if the driver is not open."""
+        if self._caller is None:
+            from ycsbpy._native.calls import Caller
+
+            if self._pd is None:
+                raise self._not_open()
+            timeout_ns = round(self.settings.timeout_seconds * NS_PER_SECOND)
+            self._caller = Caller(asyncio.get_running_loop(), contract, timeout_ns)
+        return self._caller
+
+    async def serve_with(self, engine: Engine, lookups: Lookups, locks: LockAnswers | None) -> None:
+        """Let this engine serve the ``caller`` from now on."""
+        before, self._serving = self._serving, CallEngine(engine, self.caller, lookups, locks)
+        if before is not None:
+            await before.close()
+
+    def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> contract.Access:
+        from ycsbpy._native.calls import Access
+
+        start, end = map(self.codec.key, table_range(table, b""))
+        if self._serving is None:
+            engine = self.new_engine(self.caller)
+            self._serving = CallEngine(engine, self.caller, *self.answerers(engine))
+        return Access(
+            self.caller,
+            start,
+            end,
+            is_txn=self.codec.is_txn,
+            atomic=atomic,
+            read_timestamps=read_timestamps,
+            ttl=self.settings.ttl,
+        )
+
+    async def _disconnect(self) -> None:
+        if self._serving is not None:
+            await self._serving.close(at_once=self.caller.in_flight != 0)
+        if self._caller is not None:
+            self._caller.close("the driver was closed")
+        self._serving = self._caller = None
+        await super()._disconnect()
 
     def describe(self) -> Mapping[str, str]:
         return {

@@ -11,7 +11,7 @@ from click.testing import CliRunner
 
 from ycsbpy.cli.app import app
 from ycsbpy.config import make_config
-from ycsbpy.drivers.registry import choose_driver, driver_class
+from ycsbpy.drivers.registry import driver_class
 from ycsbpy.drivers.tikv.tikv_driver import TikvDriver
 from ycsbpy.errors import NotSupportedError
 from ycsbpy.minicluster import MiniCluster
@@ -132,13 +132,6 @@ def test_what_a_driver_cannot_do_is_refused(
     with pytest.raises(NotSupportedError) as caught:
         made(name, cluster, **properties)
     assert str(caught.value) == line
-
-
-def test_what_the_engine_cannot_do_goes_to_another_driver() -> None:
-    batches = choose_driver("tikv", make_config({"batch.size": 10}))
-    again = choose_driver("tikv", make_config({"core_workload_insertion_retry_limit": 2}))
-    assert (batches.name, again.name != "native") == ("native", True)
-    assert again.reason.startswith("native: its engine does not retry failed inserts")
 
 
 @pytest.mark.parametrize("name", DRIVERS)
