@@ -108,6 +108,8 @@ class Snapshot:
     rules_state: str = ""
     """Whether all Regions fit the rules according to PD: REPLICATED, INPROGRESS or PENDING. It is empty if the rules
     only ask for a number of voters."""
+    replication: Mapping[str, Any] = field(default_factory=dict)
+    """PD's settings for replicas."""
 
     @property
     def tikv_stores(self) -> tuple[StoreFacts, ...]:
@@ -140,6 +142,7 @@ def take_snapshot(pd: PdHttp) -> Snapshot:
         regions=regions_of(pd.get("/regions")),
         schedulers=tuple(sorted(schedulers)),
         schedule=pd.get("/config/schedule"),
+        replication=pd.get("/config/replicate"),
         max_replicas=voters,
         rules=rules,
         rules_state="" if is_plain else str(pd.get("/regions/replicated?startKey=&endKey=")),

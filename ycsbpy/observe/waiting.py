@@ -10,6 +10,7 @@ import time
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
+from ycsbpy.deprecated import keep_old_names
 from ycsbpy.errors import ClusterError
 
 if TYPE_CHECKING:
@@ -144,3 +145,6 @@ class _Looks:
 
 def _counts(snapshot: Snapshot) -> list[tuple[int, int]]:
     return [(store.regions, store.leaders) for store in snapshot.tikv_stores]
+
+
+keep_old_names(__name__)
