@@ -105,7 +105,7 @@ class TimeSums {
         std::uint32_t details;  ///< the field of the response; 0: it has none
         bool writes;
     };
-    static constexpr std::array<Type, 14> kTypes{{
+    static constexpr std::array<Type, 15> kTypes{{
         {"other", 0, 0, false},
         {"kv_get", 1, 6, false},
         {"kv_scan", 2, 0, false},
@@ -120,9 +120,10 @@ class TimeSums {
         {"raw_batch_delete", 18, 0, true},
         {"raw_scan", 19, 0, false},
         {"kv_pessimistic_lock", 23, 7, true},
+        {"raw_compare_and_swap", 256, 0, true},
     }};
     static constexpr auto kTypeOf = [] {
-        std::array<std::uint8_t, 256> types{};
+        std::array<std::uint8_t, 258> types{};  // the last one is for all greater numbers
         for (std::uint8_t i = 0; i != kTypes.size(); ++i) {
             types[kTypes[i].command] = i;
         }

@@ -79,3 +79,13 @@ def test_contexts_that_never_come_again_cost_bounded_memory(kit: StoreKit, monke
         data = kit.context(trace_id=b"%d" % number).SerializeToString()
         assert kit.admissions(data, "raw_get").replica is kit.replica(2)
         assert len(kit.admissions._cache) <= 8
+
+
+def test_a_follower_admits_only_reads_that_ask_for_it(kit):
+    plain, marked = (kit.context(2, replica_read=flag).SerializeToString() for flag in (False, True))
+    kit.replicas.set_leader(kit.replica(2), Peer(99, 4), 7)
+    assert kit.admissions(marked, "raw_get", is_raw_read=True).replica is kit.replica(2)
+    with pytest.raises(RegionError, match="not leader"):
+        kit.admissions(marked, "raw_put")
+    with pytest.raises(RegionError, match="not leader"):
+        kit.admissions.read(plain, "raw_get")

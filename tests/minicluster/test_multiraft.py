@@ -142,7 +142,11 @@ def test_reads_by_lease_and_by_asking(three: Run) -> None:
         assert not leader.may_read()
         assert await cluster.read(leader, b"k") == b"1"
         follower = next(node.raft.peers[2] for node in cluster.nodes.values() if node.raft.peers[2] is not leader)
-        with pytest.raises(RegionError, match="not leader"):
+        assert not follower.may_read()
+        assert await cluster.read(follower, b"k") == b"1"
+        cluster.cut = {(leader.host.store_id, follower.host.store_id)}
+        await cluster.write(b"k", value=b"2")
+        with pytest.raises(RegionError, match="not leader"):  # and not the old value
             await cluster.read(follower, b"k")
 
     three(test)

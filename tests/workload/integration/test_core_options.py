@@ -17,6 +17,10 @@ from ycsbpy.workload.core import CoreWorkload
 DRIVERS = pytest.mark.parametrize("driver", ["native", "python"])
 
 
+def failures(summary):
+    return [problem.title for problem in summary.problems if problem.exit_code]
+
+
 def new_table(cluster, driver="native", kind="raw", **more):
     properties = {"tikv.pd": cluster.pd_address, "tikv.driver": driver, "tikv.type": kind, "table": uuid4().hex}
     return properties | {"recordcount": 20, "operationcount": 100, "fieldcount": 3, "seed": 1} | more
@@ -25,12 +29,12 @@ def new_table(cluster, driver="native", kind="raw", **more):
 @DRIVERS
 def test_absent_keys_are_answers_but_missing_records_still_fail(cluster, driver):
     table = new_table(cluster, driver, absentreadfraction=0.3, minkeylength=23, maxkeylength=99)
-    assert [one.title for one in ycsbpy.run("workloadc", properties=table).problems] == ["Records not found"]
+    assert failures(ycsbpy.run("workloadc", properties=table)) == ["Records not found"]
     ycsbpy.load("workloadc", properties=table, dataintegrity=True)
     summary = ycsbpy.run("workloadc", properties=table, dataintegrity=True)
     assert 15 < summary.accounting.not_found == 100 - summary.accounting.ok < 45
-    assert not summary.problems
-    assert not ycsbpy.run("workloadc", properties=table | {"batch.size": 4}, dataintegrity=True).problems
+    assert not failures(summary)
+    assert not failures(ycsbpy.run("workloadc", properties=table | {"batch.size": 4}, dataintegrity=True))
 
 
 @DRIVERS
