@@ -302,7 +302,7 @@ def test_each_worker_gets_its_shard_and_writes_no_files() -> None:
 
 def test_a_workload_of_this_process_is_rejected() -> None:
     with pytest.raises(UsageError, match="MODULE:CLASS"):
-        _check(replace(_job(), workload=Numbered()))
+        _check(Job.of("run", "tikv", _job().config, workload=Numbered()))
 
 
 @pytest.mark.parametrize(

@@ -4,12 +4,16 @@ from __future__ import annotations
 
 import asyncio
 from contextlib import AbstractContextManager, asynccontextmanager, contextmanager, nullcontext
+from dataclasses import replace
+from functools import partial
+from inspect import signature
 from typing import TYPE_CHECKING
 
 from ycsbpy.measure.progress import Observer, Observers
 from ycsbpy.observe.clock_check import clock_warnings
 from ycsbpy.observe.events import EventLog, recorded_events
 from ycsbpy.report.recording import Recording, recording
+from ycsbpy.runner.phases import run_phase
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Iterator
@@ -25,7 +29,7 @@ __all__ = ["shown_by_playground", "watched", "with_metrics"]
 async def watched(running: RunningJob, cluster: Cluster, *, has_client: bool) -> AsyncIterator[Recording]:
     """Add the observers that need the cluster, and open the job's files. A worker ``has_client``, which shows the
     progress."""
-    job = running.job
+    job = running.job = _diagnosed(running.job, cluster)
     with (
         recording(job.outputs, job.settings.shown_latency, job.workload.kind_names) as files,
         nullcontext(running.observer) if has_client else shown_by_playground(running.observer, cluster) as observers,
@@ -51,6 +55,18 @@ async def with_metrics(observer: Observer, job: Job, say: Say) -> AsyncIterator[
     async with serving(metrics, host, port) as address:
         say(f"metrics: {address}")
         yield Observers(observer, metrics)
+
+
+def _diagnosed(job: Job, cluster: Cluster) -> Job:
+    """The job with a diagnosis of each phase that it measures. Of several shards, only one asks the stores."""
+    if cluster.tikv is None or job.settings.shard.index or not job.config.boolean("diagnosis"):
+        return job
+    from ycsbpy.diagnosis.phases import run_diagnosed
+
+    pd, tls = cluster.tikv.pd, cluster.tikv.tls_files
+    if "run" in signature(job.measure).parameters:  # a search, which runs each of its steps with that function
+        return replace(job, measure=partial(job.measure, run=partial(run_diagnosed, run_phase, pd, tls)))
+    return replace(job, measure=partial(run_diagnosed, job.measure, pd, tls))
 
 
 def _events_of(job: Job, cluster: Cluster, observer: Observer) -> AbstractContextManager[EventLog]:

@@ -73,7 +73,9 @@ def _ruled_out(run: Figures, found: Sequence[Finding]) -> str:
         return ""
     host = run.hosts[0]
     thread = max(store.rate(f"busiest.{pool}") for store in run.stores for pool in POOLS)
-    if max(thread, host.used / host.cores) > _IDLE or any(finding.rule == "full_pool" for finding in found):
+    if max(thread, host.used / host.cores, run.machine_busy) > _IDLE or any(
+        finding.rule == "full_pool" for finding in found
+    ):
         return ""
     where = " on the busiest machine" * (len(run.hosts) > 1)
     return f"The stores' CPU is not the limit ({host.used:.1f} of {host.cores:g} cores{where})"

@@ -161,6 +161,12 @@ class Figures:
                 hosts.append(Host(tuple(store.id for store in stores), cores, min(cores, used + client)))
         return sorted(hosts, key=lambda host: -host.used / host.cores)
 
+    @property
+    def machine_busy(self) -> float:
+        """How busy all programs kept the cores, from 0 to 1; 0 unless the stores run on the client's machine."""
+        busy, ticks = (sum(one.rate(name) for one in self.stores) for name in ("machine_busy_ticks", "machine_ticks"))
+        return busy / (ticks or 1)
+
     @cached_property
     def request_rates(self) -> tuple[float, float]:
         """The requests a second that the stores received, and those of them that we did not send; 0 if not known."""

@@ -15,6 +15,7 @@ from ycsbpy.diagnosis.metrics import POOLS, READS, SLOW_SYNC_S
 from ycsbpy.drivers.tikv.tikv_errors import WRITE_CONFLICT
 from ycsbpy.measure.diagnosis import Finding
 from ycsbpy.ops import TOTAL
+from ycsbpy.runner.python_delays import PYTHON_DELAYS
 from ycsbpy.runner.run_problems import client_is_limit
 from ycsbpy.wording import counted, duration, per_second, seconds
 
@@ -46,8 +47,10 @@ def findings(run: Figures) -> tuple[Finding, ...]:
 
 def _follows_from(finding: Finding, other: Finding, run: Figures) -> bool:
     """Whether a finding is only a symptom of another one."""
-    if other is finding or other.rule == "few_clients":
+    if other is finding or other.rule == "other_programs":
         return False
+    if finding.rule == "other_programs":  # how much time they cost is a guess, so any measured cause is preferred
+        return True
     if finding.rule == "few_clients":  # all clients are busy whenever something else is the limit
         return other.rule in ("client_cpu", "full_host", "one_stream") or other.explains_ns >= 0.4 * run.service_ns
     if finding.rule == "slow_store":
@@ -82,7 +85,9 @@ def client_cpu(run: Figures) -> Finding | None:
     if not client_is_limit(run.summary):
         return None
     evidence = "its Python code uses a whole core"
-    if load := run.summary.client_load:
+    if any(problem.title == PYTHON_DELAYS for problem in run.summary.problems):
+        evidence = "its Python code keeps answers waiting"
+    elif load := run.summary.client_load:
         evidence = f"its busiest thread runs {load.cpu:.0%} of the time, and waits for a core {load.waiting:.0%}"
     advice = "Give it more cores or a machine of its own, or use --workers"
     return Finding("client_cpu", "Client's CPU", evidence, advice, run.time_in("client", "timestamps", "rest").ns)
@@ -198,6 +203,19 @@ def full_host(run: Figures) -> Finding | None:
     return Finding("full_host", "Stores' CPU", evidence, advice, ns * _own_part(run, stores), tuple(stores))
 
 
+def other_programs(run: Figures) -> Finding | None:
+    """The machine has no core left, although the stores and the client do not fill it."""
+    if run.machine_busy < 0.95 or not run.hosts or _full_hosts(run) or not _has_queue(run, run.hosts[0].cores):
+        return None
+    host = run.hosts[0]
+    evidence = (
+        f"the machine is {run.machine_busy:.0%} busy, and the stores and the client get only {host.used:.1f} of its "
+        f"{host.cores:g} cores"
+    )
+    ns = _needs_cpu(run) * (1 - host.used / host.cores)
+    return Finding("other_programs", "Busy machine", evidence, "Stop the other programs", ns)
+
+
 def full_pool(run: Figures) -> Finding | None:
     """All threads of a pool are busy, or requests queue for them while the machine has cores left."""
     found = []
@@ -299,7 +317,7 @@ def compaction_debt(run: Figures) -> Finding | None:
 
 RULES = (
     *(conflicts, hot_keys, uneven_load, slow_store, slow_syncs, cache_misses, compaction_debt),
-    *(full_host, full_pool, one_stream, other_traffic, slow_timestamps, client_cpu, few_clients),
+    *(full_host, other_programs, full_pool, one_stream, other_traffic, slow_timestamps, client_cpu, few_clients),
 )
 
 
@@ -369,7 +387,8 @@ def _slowness(run: Figures, store: int) -> float:
     stalls = median([each.stalled_ns for other, each in run.served.items() if other != store] or [0.0])
     excess = served.stalled_ns - stalls if served.stalled_ns > 4 * stalls else 0.0
     # On a full machine, the clients pile up at whichever store has a little more to do.
-    factor = 4 if _on_full_host(run, store) else 2
+    may_be_full = _on_full_host(run, store) if run.hosts else run.in_flight >= 16 * len(run.served)
+    factor = 4 if may_be_full else 2
     is_often = served.latencies is None or served.latencies.value_at_percentile(90) > factor * usual
     if usual and served.requests >= 10 and served.mean_ns > max(factor * usual, usual + _MS) and (is_often or excess):
         excess = served.mean_ns - usual

@@ -82,6 +82,16 @@ def flattened(config: Mapping[str, Any], prefix: str = "") -> dict[str, str]:
     return flat
 
 
+def _machine() -> dict[str, float]:
+    """The time of all cores of this machine, and how much of it they were busy. A store knows only its own part."""
+    try:
+        with Path("/proc/stat").open("rb") as file:
+            ticks = [*map(float, file.readline().split()[1:9])]
+    except (OSError, ValueError):
+        return {}
+    return {"machine_ticks": sum(ticks), "machine_busy_ticks": sum(ticks) - sum(ticks[3:5])}
+
+
 class _Source:
     """The status port of one store."""
 
@@ -109,6 +119,8 @@ class _Source:
             reason = "no valid HTTP" if isinstance(error, HTTPException) else getattr(error, "strerror", "") or error
             self._problem = f"{self._address}: {reason}" if self._address else "PD knows no status address"
             return
+        if figures and host_of(self.store.address) == "localhost":
+            figures |= _machine()
         with self._lock:
             self._growth.add(time.time(), figures)
             self._problem = "" if figures else f"{self._address}: no metrics of TiKV"

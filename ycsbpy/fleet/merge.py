@@ -17,6 +17,7 @@ from ycsbpy.config.properties import find_property
 from ycsbpy.config.property_class import Section
 from ycsbpy.config.shard import WHOLE, Shard
 from ycsbpy.config.values import AllowedErrors
+from ycsbpy.diagnosis.conclusion import diagnose_merged
 from ycsbpy.errors import RunError, UsageError
 from ycsbpy.measure.objectives import Objective
 from ycsbpy.measure.problems import Problem
@@ -136,6 +137,10 @@ def _merged_phase(title: str, documents: Mapping[Shard, Document]) -> Summary:
     if target := float(document.everything["target"]):
         merged = replace(merged, target=target)  # the sum of the parts has rounding errors
     merged = replace(merged, objectives=tuple(one.judge(merged) for one in _objectives(document)))
+    is_wanted = document.everything.get("diagnosis") == "true" and any(
+        "pd" in one.cluster for one in documents.values()
+    )
+    merged = replace(merged, diagnosis=diagnose_merged(merged, parts.values(), is_wanted=is_wanted))
     return replace(merged, problems=problems_of(_plan(document, merged), merged, seen))
 
 

@@ -17,6 +17,7 @@ from ycsbpy.config.values import Latency
 from ycsbpy.measure.overview import Glance, over_time
 from ycsbpy.report.chart import bars
 from ycsbpy.report.details import details
+from ycsbpy.report.why import why_lines
 from ycsbpy.wording import counted, seconds
 
 if TYPE_CHECKING:
@@ -54,7 +55,7 @@ class Result:
         yield ""
         yield _operations(self.summary.glances(service=self.show is Latency.OP, over_time=True), width)
         yield ""
-        yield _pairs([*details(self.summary, self.show), *self.notes])
+        yield _pairs([*details(self.summary, self.show), *self.notes, *why_lines(self.summary)])
 
 
 def as_text(shown: RenderableType, width: int = 80) -> str:

@@ -16,6 +16,7 @@ from ycsbpy.report.page.parts import table, verdict_list
 from ycsbpy.report.page.spectrum_chart import spectrum_figure
 from ycsbpy.report.page.template import file_page
 from ycsbpy.report.page.time_charts import IMPORTANT, time_figure
+from ycsbpy.report.page.why_section import key_map_section, store_settings, why_section
 from ycsbpy.wording import clock, counted, duration
 
 if TYPE_CHECKING:
@@ -103,10 +104,10 @@ def verdict(document: Document, title: str) -> str:
 
 def _phase(summary: Summary, events: Sequence[ClusterEvent], number: int) -> str:
     name = f"-{number}" if number else ""
-    parts = [_operations(summary.glance(), summary.glances())]
+    parts = [_operations(summary.glance(), summary.glances()), why_section(summary)]
     if chart := time_figure(f"time{name}", summary, events):
         parts.append(f"<h2>Over time</h2>\n{_time_notes(summary)}\n{chart}\n{_events(summary, events)}")
-    parts += [_stores(summary), _errors(summary)]
+    parts += [key_map_section(summary), _stores(summary), store_settings(summary), _errors(summary)]
     if chart := spectrum_figure(f"spectrum{name}", summary):
         parts.append(f"<h2>Latency spectrum</h2>\n<p class=soft>{_SPECTRUM}</p>\n{chart}")
     return "\n".join(["<section>", *filter(None, parts), "</section>"])
@@ -146,22 +147,24 @@ def _stores(summary: Summary) -> str:
         return ""
     p99 = {store: total.service.value_at_percentile(99.0) for store, total in totals.items()}
     usual = sorted(p99.values())[(len(p99) - 1) // 2]
+    found = {store for finding in summary.findings if finding.rule == "slow_store" for store in finding.stores}
     rows = []
     for colour, store in enumerate(sorted(totals)):
         counts = totals[store].service
         slow = len(p99) > 1 and p99[store] > _SLOW * usual
-        time = duration(p99[store])
+        time, mean = duration(p99[store]), duration(counts.sum_ns / max(1, counts.total))
         rows.append([
             f'<span class="swatch c{colour % 8}"></span>{store}',
             escape(summary.stores.get(store, "")),
             f"{counts.total:,}",
+            f'<b class="bad">{mean}</b>' if store in found else mean,
             duration(counts.value_at_percentile(50.0)),
             f'<b class="bad">{time}</b>' if slow else time,
             duration(counts.max_ns),
             f"{totals[store].failed:,}",
         ])  # fmt: skip
-    head = ["Leader store", "Address", "Requests", "p50", "p99", "max", "failed"]
-    return f"<h2>Stores</h2>\n{_REQUESTS}\n{table(head, rows, kind='stores', texts=2, rare=(1, 5))}"
+    head = ["Leader store", "Address", "Requests", "mean", "p50", "p99", "max", "failed"]
+    return f"<h2>Stores</h2>\n{_REQUESTS}\n{table(head, rows, kind='stores', texts=2, rare=(1, 4))}"
 
 
 def _errors(summary: Summary) -> str:

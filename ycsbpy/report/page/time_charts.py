@@ -23,6 +23,7 @@ _MOST_VALUES = 100_000
 """With more values, several windows become one, so that a page stays below 1 MB."""
 IMPORTANT = {"store", "lost", "back", "replicas", "fault"}
 """The kinds of events that are labelled, because they explain most of what a reader sees."""
+_MOST_DOTS = 12
 _ENOUGH = 1000
 """With fewer operations in a window, its p99.9 is only the slowest one."""
 
@@ -35,7 +36,9 @@ def time_figure(name: str, summary: Summary, events: Sequence[ClusterEvent] = ()
     lines = 1 + 2 * len(kinds) * len(_RANKS) + len(summary.windows[0].stores)
     windows = without_short_end(_joined(summary.windows, 1 + len(summary.windows) * lines // _MOST_VALUES))
     panels = [_rate(summary, windows), *(_latency(kind, summary, windows) for kind in kinds)]
-    panels += [panel for panel in (_errors(windows), _stores(windows)) if panel.lines]
+    panels += [
+        panel for panel in (_errors(windows), _stores(windows), *_inside_stores(summary, windows)) if panel.lines
+    ]
     return figure(
         name,
         "Rate and latency over time",
@@ -110,6 +113,28 @@ def _stores(windows: Sequence[Window]) -> Panel:
         counts = [(_middle(window), part.service if (part := window.stores.get(store)) else None) for window in windows]
         lines.append(Line(f"store {store}", _percentiles(counts, 99.0), colour))
     return Panel("p99 of each leader store", lines, unit="us", log=True)
+
+
+def _inside_stores(summary: Summary, windows: Sequence[Window]) -> list[Panel]:
+    """The CPU and the syncs of each store, in the colours that the leader stores have above."""
+    if summary.diagnosis is None or summary.diagnosis.rate != summary.throughput:  # it is about another step
+        return []
+    stores = summary.diagnosis.stores
+    order = [*sorted({store for window in windows for store in window.stores}), *(store.id for store in stores)]
+    colours = {store: colour for colour, store in enumerate(dict.fromkeys(order))}
+    cpu, syncs = [], []
+    for store in stores:
+        name, colour = f"store {store.id}", colours[store.id]
+        if store.rate("cpu"):
+            cpu.append(Line(name, [(point.second, point.cpu) for point in store.points], colour, store.rate("cpu")))
+        if store.count("sync"):
+            points = [(point.second, point.sync_ns and point.sync_ns / 1e3) for point in store.points]
+            syncs.append(Line(name, points, colour, store.mean_ns("sync") / 1e3))
+    dots = all(len(store.points) <= _MOST_DOTS for store in stores)
+    return [
+        Panel("CPU of each store, in cores", cpu, dots=dots),
+        Panel("Mean sync of the Raft log", syncs, unit="us", dots=dots),
+    ]
 
 
 def _marks(summary: Summary, events: Iterable[ClusterEvent]) -> list[Mark]:

@@ -1,0 +1,105 @@
+"""The diagnosis of recordings of a real TiKV, and how reports show it."""
+
+import json
+from dataclasses import replace
+
+import pytest
+from recordings import recorded
+
+from ycsbpy.diagnosis.conclusion import diagnose
+from ycsbpy.diagnosis.keys import KeySamples
+from ycsbpy.measure.diagnosis import IN_STORES
+from ycsbpy.measure.store_facts import differences
+from ycsbpy.report.document import from_json, to_json
+from ycsbpy.report.page.run_report import run_report
+from ycsbpy.report.screen import Result, as_text
+
+CAUSES = {
+    "light": [],
+    "txn-light": [],
+    "slow-sync": ["slow_syncs"],
+    "cpu-bound": ["full_host"],
+    "paused-store": ["slow_store"],
+    "txn-hot-keys": ["conflicts", "full_host"],
+}
+
+
+def phase(name):
+    return recorded(name).phases[0]
+
+
+@pytest.mark.parametrize("name", CAUSES)
+def test_the_planted_cause_comes_first(name):
+    assert [finding.rule for finding in phase(name).findings] == CAUSES[name]
+    assert not phase(name).diagnosis.gap
+
+
+@pytest.mark.parametrize("name", CAUSES)
+def test_the_parts_add_up_to_the_mean(name):
+    read, latencies = phase(name).diagnosis.breakdowns[0], phase(name).series["READ"].latencies()
+    assert read.mean_ns == pytest.approx(latencies.sum_ns / latencies.total, abs=20)
+
+
+def test_samples_of_an_earlier_load_explain_nothing():
+    read, _ = phase("paused-store").diagnosis.breakdowns  # the metrics give 9 ms
+    assert read.of(*IN_STORES) < 1.5e6
+    assert read.of("rest") > 8e6
+    _, update = phase("txn-light").diagnosis.breakdowns  # the metrics give 24 ms
+    assert 9e6 < update.of(*IN_STORES) < 10e6
+
+
+def test_the_clients_findings_remain_without_metrics():
+    (finding,) = diagnose(phase("paused-store")).findings
+    assert "store 4 at 127.0.0.1:32162" in finding.evidence
+    assert diagnose(phase("light")).findings == diagnose(phase("cpu-bound")).findings == ()
+
+
+def test_a_missing_metric_is_named():
+    stores = phase("slow-sync").diagnosis.stores
+    stores = [replace(one, figures={k: v for k, v in one.figures.items() if "sync" not in k}) for one in stores]
+    diagnosis = diagnose(phase("slow-sync"), stores)
+    assert (diagnosis.findings, diagnosis.gap) == ((), "no raft_engine_sync_log_duration_seconds from 3 stores")
+
+
+def test_the_time_details_of_answers_are_preferred():
+    count = phase("txn-light").series["UPDATE"].count
+    ms = {"ns": 8, "store_ns": 7, "latch_ns": 1, "commit_ns": 4, "sync_ns": 3, "apply_ns": 1}
+    times = {f"kv_prewrite.{name}": value * 10**6 * count for name, value in ms.items()}
+    times |= {"kv_prewrite.count": count, "kv_prewrite.detailed": count, "timestamps_ns": 10**6 * count}
+    summary = replace(phase("txn-light"), times={"UPDATE": times})
+    _, update = diagnose(summary, summary.diagnosis.stores).breakdowns
+    expected = {"timestamps": 1, "latch": 1, "sync": 3, "replication": 1, "apply": 1, "store_rest": 1, "rest": 3}
+    assert {name: round(ns / 1e6) for name, ns in update.parts_ns.items()} == {"client": 0, **expected}
+
+
+def test_the_terminal_ends_with_the_cause():
+    why = " ".join(as_text(Result(phase("slow-sync"))).partition("  Why ")[2].split())
+    assert why.startswith("UPDATE takes 40 ms on average: 39 ms in the stores.")
+    assert "CPU is not the limit (0.8 of 2 cores)" in why
+    assert "Slow disks: syncing the Raft log takes 21 ms on all 3 stores" in why
+
+
+def test_the_document_and_the_page_have_all_of_it():
+    keys = KeySamples()
+    keys.add(1.0, 100, [(b"<img>", 7, 1)] * 100)
+    summary = phase("slow-sync")
+    summary = replace(summary, diagnosis=replace(summary.diagnosis, keys=keys.key_map()))
+    text = json.dumps(to_json(replace(recorded("slow-sync"), phases=(summary,))))
+    assert text.count("server.grpc-concurrency") == 1
+    document = from_json(json.loads(text))
+    assert document.phases[0].diagnosis == summary.diagnosis
+    page = run_report(document)
+    for part in ("Slow disks", '<rect class="part-sync"', "CPU of each store", "Mean sync", "&lt;img&gt;", "9.0.0"):
+        assert part in page
+    assert "<img>" not in page
+
+
+def test_what_differs_between_two_clusters():
+    first, *others = old = phase("light").diagnosis.stores
+    config = {**first.config, "server.grpc-concurrency": "8", "server.addr": "elsewhere:1"}
+    assert differences(old, [replace(first, cores=4, config=config, labels={"zone": "a"}), *others]) == [
+        ("cores", "2", "2 on 2, 4 on 1"),
+        ("server.grpc-concurrency", "5", "5 on 2, 8 on 1"),
+        ("label zone", "unset", "a on 1, unset on 2"),
+    ]
+    assert differences(old, [replace(store, cores=0, config={}) for store in old]) == differences(old, []) == []

@@ -1,0 +1,111 @@
+"""Each rule on made-up figures of three stores with 16 cores, and on a case that only looks like its cause."""
+
+from dataclasses import replace
+
+import pytest
+
+from ycsbpy._native.recording import LatencyCounts
+from ycsbpy.diagnosis.figures import Figures
+from ycsbpy.diagnosis.metrics import POOLS
+from ycsbpy.diagnosis.rules import findings
+from ycsbpy.measure.diagnosis import Breakdown, KeyMap
+from ycsbpy.measure.store_facts import Store, StorePoint
+from ycsbpy.measure.summary import Accounting, Attempts, ClientLoad, Series, Summary
+from ycsbpy.measure.windows import StoreWindow, Window
+
+SECONDS, RATE, MS = 60, 9000, 10**6
+
+
+def counts(*pairs):
+    made = LatencyCounts()
+    for ms, count in pairs:
+        made.record(round(ms * MS), round(count))
+    return made
+
+
+def rules(parts=None, every=None, first=None, *, shares=(1, 1, 1), slower=1, debts=(), **more):
+    """``parts`` are in ms. ``every`` and ``first`` are figures per second of all stores and of the first one."""
+    parts = {"read": 0.2, "rest": 0.3, **(parts or {})}
+    leaders, keys, is_whole = more.pop("leaders", (9, 9, 9)), more.pop("keys", None), more.pop("is_whole", True)
+    count, service = RATE * SECONDS, sum(parts.values()) - parts.get("client", 0)
+    stores, served = [], {}
+    for number, share in enumerate(shares, 1):
+        rate = RATE * share / sum(shares)
+        rates = {"cpu": 2, "requests": rate, **(every or {}), **(first or {} if number == 1 else {})}
+        store = Store(number, f"tikv{number}.invalid:1", cores=16, leaders=leaders[number - 1], seconds=SECONDS)
+        config = {pool.setting: "4" for pool in POOLS.values()}
+        points = tuple(StorePoint(0, None, None, gib << 30) for gib in debts)
+        stores.append(replace(store, config=config, points=points, figures={k: v * SECONDS for k, v in rates.items()}))
+        served[number] = StoreWindow(counts((service * (slower if number == 1 else 1), rate * SECONDS)).coarse())
+    done, series = Accounting(count, count), {"READ": Series(counts((0.3, 1), (service, count - 1)))}
+    summary = Summary("run", 0, SECONDS * 10**9, 0, 1000, RATE, done, {"READ": done}, series, attempts=Attempts(count))
+    summary = replace(summary, windows=[Window(0, summary.elapsed_ns, {}, served)], **more)
+    breakdown = Breakdown("READ", count, {name: ms * MS for name, ms in parts.items()})
+    return [finding.rule for finding in findings(Figures(summary, [breakdown], stores, keys, is_whole))]
+
+
+def sampled(key, region):
+    return KeyMap(1000, (), (), (), (("user1", key),), ((7, 1, region),))
+
+
+def timer(name, rate, ms):
+    return {f"{name}.count": rate, f"{name}.sum": rate * ms / 1000}
+
+
+QUEUED = {"parts": {"read_queue": 9}, "first": {"cpu.read": 3.9}, "shares": (18, 1, 1), "slower": 10}
+MISSES = {"cache_misses": 2900, "cache_hits": 100, "cpu.read": 0.6}
+CASES = {
+    "healthy": ({}, []),
+    "clients without a target": ({"clients": 5, "target": None}, ["few_clients"]),
+    "clients behind their target": ({"clients": 5, "parts": {"client": 900}}, ["few_clients"]),
+    "clients that keep up": ({"clients": 5}, []),
+    "clients in a queue": ({"clients": 90, "target": None, "parts": {"rest": 10}}, []),
+    "client's CPU": ({"client_load": ClientLoad(1, 0.97, 0), "clients": 5, "target": None}, ["client_cpu"]),
+    "slow store": ({"slower": 8}, ["slow_store"]),
+    "store with all writes": (
+        {"slower": 8, "every": timer("raw_get", 1000, 0.5), "first": timer("raw_put", 2000, 6)},
+        [],
+    ),
+    "store with a slow disk": (
+        {"parts": {"sync": 7}, "slower": 8, "every": timer("sync", 50, 1), "first": timer("sync", 50, 20)},
+        ["slow_syncs"],
+    ),
+    "slow syncs that no operation needs": ({"every": timer("sync", 5, 20)}, []),
+    "syncs of a cloud disk": ({"parts": {"sync": 2}, "every": timer("sync", 400, 2)}, []),
+    "leaders": ({**QUEUED, "leaders": (25, 1, 1)}, ["uneven_leaders", "full_pool"]),
+    "Region": ({**QUEUED, "keys": sampled(0.01, 0.85)}, ["hot_region", "full_pool"]),
+    "key": ({**QUEUED, "keys": sampled(0.8, 0.85)}, ["hot_keys", "full_pool"]),
+    "skew without a queue": ({"shares": (18, 1, 1), "keys": sampled(0.8, 0.85)}, []),
+    "locks": ({"parts": {"locks": 3}}, ["conflicts"]),
+    "apply pool": ({"parts": {"apply_queue": 9}, "every": {"cpu.apply": 3.8}}, ["full_pool"]),
+    "starved pool": ({"parts": {"read_queue": 9}, "every": timer("read_queue", 3000, 9)}, ["full_pool"]),
+    "host": ({"parts": {"read_queue": 9}, "every": {"cpu": 15}}, ["full_host"]),
+    "other programs": (
+        {"parts": {"rest": 9}, "every": {"machine_ticks": 1600, "machine_busy_ticks": 1590}},
+        ["other_programs"],
+    ),
+    "one gRPC thread": ({"parts": {"rest": 9}, "every": {"busiest.grpc": 0.98, "cpu.grpc": 1.2}}, ["one_stream"]),
+    "all gRPC threads": ({"parts": {"rest": 9}, "every": {"busiest.grpc": 0.98, "cpu.grpc": 3.8}}, ["full_pool"]),
+    "misses on disk": ({"parts": {"read": 1}, "every": MISSES | timer("raw_get.work", 3000, 1)}, ["cache_misses"]),
+    "misses in the page cache": ({"every": MISSES | timer("raw_get.work", 3000, 0.2)}, []),
+    "debt that grows": ({"debts": (1, 3, 2, 5, 7, 9)}, ["compaction_debt"]),
+    "debt that is paid": ({"debts": (3, 0, 2, 4, 0, 3)}, []),
+    "flow control": ({"parts": {"throttle": 5}}, ["compaction_debt"]),
+    "timestamps": ({"parts": {"timestamps": 5}}, ["slow_timestamps"]),
+    "usual timestamps": ({"parts": {"timestamps": 0.6}}, []),
+    "others fill the hosts": (
+        {"parts": {"read_queue": 9}, "every": {"requests": 30_000, "cpu": 15}},
+        ["other_traffic", "full_host"],
+    ),
+    "other shards": ({"every": {"requests": 30_000}, "is_whole": False}, []),
+    "four causes": (
+        {"parts": {"locks": 5, "sync": 6, "throttle": 7}, "every": timer("sync", 99, 6) | {"requests": 9000}},
+        ["compaction_debt", "slow_syncs", "conflicts"],
+    ),
+}
+
+
+@pytest.mark.parametrize("case", CASES)
+def test_findings(case):
+    figures, expected = CASES[case]
+    assert rules(**figures) == expected

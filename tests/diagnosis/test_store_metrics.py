@@ -1,0 +1,72 @@
+"""Reading metrics, and the map of keys."""
+
+import random
+
+import pytest
+
+from ycsbpy.diagnosis.keys import KeySamples
+from ycsbpy.diagnosis.metrics import Growth, parse
+from ycsbpy.diagnosis.scraper import pause_s, status_address
+from ycsbpy.measure.store_facts import Store
+
+TEXT = b"""process_cpu_seconds_total 27
+# TYPE tikv_grpc_msg_duration_seconds histogram
+tikv_grpc_msg_duration_seconds_bucket{type="raw_get",le="1"} 5
+tikv_grpc_msg_duration_seconds_count{priority="low",type="raw_get"} 5\r
+tikv_grpc_msg_duration_seconds_count{type="raw_batch_get_command"} 2e1 1700000000
+tikv_grpc_msg_duration_seconds_sum{type="raw_get"} NaN
+tikv_grpc_msg_duration_seconds_sum{type="\xff"} many
+tikv_engine_pending_compaction_bytes{cf="default",db="raft"} 9
+tikv_thread_cpu_seconds_total{name="unified_read_po",tid="7"} 0.5"""
+
+
+@pytest.mark.parametrize("size", [1, 7, 100, 10_000])
+def test_figures_do_not_depend_on_the_pieces(size):
+    figures = parse(TEXT[at : at + size] for at in range(0, len(TEXT), size))
+    assert figures == {"cpu": 27, "raw_get.count": 25, "thread.read.7": 0.5}
+
+
+def test_the_time_of_a_restart_does_not_count():
+    growth = Growth()
+    for at_s, cpu in enumerate((100, 102, 1, 3)):
+        growth.add(at_s, {"cpu": cpu})
+    store = growth.of(Store(1, ""), 0)
+    assert (store.rate("cpu"), [point.cpu for point in store.points]) == (2, [2, None, 2])
+
+
+def test_a_long_run_keeps_few_points_and_exact_sums():
+    growth = Growth(20)
+    for at_s in range(1, 1002):
+        growth.add(at_s, {"sync.count": 10 * at_s, "sync.sum": at_s / 100})
+    store = growth.of(Store(1, ""), 0)
+    assert len(store.points) <= 20
+    assert (store.count("sync"), {point.sync_ns for point in store.points}) == (10_000, {1_000_000})
+
+
+def test_many_stores_are_scraped_less_often():
+    assert [round(pause_s(stores, 1_800_000)) for stores in (3, 20, 100)] == [5, 10, 33]
+
+
+@pytest.mark.parametrize("host", ["0.0.0.0", "[::]", "127.0.0.1", "a.invalid"])
+def test_the_status_port_of_a_remote_store_is_not_on_this_machine(host):
+    assert status_address("a.invalid:20160", f"{host}:20180") == "a.invalid:20180"
+
+
+def test_the_map_shows_a_range_that_becomes_hot():
+    draw, samples = random.Random(1), KeySamples()
+    for second in range(400):
+        low, requests = (0, 1000) if second < 200 else (90_000, 3000)
+        numbers = [draw.randrange(low, 100_000) for _ in range(64)]
+        samples.add(second + 1, requests, [(b"user%05d" % number, number // 10_000, 1) for number in numbers])
+    keys = samples.key_map()
+    assert (len(keys.rates), len(keys.first_keys), keys.ends_s[-1]) == (96, 24, 400)
+    assert sum(keys.rates[0]) == pytest.approx(1000, rel=0.01)
+    assert max(keys.rates[0]) < 100
+    assert sum(keys.rates[-1][-3:]) == pytest.approx(3000, rel=0.01)
+    assert keys.hot_regions[0] == (9, 1, pytest.approx(0.775, abs=0.01))
+
+
+def test_keys_are_shown_as_harmless_text():
+    samples = KeySamples()
+    samples.add(1, 1, [("é\x1b".encode() + b"\xff", 1, 1)])
+    assert samples.key_map().hot_keys == ((r"é\x1b\xff", 1),)
