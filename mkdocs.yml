@@ -41,6 +41,8 @@ nav:
       - playground.md
       - security.md
       - load.md
+      - core-workload.md
+      - replication.md
       - traces.md
       - machines.md
       - kubernetes.md
