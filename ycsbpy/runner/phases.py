@@ -39,7 +39,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import LostStore
     from ycsbpy.measure.windows import StoreWindow
     from ycsbpy.runner.common_start import CommonStart
-    from ycsbpy.runner.engine import ReadyEngine
+    from ycsbpy.runner.engine import CountingEngine, ReadyEngine
     from ycsbpy.runner.phase_state import ClientsResult
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.workload.base import Workload
@@ -76,10 +76,11 @@ async def run_phase(
         elif workload.strict_data is not None:
             reason = f"strict needs the native engine, which does not run this phase (driver {driver.name})"
             raise NotSupportedError(f"dataintegrity: {reason}")
+        counting = engine or await _serving_engine(driver, workload, stop)
         origin_ns, late_ns = await _beginning(start, plan, clock, stop, engine)
         in_engine = engine is not None
         state = PhaseState(plan, workload, driver, clock, stop, sinks, in_engine=in_engine, origin_ns=origin_ns)
-        summary = await _PhaseRun(state, observer, sinks, engine).run()
+        summary = await _PhaseRun(state, observer, sinks, engine, counting).run()
     if late_ns:
         summary = replace(summary, problems=worst_first((*summary.problems, started_late(late_ns))))
     return summary
@@ -103,13 +104,21 @@ async def _beginning(
 class _PhaseRun:
     """Runs the clients of a phase, reports its progress, and creates its summary."""
 
-    def __init__(self, state: PhaseState, observer: Observer, sinks: Sinks, engine: ReadyEngine | None = None) -> None:
-        """``engine`` runs the clients if it is given."""
+    def __init__(
+        self,
+        state: PhaseState,
+        observer: Observer,
+        sinks: Sinks,
+        engine: ReadyEngine | None,
+        counting: CountingEngine | None,
+    ) -> None:
+        """``engine`` runs the clients if it is given. ``counting`` is the same one, or one that serves their calls."""
         self._state = state
         self._plan = state.plan
         self._dispenser = state.dispenser
         self._observer = observer
         self._engine = engine
+        self._counting = counting
         unreachable = state.driver.unreachable_stores if state.driver.needs_tikv else None
         self._watch = Watch(state.plan, state.stop, observer, state.origin_ns, unreachable)
         self._objectives = LiveObjectives(state.plan, state.stop, self._target_at)
@@ -156,14 +165,16 @@ class _PhaseRun:
             from ycsbpy.runner.threads import run_threads
 
             return await run_threads(state)
-        return await run_coroutines(state, state.driver)
+        result = await run_coroutines(state, state.driver)
+        return result if self._counting is None else replace(result, attempts=self._counting.attempts())
 
     def _collect_counts(self) -> None:
         """Take over what the engine has counted since the last call. Other clients count in ``PhaseState`` directly."""
-        if self._engine is None:
+        if self._counting is None:
             return
-        counts = self._engine.collect_counts(self._state.recorder, self._state.inner_recorder)
-        self._dispenser.begun = counts.begun
+        counts = self._counting.collect_counts(self._state.recorder, self._state.inner_recorder)
+        if self._engine is not None:
+            self._dispenser.begun = counts.begun
         for kind, outcome, name, count, example in counts.errors:
             self._state.errors.put(kind, outcome, name, count, example)
         self._lost_stores, self._stores = counts.lost_stores, counts.stores
@@ -289,13 +300,21 @@ class _PhaseRun:
             problems=(result.delays,) if result.delays else (),
             windows=self._collector.windows,
             times=self._times,
-            stores={} if self._engine is None else self._engine.addresses(),
+            stores={} if self._counting is None else self._counting.addresses(),
         )
         summary = replace(summary, objectives=tuple(one.judge(summary) for one in self._plan.objectives))
         seen = [*self._watch.lost_stores(self._state.clock.now_ns()), *self._collector.problems()]
         if self._objectives.problem is not None:
             seen.append(self._objectives.problem)
         return replace(summary, problems=problems_of(self._plan, summary, seen, self._clients.service_ns))
+
+
+async def _serving_engine(driver: Driver | SyncDriver, workload: Workload, stop: StopSignal) -> CountingEngine | None:
+    if not driver.unwrapped.needs_tikv:
+        return None
+    from ycsbpy.runner.engine import serving_engine
+
+    return await serving_engine(driver.unwrapped, workload.table, stop)
 
 
 def _runs_natively(driver: Driver | SyncDriver, workload: Workload, plan: PhasePlan) -> bool:
