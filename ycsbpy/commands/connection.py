@@ -52,7 +52,7 @@ async def connected(
     Raises ``YcsbpyError`` if there is no such driver or no cluster, and ``NoClusterError`` instead of starting one
     without ``may_start``.
     """
-    choice, tikv = checked_driver(database, config, natively_drawn=False)
+    choice, tikv = checked_driver(database, config)
     async with cluster_for(config, tikv, say, may_start=may_start) as cluster:
         driver = create_driver(choice.driver_class, cluster.config, cluster.tikv)
         try:
@@ -98,7 +98,7 @@ async def cluster_for(
 
 def driver_of(job: Job) -> tuple[DriverChoice, TikvSettings | None]:
     """Like ``checked_driver``, for a job. Raises ``PropertyError`` if the job needs another driver."""
-    choice, tikv = checked_driver(job.database, job.config, natively_drawn=job.natively_drawn)
+    choice, tikv = checked_driver(job.database, job.config)
     if job.workload.strict_data is not None:
         why = not_native(job.config, natively_drawn=job.natively_drawn)
         if why or choice.name != "native":
@@ -142,8 +142,6 @@ def _make_driver(job: Job, choice: DriverChoice | None, cluster: Cluster, say: S
     created = create_driver(choice.driver_class, cluster.config, cluster.tikv)
     if choice.reason:
         say(f"driver {choice.name}: {choice.reason}")
-    elif choice.name == "native" and (why := not_native(job.config, natively_drawn=job.natively_drawn)):
-        say(f"driver native: {why}, so the operations run in Python, which is slower")
     return created, True
 
 
