@@ -58,6 +58,7 @@ cdef extern from "engine/plan.hpp" namespace "ycsbpy::engine" nogil:
 
     cdef cppclass TransactionOptions:
         bool are_on
+        uint32_t timestamps
         bool one_pc
         bool async_commit
         uint64_t retries

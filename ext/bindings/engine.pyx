@@ -81,6 +81,7 @@ cdef class Engine:
         shard=(0, 1),
         tls=(b"", b"", b""),
         transactions=None,
+        uint32_t txn_timestamps=1,
     ):
         cdef Plan plan
         plan.threads = threads
@@ -109,6 +110,7 @@ cdef class Engine:
         plan.transactions.are_on = transactions is not None
         if transactions is not None:
             plan.transactions.one_pc, plan.transactions.async_commit, plan.transactions.retries = transactions
+            plan.transactions.timestamps = txn_timestamps
         plan.samples = NULL
         if samples is not None:
             self._samples = samples  # the threads use it, so it must outlive them

@@ -38,7 +38,8 @@ struct TransactionOptions {
     bool are_on = false;  ///< each operation or batch is one transaction; otherwise, the raw commands are used
     bool one_pc = true;   ///< allow one-phase commit
     bool async_commit = true;
-    std::uint64_t retries = 0;  ///< how often a transaction is repeated after a write conflict
+    std::uint32_t timestamps = 1;  ///< with 2, these commits take another one as their minimum
+    std::uint64_t retries = 0;     ///< how often a transaction is repeated after a write conflict
 };
 
 /// Settings of the phase and the cluster. Times are nanoseconds of CLOCK_MONOTONIC.

@@ -80,6 +80,9 @@ class RequestQueue {
     /// Send a request to the leader of its Region. If the leader is unknown, ask PD first.
     void send(std::uint32_t index, std::string_view key, const tikv::CachedRegion* region) {
         Client& client = self()._clients[index];
+        if (self()._plan.transactions.timestamps == 2 && self().takes_latest_timestamp(client, index)) {
+            return;
+        }
         if (region != nullptr && region->replicas != 0) [[unlikely]] {
             region = &replica_for(client, *region);
         }

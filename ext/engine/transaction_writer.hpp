@@ -26,6 +26,7 @@ struct Transaction {
     std::uint64_t start_ts = 0;
     std::uint64_t commit_ts = 0;
     std::uint64_t for_update_ts = 0;  ///< of the latest pessimistic lock; 0: there is none
+    std::uint64_t latest_ts = 0;      ///< taken before the prewrite, with `txn.timestamps=2`
     std::string seen_locks;           ///< `resolved_locks` and `committed_locks`, encoded as fields of a Context
     std::vector<std::uint32_t> rows;  ///< for a batch: the rows to write, one for each key
     std::size_t primary = 0;          ///< place of the primary in `rows`
@@ -162,6 +163,7 @@ class TransactionWriter {
         kvproto::Prewrite prewrite{primary, txn.start_ts, age_ms + (is_small ? kLockMs : kLongLockMs), count, 0,
                                    false,   false};
         prewrite.for_update_ts = txn.for_update_ts;
+        prewrite.latest_ts = txn.latest_ts;
         prewrite.may_commit_async = _plan.transactions.async_commit && !txn.is_plain && is_small;
         prewrite.may_commit_at_once = _plan.transactions.one_pc && !txn.is_plain && is_all;
         if (prewrite.may_commit_async || prewrite.may_commit_at_once) {

@@ -60,12 +60,16 @@ class Transactions {
 
     /// A client that waits for a timestamp got one.
     void continue_with(Client& client, std::uint32_t index, std::uint64_t timestamp, std::int64_t now) {
-        Transaction& txn = *client.transaction;
+        Transaction& txn = of(client);
         client.sent_ns = now;
         if (client.stage == Stage::commit || client.stage == Stage::lock) {
             (client.stage == Stage::commit ? txn.commit_ts : txn.for_update_ts) = timestamp;
             self().issue(index);
             return;
+        }
+        if (txn.start_ts != 0) {
+            txn.latest_ts = timestamp;
+            return self().issue(index);
         }
         txn.start_ts = timestamp;
         if (client.batch != nullptr && client.writes()) {
@@ -82,6 +86,16 @@ class Transactions {
     }
 
     // ---- requests and responses
+
+    /// For `txn.timestamps=2`: if the request is the first prewrite of a fast commit, let it wait for a timestamp.
+    [[nodiscard]] bool takes_latest_timestamp(Client& client, std::uint32_t index) {
+        const bool is_prewrite = client.stage == Stage::write || client.stage == Stage::remove;
+        if (!is_prewrite || of(client).latest_ts != 0 || !(options().one_pc || options().async_commit)) {
+            return false;
+        }
+        want_timestamp(client, index);
+        return true;
+    }
 
     void write_transactional(const Client& client, http2::Buffer& out, const tikv::CachedRegion& region) {
         Transaction& txn = of(client);
@@ -277,7 +291,7 @@ class Transactions {
     }
 
     static void reset(Transaction& txn) noexcept {
-        txn.start_ts = txn.commit_ts = txn.for_update_ts = 0;
+        txn.start_ts = txn.commit_ts = txn.for_update_ts = txn.latest_ts = 0;
         txn.primary = 0;
         txn.has_locks = false;
         txn.seen_locks.clear();

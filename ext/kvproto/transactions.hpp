@@ -28,6 +28,7 @@ struct Prewrite {
     bool may_commit_async = false;
     bool may_commit_at_once = false;  ///< one-phase commit
     std::uint64_t for_update_ts = 0;  ///< not 0: all keys have pessimistic locks
+    std::uint64_t latest_ts = 0;      ///< the commit must be later than this
 };
 
 namespace commands {
@@ -75,7 +76,7 @@ void kv_prewrite(http2::Buffer& batch, std::string_view context, const Prewrite&
                  std::size_t secondaries, SecondaryAt&& secondary_at) {
     const auto is_put = [&](std::size_t i) { return op_at(i) == MutationOp::put; };
     const auto op_number = [&](std::size_t i) { return static_cast<std::uint64_t>(op_at(i)); };
-    const std::uint64_t min_commit_ts = std::max(prewrite.start_ts, prewrite.for_update_ts) + 1;
+    const std::uint64_t min_commit_ts = std::max({prewrite.start_ts, prewrite.for_update_ts, prewrite.latest_ts}) + 1;
     const auto mutation_size = [&](std::size_t i) {
         return number_field_size(1, op_number(i)) + bytes_field_size(2, key_at(i).size()) +
                (is_put(i) ? bytes_field_size(3, value_size(i)) : 0);

@@ -84,6 +84,7 @@ class Engine:
         shard: tuple[int, int] = (0, 1),
         tls: tuple[bytes, bytes, bytes] = (b"", b"", b""),
         transactions: tuple[bool, bool, int] | None = None,
+        txn_timestamps: int = 1,
     ) -> None: ...
     def learn(self, answer: bytes, field: int) -> tuple[int, bytes]:
         """Add the Regions in a response from PD. ``field`` is the number of the field that has them: 4 in a

@@ -91,6 +91,7 @@ class TikvNativeDriver(TikvPythonDriver):
                 tls=self.tls,
                 transactions=self.transactions,
                 replica_read=settings.replica_read,
+                txn_timestamps=settings.txn_timestamps,
                 **plan,
             )
         except RuntimeError as error:  # certificates that OpenSSL does not take

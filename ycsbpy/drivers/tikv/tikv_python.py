@@ -147,7 +147,7 @@ class TikvPythonDriver(TikvDriver):
             self.codec,
             credentials(self.settings),
             self._pd,
-            options=CommitOptions(self.settings.async_commit, self.settings.one_pc),
+            options=CommitOptions(self.settings.async_commit, self.settings.one_pc, self.settings.txn_timestamps),
             connections=self.settings.conncount,
         )
 

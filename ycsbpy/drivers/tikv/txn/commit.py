@@ -51,6 +51,8 @@ class CommitOptions:
 
     async_commit: bool = True
     one_pc: bool = True
+    timestamps: int = 1
+    """With 2, these commits take another timestamp as their minimum."""
 
 
 def lock_ttl_ms(size: int, age_ms: int) -> int:
@@ -105,6 +107,8 @@ class Commit:
         few = len(self._keys) <= _ASYNC_KEYS and sum(map(len, self._keys)) <= _ASYNC_KEY_BYTES
         self._is_async = options.async_commit and few
         self._one_pc = options.one_pc
+        self._takes_latest_ts = options.timestamps > 1 and (self._is_async or self._one_pc)
+        self._latest_ts = 0
         self._prewrites: list[Call[kvrpcpb.PrewriteResponse]] = []
         self._answers: list[kvrpcpb.PrewriteResponse] = []
         self._with_primary: Sequence[bytes] = ()
@@ -113,6 +117,8 @@ class Commit:
     async def run(self) -> int:
         """Return the commit timestamp. Raises ``CallFailed``."""
         try:
+            if self._takes_latest_ts:
+                self._latest_ts = await self._locks.timestamps.next(self._deadline)
             await self._regions.by_region(self._keys, self._prewrite, size=self._bytes, limit=_BATCH_BYTES)
         except CallFailed as error:
             may_be_committed = self._is_async or self._one_pc
@@ -155,7 +161,7 @@ class Commit:
             lock_ttl=lock_ttl_ms(self._size, age_ms),
             txn_size=len(self._keys),
             for_update_ts=self._for_update_ts,
-            min_commit_ts=max(self._start_ts, self._for_update_ts) + 1,
+            min_commit_ts=max(self._start_ts, self._for_update_ts, self._latest_ts) + 1,
             use_async_commit=self._is_async,
             try_one_pc=one_pc,
         )
