@@ -8,9 +8,10 @@ from typing import TYPE_CHECKING
 import pytest
 from click.testing import CliRunner
 
+import ycsbpy
 from ycsbpy.cli.app import app
 from ycsbpy.config import load_config
-from ycsbpy.config.masking import is_secret, masked, masked_arguments
+from ycsbpy.config.masking import is_secret, masked, masked_arguments, safe_text
 from ycsbpy.config.properties import PROPERTIES
 from ycsbpy.config.property_class import Property
 from ycsbpy.config.values import Kind
@@ -68,3 +69,60 @@ def test_a_report_has_no_secret_and_only_its_owner_reads_it(tmp_path: Path, monk
     assert "hunter2" not in done.output + report.read_text()
     assert "db.password=***" in json.loads(report.read_text())["environment"]["arguments"]
     assert report.stat().st_mode & 0o077 == 0
+
+
+@pytest.mark.parametrize(
+    ("form", "secret"),
+    [
+        ("pg://db/x?user=u&password={}&ssl=1", "a;b%2Fc"),
+        ("u:{}@tcp(db:3306)/x", "a:b@c d"),
+        ("host=db password={} port=1", "a&b;c"),
+        ("host=db password = '{}' port=1", r"a \' b"),
+        ("mysql://u:{}@db/x", "S/a?b#c@d"),
+        ("jdbc:mysql://u@corp:{}@db/x", "a=b+c"),
+        ("redis://:{0}@a:1,redis://:{0}@b:1", "twice-1"),
+        ("Server=db; Pwd={};Database=x", "two words"),
+        ("Server=db;PWD={{{}}};Database=x", "a;b=c"),
+        ('{{"user": "u", "apiKey": "{}"}}', "in-json"),
+    ],
+)
+def test_a_secret_inside_of_a_value(form, secret):
+    value, shown = form.format(secret), form.format("***")
+    assert load_config((), [f"db.url={value}"], extra=EXTRA).non_default() == {"db.url": shown}
+    assert masked_arguments([f"--prop=db.url={value}"]) == [f"--prop=db.url={shown}"]
+    assert safe_text(f"<{secret}> is wrong") == "<***> is wrong"
+
+
+@pytest.mark.parametrize("flag", ["--prop=", "-p", "-vp", "-p=", " "])
+@pytest.mark.parametrize("name", ["db.password", "DB.pin", "pass"])
+def test_each_way_to_write_a_property(flag, name):
+    assert masked_arguments([f"{flag}{name}=a=b"], {"db.pin"}) == [f"{flag}{name}=***"]
+
+
+def test_a_password_hides_no_setting(monkeypatch):
+    monkeypatch.setattr("ycsbpy.config.masking._known", set())
+    assert load_config((), ["db.password=1000", "target=1000"], extra=EXTRA).non_default()["target"] == "1000"
+
+
+def test_the_errors_of_a_driver(tmp_path):
+    class Refusing(ycsbpy.MemoryDriver):
+        properties = EXTRA
+
+        async def insert(self, *_):
+            return ycsbpy.Result(ycsbpy.Outcome.FAILED, error="no\x1b[2J", detail="\x9b0m 4711 h%26nter u:other@db")
+
+    given = {"db.pin": 4711, "db.password": "h&nter", "recordcount": 1}
+    summary = ycsbpy.load(driver=Refusing(), properties=given, save=tmp_path / "r.json")
+    assert summary.errors[0].example == "\ufffd0m *** *** u:***@db"
+    assert "\x1b" not in ycsbpy.table(summary)
+    assert "nter " not in (tmp_path / "r.json").read_text()
+
+
+def test_what_is_made_of_a_private_report_is_private(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    for shard in range(2):
+        ycsbpy.load(database="memory", recordcount=4, seed=1, shard=f"{shard}/2", save=f"{shard}.json")
+    (tmp_path / "1.json").chmod(0o600)
+    for line in ("report 1.json -o a", "merge 0.json 1.json -o b", "compare 0.json 1.json --report c"):
+        CliRunner().invoke(app, line)
+        assert (tmp_path / line[-1]).stat().st_mode & 0o077 == 0, line

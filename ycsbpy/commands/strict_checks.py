@@ -3,12 +3,16 @@
 from __future__ import annotations
 
 import os
+import re
 import time
+from contextlib import suppress
+from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy._native.workload import StrictData
 from ycsbpy.config.settings import WorkloadSettings
 from ycsbpy.errors import ClusterError, DataIntegrityError, Interrupted, RunError, UsageError
+from ycsbpy.formats import Format
 from ycsbpy.report.files import replacing, write_somewhere
 from ycsbpy.wording import counted
 from ycsbpy.workload.core import CoreWorkload
@@ -56,12 +60,20 @@ def expecting(logs: Sequence[str], config: Config) -> tuple[CoreWorkload, Config
         try:
             data.expect(os.fsencode(log))
         except RuntimeError as error:
+            if os.path.isfile(log):  # noqa: PTH113  it raises nothing
+                _check_version(log)
             raise UsageError(f"{log}: {error}") from None
     data.set_loaded_end(loaded_end)
     if data.expected_end > loaded_end:  # runs have inserted records
         config = config.with_value("recordcount", str(max(loaded.recordcount, data.expected_end)), "--log")
         config = config.with_value("insertcount", str(data.expected_end - loaded.insertstart), "--log")
     return CoreWorkload(WorkloadSettings.from_config(config), seed=0, strict_data=data), config
+
+
+def _check_version(log: str) -> None:
+    with suppress(OSError), Path(log).open("rb", buffering=0) as file:
+        if first_line := re.match(rb"ycsbpy acks (\d+)\n", file.read(16)):
+            Format("log of writes").version_of({"version": int(first_line[1])}, log)
 
 
 class Finding(NamedTuple):

@@ -1,0 +1,78 @@
+"""A playground of a released version starts with all its data, and serves all released routes."""
+
+import http.client
+import json
+import re
+from contextlib import closing
+from urllib.parse import urlsplit
+
+import grpc
+import pytest
+from click.testing import CliRunner
+from releases import RELEASED, unpacked
+
+from ycsbpy.cli.app import app
+from ycsbpy.cluster import Playground
+
+SIZES = ("-P", "workloada", "-p", "recordcount=20", "-p", "fieldcount=2", "-p", "fieldlength=40")
+
+
+def command(playground, table, *arguments):
+    done = CliRunner().invoke(app, [*arguments, "--pd", playground.endpoints[0], "--table", table])
+    assert done.exit_code == 0, done.output
+    return done.output
+
+
+def ask(address, method, path):
+    with closing(http.client.HTTPConnection(address, timeout=60)) as connection:
+        connection.request(method, path)
+        answer = connection.getresponse()
+        return answer.status, answer.read()
+
+
+def is_served(address, method, path):
+    """The requests are invalid, so the answer can be any error but that for an unknown route."""
+    if method != "GRPC":
+        status, body = ask(address, method, re.sub(r"\{\w+\}", "999999", path.replace("{what}", "miss-peer")))
+        return status != 405 and not body.startswith(b"404")
+    with grpc.insecure_channel(address) as channel:
+        call = channel.stream_stream(path)(iter([b"\xff"]), timeout=60)
+        try:
+            next(call, None)
+        except grpc.RpcError:
+            return not call.details().startswith(("unknown method", "unknown service"))
+        return True
+
+
+def test_the_data_of_the_first_release(tmp_path):
+    with Playground(kv=1, data_dir=unpacked("31b200c", "playground", tmp_path)) as playground:
+        store = json.loads(ask(playground.endpoints[0], "GET", "/pd/api/v1/store/1")[1])
+        assert store["store"]["labels"] == [{"key": "zone", "value": "east"}]
+        assert (store["status"]["leader_weight"], store["status"]["region_weight"]) == (2, 3)
+        for table, profile in (("plain", "ycsb"), ("go", "go-ycsb")):
+            given = (*SIZES, "-p", "dataintegrity=true", "-p", f"profile={profile}")
+            assert "20 records" in command(playground, table, "verify", "data", *given)
+
+
+def test_the_data_of_the_second_release(tmp_path):
+    with Playground(kv=1, data_dir=unpacked("aa55b3b", "playground", tmp_path)) as playground:
+        assert "record 10" in command(playground, "half", "load", *SIZES, "-p", "dataintegrity=true", "--resume")
+        for table in ("plain", "go", "half"):  # their descriptions have the properties
+            assert "20 records" in command(playground, table, "verify", "data")
+        log = str(RELEASED / "aa55b3b" / "writes.acks")
+        assert "acknowledged" in command(playground, "strict", "verify", "data", "--log", log)
+
+
+@pytest.mark.long
+def test_no_route_is_gone():
+    with Playground(kv=1, backend="minicluster") as playground:
+        store, dashboard = playground.topology.stores[0], urlsplit(playground.topology.dashboard).netloc
+        servers = {
+            "pd": playground.endpoints[0],
+            "store": store.address,
+            "status": store.status_address,
+            "dashboard": dashboard,
+        }
+        never = [f"{server} GET /never" for server in ("pd", "status", "dashboard")] + ["pd GRPC /pdpb.PD/Never"]
+        routes = [*(RELEASED / "routes.txt").read_text().splitlines(), *never]
+        assert [line for line in routes if not is_served(servers[line.split()[0]], *line.split()[1:])] == never

@@ -1,0 +1,135 @@
+"""The files of released versions can be read whole. Those of newer versions are refused."""
+
+import json
+import pickle
+
+import pytest
+from click.testing import CliRunner
+from releases import RELEASED, RELEASES
+
+from ycsbpy import make_config, read_document, write_document
+from ycsbpy.cli.app import app
+from ycsbpy.cluster import statedir
+from ycsbpy.cluster.marker import read_marker
+from ycsbpy.commands.strict_checks import expecting
+from ycsbpy.errors import NotSupportedError, UsageError
+from ycsbpy.formats import Format
+
+FIRST, SECOND = (RELEASED / release / "report.json" for release in RELEASES[:2])
+
+
+def command(*arguments, exit_code=0):
+    done = CliRunner().invoke(app, list(map(str, arguments)), catch_exceptions=False)
+    assert done.exit_code == exit_code, done.output
+    return " ".join(done.output.split())
+
+
+def changed(path, phase=(), **members):
+    data = json.loads(FIRST.read_text()) | members
+    data["phases"][0].update(phase)
+    path.write_text(json.dumps(data))
+    return str(path)
+
+
+def assert_within(old, new):
+    if isinstance(old, dict | list):
+        for key, part in old.items() if isinstance(old, dict) else enumerate(old):
+            if key != "histogram":  # its compression depends on the version of zlib
+                assert_within(part, new[key])
+    else:
+        assert old == new
+
+
+@pytest.mark.parametrize("release", RELEASES)
+def test_a_report_loses_nothing(release, tmp_path):
+    path, copy = RELEASED / release / "report.json", tmp_path / "copy.json"
+    for source in (path, copy):
+        write_document(pickle.loads(pickle.dumps(read_document(str(source)))), str(copy))
+        assert_within(json.loads(path.read_text()) | {"schema": 2}, json.loads(copy.read_text()))
+
+
+def test_seconds_of_schema_1_have_their_figures_and_no_others():
+    stored = json.loads(FIRST.read_text())["phases"][0]["windows"][1][2]
+    window = read_document(str(FIRST)).phases[0].windows[1]
+    assert window.glance().p50_ns == stored["Intended-TOTAL"]["percentiles_ns"]["50"]
+    assert window.glance("READ", service=True).p99_ns == stored["READ"]["percentiles_ns"]["99"]
+    assert window.glance().count == stored["TOTAL"]["count"]
+    with pytest.raises(UsageError, match="p75 of a second cannot be computed"):
+        window.get("READ").service.value_at_percentile(75)
+
+
+@pytest.mark.parametrize(
+    ("phase", "title", "exit_code"),
+    [
+        ({"integrity_violations": 1}, "Wrong data", 3),
+        ({"stopped_by": "interrupt"}, "Interrupted", 130),
+        ({"accounting": {"planned": 91, "ok": 90, "failed": 1}}, "Operations failed", 1),
+        ({"target": 80}, "Target missed", 0),
+    ],
+)
+def test_a_bad_run_of_schema_1_does_not_look_good(phase, title, exit_code, tmp_path):
+    document = read_document(changed(tmp_path / "old.json", phase))
+    assert ([one.title for one in document.phases[0].problems], document.exit_code) == ([title], exit_code)
+
+
+def test_the_page_of_schema_1_has_its_charts_and_none_of_its_secrets(tmp_path):
+    old = changed(tmp_path / "old.json", config={"db.password": "0ld-one"}, problems=["0ld-one: refused"])
+    command("report", old)
+    page = (tmp_path / "old.html").read_text()
+    assert "READ latency" in page
+    assert "no histograms for each second" in page
+    assert "0ld-one" not in page
+
+
+def test_schema_1_is_a_baseline():
+    assert "histograms" in command("compare", FIRST, SECOND)
+    assert "READ.p99" in command("run", "memory", "-P", "workloada", "--baseline", FIRST)
+
+
+def test_reports_of_schema_1_are_merged_if_they_ran_together(tmp_path):
+    began = read_document(str(FIRST)).phases[0].started_wall_ns
+    beside, later = (changed(tmp_path / f"{ns}.json", {"started_wall_ns": began + ns}) for ns in (10**6, 10**12))
+    assert "time line" in command("merge", FIRST, beside, "-o", tmp_path / "all.json")
+    assert read_document(str(tmp_path / "all.json")).phases[0].series["TOTAL"].count == 180
+    assert "at the same time" in command("merge", FIRST, later, exit_code=2)
+    assert "same run" in command("merge", FIRST, changed(tmp_path / "copy.json"), exit_code=2)
+
+
+def test_a_trace_and_a_history(tmp_path):
+    folder, report = RELEASED / "aa55b3b", tmp_path / "replay.json"
+    command("replay", folder / "trace.jsonl", "memory", "--json", report)
+    assert {kind: one.done for kind, one in read_document(str(report)).phases[0].by_kind.items()} == {
+        "READ": 4,
+        "UPDATE": 6,
+    }
+    assert "12 " in command("verify", "history", folder / "history.jsonl")
+
+
+def test_versions():
+    assert [Format("trace", 2).version_of(data, "t") for data in ({}, {"version": 2})] == [1, 2]
+    for wrong in (0, "1", True, None):
+        with pytest.raises(UsageError, match="not a number from 1"):
+            Format("trace").version_of({"version": wrong}, "t")
+
+
+def test_a_newer_report(tmp_path):
+    assert "use a newer ycsbpy" in command("report", changed(tmp_path / "new.json", schema=3), exit_code=2)
+
+
+def test_a_newer_log_of_writes(tmp_path):
+    (tmp_path / "log").write_bytes((RELEASED / "aa55b3b" / "writes.acks").read_bytes().replace(b"acks 1", b"acks 2"))
+    with pytest.raises(NotSupportedError, match="has version 2"):
+        expecting([str(tmp_path / "log")], make_config({"dataintegrity": "strict", "recordcount": 20}))
+
+
+def test_a_newer_playground_is_left_alone(tmp_path, monkeypatch):
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path))
+    folder = statedir.root() / "new"
+    folder.mkdir(parents=True)
+    for name in ("state.json", "playground.json"):
+        (folder / name).write_text('{"version": 2}')
+    assert "use a newer ycsbpy" in command("playground", "--tag", "new", exit_code=2)
+    assert "use a newer ycsbpy" in command("clean", "new", exit_code=2)
+    with pytest.raises(NotSupportedError, match="has version 2"):
+        read_marker(folder)
+    assert [path.read_text() for path in folder.iterdir()] == ['{"version": 2}'] * 2
