@@ -106,6 +106,10 @@ class _RecordingDriver(Driver):
     def describe(self) -> Mapping[str, str]:
         return self._inner.describe()
 
+    @property
+    def unwrapped(self) -> Driver:
+        return self._inner
+
     def unreachable_stores(self) -> Sequence[tuple[int, str]]:
         return self._inner.unreachable_stores()
 
