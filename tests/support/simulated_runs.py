@@ -30,15 +30,26 @@ class Second:
 
 
 def simulated_run(
-    rng: random.Random, seconds: int = 120, *, correlation: float = 0.0, slower: float = 0.0, rate: float = 3000
+    rng: random.Random,
+    seconds: int = 120,
+    *,
+    correlation: float = 0.0,
+    slower: float = 0.0,
+    rate: float = 3000,
+    wander: float = 0.05,
+    stalls: float = 0.0,
+    slow_share: float = 0.0,
 ) -> RunWindows:
-    """``correlation`` is that of neighbouring seconds. All operations take longer by the share ``slower``."""
-    windows, level = [], rng.gauss(0, 0.05)
+    """``correlation`` is that of neighbouring seconds. All operations take longer by the share ``slower``. In the share
+    ``stalls`` of the seconds, a fifth of the operations take 13 times as long; ``slow_share`` of them always do."""
+    windows, level = [], rng.gauss(0, wander)
     for _ in range(seconds):
         shares = [_below(edge - level - math.log1p(slower)) for edge in _EDGES]
+        if slow := slow_share + 0.2 * (rng.random() < stalls):
+            shares = [(1 - slow) * a + slow * b for a, b in zip(shares, [0.0] * 51 + shares, strict=False)]
         mean = rate / math.exp(level) / (1 + slower)
         windows.append(Second([_poisson(rng, mean * (to - since)) for since, to in pairwise(shares)]))
-        level = correlation * level + math.sqrt(1 - correlation**2) * rng.gauss(0, 0.05)
+        level = correlation * level + math.sqrt(1 - correlation**2) * rng.gauss(0, wander)
     whole = [sum(each) for each in zip(*(window.until for window in windows), strict=True)]
 
     def percentile_ns(rank: float) -> int:

@@ -2,17 +2,13 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import click
 
 from ycsbpy.cli.options import FILE, fail_on_option, report_option
+from ycsbpy.commands import compare_reports
 from ycsbpy.errors import UsageError
-from ycsbpy.measure.problems import worst_first
-from ycsbpy.report.compare_documents import FailOn, NamedDocument, compare_documents, condition_problems
-from ycsbpy.report.comparison_text import comparison_lines, comparison_markdown
-from ycsbpy.report.document import read_document
-from ycsbpy.report.page.comparison_report import write_comparison
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -42,23 +38,20 @@ def _with_repeated_flags(arguments: Sequence[str]) -> Iterator[str]:
 
 @click.command(cls=_SeveralFiles)
 @click.argument("files", nargs=-1, metavar="[OLD.json NEW.json]", type=FILE)
-@click.option("--old", multiple=True, metavar="FILE…", help="Reports of the old build.", type=FILE)
-@click.option("--new", multiple=True, metavar="FILE…", help="Reports of the new build.", type=FILE)
+@click.option("--old", multiple=True, metavar="FILE…", help="Reports of the old build, or their folder.", type=FILE)
+@click.option("--new", multiple=True, metavar="FILE…", help="Reports of the new build, or their folder.", type=FILE)
+@click.option("--last", type=click.IntRange(1), metavar="N", help="Use only the N latest old reports. [default: all]")
 @fail_on_option
+@click.option("--fail-inconclusive", is_flag=True, help="Also exit with code 5 if such a change is not excluded.")
 @click.option("--markdown", is_flag=True, help="Print Markdown, for a pull request.")
+@click.option("--json", "json_file", metavar="FILE", type=FILE, help="Write the result as JSON.")
+@click.option("--junit", "junit_file", metavar="FILE", type=FILE, help="Write the result as JUnit's XML, for CI.")
 @report_option
-def compare(
-    files: tuple[str, ...],
-    old: tuple[str, ...],
-    new: tuple[str, ...],
-    fail_on: tuple[str, ...],
-    markdown: bool,
-    html_file: str | None,
-) -> None:
+def compare(files: tuple[str, ...], old: tuple[str, ...], new: tuple[str, ...], markdown: bool, **rest: Any) -> None:
     """Say whether new runs are faster or slower than old ones.
 
-    The files are written by run --json. Runs of the same build differ too, so compare several runs of each build, and
-    alternate between them.
+    The files are written by run --json or capacity --json. Runs of the same build differ too, so compare several runs
+    of each build, and alternate between them.
 
     \b
     ycsbpy compare old.json new.json
@@ -68,14 +61,10 @@ def compare(
         old, new = files[:1], files[1:]
     elif files or not old or not new:
         raise UsageError("name two files, or the files of each side: --old A.json B.json --new C.json D.json")
-    conditions = [FailOn.parse(text) for text in fail_on]
-    ours, theirs = ([NamedDocument(name, read_document(name)) for name in side] for side in (old, new))
-    comparison = compare_documents(ours, theirs, conditions)
-    click.echo(comparison_markdown(comparison) if markdown else "\n".join(comparison_lines(comparison)))
-    if html_file:
-        write_comparison(comparison, html_file)
-    failed = comparison.failed if conditions else ()
-    problems = worst_first([*failed, *condition_problems(comparison, conditions)])
+    comparison = compare_reports.compare(old, new, **rest)
+    stdout_is_data = "/dev/stdout" in (rest["json_file"], rest["junit_file"], rest["html_file"])
+    click.echo(comparison.to_markdown() if markdown else str(comparison), err=stdout_is_data)
+    problems = comparison.problems
     for problem in problems:
         if not problem.exit_code:
             click.echo(f"warning: {problem}", err=True)

@@ -1,43 +1,49 @@
-"""Compares a run with an earlier report: ``ycsbpy run --baseline``."""
+"""Compares a run with earlier reports: ``ycsbpy run --baseline``."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
+from ycsbpy.commands.compare_reports import conditions_of, old_runs
 from ycsbpy.errors import ObjectiveMissed, UsageError
 from ycsbpy.measure.problems import Problem
 from ycsbpy.report.compare_documents import FailOn, NamedDocument, compare_documents, condition_problems
 from ycsbpy.report.comparison_text import comparison_lines
-from ycsbpy.report.document import read_document
+from ycsbpy.report.sources import read_reports
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from ycsbpy.report.document import Document
+    from ycsbpy.report.sources import Sources
 
 __all__ = ["Baseline"]
 
 
 @dataclass(frozen=True, slots=True)
 class Baseline:
-    """An earlier report, and the changes that must not happen."""
+    """Earlier reports, and the changes that must not happen."""
 
-    old: NamedDocument
+    old: tuple[NamedDocument, ...]
     conditions: tuple[FailOn, ...] = ()
+    fail_inconclusive: bool = False
 
     @classmethod
-    def read(cls, path: str, fail_on: Sequence[str]) -> Baseline:
-        """Read the earlier report. Raises ``UsageError`` if it has no results to compare with, or if a condition in
+    def read(cls, paths: Sources, fail_on: str | Sequence[str], *, fail_inconclusive: bool = False) -> Baseline:
+        """Read the earlier reports. Raises ``UsageError`` if they have no results to compare with, or if a condition in
         ``fail_on`` is invalid."""
-        old, conditions = NamedDocument(path, read_document(path)), tuple(map(FailOn.parse, fail_on))
-        compare_documents([old], [old], conditions)  # find mistakes before the run
-        return cls(old, conditions)
+        old, conditions = old_runs(list(read_reports(paths, "baseline"))), conditions_of(fail_on)
+        compare_documents(
+            old, old[-1:], conditions, fail_inconclusive=fail_inconclusive
+        )  # find mistakes before the run
+        return cls(tuple(old), conditions, fail_inconclusive)
 
     def compare(self, document: Document) -> tuple[Document, list[str]]:
         """Return the document with a problem for each forbidden change, and the comparison as text."""
+        new = [NamedDocument("this run", document)]
         try:
-            comparison = compare_documents([self.old], [NamedDocument("this run", document)], self.conditions)
+            comparison = compare_documents(self.old, new, self.conditions, fail_inconclusive=self.fail_inconclusive)
         except UsageError as error:
             # A condition that cannot be judged is missed.
             exit_code = ObjectiveMissed.exit_code if self.conditions else 0

@@ -13,6 +13,9 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.commands.bench import perform_async
+from ycsbpy.commands.existing_table import described
+from ycsbpy.commands.job import Job
+from ycsbpy.config.stages import MAX_RATE
 from ycsbpy.config.values import AllowedErrors
 from ycsbpy.drivers.base import SyncDriver
 from ycsbpy.errors import Interrupted, ObjectiveMissed, RunError, UsageError
@@ -35,8 +38,9 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Coroutine, Iterable, Iterator, Mapping, Sequence
 
     from ycsbpy.clock import Clock
-    from ycsbpy.commands.job import Job, Perform, Say
-    from ycsbpy.drivers.base import Driver
+    from ycsbpy.commands.job import Perform, Say
+    from ycsbpy.config import Config
+    from ycsbpy.drivers.base import Driver, DriverBase
     from ycsbpy.measure.objectives import Objective
     from ycsbpy.measure.progress import Observer, Progress
     from ycsbpy.measure.summary import Series, Summary
@@ -45,7 +49,7 @@ if TYPE_CHECKING:
     from ycsbpy.statistics.capacity_search import Answer, Step
     from ycsbpy.workload.base import Workload
 
-__all__ = ["RateSearch", "capacity_search", "check_objectives"]
+__all__ = ["RateSearch", "capacity_job", "capacity_search", "check_objectives", "search_job"]
 
 _PROBE_SECONDS = 2
 _SPARE = 4
@@ -59,17 +63,48 @@ _LONGEST_LIMIT_NS = NS_PER_SECOND
 """In an overloaded cluster, the waiting time grows during the whole step. It has to exceed the limit soon."""
 
 
-def capacity_search(minutes: float = 3.0, how: Perform | None = None) -> Perform:
+def capacity_job(
+    database: str,
+    config: Config,
+    minutes: float,
+    *,
+    driver: DriverBase | None = None,
+    workload: Workload | None = None,
+    on_workers: bool = False,
+) -> Job:
+    """Like ``search_job``, with what the database knows about the table."""
+    if workload is None:
+        config = described(database, config, on_workers=on_workers)
+    return search_job(database, config, minutes, driver=driver, workload=workload)
+
+
+def search_job(
+    database: str, config: Config, minutes: float, *, driver: DriverBase | None = None, workload: Workload | None = None
+) -> Job:
+    """Like ``Job.of``, for a search. Raises ``UsageError``."""
+    if not 0 < minutes < math.inf:
+        raise UsageError(f"minutes: {minutes} is no time for a search; write for example 3")
+    config = config.with_value("maxexecutiontime", str(60 * minutes), "--minutes")
+    if not config.was_set("arrivals"):
+        config = config.with_value("arrivals", "poisson", "capacity")  # users do not arrive at equal distances
+    job = Job.of("run", database, config, driver=driver, workload=workload, paced=True)
+    check_objectives(job.objectives)
+    return job
+
+
+def capacity_search(minutes: float = 3.0, how: Perform | None = None, max_rate: float | None = None) -> Perform:
     """Return a function that does a job like ``perform_async``, but searches for about this many minutes. ``how`` is
-    the argument of ``perform``.
+    the argument of ``perform``. No step has a higher target than ``max_rate``.
 
     The document has the result in ``capacity``, and as its phase the step at the rate that was found.
     """
+    if max_rate is not None and not 1 <= max_rate <= MAX_RATE:
+        raise UsageError(f"--max-rate: a rate is from 1 to {MAX_RATE:,.0f} operations a second")
 
     async def search(
         job: Job, *, observer: Observer | None = None, say: Say = lambda _: None, stop: StopSignal | None = None
     ) -> Document:
-        measurement = RateSearch(check_objectives(job.objectives), minutes * 60, say)
+        measurement = RateSearch(check_objectives(job.objectives), minutes * 60, say, max_rate)
         job = replace(job, objectives=(), measure=measurement)
         document = await (how or perform_async)(job, observer=observer, say=say, stop=stop)
         document = replace(document, command="capacity", problems=(*document.problems, *measurement.problems))
@@ -124,6 +159,32 @@ class _Counted:
     def percentiles(self, kind: str, ranks: Iterable[float]) -> dict[float, int]:
         """Latencies of one kind of operation; 0 if none succeeded."""
         return percentiles(self.latencies.get(kind, LatencyCounts()), sorted({*ranks}))
+
+    def latency(self, objective: Objective) -> int:
+        """The percentile that an objective is about."""
+        rank = float(objective.figure[1:])
+        return self.percentiles(objective.kind, [rank])[rank]
+
+    def missed(self, objectives: Sequence[Objective]) -> dict[Objective, Late]:
+        """The objectives with too many late operations."""
+        pairs = zip(objectives, self.late, strict=True)
+        return {objective: late for objective, late in pairs if late.late > (objective.allowed or 0) * late.total}
+
+    def reason(self, objectives: Sequence[Objective], shown: Objective) -> str:
+        """Why the objectives were missed; empty if they were met, or if the shown latency is visibly too high."""
+        reasons = []
+        for objective, (late, total) in self.missed(objectives).items():
+            count = f"{late:,} of {total:,} {'operations' if objective.kind == TOTAL else objective.kind}"
+            if objective.figure == "errors":
+                reasons.append(f"{count} failed")
+            elif duration(max(self.latency(objective), objective.limit)) == duration(objective.limit):
+                failed = total - self.latencies.get(objective.kind, LatencyCounts()).total
+                reasons.append(f"{count} {'failed or ' * bool(failed)}took over {duration(objective.limit)}")
+            elif objective == shown:
+                return ""
+            else:
+                reasons.append(f"{objective.name} was {duration(self.latency(objective))}")
+        return reasons[0] if reasons else ""
 
 
 def _late(objectives: Sequence[Objective], series: Mapping[str, Series]) -> list[Late]:
@@ -202,9 +263,9 @@ class _Steps:
         """The shortest mean service time of a phase, which is that at low load."""
         self._begun = 0
 
-    async def probe(self) -> Summary:
-        """Run as fast as possible for a moment."""
-        plan = replace(self._plan, target=None, seconds=_PROBE_SECONDS, clients=self.clients, arrival_seed=None)
+    async def probe(self, max_rate: float | None) -> Summary:
+        """Run as fast as possible, or as allowed, for a moment."""
+        plan = replace(self._plan, target=max_rate, seconds=_PROBE_SECONDS, clients=self.clients, arrival_seed=None)
         return await self._phase(plan, self._workload, self.stop, Sinks())
 
     async def run(self, step: Step, counter: _StepCounter) -> Summary:
@@ -259,12 +320,15 @@ class RateSearch:
     """Takes the place of ``run_phase`` for the measured phase of a job. It runs the steps of the search, and returns
     the summary of the one that is nearest to the result."""
 
-    def __init__(self, objectives: Sequence[Objective], seconds: float, say: Say) -> None:
+    def __init__(
+        self, objectives: Sequence[Objective], seconds: float, say: Say, max_rate: float | None = None
+    ) -> None:
         self.capacity: Capacity | None = None
         self.problems: tuple[Problem, ...] = ()
         self._objectives = objectives
         self._seconds = seconds
         self._say = say
+        self._max_rate = max_rate
         self._done: list[tuple[_Counted, Summary]] = []
 
     async def __call__(
@@ -281,7 +345,7 @@ class RateSearch:
     ) -> Summary:
         """``run`` runs one phase. If it uses other machines, there is no driver here."""
         steps = _Steps(workload, plan, driver, clock, stop, observer, run)
-        summary = await steps.probe()
+        summary = await steps.probe(self._max_rate)
         if _is_worthless(summary):
             return summary
         if not summary.accounting.ok:
@@ -291,7 +355,8 @@ class RateSearch:
             if not objective.late(summary.series).total:
                 raise UsageError(objective.judge(summary).text)
         shares = [objective.allowed or 0.0 for objective in self._objectives]
-        search = CapacitySearch(shares, float(f"{summary.throughput / 10:.2g}"), seconds=self._seconds)
+        first_rate = float(f"{summary.throughput / 10:.2g}")
+        search = CapacitySearch(shares, first_rate, seconds=self._seconds, max_rate=self._max_rate or math.inf)
         limit, client_rate = Limit.CLUSTER, 0.0
         while limit is Limit.CLUSTER and (step := search.next_step()) is not None:
             counter = _StepCounter(step, search, self._objectives)
@@ -313,20 +378,30 @@ class RateSearch:
         answer = search.answer()
         self.capacity = self._result(answer, limit, client_rate, steps.clients)
         self.problems = tuple(_problems(self.capacity, answer, self._seconds / 60))
-        return self._nearest_step(answer.rate, plan)
+        limiting = summary if limit is Limit.CLIENT else self._lowest_missed(answer.rate)
+        nearest = self._nearest_step(answer.rate, plan)
+        return nearest if limiting is None else replace(nearest, diagnosis=limiting.diagnosis)
+
+    def _lowest_missed(self, rate: float) -> Summary | None:
+        """The step above the result that shows what limits it."""
+        missed = [done for done in self._done if done[0].rate >= rate and not self._is_met(done[0])]
+        return min(missed, key=lambda done: done[0].rate)[1] if missed else None
 
     def _is_met(self, step: _Counted) -> bool:
-        pairs = zip(self._objectives, step.late, strict=True)
-        return all(late.late <= (objective.allowed or 0) * late.total for objective, late in pairs)
+        return not step.missed(self._objectives)
 
     def _line(self, step: _Counted) -> str:
         """What a step showed, for people who wait for the result."""
-        p99 = duration(step.percentiles(_shown(self._objectives).kind, [99.0])[99.0])
-        return f"{step.rate:>11,.0f} ops/s   p99 {p99:>6}   {'met' if self._is_met(step) else 'missed'}"
+        shown = _shown(self._objectives)
+        reason = step.reason(self._objectives, shown)
+        result = "met" if self._is_met(step) else "missed" + f": {reason}" * bool(reason)
+        return f"{step.rate:>11,.0f} ops/s   {shown.figure} {duration(step.latency(shown)):>6}   {result}"
 
     def _result(self, answer: Answer, limit: Limit, client_rate: float, clients: int) -> Capacity:
         if answer.ending is Ending.TOO_LOW:
             limit = Limit.TOO_STRICT
+        elif answer.ending is Ending.AT_MOST:
+            limit = Limit.MAX_RATE
         objective = self._objectives[answer.objective]
         return Capacity(
             rate=answer.rate,
@@ -337,7 +412,7 @@ class RateSearch:
             objective=str(objective),
             kind=_shown(self._objectives, answer.objective).kind,
             points=self._points(answer.objective),
-            held=answer.ending is Ending.HELD,
+            held=answer.ending in (Ending.HELD, Ending.AT_MOST),
             stalls=answer.stalls,
             clients=clients,
             client_rate=client_rate,
@@ -351,7 +426,7 @@ class RateSearch:
             if not is_same or self._is_met(step) != self._is_met(joined[-1]):
                 joined.append(_Counted(step.rate, [Late(0, 0)] * len(self._objectives)))
             joined[-1].add(step.late, step.seconds, step.latencies)
-        kind = _shown(self._objectives, objective).kind
+        shown = _shown(self._objectives, objective)
         ranks = [50.0, 99.0, *(float(each.figure[1:]) for each in self._objectives if each.figure != "errors")]
         return tuple(
             CapacityPoint(
@@ -359,7 +434,8 @@ class RateSearch:
                 each.seconds,
                 self._is_met(each),
                 each.late[objective].late / max(1, each.late[objective].total),
-                each.percentiles(kind, ranks),
+                each.percentiles(shown.kind, ranks),
+                each.reason(self._objectives, shown),
             )
             for each in joined
         )
@@ -418,7 +494,7 @@ def _problems(capacity: Capacity, answer: Answer, minutes: float) -> Iterator[Pr
         )
     elif capacity.limit is Limit.CLIENT:
         yield _client_limit(capacity.client_rate)
-    else:
+    elif capacity.limit is Limit.CLUSTER:
         if answer.ending is Ending.NOT_HELD:
             text = "the last rate that was held missed the objectives"
             yield Problem("Not held", f"{text}; {longer} gives more time")

@@ -26,18 +26,22 @@ class Limit(Enum):
     """The objectives are missed at the lowest rate too."""
     INTERRUPT = "interrupt"
     """The user interrupted the search."""
+    MAX_RATE = "max rate"
+    """The objectives are met at the highest rate that the user allows."""
 
 
 @dataclass(frozen=True, slots=True)
 class CapacityPoint:
     """What was measured at one rate, in operations per second. ``percentiles_ns`` has response times by rank, and
-    ``late`` is the share of operations that missed the limiting objective."""
+    ``late`` is the share of operations that missed the limiting objective. ``reason`` says why the objectives
+    were missed, if the shown latency does not."""
 
     rate: float
     seconds: int
     met: bool
     late: float
     percentiles_ns: Mapping[float, int]
+    reason: str = ""
 
 
 @dataclass(frozen=True, slots=True)

@@ -7,24 +7,35 @@ operations that miss it. Latencies are response times in runs with a target, as 
 from __future__ import annotations
 
 import re
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, NamedTuple, Protocol
 
 from ycsbpy.config.values import printable, shown
-from ycsbpy.errors import ObjectiveMissed, did_you_mean
+from ycsbpy.errors import ObjectiveMissed, UsageError, did_you_mean
 from ycsbpy.measure.problems import Problem
-from ycsbpy.ops import TOTAL, OpKind
+from ycsbpy.ops import KIND_NAMES, TOTAL
 from ycsbpy.wording import duration
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Iterable, Iterator, Mapping, Sequence
 
     from ycsbpy.config import Config
 
-__all__ = ["Counted", "Figures", "Late", "Objective", "PartFigures", "Timed", "Verdict", "objectives_of"]
+__all__ = [
+    "Counted",
+    "Figures",
+    "Late",
+    "Objective",
+    "PartFigures",
+    "Timed",
+    "Verdict",
+    "answered",
+    "for_operations",
+    "objectives_of",
+]
 
 _PATTERN = re.compile(
-    r"(?:(?P<kind>[A-Za-z][A-Za-z_-]*)\.)?(?P<figure>[pP](?P<rank>[0-9]+(?:\.[0-9]+)?)|[A-Za-z]+)"
+    r"(?:(?P<kind>[^\W\d][\w-]*)\.)?(?P<figure>[pP](?P<rank>[0-9]+(?:\.[0-9]+)?)|[A-Za-z]+)"
     r"\s*(?P<sign><=|>=|<|>|≤|≥)\s*(?P<value>[0-9]+(?:\.[0-9]+)?|\.[0-9]+)\s*(?P<unit>[^\s0-9.]*)"
 )
 _NS = {"ns": 1, "us": 10**3, "µs": 10**3, "μs": 10**3, "ms": 10**6, "s": 10**9}
@@ -185,11 +196,12 @@ class Objective:
         if self.of_target:
             return None if figures.target_share is None else 100 * figures.target_share
         if self.figure == "rate":
-            return figures.throughput
+            found = figures.series[TOTAL].service.total if TOTAL in figures.series else 0
+            return figures.throughput * (answered(figures.series) / found if found else 1)
         if self.figure == "errors":
             failed, done = self._failed(figures.series)
             return 100 * failed / done if done else None
-        part = figures.series.get(self.kind)
+        part = figures.series.get(_spelt(self.kind, figures.series))
         return None if part is None else self._latency(_latencies(part))
 
     def _latency(self, latencies: Counted) -> float | None:
@@ -202,8 +214,9 @@ class Objective:
 
     def _parts(self, series: Mapping[str, Timed]) -> Iterator[tuple[str, Timed]]:
         """The series of the kind, with all outcomes."""
+        kind = _spelt(self.kind, (name.partition("-")[0] for name in series))
         for name, part in series.items():
-            if name != TOTAL and self.kind in (TOTAL, name.partition("-")[0]):
+            if name != TOTAL and kind in (TOTAL, name.partition("-")[0]):
                 yield name, part
 
     def _failed(self, series: Mapping[str, Timed]) -> tuple[int, int]:
@@ -275,19 +288,39 @@ def objectives_of(config: Config) -> tuple[Objective, ...]:
     return tuple(dict.fromkeys(objectives))
 
 
+def for_operations(objectives: Sequence[Objective], names: Sequence[str] | None) -> tuple[Objective, ...]:
+    """Return the objectives with the spelling of these operations. Raises ``UsageError`` if one is about another
+    operation, which cannot occur. ``None`` means that any can."""
+    if names is None:
+        return tuple(objectives)
+    spelt = tuple(replace(objective, kind=_spelt(objective.kind, (TOTAL, *names))) for objective in objectives)
+    for objective in spelt:
+        if objective.kind not in (TOTAL, *names):
+            hint = did_you_mean(objective.kind, names) or f"; it has {', '.join(names) or 'none'}"
+            raise UsageError(f'{objective}: this workload has no operation "{printable(objective.kind, 40)}"{hint}')
+    return spelt
+
+
+def answered(series: Mapping[str, Timed]) -> int:
+    """The number of operations that count for a rate: "not found" is an answer too."""
+    return sum(part.service.total for name, part in series.items() if name == TOTAL or name.endswith("-NOT_FOUND"))
+
+
+def _spelt(kind: str, names: Iterable[str]) -> str:
+    """The one of these names that is meant, in any letter case."""
+    alike = [name for name in names if name.upper() == kind.upper()]
+    return kind if kind in alike or not alike else alike[0]
+
+
 def _latencies(part: Timed) -> Counted:
     """The response times if there are any, and otherwise the service times."""
     return part.service if part.response is None else part.response
 
 
 def _kind(text: str | None) -> str:
-    """The name of a kind of operation, or ``TOTAL``."""
-    name = (text or TOTAL).upper().replace("-", "_")
-    kinds = (TOTAL, *(kind.name for kind in OpKind))
-    if name not in kinds:
-        hint = did_you_mean(name, kinds) or "; write for example READ.p99<5ms, or p99<5ms for all operations"
-        raise ValueError(f'"{printable(text or "", 40)}" is not a kind of operation{hint}')
-    return name
+    """The name of a built-in operation or ``TOTAL`` in capitals, or a user's own name as it is."""
+    name = (text or TOTAL).replace("-", "_")
+    return name.upper() if name.upper() in (TOTAL, *KIND_NAMES) else name
 
 
 def _percentile(rank: str) -> str:

@@ -39,7 +39,8 @@ def answer(capacity: Capacity) -> list[str]:
     rate = f"{rounded_rate(capacity.rate)} operations a second"
     clients = counted(capacity.clients, "client")
     if capacity.high is None:
-        return [f"At least {rate} meet {objectives}.", f"The search ended before it reached the limit; {clients}."]
+        ended = "at --max-rate" if capacity.limit is Limit.MAX_RATE else "before it reached the limit"
+        return [f"At least {rate} meet {objectives}.", f"The search ended {ended}; {clients}."]
     is_estimate = capacity.low < capacity.rate
     is_sure = capacity.held or not is_estimate
     sentence = f"{rate} meet {objectives}." if is_sure else f"About {rate} may meet {objectives}."
@@ -65,6 +66,8 @@ def _curve(capacity: Capacity) -> list[str]:
         missed = "" if point.met else "  missed"
         bar = scale.bar(point.percentiles_ns[rank])
         lines.append(f"{rounded_rate(point.rate):>11}  {p50}  {high}  {_share(point.late):>6}  {bar}{missed}".rstrip())
+        if point.reason:
+            lines.append(f"{'':15}{point.reason}")
     return lines
 
 

@@ -55,19 +55,22 @@ class Level:
 class Panel:
     """Lines with a common axis of values.
 
-    ``unit`` is ``count``, ``us`` for latencies in microseconds, or ``change`` for differences in percent. With
-    ``stepped``, a value holds until the next one, as for counts. ``log`` makes the axis logarithmic. With ``dots``,
-    each point is drawn. ``filled`` fills the area below the first line.
+    ``unit`` is ``count``, ``us`` for latencies in microseconds, ``change`` for differences in percent, or ``factor``.
+    With ``stepped``, a value holds until the next one, as for counts. ``log`` makes the axis logarithmic. With
+    ``dots``, each point is drawn, and with ``apart`` no line between them. ``filled`` fills the area below the first
+    line. With ``unordered``, the points of a line are joined in any order of their positions.
     """
 
     title: str
     lines: Sequence[Line]
-    unit: Literal["count", "us", "change"] = "count"
+    unit: Literal["count", "us", "change", "factor"] = "count"
     stepped: bool = False
     log: bool = False
     dots: bool = False
     filled: bool = False
     levels: Sequence[Level] = ()
+    apart: bool = False
+    unordered: bool = False
 
     @property
     def says_something(self) -> bool:
@@ -113,15 +116,17 @@ def figure(
     *,
     begin: float,
     end: float,
-    axis: Literal["time", "percentile", "rate"] = "time",
+    axis: Literal["time", "percentile", "rate", "names", "date"] = "time",
     bands: Sequence[Band] = (),
     wall_s: float | None = None,
+    names: Sequence[str] = (),
 ) -> str:
     """An HTML figure. ``name`` identifies it on its page. The horizontal axis reaches from ``begin`` to ``end``.
 
-    ``wall_s`` is the time of position 0 in seconds since 1970; then the chart also shows the time of day.
+    ``wall_s`` is the time of position 0 in seconds since 1970; then the chart also shows the time of day. On the
+    axis ``date``, positions are such seconds. On the axis ``names``, positions 0, 1, … have these ``names``.
     """
-    digits = 5 if axis == "percentile" else 1
+    digits = {"percentile": 5, "names": 2}.get(axis, 1)
     axes = _Axes(digits)
     data = {
         "title": title,
@@ -137,6 +142,8 @@ def figure(
         "wall": wall_s,
         "axes": [list(positions) for positions in axes.lists],
     }
+    if names:
+        data["names"] = list(names)
     text = json.dumps(data, separators=(",", ":"), ensure_ascii=False).replace("<", "\\u003c")
     return (
         f'<figure class="chart" id="{escape(name)}" aria-label="{escape(title)}">'
@@ -146,7 +153,7 @@ def figure(
 
 def _panel(panel: Panel, axes: _Axes) -> dict[str, Any]:
     data: dict[str, Any] = {"title": panel.title, "unit": panel.unit}
-    data |= {name: True for name in ("stepped", "log", "dots", "filled") if getattr(panel, name)}
+    data |= {name: True for name in ("stepped", "log", "dots", "filled", "apart", "unordered") if getattr(panel, name)}
     if panel.levels:
         data["levels"] = [[_value(level.value), level.text] for level in panel.levels]
     data["lines"] = [_line(line, panel, axes) for line in panel.lines if line.points]

@@ -1,43 +1,83 @@
-"""Shows a comparison of runs as text for terminals, or as Markdown for pull requests."""
+"""Shows a comparison of runs as text for terminals, as Markdown for pull requests, or as JSON."""
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+import math
+import re
+from dataclasses import asdict
+from typing import TYPE_CHECKING, Any
 
+from ycsbpy.config.values import printable
+from ycsbpy.report.comparison_rows import change_text, interval_text
+from ycsbpy.report.text_table import table_lines, wrapped
 from ycsbpy.statistics.comparison import Speed
-from ycsbpy.wording import duration
+from ycsbpy.wording import duration, per_second
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from ycsbpy.report.compare_documents import Comparison, ComparisonRow
+    from ycsbpy.report.compare_documents import Comparison
+    from ycsbpy.report.comparison_rows import ComparisonRow
 
-__all__ = ["cells", "comparison_lines", "comparison_markdown", "headline"]
+__all__ = ["cells", "comparison_json", "comparison_lines", "comparison_markdown", "gate", "head", "headline"]
 
-_HEAD = ("", "old", "new", "change", "")
+_MARKUP = re.compile(r"[\\`*_\[\]|~$#!]|^[-+=]|(?<=\d)[.)](?= )")
+_ENTITIES = str.maketrans({"&": "&amp;", "<": "&lt;", ">": "&gt;"})
+_LINKS = re.compile(r"@|#(?=\d)|:(?=//)|www(?=\.)", re.IGNORECASE)
+"""GitHub makes mentions and links of these even if they are escaped. An invisible character after them prevents it."""
 
 
 def comparison_lines(comparison: Comparison) -> list[str]:
-    """Return the result in lines of at most 80 characters, if the notes are short enough."""
-    lines = [_HEAD, *map(cells, comparison.rows)]
-    widths = [max(len(line[column]) for line in lines) for column in range(len(_HEAD))]
-    table = [
-        f"  {name:<{widths[0]}}  {old:>{widths[1]}}  {new:>{widths[2]}}  {change:<{widths[3]}}  {word}".rstrip()
-        for name, old, new, change, word in lines
-    ]
-    warnings = [f"! {warning}" for warning in comparison.warnings]
-    notes = [f"note: {note}" for note in comparison.notes]
-    sentences = [text for text, _ in headline(comparison)]
-    return [*sentences, *warnings, "", *table, *([""] if notes else []), *notes]
+    """Return the result in lines of at most 80 characters."""
+    above = [*(text for text, _ in headline(comparison)), *(f"! {warning}" for warning in comparison.warnings)]
+    below = [*(text for text, _ in gate(comparison)), *(f"note: {note}" for note in comparison.notes)]
+    rows = [[printable(name, 14) for name in head(comparison)], *map(cells, comparison.rows)]
+    lines = [line for text in above for line in wrapped(text)]
+    lines += ["", *table_lines(rows, numbers=(1, 2, 3))] if comparison.rows else []
+    return [*lines, *[""] * bool(below), *(line for text in below for line in wrapped(text))]
 
 
 def comparison_markdown(comparison: Comparison) -> str:
-    """Return the result as Markdown, with a table."""
-    rows = ["| | old | new | change | |", "| --- | ---: | ---: | --- | --- |"]
-    rows += [f"| {' | '.join(cells(row))} |" for row in comparison.rows]
-    warnings, notes = ([f"- {text}" for text in texts] for texts in (comparison.warnings, comparison.notes))
-    sentences = "; ".join(text for text, _ in headline(comparison))
-    return "\n".join([f"**{sentences}**", "", *warnings, "", *rows, "", *notes])
+    """Return the result as Markdown, with a table. Names, labels and error texts stay text."""
+    rows = [f"| {' | '.join(map(_escaped, head(comparison)))} |", "| --- | ---: | ---: | ---: | --- | --- |"]
+    rows += [f"| {' | '.join((_escaped(name), *figures))} |" for name, *figures in map(cells, comparison.rows)]
+    below = [*(text for text, _ in gate(comparison)), *comparison.notes]
+    warnings, notes = ([f"- {_escaped(text)}" for text in texts] for texts in (comparison.warnings, below))
+    sentences = _escaped("; ".join(text for text, _ in headline(comparison)))
+    return "\n\n".join("\n".join(part) for part in ([f"**{sentences}**"], warnings, rows, notes) if part)
+
+
+def comparison_json(comparison: Comparison) -> dict[str, Any]:
+    """Return the result as dictionaries and lists. An end of an interval is ``None`` if it is open."""
+    return {
+        "format": "ycsbpy comparison",
+        "version": 1,
+        "verdict": next(headline(comparison))[1].value,
+        "exit_code": comparison.exit_code,
+        "headlines": [text for text, _ in headline(comparison)],
+        "old": {"label": comparison.labels[0], "reports": list(comparison.old)},
+        "new": {"label": comparison.labels[1], "reports": list(comparison.new)},
+        "figures": [
+            {
+                "name": row.name,
+                "unit": "1/s" if row.rank is None else "ns",
+                "old": row.change.old,
+                "new": row.change.new,
+                "change": row.change.change,
+                "low": row.change.low if row.change.low > -1 else None,
+                "high": row.change.high if math.isfinite(row.change.high) else None,
+                "verdict": row.change.speed.value,
+            }
+            for row in comparison.rows
+        ],
+        "checks": [
+            {"condition": str(check.condition), "figure": check.row.name, "result": check.result}
+            for check in comparison.checks
+        ],
+        "problems": [asdict(problem) for problem in comparison.problems],
+        "warnings": list(comparison.warnings),
+        "notes": list(comparison.notes),
+    }
 
 
 def headline(comparison: Comparison) -> Iterator[tuple[str, Speed]]:
@@ -45,33 +85,43 @@ def headline(comparison: Comparison) -> Iterator[tuple[str, Speed]]:
     worse = [*comparison.failed, *comparison.behind]
     yield from ((str(problem), Speed.SLOWER) for problem in worse)
     new = comparison.new
-    names = ", ".join(new) if len(new) < 3 else f"{len(new)} new runs"
-    speeds = {row.change.speed for row in comparison.rows}
-    if speeds == {Speed.UNKNOWN}:
-        yield f"{names}: the runs are too short or too unsteady to compare", Speed.UNKNOWN
-    elif speeds <= {Speed.SAME, Speed.UNKNOWN} and not worse:
-        yield f"{names}: no difference that these runs can show", Speed.SAME
+    names = comparison.labels[1] or (", ".join(new) if len(new) < 3 else f"{len(new)} new runs")
+    rows = {speed: [row for row in comparison.rows if row.change.speed is speed] for speed in Speed}
     for speed in (Speed.SLOWER, Speed.FASTER):
-        rows = [row for row in comparison.rows if row.change.speed is speed]
-        if rows:
-            figures = ", ".join(f"{row.name} {row.change.change:+.0%}" for row in rows)
+        if figures := ", ".join(f"{row.name} {change_text(row.change.change)}" for row in rows[speed]):
             yield f"{names}: {speed.value} ({figures})", speed
+    if worse or rows[Speed.SLOWER] or rows[Speed.FASTER]:
+        return
+    if rows[Speed.UNKNOWN]:
+        yield f"{names}: inconclusive (no change is proven, but there may be one)", Speed.UNKNOWN
+    else:
+        yield f"{names}: no difference", Speed.SAME
+
+
+def gate(comparison: Comparison) -> Iterator[tuple[str, str]]:
+    """A sentence for each condition, with its worst result."""
+    for condition in comparison.conditions:
+        results = {check.result for check in comparison.checks if check.condition == condition}
+        if comparison.failed or comparison.behind:
+            results.add("failed")
+        result = next(each for each in ("failed", "inconclusive", "passed") if each in results)
+        yield f"gate '{condition}': {result}", result
+
+
+def head(comparison: Comparison) -> Sequence[str]:
+    """The titles of the ``cells``."""
+    return "", comparison.labels[0] or "old", comparison.labels[1] or "new", "change", "interval", ""
 
 
 def cells(row: ComparisonRow) -> Sequence[str]:
-    """Name, old, new, the change with its interval, and the verdict. A change that is not proven is not shown, because
+    """Name, old, new, the change, its interval, and the verdict. A change that is not proven is not shown, because
     readers would quote it."""
     change = row.change
-    old, new = (f"{value:,.0f}/s" if row.rank is None else duration(value) for value in (change.old, change.new))
-    interval, word = "", change.speed.value
-    if change.speed is Speed.UNKNOWN:
-        word = "these runs cannot show it"
-    elif change.speed is Speed.SAME:
-        word = f"no difference; {_percent(change.visible)} would have shown"
-    else:
-        interval = f"{change.change:+.0%} [{100 * change.low:+.0f}, {100 * change.high:+.0f}]"
-    return row.name, old, new, interval, word
+    old, new = (f"{per_second(value)}/s" if row.rank is None else duration(value) for value in (change.old, change.new))
+    is_proven = change.speed in (Speed.SLOWER, Speed.FASTER)
+    return row.name, old, new, change_text(change.change) * is_proven, interval_text(change), change.speed.value
 
 
-def _percent(share: float) -> str:
-    return f"{share:.1%}" if share < 0.1 else f"{share:.0%}"
+def _escaped(text: str) -> str:
+    text = _LINKS.sub("\\g<0>\N{WORD JOINER}", printable(text, 2000).strip())
+    return _MARKUP.sub(r"\\\g<0>", text).translate(_ENTITIES)

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import ObjectiveMissed
-from ycsbpy.measure.objectives import PartFigures
+from ycsbpy.measure.objectives import PartFigures, answered
 from ycsbpy.measure.problems import Problem
 from ycsbpy.ops import TOTAL
 from ycsbpy.runner.stop import MISSED_OBJECTIVE
@@ -42,10 +42,11 @@ class LiveObjectives:
         seconds = (end_ns - start_ns) / NS_PER_SECOND
         if seconds <= 0:
             return
-        done = series[TOTAL].count * self._plan.batch if TOTAL in series else 0
+        found = series[TOTAL].count * self._plan.batch if TOTAL in series else 0
+        done = answered(series) * self._plan.batch
         target = self._target_at((start_ns + end_ns) // 2)
         is_due = target is None or target * seconds >= self._plan.batch
-        figures = PartFigures(series, done / seconds, done / seconds / target if target and is_due else None)
+        figures = PartFigures(series, found / seconds, done / seconds / target if target and is_due else None)
         self.verdicts = tuple(objective.judge(figures) for objective in self._plan.objectives)
         # Without operations of a kind, its latency is unknown. If nothing succeeds although operations are due, the
         # cluster stands still, which misses any limit.

@@ -68,6 +68,8 @@ class Ending(Enum):
     """The time was over, and the rate missed an objective when it was held."""
     TOO_LOW = "too low"
     """The lowest rate missed an objective already."""
+    AT_MOST = "at most"
+    """The highest allowed rate met the objectives for half a minute."""
     STOPPED = "stopped"
     """The caller ended the search, or the time was over before any rate was too high."""
 
@@ -94,18 +96,25 @@ class CapacitySearch:
     """The search. ``shares`` has the allowed share of late operations for each objective.
 
     It ends when the interval is within ``tolerance`` on each side, or about ``seconds`` have passed. With more seconds,
-    the steps are longer too, for clusters that are slow or stall.
+    the steps are longer too, for clusters that are slow or stall. No step is above ``max_rate``.
     """
 
     def __init__(
-        self, shares: Sequence[float], first_rate: float, *, tolerance: float = 0.03, seconds: float = _USUAL_S
+        self,
+        shares: Sequence[float],
+        first_rate: float,
+        *,
+        tolerance: float = 0.03,
+        seconds: float = _USUAL_S,
+        max_rate: float = math.inf,
     ) -> None:
         self._crossings = [Crossing(share) for share in shares]
         self._tolerance = tolerance
         self._scale = seconds / _USUAL_S
+        self._max_rate = max_rate
         self._spent = 0
         self._answer: Answer | None = None
-        self._steps = self._double_and_narrow(first_rate)
+        self._steps = self._double_and_narrow(min(first_rate, max_rate))
         self._step: Step | None = None
         self._counts: list[StepCounts] = []
 
@@ -154,11 +163,20 @@ class CapacitySearch:
             if self._lowest_missed() <= rate:
                 self._answer = Answer(0, 0, 0, Ending.TOO_LOW, self._worst())
                 return
-        while rate * 2 < self._lowest_missed():
+        while min(rate * 2, self._max_rate) < self._lowest_missed():
+            if rate >= self._max_rate:
+                yield Step(rate, 1, self._long(_HOLD_S), self._long(_HOLD_S))
+                if self._excess() <= 1:
+                    self._answer = Answer(rate, rate, math.inf, Ending.AT_MOST)
+                    return
             if self._spent > self._long(_LONGEST_DOUBLING_S):
                 return
-            rate *= 2
-            yield from self._try(rate)
+            if rate < self._max_rate:
+                rate = min(rate * 2, self._max_rate)
+                yield from self._try(rate)
+        yield from self._narrow(rate)
+
+    def _narrow(self, rate: float) -> Iterator[Step]:
         while True:
             objective, at = self._estimate()
             is_narrow = at.high / at.low < 1 + 2 * self._tolerance and self._seconds_near(at.middle) >= self._long(
@@ -167,10 +185,10 @@ class CapacitySearch:
             in_time = self._spent <= self._long(_BUDGET_S)
             if in_time and not is_narrow:
                 is_far = abs(math.log(at.middle / rate)) > 0.05 or self._excess() > 3
-                rate = at.middle
+                rate = min(at.middle, self._max_rate)
                 yield Step(rate, 2 if is_far else 1, self._long(_NARROW_S))
                 continue
-            rate = at.cautious
+            rate = min(at.cautious, self._max_rate)
             yield Step(rate, 2, self._long(_HOLD_S), self._long(_HOLD_S))
             held = self._excess() <= 1
             if held or not in_time:
@@ -214,7 +232,7 @@ class CapacitySearch:
             return Answer(met, met, missed, Ending.STOPPED, self._worst())
         if missed < math.inf:
             objective, at = self._estimate()
-            return Answer(at.cautious, at.low, at.high, Ending.STOPPED, objective)
+            return Answer(min(at.cautious, self._max_rate), at.low, at.high, Ending.STOPPED, objective)
         return Answer(met, met, math.inf if met else 0, Ending.STOPPED)
 
     # ---- the current step

@@ -1,11 +1,12 @@
-"""Compares runs: is the new one faster or slower than the old one, or do these runs show no difference?
+"""Compares builds by their runs: is the new one faster or slower than the old one, equal to it, or is that open?
 
-The rate and the latencies of a cluster wander, and each second resembles the one before. Ten thousand operations of one
-second therefore tell less than their number suggests. ``estimates`` derives from the windows of a run how much its
-figures vary, and ``compare`` says whether two runs differ by more than that.
+A figure of a run differs from that of its build for two reasons, both measured in natural logarithms:
 
-One run on each side only answers whether these two *runs* differ. Runs of the same build differ too, by a few percent
-on most clusters. To compare *builds*, give several runs of each: then the differences between them are the measure.
+- The run is a sample. ``estimates`` finds this *error* from blocks of seconds, because slow operations come in bursts.
+- Each run meets other conditions. This *spread* shows only between runs, and two or three runs say little about it. So
+  ``compare`` begins with an assumption about it (``_prior``), and the runs correct that.
+
+``docs/compare.md`` states the assumptions for users.
 """
 
 from __future__ import annotations
@@ -13,8 +14,8 @@ from __future__ import annotations
 import math
 from dataclasses import dataclass
 from enum import Enum
-from operator import mul
-from statistics import fmean, variance
+from itertools import pairwise
+from statistics import NormalDist, fmean, stdev
 from typing import TYPE_CHECKING, NamedTuple, Protocol
 
 from ycsbpy.statistics.student import critical_value
@@ -22,24 +23,47 @@ from ycsbpy.statistics.student import critical_value
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-__all__ = ["RATE", "Change", "Counts", "Estimate", "Figure", "RunWindows", "Speed", "compare", "estimates", "level_of"]
+__all__ = [
+    "BLOCKS",
+    "LEAST_BLOCKS",
+    "NARROW",
+    "RATE",
+    "UNSTEADY",
+    "Change",
+    "Counts",
+    "Estimate",
+    "Figure",
+    "Range",
+    "RunWindows",
+    "Speed",
+    "compare",
+    "estimates",
+    "level_of",
+    "typical",
+]
 
 RATE = "rate"
 Figure = str | float
 """What is compared: ``RATE``, or a percentile as its rank from 0 to 100."""
 
-_LEAST_SECONDS, _LEAST_INDEPENDENT = 30, 5
-"""A run with fewer seconds, or whose seconds are worth fewer independent ones, proves nothing."""
-_RESOLUTION = 0.01
-"""No interval is narrower than ±1 %: the rate of a run with a target is nearly constant, and windows have coarse
-counters."""
-_PARTS = 10
-_VISIBLE = 1.4
-"""A change of this multiple of the interval's half width is found in most cases."""
+NARROW = 0.1
+"""There is "no difference" only if the change is known to be smaller than this share."""
+BLOCKS, LEAST_BLOCKS = 20, 5
+_LEAST_OPERATIONS = 20
+_BURST = 10
+"""Without blocks, slow operations are taken to come in bursts of this many."""
+_RESOLUTION = 0.003
+"""The least error of a figure."""
+
+_STEADY, _STEADY_TAIL, UNSTEADY = 0.03, 0.1, 0.3
+"""The expected spread between steady runs, the same for percentiles above the median, and the largest one."""
+_DOUBT = 0.7
+"""The true spread is within a factor of two (e to this power) of the expected one in two cases of three."""
+_SPREADS = tuple(0.002 * 1.33**step for step in range(26))
 
 
 class Counts(Protocol):
-    """The latencies of one second."""
+    """The latencies of a part of a run."""
 
     @property
     def total(self) -> int: ...
@@ -50,8 +74,8 @@ class Counts(Protocol):
 
 @dataclass(frozen=True, slots=True)
 class RunWindows:
-    """A run for the comparison: the latencies and the rate of each full second, and the percentiles of the whole run in
-    nanoseconds. Response times include dropped operations; the rate does not."""
+    """A run for the comparison: the latencies and the rate of its seconds or of longer parts, and the percentiles of
+    the whole run in nanoseconds. Response times include dropped operations; the rate does not."""
 
     windows: Sequence[Counts]
     rates: Sequence[float]
@@ -59,17 +83,21 @@ class RunWindows:
 
 
 class Estimate(NamedTuple):
-    """A figure of a run as a natural logarithm, with its interval and its standard error. An interval without an end
-    means that the run is too short or too unsteady for this figure."""
+    """A figure of a run as a natural logarithm, its standard error, and the spread to expect between such runs. The
+    error is infinite if the run has too few operations. With ``at_least``, the figure may be any higher one."""
+
+    value: float
+    error: float
+    spread: float = _STEADY
+    at_least: bool = False
+
+
+class Range(NamedTuple):
+    """A figure with its interval."""
 
     value: float
     low: float
     high: float
-    error: float
-
-    def without_interval(self) -> Estimate:
-        """The same figure, if nothing is known about how much it varies."""
-        return Estimate(self.value, -math.inf, math.inf, math.inf)
 
 
 class Speed(Enum):
@@ -78,133 +106,207 @@ class Speed(Enum):
     FASTER = "faster"
     SLOWER = "slower"
     SAME = "no difference"
-    UNKNOWN = "unknown"
-    """The runs are too short or too unsteady to tell."""
+    UNKNOWN = "inconclusive"
+    """The runs prove no change, and cannot exclude one that matters."""
 
 
 @dataclass(frozen=True, slots=True)
 class Change:
     """The change of a figure from the old runs to the new ones. ``change`` is 0.05 if the figure rose by 5 %. It is
-    between ``low`` and ``high``, unless ``speed`` is ``UNKNOWN``. These runs would have shown a change as large as
-    ``visible`` in most cases."""
+    between ``low`` and ``high``. ``noise`` is the standard deviation of the figure's logarithm in a single run."""
 
     old: float
     new: float
     low: float
     high: float
-    visible: float
+    noise: float
     speed: Speed
 
     @property
     def change(self) -> float:
         return self.new / self.old - 1
 
+    def runs_to_show(self, share: float) -> float:
+        """About how many runs of each build tell a change of this share from none, in four cases of five."""
+        return 2 * (3 * self.noise / math.log1p(share)) ** 2 if share > 0 else math.inf
 
-def level_of(kinds: int) -> float:
-    """The probability of error for each figure, so that at most 5 % of the comparisons of equal runs show a difference
-    anywhere. The figures of one kind of operation move together, so they count as two."""
-    return 0.05 / (2 * max(kinds, 1))
+    def shown_by(self, runs: int) -> float:
+        """The reverse of ``runs_to_show``."""
+        return math.expm1(3 * self.noise * math.sqrt(2 / runs))
+
+
+def level_of(kinds: int, gated: int = 0) -> float:
+    """The probability with which each interval may be wrong, half of it at each end. The kinds of operation share 5 %.
+    So do the slower ends of the ``gated`` figures, which can fail a gate."""
+    return 0.05 / max(kinds, gated / 2, 1)
+
+
+# ---- one run
 
 
 def estimates(run: RunWindows, ranks: Sequence[float], level: float) -> dict[Figure, Estimate]:
-    """Estimate the rate and the percentiles of a run, each with an interval that is wrong with the probability
-    ``level``."""
-    if not any(run.rates):  # all operations of this kind ended after the last full second
-        nothing = Estimate(0.0, 0.0, 0.0, 0.0).without_interval()
-        return {RATE: nothing, **dict.fromkeys(ranks, nothing)}
-    totals, mean_rate = [window.total for window in run.windows], fmean(run.rates)
-    series: dict[Figure, list[float]] = {RATE: [rate / mean_rate for rate in run.rates]}
-    for rank in {50.0, *ranks}:
-        series[rank] = _deviations(run.windows, run.percentile_ns(rank), fmean(totals))
-    memory = max(_memory(series[RATE]), _memory(series[50.0]))  # the tail has one too, hidden by its few operations
-    is_enough = len(totals) >= _LEAST_SECONDS and len(totals) / memory >= _LEAST_INDEPENDENT
-
-    def estimate(figure: Figure) -> Estimate:
-        error, freedom = _standard_error(series[figure], memory)
-        t = critical_value(level, freedom)
-        if isinstance(figure, str):
-            middle = math.log(mean_rate)
-            low, high = middle - t * error, middle + t * error
-        else:
-            half = 100 * t * error
-            middle, low = _log_percentile(run, figure), _log_percentile(run, figure - half)
-            is_known = figure + half < 100 - 200 / sum(totals)  # two operations at least took longer
-            high = _log_percentile(run, figure + half) if is_known else math.inf
-        low, high = min(low, middle - _RESOLUTION), max(high, middle + _RESOLUTION)
-        result = Estimate(middle, low, high, (high - low) / (2 * t))
-        return result if is_enough else result.without_interval()
-
-    return {RATE: estimate(RATE), **{rank: estimate(rank) for rank in ranks}}
+    """Estimate the rate and the percentiles of a run, for intervals that are wrong with the probability ``level``."""
+    count = min(BLOCKS, len(run.windows))
+    parts = [slice(*ends) for ends in pairwise(len(run.windows) * block // count for block in range(count + 1))]
+    blocks = _Blocks([run.windows[part] for part in parts], run.percentile_ns)
+    figures: dict[Figure, Estimate] = {RATE: _rate([fmean(run.rates[part]) for part in parts])}
+    figures.update({rank: blocks.estimate(rank, level) for rank in ranks})
+    if blocks.total < _LEAST_OPERATIONS:
+        return {figure: estimate._replace(error=math.inf) for figure, estimate in figures.items()}
+    return figures
 
 
-def compare(old: Sequence[Estimate], new: Sequence[Estimate], level: float, *, more_is_faster: bool = False) -> Change:
+def _rate(rates: Sequence[float]) -> Estimate:
+    mean = fmean(rates)
+    if not mean:
+        return Estimate(0.0, math.inf)
+    if len(rates) < LEAST_BLOCKS:
+        return Estimate(math.log(mean), _STEADY, UNSTEADY / 2)
+    wander = stdev(rates) / mean
+    return Estimate(math.log(mean), wander / math.sqrt(len(rates)), math.hypot(_STEADY, wander))
+
+
+class _Blocks:
+    """The latencies of a run in consecutive blocks, which are taken to be independent."""
+
+    def __init__(self, blocks: Sequence[Sequence[Counts]], percentile_ns: Callable[[float], int]) -> None:
+        self._blocks = [block for block in blocks if any(window.total for window in block)]
+        self._totals = [sum(window.total for window in block) for block in self._blocks]
+        self._percentile_ns = percentile_ns
+        self._are_enough = len(self._blocks) >= LEAST_BLOCKS
+        self.total = sum(self._totals)
+
+    def estimate(self, rank: float, level: float) -> Estimate:
+        """The share of operations above a percentile is uncertain, so the percentile could be that of a lower rank. The
+        distance to it gives the error. Higher ranks are not used: a few operations decide them, or there are none."""
+        z = _normal_value(level)
+        t = critical_value(level, len(self._blocks) - 1) if self._are_enough else z
+        lowest = rank
+        for _ in range(2):  # the share above the lower rank varies more, most of all if it is one stall
+            lowest = max(0.0, min(lowest, rank - 100 * t * self._error_of_share(lowest)))
+        value = self._log_percentile(rank)
+        spread = math.hypot(_STEADY_TAIL, 1.5 * self._wander()) if rank > 50 else math.hypot(_STEADY, self._wander())
+        return Estimate(value, (value - self._log_percentile(lowest)) / z, spread)
+
+    def _error_of_share(self, rank: float) -> float:
+        """The standard error of the share of operations above a percentile."""
+        share = 1 - rank / 100
+        by_chance = math.sqrt(self.total * share * (1 - share) + 1) / max(self.total, 1)
+        if not self._are_enough:
+            return max(math.sqrt(_BURST) * by_chance, min(share / 4, 0.02))
+        below = self._below(rank)
+        usual = sum(below) / self.total
+        squares = sum((part - usual * total) ** 2 for part, total in zip(below, self._totals, strict=True))
+        return max(by_chance, math.sqrt(squares * len(below) / (len(below) - 1)) / self.total)
+
+    def _wander(self) -> float:
+        """How much the median differs between the blocks. Runs are expected to differ as much as their parts do."""
+        if not self._are_enough:
+            return UNSTEADY / 2
+        shares = (part / total for part, total in zip(self._below(50), self._totals, strict=True))
+        return stdev(self._log_percentile(100 * min(max(share, 0.1), 0.9)) for share in shares)
+
+    def _below(self, rank: float) -> list[int]:
+        value_ns = self._percentile_ns(rank)
+        return [sum(window.at_or_below(value_ns) for window in block) for block in self._blocks]
+
+    def _log_percentile(self, rank: float) -> float:
+        return math.log(max(self._percentile_ns(rank), 1))
+
+
+# ---- several runs
+
+
+def compare(
+    old: Sequence[Estimate],
+    new: Sequence[Estimate],
+    level: float,
+    *,
+    more_is_faster: bool = False,
+    narrow: float = NARROW,
+) -> Change:
     """Compare one figure of the old runs with that of the new ones. ``more_is_faster`` is for rates."""
-    change = fmean(run.value for run in new) - fmean(run.value for run in old)
-    if len(old) == len(new) == 1:
-        below = math.hypot(new[0].value - new[0].low, old[0].high - old[0].value)
-        above = math.hypot(new[0].high - new[0].value, old[0].value - old[0].low)
+    plain = [fmean(run.value for run in side) for side in (old, new)]
+    old, new = _usable(old), _usable(new)
+    if not old or not new:
+        return Change(math.exp(plain[0]), math.exp(plain[1]), -1.0, math.inf, math.inf, Speed.UNKNOWN)
+    cases, weights = _cases((old, new))
+    before, after = (fmean([side.mean for side in each], weights) for each in zip(*cases, strict=True))
+    below = _half_width([theirs.error_above(ours) for ours, theirs in cases], weights, level)
+    above = _half_width([ours.error_above(theirs) for ours, theirs in cases], weights, level)
+    low = -math.inf if any(run.at_least for run in old) else after - before - below
+    high = math.inf if any(run.at_least for run in new) else after - before + above
+    noise = fmean([math.sqrt(fmean(side.variance * side.runs for side in case)) for case in cases], weights)
+    if low <= 0 <= high:
+        # A run with a stall has little weight. It proves nothing, but must not be overlooked either.
+        low, high = min(low, plain[1] - plain[0]), max(high, plain[1] - plain[0])
+        speed = Speed.SAME if max(-math.expm1(low), math.expm1(high)) <= narrow else Speed.UNKNOWN
     else:
-        below = above = _half_width_of_several(old, new, level)
-    low, high = change - below, change + above
-    if math.isinf(high - low):
-        speed = Speed.UNKNOWN
-    elif low <= 0 <= high:
-        speed = Speed.SAME
-    else:
-        speed = Speed.FASTER if (change > 0) == more_is_faster else Speed.SLOWER
-    return Change(
-        old=math.exp(fmean(run.value for run in old)),
-        new=math.exp(fmean(run.value for run in new)),
-        low=math.expm1(low),
-        high=math.expm1(high),
-        visible=math.expm1(_VISIBLE * (high - low) / 2),
-        speed=speed,
-    )
+        speed = Speed.FASTER if (low > 0) == more_is_faster else Speed.SLOWER
+    return Change(math.exp(before), math.exp(after), math.expm1(low), math.expm1(high), noise, speed)
 
 
-def _half_width_of_several(old: Sequence[Estimate], new: Sequence[Estimate], level: float) -> float:
-    """The runs are the sample. Their variance is at least that within them, because a few runs can agree by chance.
-    Runs that are too short or too unsteady for an interval of their own count too."""
-    freedom = len(old) + len(new) - 2
-    between = (
-        sum((run.value - fmean(each.value for each in side)) ** 2 for side in (old, new) for run in side) / freedom
-    )
-    within = fmean([run.error**2 for run in (*old, *new) if math.isfinite(run.error)] or [0.0])
-    return critical_value(level, freedom) * math.sqrt(max(between, within) * (1 / len(old) + 1 / len(new)))
+def typical(runs: Sequence[Estimate], level: float = 0.05) -> Range:
+    """The figure of a build, from one or more of its runs."""
+    if not _usable(runs):
+        return Range(math.exp(fmean(run.value for run in runs)), 0.0, math.inf)
+    cases, weights = _cases((_usable(runs),))
+    value = math.exp(fmean([side.mean for (side,) in cases], weights))
+    factor = math.exp(_half_width([math.sqrt(side.variance) for (side,) in cases], weights, level))
+    return Range(value, value / factor, math.inf if any(run.at_least for run in runs) else value * factor)
 
 
-def _log_percentile(run: RunWindows, rank: float) -> float:
-    return math.log(max(run.percentile_ns(max(rank, 0.0)), 1))
+class _Side(NamedTuple):
+    """The runs of a build, if their spread is known. ``fit`` is the logarithm of their likelihood."""
+
+    mean: float
+    variance: float
+    fit: float
+    runs: int
+
+    @classmethod
+    def of(cls, runs: Sequence[Estimate], spread: float) -> _Side:
+        weighted = [(1 / (spread**2 + max(run.error, _RESOLUTION) ** 2), run.value) for run in runs]
+        total = sum(weight for weight, _ in weighted)
+        mean = sum(weight * value for weight, value in weighted) / total
+        fit = sum(math.log(weight) - weight * (value - mean) ** 2 for weight, value in weighted) - math.log(total)
+        return cls(mean, 1 / total, fit / 2, len(runs))
+
+    def error_above(self, other: _Side) -> float:
+        """The standard error of how far this mean is above the other one, which could be too low by chance. The other's
+        runs say little about that, because errors are measured downwards. Equal builds vary alike, so these runs do."""
+        alike = self.variance * self.runs / other.runs
+        return math.sqrt(self.variance + max(alike, min(other.variance, UNSTEADY**2 / other.runs)))
 
 
-def _deviations(windows: Sequence[Counts], value_ns: int, mean: float) -> list[float]:
-    """How many more operations than usual were at or below this latency in each second, relative to ``mean``."""
-    below = [window.at_or_below(value_ns) for window in windows]
-    share = sum(below) / sum(window.total for window in windows)
-    return [(part - share * window.total) / mean for part, window in zip(below, windows, strict=True)]
+def _usable(runs: Sequence[Estimate]) -> list[Estimate]:
+    return [run for run in runs if math.isfinite(run.error)]
 
 
-def _memory(series: Sequence[float]) -> float:
-    """How many seconds are worth one independent second, from the correlation of neighbours. Short series make it look
-    smaller than it is, which is corrected."""
-    mean, count = fmean(series), len(series)
-    parts = [value - mean for value in series]
-    correlation: float = sum(map(mul, parts[1:], parts)) / max(sum(part * part for part in parts), 1e-300)
-    correlation = min(max(correlation + (1 + 3 * correlation) / count, 0.0), 0.97)
-    return (1 + correlation) / (1 - correlation)
+def _cases(sides: Sequence[Sequence[Estimate]]) -> tuple[list[list[_Side]], list[float]]:
+    """The sides for each possible spread, and how probable that spread is after these runs."""
+    expected = fmean(min(run.spread, UNSTEADY) for side in sides for run in side)
+    cases = [[_Side.of(side, spread) for side in sides] for spread in _SPREADS]
+    fits = [_prior(at, expected) + sum(side.fit for side in case) for at, case in zip(_SPREADS, cases, strict=True)]
+    best = max(fits)
+    return cases, [math.exp(fit - best) for fit in fits]
 
 
-def _standard_error(series: Sequence[float], memory: float) -> tuple[float, int]:
-    """The standard error of a series' mean, and its degrees of freedom.
+def _half_width(errors: Sequence[float], weights: Sequence[float], level: float) -> float:
+    """Half the interval of a mixture of normal distributions with these standard deviations."""
+    low, high = 0.0, _normal_value(level) * max(errors)
+    while high - low > 1e-3 * high:
+        middle = (low + high) / 2
+        outside = fmean([math.erfc(middle / error / math.sqrt(2)) for error in errors], weights)
+        low, high = (middle, high) if outside > level else (low, middle)
+    return high
 
-    Two estimates are made, and the larger one counts: from single seconds, of which ``memory`` are worth one, and from
-    ten equal parts of the run, which also shows slow changes.
-    """
-    count = len(series)
-    if count < _PARTS:
-        return math.inf, 1
-    memory = max(_memory(series), memory)
-    length = count // _PARTS
-    parts = [fmean(series[start : start + length]) for start in range(0, length * _PARTS, length)]
-    squared = max(variance(series) * memory / count, variance(parts) / _PARTS)
-    return math.sqrt(squared), max(1, min(_PARTS - 1, round(count / memory - 1)))
+
+def _prior(spread: float, expected: float) -> float:
+    """The logarithm of a spread's probability before the runs are compared: log-normal around the expected one, and
+    falling steeply above ``UNSTEADY``."""
+    return -((math.log(spread / expected) / _DOUBT) ** 2) / 2 - math.log1p((spread / UNSTEADY) ** 4)
+
+
+def _normal_value(level: float) -> float:
+    return NormalDist().inv_cdf(1 - level / 2)

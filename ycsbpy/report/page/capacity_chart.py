@@ -9,15 +9,35 @@ from ycsbpy.report.capacity_curve import answer, rounded_rate
 from ycsbpy.report.chart import Band, Level, Line, Panel, figure
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
     from ycsbpy.measure.capacity import Capacity
 
-__all__ = ["capacity_section"]
+__all__ = ["capacity_section", "overlaid_curves"]
 
 
 def capacity_section(capacity: Capacity) -> str:
     """How certain the answer is, and the chart."""
-    notes = "\n".join(f"<p>{escape(line)}</p>" for line in answer(capacity)[1:])
+    reasons = [f"{rounded_rate(each.rate)} ops/s missed: {each.reason}." for each in capacity.points if each.reason]
+    notes = "\n".join(f"<p>{escape(line)}</p>" for line in (*answer(capacity)[1:], *reasons))
     return f"<h2>Latency at each rate</h2>\n{notes}\n{_figure(capacity)}\n<h2>The run at this rate</h2>"
+
+
+def overlaid_curves(searches: Sequence[tuple[str, int, Capacity]]) -> str:
+    """The curves of several searches, each with its name and colour. Empty if no operation succeeded."""
+    lines, objectives = [], dict.fromkeys(capacity.shown_objective for _, _, capacity in searches)
+    for name, colour, capacity in searches:
+        rank = float(capacity.shown_objective.figure[1:])
+        if points := [point for point in capacity.points if point.percentiles_ns.get(rank)]:
+            values = [(point.rate, point.percentiles_ns[rank] / 1e3) for point in points]
+            lines.append(Line(name, values, colour, hollow=[not point.met for point in points]))
+    if not lines:
+        return ""
+    title = ", ".join(dict.fromkeys(objective.name for objective in objectives))
+    levels = [Level(objective.limit / 1e3, str(objective)) for objective in objectives]
+    panel = Panel(title, lines, unit="us", log=True, dots=True, levels=levels)
+    end = 1.05 * max(line.points[-1][0] for line in lines)
+    return figure("curves", "Latency at each rate", [panel], begin=0, end=end, axis="rate")
 
 
 def _figure(capacity: Capacity) -> str:

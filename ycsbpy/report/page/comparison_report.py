@@ -2,44 +2,51 @@
 
 from __future__ import annotations
 
-import math
 from html import escape
 from typing import TYPE_CHECKING
 
 from ycsbpy.report.chart import Line, Panel, figure
-from ycsbpy.report.comparison_text import cells, headline
-from ycsbpy.report.document import write_whole
+from ycsbpy.report.comparison_rows import interval_text
+from ycsbpy.report.comparison_text import cells, gate, head, headline
+from ycsbpy.report.page.capacity_chart import overlaid_curves
 from ycsbpy.report.page.parts import table, verdict_list
+from ycsbpy.report.page.spectrum_chart import spectrum
 from ycsbpy.report.page.template import file_page
 from ycsbpy.statistics.comparison import Speed
 
 if TYPE_CHECKING:
-    from ycsbpy.report.compare_documents import Comparison, ComparisonRow
+    from collections.abc import Sequence
 
-__all__ = ["comparison_report", "write_comparison"]
+    from ycsbpy.report.compare_documents import Comparison
+    from ycsbpy.report.comparison_rows import ComparisonRow
+    from ycsbpy.report.measured import NamedDocument
+
+__all__ = ["comparison_report"]
 
 _KINDS = {Speed.SLOWER: "bad", Speed.FASTER: "good"}
-_NOTE = "The change of each percentile with its interval. If an interval includes 0, there may be no change."
+_RESULTS = {"failed": "bad", "inconclusive": "warn", "passed": "good"}
+_NOTE = "New against old, with its interval. If an interval crosses the bold line, there may be no change."
+_MOST_CURVES = 10
 
 
-def write_comparison(comparison: Comparison, path: str) -> None:
-    """Write the report to a file. Raises ``RunError`` if it cannot be written."""
-    write_whole(path, [comparison_report(comparison)], private=False)
-
-
-def comparison_report(comparison: Comparison) -> str:
-    """The HTML document."""
+def comparison_report(
+    comparison: Comparison, old: Sequence[NamedDocument] = (), new: Sequence[NamedDocument] = ()
+) -> str:
+    """The HTML document, with the latency curves of these runs."""
     (title, speed), *more = headline(comparison)
-    warnings = [("warn", text) for text in comparison.warnings]
-    old, new = (escape(", ".join(names)) for names in (comparison.old, comparison.new))
+    lines = [(_KINDS.get(speed, "warn"), text) for text, speed in more]
+    lines += [(_RESULTS[result], text) for text, result in gate(comparison)]
+    before, now = (escape(", ".join(names)) for names in (comparison.old, comparison.new))
     parts = [
-        f'<p class="soft">ycsbpy compare: {new} against {old}</p>',
+        f'<p class="soft">ycsbpy compare: {now} against {before}</p>',
         f'<h1 class="{_KINDS.get(speed, "good")}">{escape(title)}</h1>',
-        verdict_list([(_KINDS.get(speed, "warn"), text) for text, speed in more] + warnings),
-        table(["", "Old", "New", "Change", ""], [_cells(row) for row in comparison.rows], kind="comparison"),
+        verdict_list(lines + [("warn", text) for text in comparison.warnings]),
+        table([*map(escape, head(comparison))], map(_cells, comparison.rows), kind="comparison"),
         *(f'<p class="soft">{escape(note)}</p>' for note in comparison.notes),
     ]
-    if chart := _figure(comparison):
+    if chart := _curves(comparison, old, new):
+        parts.append(f"<h2>Latencies of each run</h2>\n{chart}")
+    if chart := _changes(comparison):
         parts.append(f'<h2>Change of each percentile</h2>\n<p class="soft">{_NOTE}</p>\n{chart}')
     return file_page(title, "\n".join(parts))
 
@@ -50,19 +57,48 @@ def _cells(row: ComparisonRow) -> list[str]:
     return [*figures, f'<span class="{kind}">{verdict}</span>']
 
 
-def _figure(comparison: Comparison) -> str:
-    """One panel for each kind of operation; empty if the runs were too short for any interval."""
-    panels = []
-    for colour, kind in enumerate(dict.fromkeys(row.kind for row in comparison.rows if row.rank is not None)):
-        changes = [
-            (row.rank, row.change)
-            for row in comparison.rows
-            if row.kind == kind and row.rank is not None and math.isfinite(row.change.high - row.change.low)
+def _kinds(comparison: Comparison) -> list[str]:
+    return list(dict.fromkeys(row.kind for row in comparison.rows if row.rank is not None))
+
+
+def _curves(comparison: Comparison, old: Sequence[NamedDocument], new: Sequence[NamedDocument]) -> str:
+    """A line for each run, in the colour of its side: over the percentiles, or for searches over the rate."""
+    runs = [
+        (head(comparison)[1 + colour] + f" ({number})" * (len(side) > 1), colour, each)
+        for colour, side in enumerate((old, new))
+        for number, each in list(enumerate(side, 1))[-_MOST_CURVES:]
+    ]
+    searches = [(name, colour, found) for name, colour, each in runs if (found := each.document.capacity)]
+    if searches or not runs:
+        return overlaid_curves(searches)
+
+    def panel(kind: str) -> Panel:
+        lines = [
+            Line(name, spectrum(each.run.series[kind].latencies(service=comparison.is_service)), colour)
+            for name, colour, each in runs
         ]
-        points = [(rank, 100 * change.change) for rank, change in changes]
-        intervals = [(100 * change.low, 100 * change.high) for _, change in changes]
-        if points:
-            panels.append(Panel(kind, [Line("change", points, colour, intervals=intervals)], unit="change", dots=True))
+        return Panel(kind, lines, unit="us", log=True)
+
+    panels = [panel(kind) for kind in _kinds(comparison)]
+    end = max(line.points[-1][0] for each in panels for line in each.lines)
+    return figure("curves", "Latencies of each run", panels, begin=0, end=end, axis="percentile")
+
+
+def _changes(comparison: Comparison) -> str:
+    """One panel for each kind of operation; empty if the runs were too short for any interval."""
+    rows = [(row.kind, row.rank, row.change) for row in comparison.rows if row.rank and interval_text(row.change)]
+    are_factors = any(change.high >= 1 for _, _, change in rows)
+
+    def shown(change: float) -> float:
+        return 1 + change if are_factors else 100 * change
+
+    panels = []
+    for kind in _kinds(comparison):
+        if changes := [(rank, change) for each, rank, change in rows if each == kind]:
+            points = [(rank, shown(change.change)) for rank, change in changes]
+            line = Line("change", points, 1, intervals=[(shown(each.low), shown(each.high)) for _, each in changes])
+            panels.append(Panel(kind, [line], unit="factor" if are_factors else "change", log=are_factors, dots=True))
     if not panels:
         return ""
-    return figure("comparison", "Change of each percentile", panels, begin=0, end=99.99, axis="percentile")
+    end = 100 - (100 - max(rank for _, rank, _ in rows)) / 2
+    return figure("comparison", "Change of each percentile", panels, begin=0, end=end, axis="percentile")

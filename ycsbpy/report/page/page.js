@@ -4,7 +4,7 @@
 // Charts with the same time axis share a view: the cursor and the zoom. The colours come from the style sheet, so a
 // chart follows the reader's theme and prints like text.
 
-const LEFT = 52;
+const LEFT = 52; // at least; longer labels get more room
 const RIGHT = 10;
 const TOP = 7;
 const HEIGHT = 132;
@@ -12,6 +12,7 @@ const HEIGHT_ALONE = 260; // of a figure with a single panel
 const AXIS_HEIGHT = 22;
 const LANE_HEIGHT = 25;
 const CHARACTER = 6.6; // the average width in pixels of a character in a chart
+const WIDE_CHARACTER = 8; // of digits in wide fonts
 const SHORTEST_DRAG = 6;
 const MOST_EVENTS = 3;
 const REFRESH_MS = 2000;
@@ -43,6 +44,8 @@ function change(percent) {
   return `${percent > 0 ? "+" : percent < 0 ? "−" : ""}${grouped(Math.abs(percent))} %`;
 }
 
+const factor = (ratio) => `${grouped(ratio)}×`;
+
 function clock(seconds) {
   const whole = Math.max(0, Math.floor(seconds + 1e-6));
   const two = (number) => String(number).padStart(2, "0");
@@ -54,7 +57,8 @@ function clock(seconds) {
 const UNITS = {
   count: { text: grouped, tick: short },
   us: { text: duration, tick: (us) => (us ? duration(us).replace(".0 ", " ") : "0") },
-  change: { text: change, tick: change },
+  change: { text: change, tick: change, none: 0 },
+  factor: { text: factor, tick: factor, none: 1 },
 };
 
 // ---- axes ----
@@ -105,7 +109,30 @@ const AXES = {
     tick: short,
     text: (rate) => `${grouped(rate)} ops/s`,
   },
+  date: {
+    place: (seconds) => seconds,
+    ticks: (from, to, about) => {
+      const shift = -60 * new Date(from * 1000).getTimezoneOffset(); // days begin at the reader's midnight
+      return timeSteps(from + shift, to + shift, about).map((at) => at - shift);
+    },
+    tick: (seconds, step) => {
+      const date = new Date(seconds * 1000);
+      if (step < 86400 && (date.getHours() || date.getMinutes())) return date.toTimeString().slice(0, step < 60 ? 8 : 5);
+      return date.toLocaleDateString("en", { month: "short", day: "numeric" });
+    },
+    text: (seconds) => new Date(seconds * 1000).toLocaleString(),
+  },
 };
+
+// An axis with a name at each whole number. A name that has too little room keeps its end, where names mostly differ.
+function axisOfNames(names) {
+  return {
+    place: (index) => index,
+    ticks: (from, to) => names.map((_, index) => index).filter((index) => index >= from && index <= to),
+    tick: (index, _, room) => (names[index].length > room ? `…${names[index].slice(1 - room)}` : names[index]),
+    text: (at) => names[Math.round(at)] ?? "",
+  };
+}
 
 // ---- points ----
 
@@ -117,6 +144,12 @@ function nearest(places, at) {
     else high = middle;
   }
   return low > 0 && at - places[low - 1] <= places[low] - at ? low - 1 : low;
+}
+
+// Sort the points of a line by their positions. `line.turn` keeps the order in which they are joined.
+function sortPoints(line) {
+  line.turn = line.x.map((_, index) => index).sort((a, b) => line.x[a] - line.x[b]);
+  for (const key of ["x", "y", "low", "high", "hollow"]) if (line[key]) line[key] = line.turn.map((index) => line[key][index]);
 }
 
 // The index of the value that a line has at a position, or -1.
@@ -193,6 +226,7 @@ class Chart {
   constructor(figure) {
     this.figure = figure;
     this.hidden = new Set();
+    this.left = LEFT;
     this.show(figure);
     new ResizeObserver(() => this.draw()).observe(figure);
   }
@@ -200,9 +234,13 @@ class Chart {
   // Show the data of a figure. It is another one if the page was refreshed.
   show(source) {
     const data = JSON.parse(source.querySelector("script").textContent);
-    this.axis = AXES[data.x];
+    this.axis = data.names ? axisOfNames(data.names) : AXES[data.x];
     const axes = data.axes.map((values) => values.map(this.axis.place));
-    for (const panel of data.panels) for (const line of panel.lines) line.x = axes[line.x];
+    for (const panel of data.panels)
+      for (const line of panel.lines) {
+        line.x = axes[line.x];
+        if (panel.unordered) sortPoints(line);
+      }
     const names = JSON.stringify(data.panels.map((panel) => [panel.title, panel.lines.map((line) => line.name)]));
     this.data = data;
     this.height = data.panels.length > 1 ? HEIGHT : HEIGHT_ALONE;
@@ -252,18 +290,20 @@ class Chart {
 
   xOf(at) {
     const [from, to] = this.range;
-    return LEFT + ((at - from) / (to - from || 1)) * (this.width - LEFT - RIGHT);
+    return this.left + ((at - from) / (to - from || 1)) * (this.width - this.left - RIGHT);
   }
 
   atX(x) {
     const [from, to] = this.range;
-    const share = (x - LEFT) / (this.width - LEFT - RIGHT);
+    const share = (x - this.left) / (this.width - this.left - RIGHT);
     return from + Math.min(1, Math.max(0, share)) * (to - from);
   }
 
   draw() {
     this.width = this.figure.clientWidth;
     if (!this.width) return;
+    const labels = this.data.panels.flatMap((panel) => this.scale(panel).map(UNITS[panel.unit].tick));
+    this.left = Math.max(LEFT, ...labels.map((label) => WIDE_CHARACTER * label.length + 8));
     this.drawLane();
     this.data.panels.forEach((panel, index) => this.drawPanel(panel, index));
     this.plots.classList.toggle("zoomed", this.view.range !== null);
@@ -302,6 +342,7 @@ class Chart {
   scale(panel) {
     const [from, to] = this.range;
     const values = (panel.levels ?? []).map(([value]) => value);
+    if (panel.unit === "factor") values.push(1);
     for (const line of this.visible(panel))
       line.x.forEach((at, index) => {
         const next = line.x[index + 1] ?? at;
@@ -331,25 +372,27 @@ class Chart {
     const grid = decades.map((tick) => {
       const y = panel.yOf(tick).toFixed(1);
       const text = unit.tick(tick);
-      const kind = tick === 0 && panel.unit === "change" ? "zero" : "grid";
-      return `<line class="${kind}" x1="${LEFT}" x2="${right}" y1="${y}" y2="${y}"/>` +
-        `<text class="tick" x="${LEFT - 8}" y="${Number(y) + 4}" text-anchor="end">${text}</text>`;
+      const kind = tick === unit.none ? "zero" : "grid";
+      return `<line class="${kind}" x1="${this.left}" x2="${right}" y1="${y}" y2="${y}"/>` +
+        `<text class="tick" x="${this.left - 8}" y="${Number(y) + 4}" text-anchor="end">${text}</text>`;
     });
     const [from, to] = this.range;
     let free = 0;
-    const times = this.axis.ticks(from, to, this.width < 600 ? 4 : 9).map((at) => {
+    const places = this.axis.ticks(from, to, this.width < 600 ? 4 : 9);
+    const room = Math.max(5, Math.floor(((right - this.left) / places.length - 9) / CHARACTER));
+    const times = places.map((at) => {
       const x = this.xOf(at).toFixed(1);
-      const label = this.axis.tick(at);
+      const label = this.axis.tick(at, places[1] - places[0], room);
       const half = (CHARACTER * label.length) / 2;
       const middle = Math.min(x, this.width - half);
       const text = last && middle - half >= free
-        ? `<text class="tick" x="${middle.toFixed(1)}" y="${bottom + 18}" text-anchor="middle">${label}</text>` : "";
+        ? `<text class="tick" x="${middle.toFixed(1)}" y="${bottom + 18}" text-anchor="middle">${escaped(label)}</text>` : "";
       if (text) free = middle + half + 8;
       return `<line class="grid" x1="${x}" x2="${x}" y1="${bottom}" y2="${bottom + 4}"/>${text}`;
     });
     const lines = this.visible(panel).map((line) => this.drawLine(panel, line)).reverse().join(""); // the first is on top
-    const size = `x="${LEFT - 3}" y="0" width="${right - LEFT + 6}" height="${bottom + 3}"`;
-    const inner = `viewBox="${LEFT - 3} 0 ${right - LEFT + 6} ${bottom + 3}"`;
+    const size = `x="${this.left - 3}" y="0" width="${right - this.left + 6}" height="${bottom + 3}"`;
+    const inner = `viewBox="${this.left - 3} 0 ${right - this.left + 6} ${bottom + 3}"`;
     const svg = this.planes[index];
     svg.setAttribute("viewBox", `0 0 ${this.width} ${bottom + (last ? AXIS_HEIGHT : 8)}`);
     svg.firstElementChild.innerHTML =
@@ -365,14 +408,14 @@ class Chart {
     });
     const bands = (this.data.bands ?? []).map(([from, to, text]) => {
       const [left, right] = [this.xOf(from), this.xOf(to)];
-      const end = left - 6 - CHARACTER * text.length > LEFT; // left of the band, because rates above it were too high
+      const end = left - 6 - CHARACTER * text.length > this.left; // left of the band, because rates above it were too high
       return `<rect class="band" x="${left}" y="0" width="${Math.max(2, right - left)}" height="${bottom}"/>` +
         `<text class="note" x="${end ? left - 6 : right + 6}" y="${TOP + 12}" text-anchor="${end ? "end" : "start"}">${escaped(text)}</text>`;
     });
     const levels = (panel.levels ?? []).map(([value, text]) => {
       const y = panel.yOf(value).toFixed(1);
-      return `<line class="level" x1="${LEFT}" x2="${this.width}" y1="${y}" y2="${y}"/>` +
-        `<text class="note" x="${LEFT + 6}" y="${Number(y) - 5}">${escaped(text)}</text>`;
+      return `<line class="level" x1="${this.left}" x2="${this.width}" y1="${y}" y2="${y}"/>` +
+        `<text class="note" x="${this.left + 6}" y="${Number(y) - 5}">${escaped(text)}</text>`;
     });
     return [...marks, ...bands, ...levels].join("");
   }
@@ -389,7 +432,8 @@ class Chart {
       if (value) points.push([this.xOf(Math.max(this.whole[1], line.x[end - 1])), value[1], end - 1]);
     }
     const colour = escaped(line.colour);
-    const path = pathOf(thinned(points), panel.stepped);
+    const joined = line.turn ? [...points].sort((a, b) => line.turn[a[2]] - line.turn[b[2]]) : thinned(points);
+    const path = panel.apart ? "" : pathOf(joined, panel.stepped);
     const bottom = panel.yOf(panel.log ? 0 : Math.max(0, 0));
     const filled = panel.filled && line === panel.lines[0] && !points.includes(null) && points.length > 1;
     const area = filled
@@ -417,7 +461,7 @@ class Chart {
         key.setAttribute("aria-pressed", String(!hidden));
         key.querySelector("b").textContent = value === null || value === undefined ? (at === null ? "" : "–") : unit.text(value);
         if (found < 0 || hidden || value === null) return "";
-        return `<circle class="dot ${escaped(line.colour)}" cx="${this.xOf(at).toFixed(1)}" cy="${panel.yOf(value).toFixed(1)}" r="3.5"/>`;
+        return `<circle class="dot ${escaped(line.colour)}" cx="${this.xOf(panel.dots ? line.x[found] : at).toFixed(1)}" cy="${panel.yOf(value).toFixed(1)}" r="3.5"/>`;
       });
       const drag = this.view.drag?.map((each) => this.xOf(each)).sort((a, b) => a - b);
       const area = drag ? `<rect x="${drag[0]}" y="0" width="${drag[1] - drag[0]}" height="${bottom}"/>` : "";

@@ -11,7 +11,7 @@ if TYPE_CHECKING:
     from ycsbpy._native.recording import LatencyCounts
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["spectrum_figure"]
+__all__ = ["spectrum", "spectrum_figure"]
 
 _STEPS = 16
 """Points between 90 % and 99 %, between 99 % and 99.9 %, and so on."""
@@ -23,10 +23,10 @@ def spectrum_figure(name: str, summary: Summary) -> str:
     for colour, kind in enumerate(kind for kind in sorted(summary.by_kind) if kind in summary.series):
         series = summary.series[kind]
         if series.response is None:
-            lines.append(Line(kind, _spectrum(series.service), colour))
+            lines.append(Line(kind, spectrum(series.service), colour))
         else:
-            lines.append(Line(f"{kind}, since it was due", _spectrum(series.response), colour))
-            lines.append(Line(f"{kind}, since it was sent", _spectrum(series.service), f"c{colour} dashed"))
+            lines.append(Line(f"{kind}, since it was due", spectrum(series.response), colour))
+            lines.append(Line(f"{kind}, since it was sent", spectrum(series.service), f"c{colour} dashed"))
     lines = [line for line in lines if line.points]
     if not lines:
         return ""
@@ -35,7 +35,7 @@ def spectrum_figure(name: str, summary: Summary) -> str:
                   axis="percentile")  # fmt: skip
 
 
-def _spectrum(counts: LatencyCounts) -> list[tuple[float, float]]:
+def spectrum(counts: LatencyCounts) -> list[tuple[float, float]]:
     """Percentiles up to the one that has a single operation above it."""
     if not counts.total:
         return []

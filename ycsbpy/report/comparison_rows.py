@@ -1,0 +1,114 @@
+"""The figures of a comparison, and the conditions of a gate that judge them."""
+
+from __future__ import annotations
+
+import math
+import re
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Literal, NamedTuple
+
+from ycsbpy.config.values import printable
+from ycsbpy.errors import UsageError
+from ycsbpy.statistics.comparison import RATE
+
+if TYPE_CHECKING:
+    from ycsbpy.statistics.comparison import Change
+
+__all__ = ["CAPACITY", "Check", "ComparisonRow", "FailOn", "change_text", "interval_text"]
+
+CAPACITY = "capacity"
+_FAIL_ON = re.compile(
+    r"(?P<name>rate|capacity|([^\W\d]\w*\.)?p[1-9][0-9]?(\.[0-9]{1,4})?)"
+    r"\s*(?P<sign>[+-])\s*(?P<share>[0-9]{1,6}(\.[0-9]+)?)\s*%"
+)
+_TIMES = "\N{MULTIPLICATION SIGN}"
+_WIDEST = 100
+"""An interval whose ends have a larger ratio says nothing."""
+
+
+@dataclass(frozen=True, slots=True)
+class ComparisonRow:
+    """One figure. ``kind`` is the kind of operation. For a rate, it is ``TOTAL`` or ``CAPACITY``, and ``rank`` is None.
+    Latencies are in nanoseconds."""
+
+    kind: str
+    rank: float | None
+    change: Change
+
+    @property
+    def name(self) -> str:
+        """``rate``, ``capacity`` or ``READ.p99``, as in objectives."""
+        if self.rank is None:
+            return CAPACITY if self.kind == CAPACITY else RATE
+        return f"{self.kind}.p{self.rank:g}"
+
+
+@dataclass(frozen=True, slots=True)
+class FailOn:
+    """A change that must not happen, such as ``READ.p99 +5%``, ``p99 +5%`` for each kind, or ``rate -5%``."""
+
+    name: str
+    share: float
+
+    @classmethod
+    def parse(cls, text: str) -> FailOn:
+        """Parse a condition. Raises ``UsageError`` if it is invalid."""
+        match = _FAIL_ON.fullmatch(text.strip())
+        if match is None or (match["sign"] == "-") != (match["name"] in (RATE, CAPACITY)):
+            examples = '"p99 +5%", "READ.p99 +5%" or "rate -5%"'
+            raise UsageError(f'"{printable(text)}" is not a condition for --fail-on; write for example {examples}')
+        return cls(match["name"], float(match["share"]) / 100)
+
+    def __str__(self) -> str:
+        return f"{self.name} {'-' if self.rank is None else '+'}{100 * self.share:g}%"
+
+    @property
+    def rank(self) -> float | None:
+        """The percentile that it is about; None for the rate."""
+        return None if self.name in (RATE, CAPACITY) else float(self.name.rpartition("p")[2])
+
+    def concerns(self, kind: str, rank: float | None) -> bool:
+        """Whether it is about this figure."""
+        if rank is None:
+            return self.name in (RATE, kind)
+        return rank == self.rank and self.name.rpartition(".p")[0].upper() in ("", kind.upper())
+
+
+class Check(NamedTuple):
+    """A condition and one of the figures that it is about."""
+
+    condition: FailOn
+    row: ComparisonRow
+
+    @property
+    def result(self) -> Literal["passed", "failed", "inconclusive"]:
+        """Whether the whole interval is on one side of the allowed change."""
+        change = self.row.change
+        least, most = (-change.high, -change.low) if self.row.rank is None else (change.low, change.high)
+        if least > self.condition.share:
+            return "failed"
+        return "passed" if most <= self.condition.share else "inconclusive"
+
+
+def change_text(change: float) -> str:
+    """A change in percent, or as a factor if it is large."""
+    return f"{change:+z.0%}" if _is_small(change) else _factor(change)
+
+
+def interval_text(change: Change) -> str:
+    """The interval of a change; empty if it says nothing."""
+    low, high = change.low, change.high
+    if 1 + high > _WIDEST * (1 + low):
+        return f"{change_text(low)} or more" if low > 0 else f"{change_text(high)} or less" if high < 0 else ""
+    return " to ".join(map(change_text if _is_small(low) and _is_small(high) else _factor, (low, high)))
+
+
+def _is_small(change: float) -> bool:
+    return -0.9 < change < 0.995
+
+
+def _factor(change: float) -> str:
+    ratio = 1 + change
+    if ratio < 0.1:
+        return f"1/{1 / ratio:,.0f}"
+    return f"{ratio:,.{max(0, 1 - math.floor(math.log10(ratio)))}f}{_TIMES}"

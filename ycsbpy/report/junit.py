@@ -1,0 +1,75 @@
+"""Objectives and comparisons as JUnit's XML, which CI servers show as tests."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Literal, NamedTuple
+from xml.etree import ElementTree as ET
+
+from ycsbpy.config.values import printable
+from ycsbpy.report.capacity_curve import answer
+from ycsbpy.report.comparison_text import cells
+from ycsbpy.report.files import write_file
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Sequence
+
+    from ycsbpy.measure.problems import Problem
+    from ycsbpy.report.compare_documents import Comparison
+    from ycsbpy.report.document import Document
+
+__all__ = ["comparison_junit", "write_junit"]
+
+_Outcome = Literal["", "failure", "skipped"]
+
+
+class _Case(NamedTuple):
+    name: str
+    text: str
+    outcome: _Outcome = ""
+
+
+def write_junit(document: Document, path: str) -> None:
+    """Write a test for each objective, and one that fails for any other reason for an exit code. Raises ``RunError`` if
+    the file cannot be written."""
+    verdicts = [verdict for phase in document.phases for verdict in phase.objectives]
+    own = {verdict.problem for verdict in verdicts}
+    cases = [_whole(document.command, (problem for problem in document.headlines if problem not in own))]
+    cases += [_Case(str(each.objective), each.text, "" if each.met else "failure") for each in verdicts]
+    if (capacity := document.capacity) is not None:
+        name = " and ".join(capacity.objectives)
+        cases.append(_Case(name, " ".join(answer(capacity)), "" if capacity.rate else "failure"))
+    seconds = sum(phase.seconds for phase in document.phases)
+    write_file(path, _xml(f"ycsbpy.{document.command}", cases, seconds), private=document.is_private)
+
+
+def comparison_junit(comparison: Comparison) -> str:
+    """A test for each condition and figure. An inconclusive one is skipped, unless that fails the gate. Without
+    conditions, each figure is a test that fails if it got slower."""
+    outcomes: dict[str, _Outcome] = {"failed": "failure", "slower": "failure"}
+    outcomes["inconclusive"] = "failure" if comparison.fail_inconclusive else "skipped"
+    tests = [(f"{check.row.name} ({check.condition})", check.row, str(check.result)) for check in comparison.checks]
+    cases = [_whole("new runs", (*comparison.failed, *comparison.behind))]
+    for name, row, result in tests or [(row.name, row, row.change.speed.value) for row in comparison.rows]:
+        _, old, new, _, interval, _ = cells(row)
+        text = f"{result}: from {old} to {new}" + f" ({interval})" * bool(interval)
+        cases.append(_Case(name, text, outcomes.get(result, "")))
+    return _xml("ycsbpy.compare", cases, 0.0)
+
+
+def _whole(name: str, problems: Iterable[Problem]) -> _Case:
+    found = list(problems)
+    return _Case(name, "; ".join(map(str, found)), "failure" if any(each.exit_code for each in found) else "")
+
+
+def _xml(name: str, cases: Sequence[_Case], seconds: float) -> str:
+    outcomes = [case.outcome for case in cases]
+    counts = {"tests": len(cases), "failures": outcomes.count("failure"), "skipped": outcomes.count("skipped")}
+    root = ET.Element("testsuites")
+    texts = {key: str(count) for key, count in counts.items()}
+    suite = ET.SubElement(root, "testsuite", texts, name=name, errors="0", time=f"{seconds:.3f}")
+    for case in cases:
+        test = ET.SubElement(suite, "testcase", classname=name, name=printable(case.name))
+        text = printable(case.text, 4000)  # XML cannot contain control characters
+        ET.SubElement(test, case.outcome or "system-out", {"message": text} if case.outcome else {}).text = text
+    ET.indent(root)
+    return f'<?xml version="1.0" encoding="utf-8"?>\n{ET.tostring(root, encoding="unicode")}\n'

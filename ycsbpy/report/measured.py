@@ -1,0 +1,161 @@
+"""A report as evidence: its name, whether it failed, and its figures with their errors."""
+
+from __future__ import annotations
+
+import math
+import re
+from dataclasses import dataclass
+from functools import cached_property
+from itertools import groupby
+from typing import TYPE_CHECKING
+
+from ycsbpy._native.recording import CoarseCounts
+from ycsbpy.config.values import printable
+from ycsbpy.errors import UsageError
+from ycsbpy.measure.problems import TARGET_MISSED
+from ycsbpy.measure.windows import Window
+from ycsbpy.ops import TOTAL
+from ycsbpy.statistics.comparison import BLOCKS, RATE, UNSTEADY, Estimate, RunWindows, estimates
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from ycsbpy.measure.problems import Problem
+    from ycsbpy.measure.summary import Summary
+    from ycsbpy.report.document import Document
+    from ycsbpy.statistics.comparison import Figure
+
+__all__ = ["NamedDocument", "differing"]
+
+_FULL_S = 0.9
+"""A window that is shorter is the last one of a run, and incomplete."""
+_PACED = 0.002
+"""The spread between the rates of runs that keep up with their target."""
+_NOT_ABOUT_THE_RUN = ("Got slower", "Not compared", "Inconclusive", "Not written")
+_NO_MATTER = re.compile(
+    r"seed|label|tikv\.pd|exporter|exportfile|operationcount|maxexecutiontime|allowerrors|giveupafter|events|force"
+    r"|(measurement|metrics|status|output|hdrhistogram|slo|start).*"
+)
+"""Properties that do not change what is measured."""
+
+
+@dataclass(frozen=True)
+class NamedDocument:
+    """A document and the name of its file."""
+
+    name: str
+    document: Document
+
+    @property
+    def label(self) -> str:
+        """The property ``label``; empty if it was not set."""
+        return printable(self.document.everything.get("label", ""), 60)
+
+    @property
+    def started_s(self) -> float:
+        """When it began, in seconds since 1970; 0 if it has no phase."""
+        return self.document.phases[-1].started_wall_ns / 1e9 if self.document.phases else 0.0
+
+    @property
+    def settings(self) -> dict[str, str]:
+        """The properties that change what is measured."""
+        settings = {name: text for name, text in self.document.everything.items() if not _NO_MATTER.fullmatch(name)}
+        capacity = self.document.capacity
+        return settings if capacity is None else {**settings, "slo": " and ".join(capacity.objectives)}
+
+    @property
+    def has_seconds(self) -> bool:
+        """Whether it has histograms for each second. Reports of schema 1 do not."""
+        return bool(self.run.windows) and all(window.has_histograms for window in self.run.windows[:BLOCKS])
+
+    @property
+    def has_figures(self) -> bool:
+        """Whether any operation succeeded, or a search found a rate."""
+        if self.document.capacity is not None:
+            return bool(self.document.capacity.rate)
+        return any(TOTAL in run.series and run.throughput > 0 for run in self.document.phases[-1:])
+
+    @property
+    def run(self) -> Summary:
+        """The measured phase. Raises ``UsageError`` if it has no figures."""
+        phases = self.document.phases
+        if not phases or not (self.has_figures or self.document.capacity):
+            raise UsageError(f"{self.name}: no operation succeeded in this run, so there is nothing to compare")
+        return phases[-1]
+
+    @property
+    def kinds(self) -> set[str]:
+        """The kinds of operation that succeeded."""
+        return {name for name, series in self.run.series.items() if "-" not in name and series.count} - {TOTAL}
+
+    @property
+    def failure(self) -> Problem | None:
+        """The worst problem of a run that failed. Earlier comparisons and unwritten files do not count."""
+        problems = self.document.headlines
+        return next((each for each in problems if each.exit_code and each.title not in _NOT_ABOUT_THE_RUN), None)
+
+    @property
+    def missed_target(self) -> bool:
+        """Whether this run fell behind its target rate."""
+        return any(problem.title == TARGET_MISSED for problem in self.run.problems)
+
+    @property
+    def has_waiting(self) -> bool:
+        """Whether its response times can be compared. If a run misses its target, they grow until it ends, so they only
+        tell how long it was."""
+        return self.run.series[TOTAL].response is not None and not self.missed_target
+
+    def kept_up_with(self, target: float) -> bool:
+        """Whether this run had at least this target rate, and reached it."""
+        return (self.run.target or 0.0) >= target and not self.missed_target
+
+    @cached_property
+    def blocks(self) -> Sequence[Window]:
+        """The full seconds, joined to a few blocks. Empty if the report has no histograms for its seconds."""
+        windows, blocks = self.run.windows, []
+        if not self.has_seconds:
+            return ()
+        for _, group in groupby(range(len(windows)), lambda place: place * BLOCKS // len(windows)):
+            block = None
+            for place in group:
+                window = windows[place]
+                window = Window(window.start_ns, window.end_ns, window.series)  # the stores' figures only cost time
+                block = window if block is None else block.until(window)
+            if block is not None and block.seconds >= _FULL_S:
+                blocks.append(block)
+        return blocks
+
+    def rate(self) -> Estimate:
+        """The rate of the run, or the rate that the search found."""
+        if (capacity := self.document.capacity) is not None:
+            error = math.log(capacity.high / capacity.low) / 4 if capacity.high and capacity.low else 0.0
+            found = Estimate(math.log(capacity.rate), error, at_least=capacity.high is None)
+            return found._replace(spread=UNSTEADY / 2) if capacity.stalls else found
+        run = self.run
+        value = math.log(run.throughput)
+        if run.target and (run.target_share or 0.0) > 0.98:
+            is_random = self.document.everything.get("arrivals") == "poisson" or run.accounting.not_found
+            return Estimate(value, run.accounting.ok**-0.5 if is_random else 0.0, _PACED)
+        return self.latencies(TOTAL, (), 0.05)[RATE]._replace(value=value)
+
+    def latencies(
+        self, kind: str, ranks: Sequence[float], level: float, *, service: bool = False
+    ) -> dict[Figure, Estimate]:
+        """The percentiles of one kind of operation."""
+        whole = self.run.series[kind].latencies(service=service)
+
+        def percentile_ns(rank: float) -> int:
+            return min(whole.value_at_percentile(rank), whole.max_ns)
+
+        parts = [(block.get(kind), block.seconds) for block in self.blocks]
+        if not any(part for part, _ in parts):
+            return estimates(RunWindows([whole], [self.run.throughput], percentile_ns), ranks, level)
+        windows = [part.latencies(service=service) if part else CoarseCounts() for part, _ in parts]
+        rates = [part.count / seconds if part else 0.0 for part, seconds in parts]
+        return estimates(RunWindows(windows, rates, percentile_ns), ranks, level)
+
+
+def differing(settings: Sequence[Mapping[str, str]]) -> list[str]:
+    """The names that have several values. A property that an older version did not have is no difference."""
+    names = sorted({name for each in settings for name in each})
+    return [name for name in names if len({each[name] for each in settings if name in each}) > 1]

@@ -1,0 +1,74 @@
+"""Reads the reports that a user names: files, folders, and results in memory."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Sequence
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from ycsbpy.config.values import printable
+from ycsbpy.errors import UsageError
+from ycsbpy.measure.summary import Summary
+from ycsbpy.report.document import Document, read_document
+from ycsbpy.report.measured import NamedDocument
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator
+
+__all__ = ["Source", "Sources", "check_not_read", "read_reports"]
+
+Source = str | os.PathLike[str] | Document | Summary
+Sources = Source | Sequence[Source]
+
+_OURS = re.compile(rb'"tool":\s*"ycsbpy"')
+
+
+def read_reports(sources: Sources, name: str = "run") -> Iterator[NamedDocument]:
+    """Read reports one by one. A folder stands for the reports in it; other JSON files there are left out. Results in
+    memory are called ``name``. Raises ``UsageError``."""
+    items = sources if isinstance(sources, Sequence) and not isinstance(sources, str) else [sources]
+    for number, source in enumerate(items, 1):
+        own = f"{name} {number}" if len(items) > 1 else name
+        if isinstance(source, Summary):
+            yield NamedDocument(own, Document(source.phase, "", "", 0, {}, {}, {}, {}, (source,)))
+        elif isinstance(source, Document):
+            yield NamedDocument(own, source)
+        elif not isinstance(source, str | os.PathLike):
+            raise UsageError(f"{own}: a {type(source).__name__} is no report; give a file, a folder or a result")
+        elif os.path.isdir(source):  # noqa: PTH112  this raises nothing for a name that is too long
+            yield from _in_folder(Path(source))
+        else:
+            yield NamedDocument(os.fspath(source), read_document(os.fspath(source)))
+
+
+def check_not_read(output: str, inputs: Iterable[str]) -> None:
+    """Raise ``UsageError`` if a file that is to be written is one of the reports."""
+    if os.path.realpath(output) in map(os.path.realpath, inputs):
+        raise UsageError(f"{printable(output)}: this would replace the document; write another name")
+
+
+def _in_folder(folder: Path) -> Iterator[NamedDocument]:
+    found = False
+    for path in sorted((*folder.glob("[!.]*.json"), *folder.glob("[!.]*.json.gz"))):
+        try:
+            document = read_document(str(path)) if path.is_file() else None
+        except UsageError:
+            if _is_damaged_report(path):
+                raise
+            continue
+        if document is not None:
+            found = True
+            yield NamedDocument(str(path), document)
+    if not found:
+        raise UsageError(f"{printable(str(folder))}: this folder has no report; run --json FILE.json writes one")
+
+
+def _is_damaged_report(path: Path) -> bool:
+    try:
+        with path.open("rb") as file:
+            beginning = file.read(200)
+    except OSError:
+        return True
+    return not beginning or bool(_OURS.search(beginning))
