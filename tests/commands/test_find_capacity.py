@@ -49,11 +49,14 @@ def one_at_a_time(clock: VirtualClock) -> Answer:
 
 
 def search(
-    *objectives: str, interrupt_after: int | None = None, failing: Callable[[int], bool] = lambda _: False
+    *objectives: str,
+    interrupt_after: int | None = None,
+    failing: Callable[[int], bool] = lambda _: False,
+    max_rate: float | None = None,
 ) -> tuple[RateSearch, Summary]:
     """Search on a database that does one operation after the other. ``failing`` says which numbers fail."""
     clock, stop = VirtualClock(), StopSignal()
-    found = RateSearch([Objective.parse(text) for text in objectives], 180, lambda _: None)
+    found = RateSearch([Objective.parse(text) for text in objectives], 180, lambda _: None, max_rate)
     in_turn = one_at_a_time(clock)
 
     async def each(number: int) -> Result:
@@ -177,3 +180,16 @@ def test_an_interruption_before_the_limit_was_narrowed_down() -> None:
 def test_objectives_that_do_not_suit_a_search(texts: list[str]) -> None:
     with pytest.raises(UsageError, match="--slo"):
         check_objectives([Objective.parse(text) for text in texts])
+
+
+@pytest.mark.parametrize(("most", "limit"), [(30, Limit.MAX_RATE), (55, Limit.CLUSTER)])
+def test_no_step_is_above_the_highest_allowed_rate(most: float, limit: Limit) -> None:
+    capacity = search("p99 < 100ms", max_rate=most)[0].capacity
+    assert (capacity.limit, capacity.points[-1].rate) == (limit, most)
+    assert capacity.rate == pytest.approx(min(most, HIGHEST), rel=0.04)
+
+
+@pytest.mark.parametrize(("more", "reason"), [([], "failed or took over 100 ms"), (["errors<1%"], "operations failed")])
+def test_a_step_within_the_limit_says_why_it_missed(more: list[str], reason: str) -> None:
+    capacity = search("p99 < 100ms", *more, failing=lambda number: number % 5 == 0)[0].capacity
+    assert capacity_lines(capacity)[-1].endswith(reason)

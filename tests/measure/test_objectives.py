@@ -7,8 +7,8 @@ from phasekit import MS, OK, SECOND, Numbered, go
 
 from ycsbpy.commands.job import Job
 from ycsbpy.config import Command, make_config
-from ycsbpy.errors import PropertyError
-from ycsbpy.measure.objectives import Objective, objectives_of
+from ycsbpy.errors import PropertyError, UsageError
+from ycsbpy.measure.objectives import Objective, for_operations, objectives_of
 from ycsbpy.measure.progress import Progress, Silent
 from ycsbpy.ops import OpKind, Outcome, Phase, Result
 from ycsbpy.runner.live_objectives import LiveObjectives
@@ -49,7 +49,6 @@ def test_natural_ways_to_write_an_objective(text: str, canonical: str) -> None:
         ("READ.p99>5ms", "write READ.p99<5ms"),
         ("p999<5ms", "write p99.9"),
         ("p0<5ms", "write p99"),
-        ("REED.p99<5ms", 'did you mean "READ"?'),
         ("X.p99<5ms", "READ.p99<5ms"),
         ("errors<10", "write errors<0.1%"),
         ("errors>1%", "write errors<0.1%"),
@@ -189,3 +188,22 @@ def test_late_and_failed_operations_are_counted() -> None:
     assert Objective.parse("p99.9<7ms").allowed == 0.001
     with pytest.raises(ValueError, match="cannot be evaluated"):
         Objective.parse("mean<7ms").late(summary.series)
+
+
+def test_records_that_are_not_found_count_for_the_rate() -> None:
+    async def answer(number: int) -> Result:
+        return Result(Outcome.NOT_FOUND) if number % 2 else OK
+
+    objectives = tuple(map(Objective.parse, ("rate>=99%", "rate>=99")))
+    summary = go(VirtualClock(), PhasePlan(Phase.RUN, 400, target=100, objectives=objectives, abort_after=2), answer)
+    assert [verdict.met for verdict in summary.objectives] == [True, True]
+    assert not summary.stopped_by
+
+
+def test_objectives_take_the_names_of_the_workload() -> None:
+    objectives = [Objective.parse(text) for text in ("create.p99<5ms", "read.p99.9<5ms", "get2.errors<1%", "p99.9<1s")]
+    kinds = [each.kind for each in for_operations(objectives, ["create", "read", "get2"])]
+    assert kinds == ["create", "read", "get2", "TOTAL"]
+    for text, hint in (("REED.p99<5ms", 'did you mean "READ"'), ("SCAN.p99<5ms", "it has READ, UPDATE")):
+        with pytest.raises(UsageError, match=hint):
+            for_operations([Objective.parse(text)], ["READ", "UPDATE"])

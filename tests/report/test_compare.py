@@ -2,22 +2,29 @@
 
 from __future__ import annotations
 
+import json
 import random
+from contextlib import chdir
 from dataclasses import replace
 from typing import TYPE_CHECKING
+from xml.etree import ElementTree as ET
 
 import pytest
 from click.testing import CliRunner
 from phasekit import MS, OK, SECOND, go
 
 from ycsbpy.cli.app import app
+from ycsbpy.commands import compare_reports
 from ycsbpy.commands.baseline import Baseline
 from ycsbpy.errors import ObjectiveMissed
 from ycsbpy.measure.capacity import Capacity, Limit
+from ycsbpy.measure.objectives import Objective
 from ycsbpy.measure.problems import Problem
 from ycsbpy.ops import Outcome, Phase, Result
 from ycsbpy.report.compare_documents import NamedDocument, compare_documents
+from ycsbpy.report.comparison_rows import change_text
 from ycsbpy.report.document import Document, read_document, write_document
+from ycsbpy.report.junit import write_junit
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.testing import VirtualClock
 
@@ -37,6 +44,7 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
         write_document(run(seconds, slower, number), str(folder / f"{name}.json"))
     for name, slower, failing in (("kept", 1.0, 0), ("missed", 1.3, 0), ("missed2", 1.6, 0), ("failing", 1.0, 20)):
         write_document(run(40, slower, 7, target=70, failing=failing), str(folder / f"{name}.json"))
+    write_document(run(40, 5.0, 8), str(folder / "bad.json"))
     return folder
 
 
@@ -56,23 +64,89 @@ def run(seconds: int, slower: float, seed: int, target: float | None = None, fai
 
 
 def compare(folder: Path, *arguments: str) -> tuple[int, str]:
-    names = {path.stem: str(path) for path in folder.iterdir()}
-    result = CliRunner().invoke(app, ["compare", *(names.get(argument, argument) for argument in arguments)])
-    return result.exit_code, result.output.replace(f"{folder}/", "")
+    names = {path.stem: path.name for path in folder.iterdir()}
+    with chdir(folder):
+        result = CliRunner().invoke(app, ["compare", *(names.get(argument, argument) for argument in arguments)])
+    return result.exit_code, result.output
 
 
 def test_a_slower_run_is_called_slower(folder: Path) -> None:
     code, text = compare(folder, "old", "slow", "--fail-on", "p50 +10%")
     assert code == 5
     assert text.startswith("slow.json: slower (rate -23%, READ.p50 +30%")
-    assert "READ.p50 changed by +30% (--fail-on 'p50 +10%')" in text
-    assert "two runs, not two builds" in text
-    assert max(map(len, text.split("\n\n")[1].splitlines())) <= 80
+    assert "Got slower: READ.p50 +30% (--fail-on 'p50 +10%')" in text
+
+
+@pytest.mark.parametrize("old", [["old"], ["old", "same"], ["old", "same", "slow"], ["short"]])
+def test_one_bad_run_fails_the_gate(folder: Path, old: list[str]) -> None:
+    code, text = compare(folder, "--old", *old, "--new", "bad", "--fail-on", "p99 +5%")
+    assert code == 5
+    assert "gate 'p99 +5%': failed" in text
+
+
+def test_large_changes_are_factors() -> None:
+    texts = [change_text(each).replace("\N{MULTIPLICATION SIGN}", "x") for each in (-0.001, 0.5, 1.5, 620.2, -0.999)]
+    assert texts == ["+0%", "+50%", "2.5x", "621x", "1/1,000"]
+
+
+def test_labels_stay_text_and_fit(tmp_path: Path) -> None:
+    label = "<img src=x> | [a](http://b) @all\n# **\x1b[2J" + "long" * 20
+    old, new = (replace(run(6, by, 1), everything={"label": name}) for by, name in ((1, "v8.5"), (5, label)))
+    found = compare_reports.compare(old, new, fail_on="p99 +5%", html_file=tmp_path / "page.html")
+    assert "v8.5" in str(found)
+    assert max(map(len, str(found).splitlines())) <= 80
+    assert "\x1b" not in str(found)
+    assert not [text for text in ("<img", "[a]", "://", "@all", "\n#", "; | ") if text in found.to_markdown()]
+    page = (tmp_path / "page.html").read_text()
+    assert "<img" not in page
+    assert '"name":"v8.5","colour":"c0"' in page
+
+
+def test_results_for_programs(folder: Path, tmp_path: Path) -> None:
+    files = ["--json", str(tmp_path / "a.json"), "--junit", str(tmp_path / "a.xml")]
+    gate = ["--fail-on", "p50 +10%", "--fail-on", "p99 +30%", "--fail-on", "rate -50%"]
+    assert compare(folder, "old", "slow", *files, *gate)[0] == 5
+    data = json.loads((tmp_path / "a.json").read_text())
+    assert (data["verdict"], data["exit_code"]) == ("slower", 5)
+    assert [check["result"] for check in data["checks"]] == ["failed", "inconclusive", "passed"]
+    assert outcomes(tmp_path / "a.xml") == ["system-out", "failure", "skipped", "system-out"]
+
+
+def test_objectives_are_tests(tmp_path: Path) -> None:
+    document = run(2, 1.0, 1)
+    verdicts = tuple(Objective.parse(text).judge(document.phases[0]) for text in ("p99<1ms", "p99<1s"))
+    phase = replace(document.phases[0], objectives=verdicts, problems=(verdicts[0].problem,))
+    write_junit(replace(document, phases=(phase,)), str(tmp_path / "a.xml"))
+    assert outcomes(tmp_path / "a.xml") == ["system-out", "failure", "system-out"]
+    write_junit(replace(document, problems=(Problem("Gave up", "<\0>", 1),)), str(tmp_path / "a.xml"))
+    assert outcomes(tmp_path / "a.xml") == ["failure"]
+
+
+def outcomes(path: Path) -> list[str]:
+    return [case[0].tag for case in ET.parse(path).iter("testcase")]
+
+
+def test_a_folder_of_old_runs_leaves_out_the_new_one(tmp_path: Path) -> None:
+    for night, name in enumerate("dcba"):
+        document = run(2, 1.0, night)
+        phase = replace(document.phases[0], started_wall_ns=night * SECOND)
+        write_document(replace(document, phases=(phase,)), str(tmp_path / f"{name}.json"))
+    (tmp_path / "other.json").write_text("{}")
+    found = compare_reports.compare(tmp_path, tmp_path / "a.json", last=2)
+    assert found.old == (str(tmp_path / "c.json"), str(tmp_path / "b.json"))
+
+
+def test_a_baseline_without_seconds_shows_large_changes(folder: Path) -> None:
+    old = replace(read_document(str(folder / "old.json")).phases[0], windows=())
+    found = compare_reports.compare(old, folder / "bad.json", fail_on="p99 +5%")
+    assert found.exit_code == 5
+    assert "how steady the run was cannot be computed" in found.warnings[0]
+    assert compare_reports.compare(old, folder / "same.json", fail_on="p99 +5%").exit_code == 0
 
 
 def test_a_condition_for_a_percentile_with_a_decimal_point(folder: Path) -> None:
-    code, text = compare(folder, "old", "slow", "--fail-on", "p99.5 +10%")
-    assert (code, "READ.p99.5 changed by +" in text) == (5, True)
+    code, text = compare(folder, "old", "bad", "--fail-on", "p99.5 +10%")
+    assert (code, "Got slower: READ.p99.5 5.0" in text) == (5, True)
 
 
 def test_rates_are_those_of_records() -> None:
@@ -128,7 +202,18 @@ def test_a_search_for_the_capacity_is_no_run(folder: Path, tmp_path: Path) -> No
     write_document(replace(run(5, 1.0, 1), capacity=capacity), str(tmp_path / "capacity.json"))
     code, text = compare(folder, "old", str(tmp_path / "capacity.json"))
     assert code == 2
-    assert "capacity.json: a search for the capacity cannot be compared" in text
+    assert "old.json has no capacity" in text
+
+
+@pytest.mark.parametrize(
+    ("rate", "high", "result"), [(30, 31, "failed"), (50, 51, "passed"), (30, None, "inconclusive"), (0, 0, "failed")]
+)
+def test_searches_are_compared_by_their_rates(rate: float, high: float | None, result: str) -> None:
+    old = replace(run(2, 1.0, 1), capacity=Capacity(50, 49, 51, Limit.CLUSTER, ("p99 < 5ms",), "p99 < 5ms", "READ", ()))
+    new = replace(old, capacity=replace(old.capacity, rate=rate, low=0.98 * rate, high=high))
+    found = compare_reports.compare(old, new, fail_on="capacity -20%")
+    assert f"gate 'capacity -20%': {result}" in str(found)
+    assert found.exit_code == 5 * (result == "failed")
 
 
 def test_a_new_run_that_failed_does_not_pass(folder: Path) -> None:
@@ -147,18 +232,20 @@ def test_an_earlier_comparison_does_not_count_against_a_run(folder: Path, tmp_pa
     assert "Got slower" not in text
 
 
-def test_equal_runs_show_no_difference(folder: Path) -> None:
-    code, text = compare(folder, "old", "same", "--fail-on", "rate -0.5%")
+def test_an_inconclusive_gate_says_what_is_needed(folder: Path) -> None:
+    code, text = compare(folder, "old", "same", "--fail-on", "rate -5%")
     assert code == 0
-    assert text.startswith("same.json: no difference that these runs can show")
-    assert "these runs cannot show 'rate -0.5%'" in text
+    assert text.startswith("same.json: inconclusive")
+    assert "no difference" not in text
+    assert "to decide 5% of rate, take about" in text
+    assert compare(folder, "old", "same", "--fail-on", "rate -5%", "--fail-inconclusive")[0] == 5
+    assert compare(folder, "old", "same", "--fail-on", "rate -20%", "--fail-inconclusive")[0] == 0
 
 
 def test_several_runs_on_each_side_as_markdown(folder: Path) -> None:
     code, text = compare(folder, "--markdown", "--old", "old", "same", "--new", "slow", "slow2")
     assert code == 0
-    assert "| rate | 80/s | 61/s | -2" in text
-    assert "not two builds" not in text
+    assert "| READ.p50 | 25 ms | 33 ms | +3" in text
 
 
 def test_short_runs_prove_little(folder: Path) -> None:
@@ -169,6 +256,8 @@ def test_short_runs_prove_little(folder: Path) -> None:
     ("arguments", "line"),
     [
         (["old"], "name two files"),
+        (["old", "same", "--fail-inconclusive"], "needs a condition"),
+        (["old", "same", "--json", "same"], "would replace the document"),
         (["old", "nowhere.json"], "nowhere.json: cannot be read"),
         (["old", "same", "--fail-on", "p99 5%"], '"p99 5%" is not a condition'),
         (["old", "same", "--fail-on", "SCAN.p99 +5%"], "the runs have only rate, READ.p50"),
@@ -185,8 +274,8 @@ def test_a_run_is_compared_with_a_baseline(folder: Path) -> None:
     arguments = ["run", "memory", "-P", "workloadc", "-p", "operationcount=100", "--baseline", str(folder / "old.json")]
     result = CliRunner().invoke(app, [*arguments, "--fail-on", "READ.p99 +5%"])
     assert result.exit_code == 0
-    assert "this run: the runs are too short or too unsteady to compare" in result.stderr
-    assert "warning: Not shown: these runs cannot show 'READ.p99 +5%' for READ.p99" in result.stderr
+    assert "this run: faster" in result.stderr
+    assert "gate 'READ.p99 +5%': passed" in result.stderr
 
 
 def test_a_baseline_without_the_operations_of_the_run(folder: Path) -> None:

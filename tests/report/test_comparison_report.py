@@ -17,7 +17,7 @@ ROWS = (
     ComparisonRow("TOTAL", None, Change(12_000, 11_950, -0.02, 0.01, 0.02, Speed.SAME)),
     ComparisonRow("READ", 50.0, Change(1.1 * MS, 1.12 * MS, -0.01, 0.04, 0.03, Speed.SAME)),
     ComparisonRow("READ", 99.0, Change(4.1 * MS, 4.6 * MS, 0.07, 0.18, 0.08, Speed.SLOWER)),
-    ComparisonRow("READ", 99.9, Change(12 * MS, 13 * MS, -math.inf, math.inf, math.inf, Speed.UNKNOWN)),
+    ComparisonRow("READ", 99.9, Change(12 * MS, 13 * MS, -1, math.inf, math.inf, Speed.UNKNOWN)),
 )
 
 

@@ -2,84 +2,95 @@
 
 from __future__ import annotations
 
+import math
 import random
-from typing import TYPE_CHECKING
 
 import pytest
 from simulated_runs import simulated_run
 
-from ycsbpy.statistics.comparison import RATE, Speed, compare, estimates, level_of
+from ycsbpy.statistics.comparison import RATE, Estimate, Speed, compare, estimates, level_of, typical
 from ycsbpy.statistics.student import critical_value
 
-if TYPE_CHECKING:
-    from collections.abc import Sequence
-
-    from ycsbpy.statistics.comparison import Figure, RunWindows
-
-RANKS = (50.0, 99.0, 99.9)
-DIFFERENT = {Speed.FASTER, Speed.SLOWER}
-
-
-def speeds(old: Sequence[RunWindows], new: Sequence[RunWindows]) -> dict[Figure, Speed]:
-    """The verdict for each figure of some runs on each side."""
-    level = level_of(1)
-    ours, theirs = ([estimates(run, RANKS, level) for run in side] for side in (old, new))
-
-    def speed(figure: Figure) -> Speed:
-        sides = [run[figure] for run in ours], [run[figure] for run in theirs]
-        return compare(*sides, level, more_is_faster=figure == RATE).speed
-
-    return {RATE: speed(RATE), **{rank: speed(rank) for rank in RANKS}}
+LEVEL = level_of(1)
+DESIGNS = [(1, 1), (2, 1), (3, 1), (10, 1), (3, 3)]
+NOISES = {
+    "calm": ({}, 0.03),
+    "calm runs that differ": ({"correlation": 0.7}, 0.15),
+    "a busy laptop": ({"rate": 50, "wander": 0.2, "correlation": 0.9}, 0.25),
+    "rare stalls": ({"stalls": 0.02}, 0.1),
+    "short runs": ({"seconds": 10}, 0.1),
+}
+"""What happens within a run, and the spread between runs."""
 
 
-def errors(pairs: int, *, correlation: float, seed: int = 1) -> tuple[int, int]:
-    """How many pairs of equal runs are called different, and how many slowdowns of 10 % are missed."""
-    rng, wrong, missed = random.Random(seed), 0, 0
-    for _ in range(pairs):
-        old, same, slower = (simulated_run(rng, correlation=correlation, slower=by) for by in (0, 0, 0.1))
-        wrong += not DIFFERENT.isdisjoint(speeds([old], [same]).values())
-        found = speeds([old], [slower])
-        missed += Speed.SLOWER not in (found[RATE], found[50.0])
-    return wrong, missed
+def runs(rng, count, figure=99.0, seconds=60, **noise):
+    return [estimates(simulated_run(rng, seconds, **noise), [50.0, 99.0], LEVEL)[figure] for _ in range(count)]
 
 
-def test_a_difference_is_found_and_equal_runs_are_not_called_different() -> None:
-    assert errors(5, correlation=0.7) == (0, 0)
+def failed_gates(noise: str, cases: int, pool: int) -> dict[tuple[int, int], list[float]]:
+    """How often ``p99 +5%`` fails: for equal builds, if all operations take five times as long, and if 3 % of them
+    make the p99 five times as high. The runs come from pools, and each gets conditions of its own."""
+    rng, (within, spread) = random.Random(1), NOISES[noise]
+    equal, tail = runs(rng, pool, **within), runs(rng, pool // 4, slow_share=0.03, **within)
+
+    def drawn(source, count):
+        return [run._replace(value=run.value + rng.gauss(0, spread)) for run in rng.sample(source, count)]
+
+    def fails(old, new):
+        both = drawn(equal, old + new)
+        low = compare(both[:old], both[old:], LEVEL).low  # a common factor moves the interval by that factor
+        return low > 0.05, 5 * (1 + low) > 1.05, compare(both[:old], drawn(tail, new), LEVEL).low > 0.05
+
+    return {
+        design: [sum(each) / cases for each in zip(*(fails(*design) for _ in range(cases)), strict=True)]
+        for design in DESIGNS
+    }
+
+
+def test_the_gate_on_a_calm_cluster() -> None:
+    assert failed_gates("calm", 20, 12) == {design: [0, 1, 1] for design in DESIGNS}
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("correlation", [0.0, 0.7])
-def test_error_rates(correlation: float) -> None:
-    """At most 5 % of equal pairs are called different, and at least 95 % of the slowdowns are found."""
-    wrong, missed = errors(200, correlation=correlation)
-    assert wrong <= 10
-    assert missed <= 10
+@pytest.mark.parametrize("noise", NOISES)
+def test_error_rates_of_the_gate(noise: str) -> None:
+    shares = failed_gates(noise, 300, 60)
+    print(noise, {design: [f"{share:.1%}" for share in each] for design, each in shares.items()})
+    assert max(equal for equal, _, _ in shares.values()) <= 0.05
+    assert min(min(slower) for _, *slower in shares.values()) >= 0.95
 
 
-def test_short_and_unsteady_runs_prove_nothing() -> None:
+@pytest.mark.parametrize("figure", [RATE, 50.0])
+def test_three_steady_runs_of_each_build_show_ten_percent(figure) -> None:
     rng = random.Random(1)
-    short = [simulated_run(rng, seconds, slower=by) for seconds, by in ((20, 0), (20, 0.5))]
-    wandering = [simulated_run(rng, 60, correlation=0.99, slower=by) for by in (0, 0.1)]
-    for old, new in (short, wandering):
-        assert set(speeds([old], [new]).values()) == {Speed.UNKNOWN}
+    old, same, slower = (runs(rng, 3, figure, slower=by) for by in (0, 0, 0.1))
+    assert compare(old, slower, LEVEL, more_is_faster=figure == RATE).speed is Speed.SLOWER
+    assert compare(slower, old, LEVEL, more_is_faster=figure == RATE).speed is Speed.FASTER
+    assert compare(old, same, LEVEL).speed is Speed.SAME
+    assert compare(old[:1], same[:1], LEVEL).speed is Speed.UNKNOWN
 
 
-def test_several_runs_are_judged_by_how_much_they_differ() -> None:
-    """The runs of each side differ by 10 % from each other. That is more than the difference between the sides, though
-    each single pair would show one."""
+def test_runs_that_differ_from_each_other_are_inconclusive() -> None:
+    old, new = ([Estimate(value, 0.005) for value in side] for side in ((0, 0.1, 0.2), (0.05, 0.15, 0.25)))
+    assert compare(old[:1], new[2:], LEVEL).speed is Speed.SLOWER
+    assert compare(old, new, LEVEL).speed is Speed.UNKNOWN
+
+
+def test_a_run_with_a_stall_hides_nothing_and_is_not_hidden() -> None:
+    steady, stalled = [Estimate(0.0, 0.01)] * 3, Estimate(4.0, 2.0)
+    assert compare([*steady[:2], stalled], [Estimate(math.log(5), 0.01)], LEVEL).low > 2
+    assert compare(steady, [*steady, stalled], LEVEL).speed is Speed.UNKNOWN
+
+
+def test_a_handful_of_operations_proves_nothing() -> None:
     rng = random.Random(1)
-    old, new = ([simulated_run(rng, 60, slower=by) for by in side] for side in ((0, 0.1, 0.2), (0.05, 0.15, 0.25)))
-    assert speeds(old[:1], new[2:])[RATE] is Speed.SLOWER
-    assert speeds(old, new)[RATE] is Speed.SAME
-    calm = [simulated_run(rng, 60, slower=0.4) for _ in range(3)]
-    assert speeds(calm, old)[RATE] is Speed.FASTER
+    old, new = (runs(rng, 1, seconds=5, rate=2 * (1 + by), slower=by) for by in (0, 4))
+    assert compare(old, new, LEVEL).speed is Speed.UNKNOWN
 
 
-def test_several_short_runs_are_enough() -> None:
-    rng = random.Random(1)
-    old, new = ([simulated_run(rng, 20, slower=by) for _ in range(4)] for by in (0, 0.2))
-    assert speeds(old[:1], new[:1])[RATE] is Speed.UNKNOWN
-    assert speeds(old, new)[RATE] is Speed.SLOWER
+def test_more_runs_narrow_the_figure_of_a_build() -> None:
+    one, five = (typical([Estimate(math.log(100), 0.01)] * count) for count in (1, 5))
+    assert one.low < five.low < 100 < five.high < one.high
 
 
 @pytest.mark.parametrize(("level", "freedom", "value"), [(0.05, 1, 12.706), (0.05, 9, 2.262), (0.01, 4, 4.604)])

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.errors import UsageError
 from ycsbpy.report.compare_documents import Comparison, FailOn, compare_documents
 from ycsbpy.report.comparison_text import comparison_json, comparison_lines, comparison_markdown
-from ycsbpy.report.files import check_file, write_whole
+from ycsbpy.report.files import check_writable, write_whole
 from ycsbpy.report.junit import comparison_junit
 from ycsbpy.report.page.comparison_report import comparison_report
 from ycsbpy.report.sources import check_not_read, read_reports
@@ -62,7 +62,7 @@ def compare(
     conditions = conditions_of(fail_on)
     ours, theirs = list(read_reports(old, "old")), list(read_reports(new, "new"))
     for file in map(os.fspath, filter(None, (json_file, html_file, junit_file))):
-        check_file(file)
+        check_writable(file)
         check_not_read(file, (each.name for each in (*ours, *theirs)))
     if not ours or not theirs:
         raise UsageError("a comparison needs an old run and a new one")

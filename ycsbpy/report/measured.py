@@ -31,7 +31,7 @@ _FULL_S = 0.9
 """A window that is shorter is the last one of a run, and incomplete."""
 _PACED = 0.002
 """The spread between the rates of runs that keep up with their target."""
-_NOT_ABOUT_THE_RUN = ("Got slower", "Not compared", "Inconclusive", "Not written")
+_NOT_ABOUT_THE_RUN = ("Got slower", "Not compared", "Inconclusive", "File not written")
 _NO_MATTER = re.compile(
     r"seed|label|tikv\.pd|exporter|exportfile|operationcount|maxexecutiontime|allowerrors|giveupafter|events|force"
     r"|(measurement|metrics|status|output|hdrhistogram|slo|start).*"

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import UsageError
-from ycsbpy.measure.objectives import PartFigures
+from ycsbpy.measure.objectives import PartFigures, answered
 from ycsbpy.measure.progress import Silent
 from ycsbpy.measure.windows import added
 from ycsbpy.ops import TOTAL
@@ -84,8 +84,9 @@ class Metrics(Silent):
         if successful and last.elapsed_ns:
             total = sum(successful[1:], successful[0])
             records = total.count * last.batch
-            share = records / self._due if self._due else None
-            figures = PartFigures({**self._series, TOTAL: total}, records * NS_PER_SECOND / last.elapsed_ns, share)
+            series = {**self._series, TOTAL: total}
+            share = answered(series) * last.batch / self._due if self._due else None
+            figures = PartFigures(series, records * NS_PER_SECOND / last.elapsed_ns, share)
             for objective in self._objectives:
                 family.add_metric([str(objective)], objective.judge(figures).met)
         return family

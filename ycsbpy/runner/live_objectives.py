@@ -8,6 +8,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import ObjectiveMissed
 from ycsbpy.measure.objectives import PartFigures, answered
 from ycsbpy.measure.problems import Problem
+from ycsbpy.measure.stage_figures import mean_target
 from ycsbpy.ops import TOTAL
 from ycsbpy.runner.stop import MISSED_OBJECTIVE
 
@@ -45,6 +46,8 @@ class LiveObjectives:
         found = series[TOTAL].count * self._plan.batch if TOTAL in series else 0
         done = answered(series) * self._plan.batch
         target = self._target_at((start_ns + end_ns) // 2)
+        if self._plan.stages:
+            target = mean_target(self._plan.target_points, start_ns, end_ns)
         is_due = target is None or target * seconds >= self._plan.batch
         figures = PartFigures(series, found / seconds, done / seconds / target if target and is_due else None)
         self.verdicts = tuple(objective.judge(figures) for objective in self._plan.objectives)

@@ -1,0 +1,61 @@
+"""The figures of each stage of a run whose target rate changes."""
+
+from __future__ import annotations
+
+from bisect import bisect_right
+from dataclasses import dataclass
+from functools import reduce
+from itertools import groupby, pairwise
+from typing import TYPE_CHECKING
+
+from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.measure.overview import Glance  # noqa: TC001  documents read the annotations
+from ycsbpy.measure.windows import Window
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Sequence
+
+__all__ = ["StageFigures", "mean_target", "stage_figures"]
+
+
+@dataclass(frozen=True, slots=True)
+class StageFigures:
+    """The operations that ended in a stage, to the nearest second: all together, and each kind. ``target`` is the
+    average in this time. Like the rates, it counts calls, not the records of batches."""
+
+    number: int
+    start_s: float
+    end_s: float
+    target: float
+    total: Glance
+    kinds: tuple[Glance, ...]
+
+
+def mean_target(points: Sequence[tuple[float, float]], start_ns: int, end_ns: int) -> float | None:
+    """The average target between two times. ``points`` are like ``Summary.targets``; without any, it is ``None``."""
+    if not points or end_ns <= start_ns:
+        return None
+    start, end, due = start_ns / NS_PER_SECOND, end_ns / NS_PER_SECOND, 0.0
+    for (since, rate), (until, next_rate) in pairwise(points):
+        first, last = max(start, since), min(end, until)
+        if first < last:
+            due += (last - first) * (rate + (next_rate - rate) * ((first + last) / 2 - since) / (until - since))
+    return due / (end - start)
+
+
+def stage_figures(
+    points: Sequence[tuple[float, float]], windows: Iterable[Window], batch: int, *, service: bool = False
+) -> tuple[StageFigures, ...]:
+    """The stages that have a window. The last one includes the operations that ended after it."""
+    starts_ns = [since * NS_PER_SECOND for (since, _), (until, _) in pairwise(points) if since < until]
+    if not starts_ns:
+        return ()
+    stages = []
+    for number, group in groupby(windows, lambda each: bisect_right(starts_ns, (each.start_ns + each.end_ns) / 2)):
+        whole = reduce(Window.until, (Window(each.start_ns, each.end_ns, each.series) for each in group))
+        target = (mean_target(points, whole.start_ns, whole.end_ns) or 0.0) / batch
+        names = sorted({name.partition("-")[0] for name in whole.series})
+        kinds = tuple(whole.glance(name, service=service) for name in names)
+        start_s, end_s = whole.start_ns / NS_PER_SECOND, whole.end_ns / NS_PER_SECOND
+        stages.append(StageFigures(number, start_s, end_s, target, whole.glance(service=service), kinds))
+    return tuple(stages)

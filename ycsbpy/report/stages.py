@@ -1,0 +1,34 @@
+"""The table with the figures of each stage of a run. It is empty without stages."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ycsbpy.measure.stage_figures import stage_figures
+from ycsbpy.report.text_table import table_lines
+from ycsbpy.wording import clock, per_second
+
+if TYPE_CHECKING:
+    from ycsbpy.measure.summary import Summary
+
+__all__ = ["stage_lines", "stage_rows"]
+
+
+def stage_rows(summary: Summary, *, service: bool = False) -> list[list[str]]:
+    """The titles, and the cells of each stage."""
+    stages = stage_figures(summary.targets, summary.windows, summary.batch, service=service)
+    if not stages:
+        return []
+    rows = [["Stage", "until", "mean target", "ops/s", "p50", "p99", "errors", "not found"]]
+    for stage in stages:
+        total = stage.total
+        rates = per_second(stage.target), per_second(total.rate)
+        figures = total.time(total.p50_ns), total.time(total.p99_ns), f"{total.failed:,}", f"{total.not_found:,}"
+        rows.append([str(stage.number), clock(round(stage.end_s)), *rates, *figures])
+    return rows if any(stage.total.not_found for stage in stages) else [row[:-1] for row in rows]
+
+
+def stage_lines(summary: Summary, *, service: bool = False) -> list[str]:
+    """The table, and an empty line after it."""
+    rows = stage_rows(summary, service=service)
+    return [*table_lines(rows, numbers=range(1, len(rows[0]))), ""] if rows else []
