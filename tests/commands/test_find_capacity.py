@@ -186,7 +186,7 @@ def test_objectives_that_do_not_suit_a_search(texts: list[str]) -> None:
 def test_no_step_is_above_the_highest_allowed_rate(most: float, limit: Limit) -> None:
     capacity = search("p99 < 100ms", max_rate=most)[0].capacity
     assert (capacity.limit, capacity.points[-1].rate) == (limit, most)
-    assert capacity.rate == pytest.approx(min(most, HIGHEST), rel=0.04)
+    assert capacity.rate <= min(most, HIGHEST) <= (capacity.high or capacity.rate)
 
 
 @pytest.mark.parametrize(("more", "reason"), [([], "failed or took over 100 ms"), (["errors<1%"], "operations failed")])

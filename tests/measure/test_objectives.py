@@ -49,7 +49,7 @@ def test_natural_ways_to_write_an_objective(text: str, canonical: str) -> None:
         ("READ.p99>5ms", "write READ.p99<5ms"),
         ("p999<5ms", "write p99.9"),
         ("p0<5ms", "write p99"),
-        ("X.p99<5ms", "READ.p99<5ms"),
+        ("9.p99<5ms", "READ.p99<5ms"),
         ("errors<10", "write errors<0.1%"),
         ("errors>1%", "write errors<0.1%"),
         ("rate<99%", "write rate>=99%"),

@@ -26,11 +26,13 @@ def search_on(
     first_rate: float = 1000.0,
     most_steps: int | None = None,
     length_s: float = 180,
+    max_rate: float = float("inf"),
 ) -> Answer:
     """Search on a cluster without noise. ``late_shares(rate, second)`` has the share of late operations for each
     objective."""
-    search, seconds = CapacitySearch(shares, first_rate, seconds=length_s), count()
+    search, seconds = CapacitySearch(shares, first_rate, seconds=length_s, max_rate=max_rate), count()
     for step in islice(iter(search.next_step, None), most_steps):
+        assert step.rate <= max_rate
         is_over = False
         while not is_over:
             late = late_shares(step.rate, next(seconds))
@@ -50,6 +52,11 @@ def test_finds_the_highest_rate() -> None:
     assert abs(right.rate / 20_000 - 1) < 0.03
     assert abs(other.rate / 20_000 - 1) > 0.03  # the check can fail
     assert not right.stalls
+
+
+@pytest.mark.parametrize("most", [500, 19_000, 20_100, 22_000, 30_000])
+def test_stays_below_an_upper_limit(most: float) -> None:
+    assert search_on(steep(20_000), max_rate=most).rate == pytest.approx(min(most, 20_000), rel=0.03)
 
 
 def test_starts_lower_if_the_first_rate_is_too_high() -> None:

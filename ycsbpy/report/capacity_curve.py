@@ -6,21 +6,26 @@ import math
 from typing import TYPE_CHECKING
 
 from ycsbpy.measure.capacity import Limit
+from ycsbpy.report.text_table import wrapped
+from ycsbpy.report.why import why_lines
 from ycsbpy.wording import counted, duration
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from ycsbpy.measure.capacity import Capacity, CapacityPoint
+    from ycsbpy.measure.summary import Summary
 
 __all__ = ["answer", "capacity_lines", "rounded_rate"]
 
 _BAR = 24
 
 
-def capacity_lines(capacity: Capacity) -> list[str]:
-    """Return the result in lines of at most 80 characters: a sentence, its interval, and a table with a bar chart."""
-    return [*answer(capacity), "", *_curve(capacity)]
+def capacity_lines(capacity: Capacity, phases: Sequence[Summary] = ()) -> list[str]:
+    """Return the result in lines of at most 80 characters: a sentence, its interval, a table with a bar chart, and
+    what limits the rate according to the ``phases`` of its document."""
+    why = [line for phase in phases for title, text in why_lines(phase) for line in wrapped(f"{title}: {text}")]
+    return [*answer(capacity), "", *_curve(capacity), *[""] * bool(why), *why]
 
 
 def rounded_rate(rate: float) -> str:

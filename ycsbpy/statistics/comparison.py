@@ -55,7 +55,7 @@ _BURST = 10
 _RESOLUTION = 0.003
 """The least error of a figure."""
 
-_STEADY, _STEADY_TAIL, UNSTEADY = 0.03, 0.1, 0.3
+_STEADY, _STEADY_TAIL, UNSTEADY = 0.02, 0.1, 0.3
 """The expected spread between steady runs, the same for percentiles above the median, and the largest one."""
 _DOUBT = 0.7
 """The true spread is within a factor of two (e to this power) of the expected one in two cases of three."""
