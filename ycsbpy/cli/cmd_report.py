@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from pathlib import Path
-
 import click
 
 from ycsbpy.cli.options import FILE
@@ -12,28 +10,26 @@ __all__ = ["report"]
 
 
 @click.command()
-@click.argument("json_file", metavar="RUN.json", type=FILE)
+@click.argument("names", nargs=-1, metavar="[RUN.json | FOLDER]…", type=FILE)
 @click.option(
     "-o",
     "--output",
     metavar="FILE",
     type=FILE,
-    help="The HTML file. [default: the name of the document, with .html]",
+    help="The HTML file. [default: the name of the document, with .html; for several, report.html]",
 )
-def report(json_file: str, output: str | None) -> None:
-    """Make an HTML page from the document that --json has written. The page is a single file and works offline.
+@click.option("--csv", "csv_file", metavar="FILE", type=FILE, help="Also write the figures as CSV.")
+def report(names: tuple[str, ...], output: str | None, csv_file: str | None) -> None:
+    """Make an HTML page from the documents that --json has written. The page is a single file and works offline.
+
+    Several runs are grouped by their settings; runs of one configuration become a trend over their dates. After
+    kill -9, this recovers a run up to its last minute.
 
     \b
     ycsbpy run -P workloada --json run.json
     ycsbpy report run.json -o run.html
+    ycsbpy report nightly/ -o trend.html
     """
-    from ycsbpy.errors import UsageError
-    from ycsbpy.report.document import read_document
-    from ycsbpy.report.page.run_report import write_page
+    from ycsbpy.commands.make_page import make_page
 
-    document = read_document(json_file)
-    output = output or str(Path(json_file).with_suffix(".html"))
-    if Path(output).resolve() == Path(json_file).resolve():
-        raise UsageError(f"{output}: the page would replace the document; write another name with -o")
-    write_page(document, output)
-    click.echo(output)
+    click.echo(make_page(names, output or "", csv_file or "", lambda line: click.echo(line, err=True)))

@@ -34,6 +34,7 @@ _PACED = 0.002
 _NOT_ABOUT_THE_RUN = ("Got slower", "Not compared", "Inconclusive", "File not written")
 _NO_MATTER = re.compile(
     r"seed|label|tikv\.pd|exporter|exportfile|operationcount|maxexecutiontime|allowerrors|giveupafter|events|force"
+    r"|diagnosis|histogram.*|writelog"
     r"|(measurement|metrics|status|output|hdrhistogram|slo|start).*"
 )
 """Properties that do not change what is measured."""
@@ -60,6 +61,8 @@ class NamedDocument:
     def settings(self) -> dict[str, str]:
         """The properties that change what is measured."""
         settings = {name: text for name, text in self.document.everything.items() if not _NO_MATTER.fullmatch(name)}
+        if settings.get("table", "").startswith("sweep_"):  # each load of a sweep has another name
+            del settings["table"]
         capacity = self.document.capacity
         return settings if capacity is None else {**settings, "slo": " and ".join(capacity.objectives)}
 

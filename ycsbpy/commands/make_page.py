@@ -1,0 +1,66 @@
+"""Makes the page of one report, of several ones, or of a sweep's folder: ``ycsbpy report``."""
+
+from __future__ import annotations
+
+import os
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from ycsbpy.report.document import read_document
+from ycsbpy.report.files import write_file
+from ycsbpy.report.page.run_report import write_page
+from ycsbpy.report.page.sweep_report import sweep_report
+from ycsbpy.report.sources import check_not_read, read_reports
+from ycsbpy.report.sweep_result import SweepResult
+from ycsbpy.report.sweep_state import PAGE_FILE, STATE_FILE, SweepState
+from ycsbpy.report.unfinished import recovered
+from ycsbpy.report.variants import Point, grouped
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from ycsbpy.commands.job import Say
+
+__all__ = ["make_page", "write_result"]
+
+_TOLD = 50
+"""Progress is shown after this many reports."""
+
+
+def make_page(names: Sequence[str], output: str, csv_file: str, say: Say) -> str:
+    """Write the page, and return its name. Killed runs are recovered first. Raises ``YcsbpyError``."""
+    names = [recovered(name, say) for name in dict.fromkeys(names or [""])]
+    folder = Path(names[0]) if len(names) == 1 and os.path.isdir(names[0]) else None  # noqa: PTH112  it raises nothing
+    if len(names) == 1 and folder is None and not csv_file:
+        document = read_document(names[0])
+        output = output or str(Path(names[0]).with_suffix(".html"))
+        check_not_read(output, names)
+        write_page(document, output)
+        return output
+    if folder is not None and (folder / STATE_FILE).exists():
+        result, output = SweepResult.read(folder, SweepState.read(folder)), output or str(folder / PAGE_FILE)
+    else:
+        result, output = _collected(names, say), output or str((folder or Path()) / "report.html")
+    for file in filter(None, (output, csv_file)):
+        check_not_read(file, (point.file for point in result.points))
+    say(str(result))
+    write_result(result, output, csv_file)
+    return output
+
+
+def write_result(result: SweepResult, page_file: str, csv_file: str) -> None:
+    """Write the page, and the CSV file if it has a name. Raises ``RunError``."""
+    private = any(point.is_private for point in result.points)
+    write_file(page_file, sweep_report(result), private=private)
+    if csv_file:
+        write_file(csv_file, result.to_csv(), private=private)
+
+
+def _collected(names: Sequence[str], say: Say) -> SweepResult:
+    points = {}
+    reports = [name for name in names if Path(name).name != STATE_FILE] or names  # as in results/*.json
+    for number, named in enumerate(read_reports(reports), 1):
+        points[os.path.realpath(named.name)] = Point.of(named)
+        if not number % _TOLD:
+            say(f"read {number:,} reports …")
+    return SweepResult(grouped(list(points.values())), is_sweep=False)

@@ -1,0 +1,139 @@
+"""The page of a sweep, or of several reports: the best variant, a table, and charts over the variants or the dates."""
+
+from __future__ import annotations
+
+import math
+from html import escape
+from typing import TYPE_CHECKING
+
+from ycsbpy.report.chart import COLOURS, Line, Panel, figure
+from ycsbpy.report.page.capacity_chart import overlaid_curves
+from ycsbpy.report.page.parts import table, verdict_list
+from ycsbpy.report.page.template import file_page
+from ycsbpy.report.variants import Variant, name_of
+from ycsbpy.statistics.comparison import RATE
+from ycsbpy.wording import counted
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from ycsbpy.report.sweep_result import SweepResult
+
+    _Series = Mapping[str, Sequence[tuple[float, Variant]]]
+    """The name of each line, and the position of each of its variants."""
+
+__all__ = ["sweep_report"]
+
+_INTERVALS = "Bars are 95 % intervals; more runs make them narrower. A hollow dot has a failed run."
+_LONGEST_TITLE = 90
+
+
+def sweep_report(result: SweepResult) -> str:
+    """The HTML document."""
+    size = counted(len(result.points), "run") + f" of {counted(len(result.variants), 'variant')}" * (
+        not result.is_trend
+    )
+    lines = [("bad" if problem.exit_code else "warn", str(problem)) for problem in result.problems]
+    title, verdicts = size, result.verdicts
+    if failed := sum(bool(point.failure) for point in result.points):
+        title = f"{failed} of {counted(len(result.points), 'run')} failed"
+    elif result.exit_code:
+        title = "Unfinished sweep"
+    elif len(verdicts) == 1 and len(verdicts[0]) <= _LONGEST_TITLE:
+        title, verdicts = verdicts[0], []
+    head, *rows = ([escape(cell) for cell in row] for row in result.table())
+    parts = [
+        f'<p class="soft">ycsbpy {"sweep" if result.is_sweep else "report"}{f": {size}" * (title != size)}</p>',
+        f'<h1 class="{"bad" if result.exit_code else "good"}">{escape(title)}</h1>',
+        verdict_list(lines) if lines else "",
+        *(f"<p>{escape(text)}</p>" for text in verdicts),
+    ]
+    figures = table(head, rows, kind="operations variants", rare=(1, 4))
+    if result.is_trend:
+        parts += [_over_dates(result.variants), "<h2>Each run</h2>", figures]
+    else:
+        parts += [figures, _over_values(result.variants), "" if result.is_sweep else _over_dates(result.variants)]
+    return file_page(title, "\n".join(filter(None, [*parts, _limits(result.rows)])))
+
+
+def _over_values(variants: Sequence[Variant]) -> str:
+    """The axis has the numeric variable with the most values. Each combination of the others is a line."""
+    values = {name: list(dict.fromkeys(each.values[name] for each in variants)) for name in variants[0].values}
+    is_numeric = {name: all(value[:1].isdecimal() and ":" not in value for value in values[name]) for name in values}
+    axis = max(values, key=lambda name: (len(values[name]) > 1, is_numeric[name], len(values[name])))
+    groups: dict[str, list[Variant]] = {}
+    for variant in variants:
+        others = {name: value for name, value in variant.values.items() if name != axis}
+        groups.setdefault(name_of(others) if others else "", []).append(variant)
+    if not any(variant.figures for variant in variants):
+        return ""
+    step = min(0.04, 0.4 / len(groups))  # so that intervals do not hide each other
+    series = {
+        name: [(values[axis].index(each.values[axis]) + step * (at - (len(groups) - 1) / 2), each) for each in group]
+        for at, (name, group) in enumerate(groups.items())
+    }
+    title, panels = f"Rate and latency against {axis}", _panels(series, apart=not is_numeric[axis])
+    chart = figure("values", title, panels, begin=-0.5, end=len(values[axis]) - 0.5, axis="names", names=values[axis])
+    curves = _over_rates(groups if is_numeric[axis] else {variant.name: [variant] for variant in variants})
+    return (
+        f'<h2>{escape(title)}</h2>\n<p class="soft">{_INTERVALS}</p>\n{chart}\n<h2>Latency against rate</h2>\n{curves}'
+    )
+
+
+def _over_rates(groups: Mapping[str, Sequence[Variant]]) -> str:
+    """The last search of each variant has a curve of its own. Runs are joined in the order of their values."""
+    variants = [variant for group in groups.values() for variant in group if variant.figures]
+    searches = {each.name: point.capacity for each in variants for point in each.points if point.capacity}
+    if len(searches) == len(variants):
+        return overlaid_curves([(name, colour, found) for colour, (name, found) in enumerate(searches.items())])
+    series = {
+        name: [(each.figures[RATE].value, each) for each in group if each.figures] for name, group in groups.items()
+    }
+    panel = Panel("p99", _lines(series, "p99"), unit="us", log=True, dots=True, unordered=True)
+    end = 1.05 * max(variant.figures[RATE].value for variant in variants)
+    return figure("rates", "Latency against rate", [panel], begin=0, end=end, axis="rate")
+
+
+def _over_dates(variants: Sequence[Variant]) -> str:
+    series = {
+        each.name if each.values else "": [(run.started_s, Variant({}, (run,))) for run in each.points if run.started_s]
+        for each in variants
+        if len(each.points) > 1 and each.figures
+    }
+    dates = [at for runs in series.values() for at, _ in runs]
+    if not dates:
+        return ""
+    margin = max(1.0, (max(dates) - min(dates)) / 30)
+    chart = figure("trend", "Trend", _panels(series), begin=min(dates) - margin, end=max(dates) + margin, axis="date")
+    return f'<h2>Trend</h2>\n<p class="soft">Each dot is a run, with its 95 % interval.</p>\n{chart}'
+
+
+def _panels(series: _Series, *, apart: bool = False) -> list[Panel]:
+    ordered = {name: sorted(points, key=lambda point: point[0]) for name, points in series.items()}
+    return [
+        Panel("Operations a second", _lines(ordered, RATE), dots=True, apart=apart),
+        *(Panel(name, _lines(ordered, name), unit="us", log=True, dots=True, apart=apart) for name in ("p99", "p50")),
+    ]
+
+
+def _lines(series: _Series, name: str) -> list[Line]:
+    size, lines = 1.0 if name == RATE else 1e3, []
+    for colour, (title, placed) in enumerate(series.items()):
+        shown = [(at, each.figures[name], bool(each.failures)) for at, each in placed if each.figures]
+        ends = [(each.low, each.high) if math.isfinite(each.high) else (each.value, each.value) for _, each, _ in shown]
+        lines.append(
+            Line(
+                title or "all operations",
+                [(at, each.value / size) for at, each, _ in shown],
+                colour if colour < COLOURS else f"c{colour % COLOURS} dashed",
+                intervals=[(low / size, high / size) for low, high in ends],
+                hollow=[has_failed for _, _, has_failed in shown],
+            )
+        )
+    return lines
+
+
+def _limits(rows: Sequence[Variant]) -> str:
+    found = {row.name: point.why for row in rows for point in row.points if point.why and point.limit == row.limit}
+    items = "\n".join(f"<p><b>{escape(name)}</b>: {escape(why)}</p>" for name, why in found.items())
+    return f"<h2>What limited each point</h2>\n{items}" if found else ""

@@ -1,0 +1,216 @@
+"""The result of a sweep, or of several reports: as a table, as CSV, and for pandas."""
+
+from __future__ import annotations
+
+import csv
+import io
+import math
+import re
+from dataclasses import dataclass
+from datetime import UTC, datetime
+from functools import cached_property
+from typing import TYPE_CHECKING, Any
+
+from ycsbpy.config.values import printable
+from ycsbpy.errors import Interrupted, RunError, UsageError
+from ycsbpy.measure import notebook
+from ycsbpy.measure.problems import Problem, worst_first
+from ycsbpy.report.comparison_rows import change_text
+from ycsbpy.report.document import read_document
+from ycsbpy.report.measured import NamedDocument, differing
+from ycsbpy.report.text_table import table_lines, wrapped
+from ycsbpy.report.variants import Point, Variant, best_variants
+from ycsbpy.statistics.comparison import RATE, Speed, compare
+from ycsbpy.wording import counted, duration, per_second
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from pathlib import Path
+
+    from ycsbpy.report.sweep_state import SweepState
+
+__all__ = ["SweepResult"]
+
+_NUMBER = re.compile(r"(0|[1-9][0-9]{0,14})(\.[0-9]{0,8}[1-9])?")
+_NOT_KEPT = re.compile(r"\s*[=+\-@].*|(?!(\d+\.){3})[\d.][\d\s.,:/eE%+-]*")
+"""Texts that a spreadsheet takes for a formula, a date or another number."""
+_EARLIER = 10
+"""The last run of a trend is compared with this many before it."""
+
+
+@dataclass(frozen=True, repr=False)
+class SweepResult:
+    """The ``variants`` with their runs and figures. Print it for a table. Read ``problems`` before the figures."""
+
+    variants: tuple[Variant, ...]
+    is_sweep: bool = True
+    """False for reports that were collected, perhaps over months."""
+
+    @classmethod
+    def read(cls, folder: Path, state: SweepState) -> SweepResult:
+        """Read the reports of a sweep, which may be unfinished."""
+        variants = []
+        for planned in state.variants:
+            points = [point for file in planned.files if (point := _point(folder / file, state.failures.get(file)))]
+            variants.append(Variant(planned.values, tuple(points), len(planned.files) - len(points)))
+        return cls(tuple(variants))
+
+    @property
+    def points(self) -> list[Point]:
+        """All runs."""
+        return [point for variant in self.variants for point in variant.points]
+
+    @property
+    def best(self) -> list[Variant]:
+        """The best variant of each workload, unless that is too close to call."""
+        return [variant for variant, _ in best_variants(self.variants) if variant is not None]
+
+    @property
+    def is_trend(self) -> bool:
+        """Whether these are runs of one configuration."""
+        return not self.variants[0].values
+
+    @cached_property
+    def problems(self) -> tuple[Problem, ...]:
+        """Runs that are missing or failed, and what limits the figures; the worst first."""
+        return worst_first(self._problems())
+
+    @property
+    def exit_code(self) -> int:
+        """That of the worst problem."""
+        return self.problems[0].exit_code if self.problems else 0
+
+    @cached_property
+    def verdicts(self) -> list[str]:
+        """Sentences about the best variants, or about the last run of a trend."""
+        return list(self._trend()) if self.is_trend else [text for _, text in best_variants(self.variants)]
+
+    @cached_property
+    def rows(self) -> tuple[Variant, ...]:
+        """The rows of the table: the variants, or each run of a trend."""
+        if not self.is_trend:
+            return self.variants
+        return tuple(
+            Variant({"run": f"{_date(each):%Y-%m-%d %H:%M} {each.label}".strip()}, (each,)) for each in self.points
+        )
+
+    def table(self) -> list[list[str]]:
+        """The titles and the cells of the table."""
+        rate = "capacity" if self.points and all(point.capacity for point in self.points if point.figures) else "ops/s"
+        names = "run (UTC)" if self.is_trend else ", ".join(self.variants[0].values)
+        return [[names, "runs", rate, "", "p50", "p99", "limited by"], *map(_cells, self.rows or self.variants)]
+
+    def to_pandas(self, *, runs: bool = False) -> Any:
+        """Return a ``pandas.DataFrame`` with a row for each variant, or with ``runs`` for each run."""
+        return notebook.frame(self._records(runs=runs), None)
+
+    def to_csv(self) -> str:
+        """Return a row for each variant, or for each run of a trend. An apostrophe keeps a spreadsheet from evaluating
+        a text."""
+        records, file = self._records(runs=self.is_trend), io.StringIO()
+        names = list(dict.fromkeys(name for record in records for name in record))
+        rows = [names, *([record.get(name) for name in names] for record in records)]
+        csv.writer(file, quoting=csv.QUOTE_NONNUMERIC).writerows([_kept(cell) for cell in row] for row in rows)
+        return "\N{BYTE ORDER MARK}" * (not file.getvalue().isascii()) + file.getvalue()
+
+    def __repr__(self) -> str:
+        texts = [*(f"{'✗' if each.exit_code else '!'} {each}" for each in self.problems), *self.verdicts]
+        rows = [[*row[:-1], printable(row[-1], 30)] for row in self.table()]
+        lines = [line for text in texts for line in wrapped(text)]
+        return "\n".join([*lines, *[""] * bool(lines), *table_lines(rows, numbers=range(1, 6))])
+
+    def _problems(self) -> Iterator[Problem]:
+        if missing := sum(variant.missing for variant in self.variants):
+            text = f"{len(self.points)} of {counted(len(self.points) + missing, 'run')} ended"
+            yield Problem("Unfinished", f"{text}; the same command continues", Interrupted.exit_code)
+        warned: dict[str, dict[str, Problem]] = {}
+        for row in self.rows:
+            for failure in worst_first(row.failures)[:1]:
+                yield Problem(f"{row.name}: {failure.title}", failure.text, failure.exit_code)
+            if not row.failures and (errors := sum(point.errors for point in row.points)):
+                yield Problem(row.name, f"{counted(errors, 'operation')} failed")
+            for warning in (warning for point in row.points for warning in point.warnings):
+                warned.setdefault(warning.title, {})[row.name] = warning
+        for title, found in warned.items():
+            (name, warning), *more = found.items()
+            yield Problem(f"{name}: {title}", warning.text + f" (also {', '.join(dict(more))})" * bool(more))
+        is_varied = not {"recordcount", "file", "label", "run"}.isdisjoint(self.variants[0].values)
+        if not is_varied and "recordcount" in differing([point.settings for point in self.points]):
+            yield Problem("Tables differ", "the variants have different numbers of records")
+        if any(point.is_embedded for point in self.points):
+            yield Problem("Not a benchmark", "the stores were embedded ones")
+
+    def _trend(self) -> Iterator[str]:
+        points = [point for point in self.points if point.figures][-_EARLIER - 1 :]
+        if len(points) < 2 or not self.points[-1].figures:
+            return
+        words = []
+        for name in (RATE, "p99"):
+            *old, new = (point.figures[name] for point in points)
+            change = compare(old, [new], 0.025, more_is_faster=name == RATE)
+            if change.speed in (Speed.FASTER, Speed.SLOWER):
+                words.append(f"{change.speed.value} ({name} {change_text(change.change)})")
+        yield f"The last run against the {len(points) - 1} before it: {', '.join(words) or 'no change is proven'}"
+
+    def _records(self, *, runs: bool) -> list[dict[str, object]]:
+        rows = self.variants
+        if runs:
+            rows = tuple(Variant(variant.values, (point,)) for variant in rows for point in variant.points)
+        texts = {name for row in rows for name, value in row.values.items() if not _NUMBER.fullmatch(value)}
+        records = []
+        for row in rows:
+            record: dict[str, object] = {
+                name: value if name in texts else int(value) if value.isdecimal() else float(value)
+                for name, value in row.values.items()
+            }
+            for point in row.points if runs else ():
+                record |= {
+                    "report": point.file,
+                    "label": point.label,
+                    "started": _date(point).isoformat("T", "seconds"),
+                }
+            records.append(record | _figures(row))
+        return records
+
+
+def _point(path: Path, failure: Problem | None) -> Point | None:
+    if not path.exists():
+        return Point(str(path), failure) if failure else None
+    try:
+        return Point.of(NamedDocument(str(path), read_document(str(path))))
+    except UsageError as error:
+        return Point(str(path), Problem("Not readable", f"{error}; delete it to repeat the run", RunError.exit_code))
+
+
+def _date(point: Point) -> datetime:
+    return datetime.fromtimestamp(point.started_s, UTC)
+
+
+def _cells(row: Variant) -> list[str]:
+    name, planned, failed = ", ".join(row.values.values()), len(row.points) + row.missing, len(row.failures)
+    runs = f"{len(row.points)}/{planned}" if row.missing else str(planned)
+    state = row.limit if not failed else "failed" if failed == len(row.points) else f"{failed} failed"
+    if not row.figures:
+        return [name, runs, "-", "", "-", "-", state or "not run"]
+    rate = row.figures[RATE]
+    half = (rate.high - rate.low) / 2 / rate.value
+    width = "or more" if rate.low and math.isinf(half) else f"±{max(half, 0.01):.0%}" if half < 1 else "±?"
+    latencies = (duration(row.figures[figure].value) for figure in ("p50", "p99"))
+    return [name, runs, per_second(rate.value), width, *latencies, state]
+
+
+def _figures(row: Variant) -> dict[str, object]:
+    record: dict[str, object] = {"runs": len(row.points), "failed": len(row.failures)}
+    record["errors"] = sum(point.errors for point in row.points)
+    for name, figure in row.figures.items():
+        unit, size = ("", 1.0) if name == RATE else ("_ms", 1e6)
+        for end, value in zip(("", "_low", "_high") if name in (RATE, "p99") else ("",), figure, strict=False):
+            record[f"{name}{end}{unit}"] = float(f"{value / size:.6g}") if 0 < value < math.inf else None
+    return record | {"limited_by": row.limit, "problem": "".join(map(str, worst_first(row.failures)[:1]))}
+
+
+def _kept(cell: object) -> object:
+    if not isinstance(cell, str):
+        return cell
+    text = re.sub(r";(?=\s*[=+\-@])", ",", printable(cell, 1000))  # some spreadsheets divide rows at semicolons
+    return f"'{text}" if _NOT_KEPT.fullmatch(text) else text

@@ -1,0 +1,74 @@
+"""The file in the folder of a sweep that says what the sweep consists of, and which tables it has made."""
+
+from __future__ import annotations
+
+import json
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
+
+from ycsbpy.config.input_files import MIB, read_json
+from ycsbpy.config.values import printable
+from ycsbpy.errors import UsageError
+from ycsbpy.formats import Format
+from ycsbpy.measure.known_fields import checked, plain
+from ycsbpy.measure.problems import Problem  # noqa: TC001  the annotations are read
+from ycsbpy.report.files import write_whole
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+__all__ = ["CSV_FILE", "PAGE_FILE", "STATE_FILE", "OwnTable", "PlannedVariant", "SweepState"]
+
+STATE_FILE, CSV_FILE, PAGE_FILE = "sweep.json", "sweep.csv", "sweep.html"
+_FORMAT = Format("sweep")
+
+
+@dataclass(frozen=True, slots=True)
+class PlannedVariant:
+    """The varied values, and the report of each repetition."""
+
+    values: dict[str, str]
+    files: tuple[str, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class OwnTable:
+    """A table that the sweep has begun to load. ``state`` is ``loading``, ``ready`` or ``changed``."""
+
+    number: int
+    state: str
+
+
+@dataclass(slots=True)
+class SweepState:
+    """``checksums`` are those of the settings of each report, and ``failures`` say why a report is missing."""
+
+    identity: int
+    variants: tuple[PlannedVariant, ...] = ()
+    checksums: dict[str, str] = field(default_factory=dict)
+    failures: dict[str, Problem] = field(default_factory=dict)
+    tables: dict[str, OwnTable] = field(default_factory=dict)
+    loads: int = 0
+
+    @classmethod
+    def read(cls, folder: Path) -> SweepState:
+        """Raises ``UsageError``."""
+        path = str(folder / STATE_FILE)
+        data = read_json(path, 16 * MIB)
+        _FORMAT.version_of(data if isinstance(data, dict) else {}, path)
+        try:
+            state: SweepState = checked(cls, data)
+        except (ValueError, TypeError, KeyError) as error:
+            raise UsageError(f"{printable(path)}: not the state of a sweep: {error}") from error
+        if len({tuple(variant.values) for variant in state.variants}) != 1:
+            raise UsageError(f"{printable(path)}: not the state of a sweep: its variants do not belong together")
+        return state
+
+    def write(self, folder: Path) -> None:
+        """Raises ``RunError``."""
+        text = json.dumps({**_FORMAT.marker, **plain(self)}, indent=1)
+        write_whole(str(folder / STATE_FILE), [text, "\n"], private=False)
+
+    def table_name(self, table: OwnTable) -> str:
+        """Names are made of numbers, so that a changed file cannot make a sweep drop a user's table."""
+        return f"sweep_{self.identity:08x}_{table.number}"
