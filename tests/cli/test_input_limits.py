@@ -33,6 +33,7 @@ def folder(tmp_path_factory):
         ("load memory -P workloada -p fieldlength=500000 --threads 500", "the records in flight would need"),
         ("run memory -P workloada --threads 1000000", "the most is 100000"),
         ("run memory -P workloada -p recordcount=1000000000000", "the limit here is 3.0 GiB"),
+        ("trace -P workloadc --seed 1 --from 9999999999 --target 1 --arrivals poisson", "this rate is 8640000"),
         ("trace -P workloadd --seed 1 --from 1000000000000", "the limit is 100000000"),
     ],
 )
@@ -43,6 +44,11 @@ def test_limits(folder, monkeypatch, line, message):
     assert result.exit_code == 2, result.output
     [error] = result.output.splitlines()
     assert message in error
+
+
+def test_explain_draws_fewer_records_if_they_are_large():
+    result = CliRunner().invoke(app, ["explain", "memory", "-P", "workloadc", "-p", "fieldlength=1000000"])
+    assert "(of 214 drawn)" in result.output
 
 
 def test_many_warnings_are_counted():

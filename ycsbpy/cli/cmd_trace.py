@@ -13,7 +13,7 @@ from ycsbpy.commands.job import Job
 from ycsbpy.commands.plans import phase_plans
 from ycsbpy.commands.replay import replay_job
 from ycsbpy.config.properties import MAX_COUNT
-from ycsbpy.errors import NotSupportedError
+from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.ops import Phase
 from ycsbpy.runner.pacing import due_times
 from ycsbpy.workload.core import CoreWorkload
@@ -22,6 +22,7 @@ from ycsbpy.workload.trace import traced
 __all__ = ["replay", "trace"]
 
 _SHOWN = 10
+_MOST_SECONDS = 100 * 86_400
 _PHASES = {"load": Phase.LOAD, "run": Phase.RUN}
 
 
@@ -47,7 +48,14 @@ def trace(arguments: BenchArguments, phase: str, first: int, count: int) -> None
         raise NotSupportedError(f"trace: prints operations of the core workload, not of {type(job.workload).__name__}")
     if job.settings.seed is None:
         click.echo(f"--seed {job.seed} repeats these operations", err=True)
-    times = due_times(phase_plans(job, load_first=False)[-1])
+    plan = phase_plans(job, load_first=False)[-1]
+    times = due_times(plan)
+    if (
+        plan.arrival_seed is not None
+        and plan.target
+        and first > (most := int(plan.target * _MOST_SECONDS / plan.batch))
+    ):
+        raise UsageError(f"--from: the limit at this rate is {most}, because random times depend on all earlier ones")
     for line in traced(job.workload, _PHASES[phase], first, count, None if times is None else times.due_ns, _say):
         click.echo(line)
 

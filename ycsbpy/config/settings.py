@@ -139,6 +139,11 @@ class WorkloadSettings:
                 computed[field.name] = config.value(field.name.replace("_", "."))
         return cls(**computed)
 
+    @property
+    def largest_record(self) -> int:
+        """The most bytes that the values of a record can have."""
+        return len(self.fieldnames) * (self.fieldlength if self.fieldlengths is None else self.fieldlengths.longest)
+
     def source_arguments(self) -> dict[str, Any]:
         """The keyword arguments for ``OperationSource``, except the seed. They have the names of the fields."""
         others = ("table", "fieldlengths", "strict", "go_ycsb_values", "warnings")

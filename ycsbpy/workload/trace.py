@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import random
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.rowcodec import field_names
-from ycsbpy.errors import UsageError
+from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.ops import Operation, OpKind, Phase
 from ycsbpy.workload.base import Workload
 from ycsbpy.workload.key_order import KeyOrder
@@ -14,16 +15,19 @@ from ycsbpy.workload.trace_formats.own import line_of
 from ycsbpy.workload.trace_formats.request import unpacked
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Awaitable, Callable, Iterator, Mapping
 
     from ycsbpy.config import Config
+    from ycsbpy.drivers.base import DriverBase
+    from ycsbpy.ops import Result
     from ycsbpy.workload.core import CoreWorkload
     from ycsbpy.workload.trace_store import Rows, TraceStore
 
 __all__ = ["TraceWorkload", "traced"]
 
 _MOST_SKIPPED = 100_000_000
-_SAY_EVERY = 5_000_000
+_MOST_SKIPPED_BYTES = 10**12
+_SAY_TIMES = 20
 _WRITES = frozenset((OpKind.UPDATE, OpKind.INSERT, OpKind.READ_MODIFY_WRITE))
 _NOISE_BYTES = 2**22
 _STRIDE = 2_592_223  # odd, and near the golden section of the noise, so that neighbours share no bytes
@@ -45,15 +49,16 @@ def traced(
     """
     source = workload.source
     inserts = phase != Phase.LOAD and workload.settings.proportions[OpKind.INSERT] > 0
-    if inserts and first > _MOST_SKIPPED:
-        raise UsageError(f"--from: the limit is {_MOST_SKIPPED}, because the keys depend on all earlier inserts")
+    most = min(_MOST_SKIPPED, _MOST_SKIPPED_BYTES // max(1, workload.settings.largest_record))
+    if inserts and first > most:
+        raise UsageError(f"--from: the limit is {most}, because the keys depend on all earlier inserts")
     for number in range(0 if inserts else first, first + count):
         operation = source.draw(phase, number)
         if inserts and operation.kind == OpKind.INSERT:
             source.acknowledge(operation.key_number, ok=True)
         if number >= first:
             yield line_of(operation, None if due_ns is None else due_ns(number))
-        elif number and not number % _SAY_EVERY:
+        elif number and not number % (most // _SAY_TIMES):
             say(f"{number:,} of {first:,} earlier operations drawn …")
 
 
@@ -92,6 +97,17 @@ class TraceWorkload(Workload):
             values = self._values(number, size)
         # The records of a trace have no numbers, so that member carries the TTL to ``own_calls``.
         return Operation(number, kind, key, key_number=ttl, fields=fields, values=values, scan_length=length)
+
+    def own_calls(self, driver: DriverBase, phase: Phase) -> Mapping[int, Callable[[Operation], Awaitable[Result]]]:
+        if not self._with_ttls:
+            return {}
+        from ycsbpy.drivers.tikv.tikv_driver import TikvDriver
+
+        if not isinstance(driver, TikvDriver) or "tikv.ttl" in driver.refusals(replace(driver.settings, ttl=1)):
+            raise NotSupportedError(
+                f"the trace has TTLs, which {driver.name} cannot send; tikv.apiversion=V1 omits them"
+            )
+        return {OpKind.INSERT: lambda op: driver.insert(self.table, op.key, op.values or {}, op.key_number or None)}
 
     def _values(self, number: int, size: int | None) -> dict[str, bytes]:
         if size is not None:
