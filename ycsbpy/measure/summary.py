@@ -23,6 +23,7 @@ from ycsbpy.measure.diagnosis import Diagnosis, Finding  # noqa: TC001  reports 
 from ycsbpy.measure.histogram import percentiles
 from ycsbpy.measure.overview import Glance, over_time
 from ycsbpy.measure.problems import Problem, worst_first
+from ycsbpy.measure.stage_figures import StageFigures, stage_figures
 from ycsbpy.measure.windows import WindowSeries, added, merged_windows, without_short_end
 from ycsbpy.ops import KIND_NAMES, TOTAL, OpKind, Outcome
 
@@ -270,7 +271,7 @@ class ErrorCount:
 class Interval:
     """One interval of a run: its times in nanoseconds since the phase began, the series of the interval (``window``),
     and the series since the start (``total``). The ``_inner`` series are for ``with_inner``. If the target rate changes
-    during the run, ``target`` is that at the end of the interval."""
+    during the run, ``target`` is its average in the interval."""
 
     start_ns: int
     end_ns: int
@@ -362,6 +363,11 @@ class Summary:
     def throughput(self) -> float:
         """Successful operations per second. Like ``target``, it counts the records of batches."""
         return self.records / self.seconds if self.elapsed_ns else 0.0
+
+    @property
+    def stages(self) -> tuple[StageFigures, ...]:
+        """The rate and the latencies of each stage, if the target rate changed."""
+        return stage_figures(self.targets, self.windows, self.batch)
 
     def target_at(self, second: float) -> float | None:
         """The target rate at a time since the start; ``None`` without a target."""

@@ -20,6 +20,7 @@ from ycsbpy.measure.collector import Collector
 from ycsbpy.measure.problems import worst_first
 from ycsbpy.measure.progress import Observer, Progress, Silent
 from ycsbpy.measure.sinks import Sinks
+from ycsbpy.measure.stage_figures import mean_target
 from ycsbpy.measure.summary import Accounting, Summary
 from ycsbpy.ops import Phase
 from ycsbpy.runner.client_estimate import ClientEstimate
@@ -196,8 +197,9 @@ class _PhaseRun:
             self._show(self._state.clock.now_ns())
             now = self._state.clock.now_ns()
             if next_interval is not None and now >= next_interval:
-                target = self._target_at(now - self._state.origin_ns) if self._plan.stages else None
-                self._observer.interval(replace(self._collector.cut_interval(), target=target))
+                ended = self._collector.cut_interval()
+                target = mean_target(self._plan.target_points, ended.start_ns, ended.end_ns)
+                self._observer.interval(replace(ended, target=target))
                 now = self._state.clock.now_ns()
                 next_interval += (1 + (now - next_interval) // interval) * interval
             if now >= next_window:
