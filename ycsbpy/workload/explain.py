@@ -21,6 +21,8 @@ __all__ = ["Explanation", "explain"]
 DRAWN = 10_000
 HOT = 10
 MIB = 1 << 20
+_MOST_BYTES, _PER_FIELD = 2048 * MIB, 500
+"""Fewer operations are drawn if their records are large. A field takes as long as some hundred bytes."""
 REGION_MIB = 256
 """TiKV's ``coprocessor.region-split-size`` since 8.3; before, 96."""
 EARLIER_REGION_MIB = 96
@@ -69,6 +71,7 @@ class _Drawn(Protocol):
 def explain(workload: _Drawn, *, drawn: int = DRAWN) -> Explanation:
     """Draw the first operations of a load and of a run and say what they are."""
     settings = workload.settings
+    drawn = min(drawn, max(10, _MOST_BYTES // (settings.largest_record + _PER_FIELD * len(settings.fieldnames))))
     source = workload.source.clone()
     columns = {name: place for place, name in enumerate(settings.fieldnames)}
     records = settings.insertcount or settings.recordcount
