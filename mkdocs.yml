@@ -61,6 +61,8 @@ nav:
       - properties.md
       - limits.md
       - api.md
+      - formats.md
+      - upgrading.md
   - How it works:
       - design.md
       - drawing.md

@@ -122,6 +122,11 @@ class LazyGroup(click.Group):
             return super().invoke(ctx)
         except YcsbpyError as error:
             raise ShownError(error) from error
+        except click.UsageError as error:  # it can quote an argument
+            from ycsbpy.config.masking import safe_text
+
+            error.message = safe_text(error.message)
+            raise
         except KeyboardInterrupt:  # load and run handle Ctrl-C themselves
             raise ShownError(Interrupted("interrupted")) from None
 
