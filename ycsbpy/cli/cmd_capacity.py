@@ -8,9 +8,8 @@ import click
 
 from ycsbpy.cli.cmd_load_run import report
 from ycsbpy.cli.options import bench_options, set_help, without_options, workers_option
-from ycsbpy.commands.existing_table import described
-from ycsbpy.commands.find_capacity import capacity_search, check_objectives
-from ycsbpy.commands.job import Job
+from ycsbpy.cli.time_flags import TimeRange
+from ycsbpy.commands.find_capacity import capacity_job, capacity_search
 
 if TYPE_CHECKING:
     from ycsbpy.cli.options import BenchArguments
@@ -24,9 +23,10 @@ _ONLY_FOR_RUNS = {"target", "stages", "catchup", "interval", "slo_abort", "shard
 @click.command()
 @bench_options
 @workers_option
-@click.option("--minutes", type=click.FloatRange(0.5, 600), default=3.0, show_default=True, metavar="N",
+@click.option("--minutes", type=TimeRange(0.5, 600, unit=60), default=3.0, show_default=True, metavar="N",
               help="How long the search may take. Clusters that are slow or stall need more time.")  # fmt: skip
-def capacity(arguments: BenchArguments, minutes: float, how: Perform | None) -> None:
+@click.option("--max-rate", type=float, metavar="OPS", help="Try no higher rate than this. [default: no limit]")
+def capacity(arguments: BenchArguments, minutes: float, max_rate: float | None, how: Perform | None) -> None:
     """Find the highest rate at which the cluster meets your objectives.
 
     The records must be loaded. Ctrl-C ends the search with the best result so far.
@@ -35,13 +35,8 @@ def capacity(arguments: BenchArguments, minutes: float, how: Perform | None) -> 
     ycsbpy capacity -P workloada --slo 'READ.p99 < 5ms'
     ycsbpy capacity -P workloadb --slo 'p99.9 < 20ms' --slo 'errors < 0.1%' --json capacity.json
     """
-    config = described(arguments.database, arguments.config(), on_workers=how is not None)
-    config = config.with_value("maxexecutiontime", str(60 * minutes), "--minutes")
-    if not config.was_set("arrivals"):
-        config = config.with_value("arrivals", "poisson", "capacity")  # users do not arrive at equal distances
-    job = Job.of("run", arguments.database, config, paced=True)
-    check_objectives(job.objectives)
-    report(job, arguments, capacity_search(minutes, how))
+    search = capacity_search(minutes, how, max_rate)
+    report(capacity_job(arguments.database, arguments.config(), minutes, on_workers=how is not None), arguments, search)
 
 
 without_options(capacity, *_ONLY_FOR_RUNS)
