@@ -16,6 +16,7 @@ from ycsbpy.config.values import Latency
 from ycsbpy.report.capacity_curve import capacity_lines
 from ycsbpy.report.details import details, notes
 from ycsbpy.report.recording import final_figures
+from ycsbpy.report.stages import stage_lines
 from ycsbpy.report.text import headlines, interval_lines, properties_lines
 from ycsbpy.wording import per_second
 
@@ -122,7 +123,9 @@ class ForPeople(Printer):
         warnings = [text for text in document.warnings if text not in known]
         if document.capacity is not None:
             console.print(notices(problems, warnings))
-            console.print("\n" * bool(problems) + "\n".join(capacity_lines(document.capacity)), soft_wrap=True)
+            console.print(
+                "\n" * bool(problems) + "\n".join(capacity_lines(document.capacity, document.phases)), soft_wrap=True
+            )
             return
         console.print()
         for phase in document.phases:
@@ -164,12 +167,14 @@ class ForPrograms(Printer):
         outputs, show = self._outputs, self._job.settings.shown_latency
         self._begin()
         if document.capacity is not None:
-            self._echo(capacity_lines(document.capacity))
+            self._echo(capacity_lines(document.capacity, document.phases))
             return
         for phase in document.phases:
             self._echo(headlines(phase))
             if outputs.summary and not outputs.tables_file:
                 click.echo(final_figures(outputs, phase, show), nl=False)
+            for line in stage_lines(phase, service=show is Latency.OP):
+                click.echo(line, err=True)
             for title, text in [*details(phase, show), *notes(document)]:
                 click.echo(f"{title}: {text}", err=True)
 
