@@ -188,12 +188,12 @@ async def _measure(
     summary = await run_phase(replace(plan, recorded=times), workload, *rest, **watchers)
     ended, problems = summary.accounting, list(summary.problems)
     waits = min(workload.key_order.waits, ended.done)
-    if waits >= _FEW_WAITS and waits > _WAITING_SHARE * ended.done:
+    if waits > _WAITING_SHARE * ended.done:
         waited = f"{waits:,} of {ended.done:,} operations waited for an earlier one on their key"
         missed = next((problem for problem in problems if problem.title == TARGET_MISSED), None)
         if missed is not None and not client_is_limit(summary):  # its own reason takes waiting clients for slow ones
             problems[problems.index(missed)] = replace(missed, text=f"{missed.text.partition(';')[0]}; {waited}")
-        else:
+        elif waits >= _FEW_WAITS:
             problems.append(Problem("Popular keys", f"{waited}, so fewer were in flight than there are clients"))
     if ended.not_found:
         problems.append(

@@ -77,7 +77,7 @@ def parse_properties(text: str, shown: str = "") -> list[Entry]:
 
     Raises ``UsageError`` for a malformed ``\\uXXXX``; `shown` is the file's name in that message.
     """
-    entries = []
+    entries: list[Entry] = []
     for line, logical in _logical_lines(text):
         if len(entries) == _MAX_PROPERTIES:
             raise UsageError(f"{shown}:{line}: too many properties; the limit is {_MAX_PROPERTIES:,} in a file")
