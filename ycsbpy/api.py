@@ -10,53 +10,63 @@
 Pass properties as keyword arguments, or in ``properties={"tikv.pd": "10.0.1.5:2379"}`` if their name contains a dot.
 Values can be Python values (``target=1000``) or text; ``None`` sets nothing. Invalid settings raise the
 exceptions of ``ycsbpy.errors``. Failed operations raise nothing; they are in the summary. Its ``problems`` tell what
-limits the figures.
+limits the figures. ``duration="30s"`` is the flag ``--duration``.
 """
 
 from __future__ import annotations
 
 import asyncio
-from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
-from dataclasses import replace
+import time
+from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import TYPE_CHECKING
-
-import uvloop
+from typing import TYPE_CHECKING, TypeAlias
 
 from ycsbpy.commands.bench import perform, perform_async
-from ycsbpy.commands.conclusion import concluded, with_reports
-from ycsbpy.commands.event_loop import run_and_close
-from ycsbpy.commands.job import Job
-from ycsbpy.config import load_config
+from ycsbpy.commands.compare_reports import compare
+from ycsbpy.commands.conclusion import baseline_of, concluded, with_reports
+from ycsbpy.commands.event_loop import run_blocking
+from ycsbpy.commands.existing_table import job_for, resumed_job
+from ycsbpy.commands.find_capacity import capacity_job, capacity_search
+from ycsbpy.commands.replay import replay_job
+from ycsbpy.commands.verify_data import Verification
+from ycsbpy.commands.verify_data import verify_data as verified
+from ycsbpy.config import Config, Placed
 from ycsbpy.drivers.base import Driver, SyncDriver
-from ycsbpy.drivers.registry import DATABASE_TIKV, driver_class
+from ycsbpy.drivers.registry import DATABASE_TIKV, driver_properties
 from ycsbpy.errors import Interrupted, UsageError
 from ycsbpy.measure.problems import Problem
+from ycsbpy.measure.summary import Accounting, Summary
 from ycsbpy.runner.stop import StopSignal
+from ycsbpy.scenario.config import configured
+from ycsbpy.scenario.definition import Scenario
 from ycsbpy.workload.base import Workload
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
     from typing import Any
 
-    from ycsbpy.commands.job import Perform
+    from ycsbpy.commands.baseline import Baseline
+    from ycsbpy.commands.drop import Dropped
+    from ycsbpy.commands.job import Job, Perform
     from ycsbpy.config import Command
-    from ycsbpy.measure.summary import Summary
     from ycsbpy.report.document import Document
+    from ycsbpy.report.sources import Sources
 
-__all__ = ["load", "load_async", "run", "run_async", "table"]
+__all__ = ["capacity", "compare", "drop", "load", "load_async", "replay", "run", "run_async", "table", "verify_data"]
+
+Files: TypeAlias = "str | Path | Scenario | Sequence[str | Path | Scenario]"
 
 
 def load(
-    files: str | Path | Sequence[str | Path] = (),
+    files: Files = (),
     *,
     database: str = DATABASE_TIKV,
     driver: Driver | SyncDriver | None = None,
-    workload: Workload | None = None,
+    workload: Workload | Scenario | None = None,
     properties: Mapping[str, object] | None = None,
     workers: str | int | None = None,
     save: str | Path | None = None,
+    resume: bool = False,
     **more: Any,
 ) -> Summary:
     """Load the records of a workload and return a summary.
@@ -69,91 +79,287 @@ def load(
     ``ycsbpy report`` and ``read_document``. Raises ``UsageError``, ``DriverError`` or ``ClusterError`` if the load
     cannot start.
 
+    One of the files may be a scenario, or its Python file. With ``resume``, an interrupted load continues with the
+    properties that it has stored. If it is complete, the summary has no operations.
+
     On the main thread, Ctrl-C, SIGTERM and SIGHUP end the load instead of your program, and you get the results until
     then. The summary's ``stopped_by`` is then ``interrupt``.
     """
-    job = _job("load", files, database, driver, workload, {**(properties or {}), **more}, save)
-    return _summary(_concluded(job, _perform(job, _how(workers))))
+    call = _Call(files, database, {**(properties or {}), **more}, driver, workload, workers, save)
+    job = call.resumed() if resume else call.job("load")
+    return _nothing_loaded() if job is None else _summary(call.do(job))
 
 
 def run(
-    files: str | Path | Sequence[str | Path] = (),
+    files: Files = (),
     *,
     database: str = DATABASE_TIKV,
     driver: Driver | SyncDriver | None = None,
-    workload: Workload | None = None,
+    workload: Workload | Scenario | None = None,
     properties: Mapping[str, object] | None = None,
     workers: str | int | None = None,
     save: str | Path | None = None,
+    baseline: Sources | None = None,
+    fail_on: str | Sequence[str] = (),
+    fail_inconclusive: bool = False,
+    junit: str | Path | None = None,
     **more: Any,
 ) -> Summary:
-    """Run the operations of a workload and return a summary. The arguments are those of ``load``."""
-    job = _job("run", files, database, driver, workload, {**(properties or {}), **more}, save)
-    return _summary(_concluded(job, _perform(job, _how(workers))))
+    """Run the operations of a workload and return a summary. The first arguments are those of ``load``. The number of
+    records and their form come from the table's description.
+
+    ``baseline``, ``fail_on`` and ``fail_inconclusive`` compare the result with earlier ones, as ``compare`` does; a
+    forbidden change is one of the summary's ``problems``. ``junit`` is a file for JUnit XML.
+    """
+    call = _Call(files, database, {**(properties or {}), **more}, driver, workload, workers, save)
+    earlier = baseline_of(baseline, fail_on, fail_inconclusive=fail_inconclusive)
+    return _summary(call.do(call.job("run"), earlier, junit))
 
 
 async def load_async(
-    files: str | Path | Sequence[str | Path] = (),
+    files: Files = (),
     *,
     database: str = DATABASE_TIKV,
     driver: Driver | SyncDriver | None = None,
-    workload: Workload | None = None,
+    workload: Workload | Scenario | None = None,
     properties: Mapping[str, object] | None = None,
     workers: str | int | None = None,
     save: str | Path | None = None,
     stop: StopSignal | None = None,
+    resume: bool = False,
     **more: Any,
 ) -> Summary:
     """Load the records of a workload on the running event loop. Use it with a ``Driver`` that was opened there.
 
     ``stop.request()`` ends the load, and you get the results until then. The other arguments are those of ``load``."""
-    job = _job("load", files, database, driver, workload, {**(properties or {}), **more}, save)
-    return _summary(_concluded(job, await _how(workers)(job, stop=stop)))
+    call = _Call(files, database, {**(properties or {}), **more}, driver, workload, workers, save)
+    job = await asyncio.to_thread(call.resumed) if resume else call.job("load")
+    return _nothing_loaded() if job is None else _summary(await call.do_async(job, stop))
 
 
 async def run_async(
-    files: str | Path | Sequence[str | Path] = (),
+    files: Files = (),
     *,
     database: str = DATABASE_TIKV,
     driver: Driver | SyncDriver | None = None,
-    workload: Workload | None = None,
+    workload: Workload | Scenario | None = None,
     properties: Mapping[str, object] | None = None,
     workers: str | int | None = None,
     save: str | Path | None = None,
     stop: StopSignal | None = None,
+    baseline: Sources | None = None,
+    fail_on: str | Sequence[str] = (),
+    fail_inconclusive: bool = False,
+    junit: str | Path | None = None,
     **more: Any,
 ) -> Summary:
-    """Run the operations of a workload on the running event loop. The arguments are those of ``load_async``."""
-    job = _job("run", files, database, driver, workload, {**(properties or {}), **more}, save)
-    return _summary(_concluded(job, await _how(workers)(job, stop=stop)))
+    """Run the operations of a workload on the running event loop. The arguments are those of ``run`` and
+    ``load_async``."""
+    call = _Call(files, database, {**(properties or {}), **more}, driver, workload, workers, save)
+    earlier = baseline_of(baseline, fail_on, fail_inconclusive=fail_inconclusive)
+    return _summary(await call.do_async(await asyncio.to_thread(call.job, "run"), stop, earlier, junit))
+
+
+def capacity(
+    files: Files = (),
+    *,
+    database: str = DATABASE_TIKV,
+    driver: Driver | SyncDriver | None = None,
+    workload: Workload | Scenario | None = None,
+    properties: Mapping[str, object] | None = None,
+    workers: str | int | None = None,
+    save: str | Path | None = None,
+    minutes: float = 3.0,
+    max_rate: float | None = None,
+    baseline: Sources | None = None,
+    fail_on: str | Sequence[str] = (),
+    fail_inconclusive: bool = False,
+    junit: str | Path | None = None,
+    **more: Any,
+) -> Document:
+    """Search for about ``minutes`` for the highest rate, up to ``max_rate``, that meets the objectives in ``slo``. The
+    other arguments are those of ``run``.
+
+    The rate is ``capacity.rate`` of the returned document. Read its ``headlines`` first: without a result, ``capacity``
+    is ``None``, and they say why.
+    """
+    call = _Call(files, database, {**(properties or {}), **more}, driver, workload, workers, save)
+    earlier = baseline_of(baseline, fail_on, fail_inconclusive=fail_inconclusive)
+    search, on_workers = capacity_search(minutes, call.how(), max_rate), workers is not None
+    job = capacity_job(
+        call.name, call.config(), minutes, driver=driver, workload=call.own_workload, on_workers=on_workers
+    )
+    return call.do(job, earlier, junit, search)
+
+
+def replay(
+    trace: str | Path,
+    files: Files = (),
+    *,
+    database: str = DATABASE_TIKV,
+    driver: Driver | SyncDriver | None = None,
+    properties: Mapping[str, object] | None = None,
+    save: str | Path | None = None,
+    speed: float | None = None,
+    preload: bool = False,
+    keep_misses: bool = False,
+    **more: Any,
+) -> Summary:
+    """Run the operations in the file ``trace`` and return a summary. ``speed`` is a multiple of the recorded one.
+    ``preload`` first writes the records that the trace expects; with ``keep_misses``, not those that were missing when
+    it was recorded. The other arguments are those of ``load``."""
+    call = _Call(files, database, {**(properties or {}), **more}, driver, save=save)
+    config = call.config()
+    with replay_job(
+        trace, call.name, config, speed=speed, preload=preload, keep_misses=keep_misses, driver=driver
+    ) as job:
+        return _summary(call.do(job))
+
+
+def verify_data(
+    files: Files = (),
+    *,
+    database: str = DATABASE_TIKV,
+    driver: Driver | SyncDriver | None = None,
+    properties: Mapping[str, object] | None = None,
+    workers: str | int | None = None,
+    save: str | Path | None = None,
+    logs: str | Path | Sequence[str | Path] = (),
+    **more: Any,
+) -> Verification:
+    """Read every loaded record, or run the checks of a scenario. With ``logs`` of loads and runs (``writelog``), prove
+    that none of their writes is lost. The other arguments are those of ``load``.
+
+    Raises ``DataIntegrityError`` if a record is missing or wrong, and ``ClusterError`` if one cannot be read.
+    """
+    call = _Call(files, database, {**(properties or {}), **more}, driver, None, workers, save)
+    names = [str(log) for log in ((logs,) if isinstance(logs, str | Path) else logs)]
+    result = verified(call.name, call.config(), call.do, logs=names, driver=driver, on_workers=workers is not None)
+    if result.error is not None:
+        raise result.error
+    return result
+
+
+def drop(
+    files: Files = (),
+    *,
+    database: str = DATABASE_TIKV,
+    properties: Mapping[str, object] | None = None,
+    all_keys: bool = False,
+    **more: Any,
+) -> Dropped:
+    """Delete the table that the property ``table`` names, with its description, without asking.
+
+    Keys that only begin like those of the table stay, and the result counts them; ``all_keys`` deletes them too. Raises
+    ``ClusterError`` if there is no cluster or it fails; another call then deletes the rest.
+    """
+    from ycsbpy.commands import drop as dropping
+
+    return dropping.drop(database, _Call(files, database, {**(properties or {}), **more}).config(), all_keys=all_keys)
+
+
+def table(summary: Summary) -> str:
+    """Format a summary as on the command line, without colours."""
+    from ycsbpy.report.screen import Result, as_text
+
+    return as_text(Result(summary, summary.problems))
+
+
+@dataclass(frozen=True, slots=True)
+class _Call:
+    """The arguments that the functions have in common."""
+
+    files: Files
+    database: str
+    values: Mapping[str, object]
+    driver: Driver | SyncDriver | None = None
+    workload: Workload | Scenario | None = None
+    workers: str | int | None = None
+    save: str | Path | None = None
+
+    def __post_init__(self) -> None:
+        driver, workload = self.driver, self.workload
+        if driver is not None and not isinstance(driver, Driver | SyncDriver):
+            raise UsageError(f'driver: pass an open driver, not {driver!r:.80}; to name one, write database="memory"')
+        if workload is not None and not isinstance(workload, Workload | Scenario):
+            to_name = 'write properties={"workload": "closedeconomy"}'
+            raise UsageError(f"workload: pass a Workload object, not {workload!r:.80}; to name one, {to_name}")
+
+    @property
+    def name(self) -> str:
+        return self.database if self.driver is None else self.driver.name
+
+    @property
+    def own_workload(self) -> Workload | None:
+        return self.workload if isinstance(self.workload, Workload) else None
+
+    def config(self) -> Config:
+        files = [self.files] if isinstance(self.files, str | Path | Scenario) else list(self.files)
+        if isinstance(self.workload, Scenario):
+            files.append(self.workload)
+        values = dict(self.values)
+        duration = values.pop("duration", None)
+        if self.driver is not None:
+            extra = type(self.driver).properties
+        else:
+            extra = driver_properties(self.database, str(values.get("tikv.driver")))
+        flags = {} if duration is None else {"maxexecutiontime": Placed(str(duration), "duration")}
+        names = [file if isinstance(file, Scenario) else str(file) for file in files]
+        return configured(names, flags=flags, arguments=values, extra=extra)
+
+    def job(self, command: Command) -> Job:
+        config, on_workers = self.config(), self.workers is not None
+        return job_for(
+            command, self.name, config, driver=self.driver, workload=self.own_workload, on_workers=on_workers
+        )
+
+    def resumed(self) -> Job | None:
+        if self.own_workload is not None:
+            raise UsageError("resume: the workload is made from the stored properties; name it instead of passing it")
+        return resumed_job(self.name, self.config(), driver=self.driver)
+
+    def how(self) -> Perform:
+        if self.workers is None:
+            return perform_async
+        from ycsbpy.fleet.workers import on_workers
+
+        return on_workers(str(self.workers))
+
+    def do(
+        self, job: Job, baseline: Baseline | None = None, junit: str | Path | None = None, how: Perform | None = None
+    ) -> Document:
+        job = self._with_reports(job, baseline, junit)
+        return _concluded(job, _perform(job, how or self.how()))
+
+    async def do_async(
+        self, job: Job, stop: StopSignal | None, baseline: Baseline | None = None, junit: str | Path | None = None
+    ) -> Document:
+        job = self._with_reports(job, baseline, junit)
+        return _concluded(job, await self.how()(job, stop=stop))
+
+    def _with_reports(self, job: Job, baseline: Baseline | None, junit: str | Path | None) -> Job:
+        file = "" if self.save is None else str(self.save)
+        json_file, html_file = ("", file) if file.endswith(".html") else (file, "")
+        return with_reports(job, json_file, html_file, baseline, str(junit or ""))
 
 
 def _perform(job: Job, how: Perform) -> Document:
     """Do a job and wait until it ends. In a notebook, where an event loop is running already, use another thread.
     Ctrl-C stops the job; the results until then are returned."""
-    try:
-        asyncio.get_running_loop()
-    except RuntimeError:
+    if not _has_event_loop():
         return perform(job, how=how)
     if isinstance(job.driver, Driver) and not job.driver.any_loop:
         raise UsageError(f"this driver belongs to the running event loop: write await ycsbpy.{job.command}_async(...)")
-    loop, stop = uvloop.new_event_loop(), StopSignal()
-    with ThreadPoolExecutor(1, "ycsbpy") as thread:
-        done = thread.submit(run_and_close, loop, how(job, stop=stop))
-        while True:
-            try:
-                return done.result()
-            except KeyboardInterrupt:
-                with suppress(RuntimeError):  # the event loop is closed, so the job has ended
-                    loop.call_soon_threadsafe(stop.request)
+    stop = StopSignal()
+    return run_blocking(how(job, stop=stop), stop.request)
 
 
-def _how(workers: str | int | None) -> Perform:
-    if workers is None:
-        return perform_async
-    from ycsbpy.fleet.workers import on_workers
-
-    return on_workers(str(workers))
+def _has_event_loop() -> bool:
+    try:
+        asyncio.get_running_loop()
+    except RuntimeError:
+        return False
+    return True
 
 
 def _concluded(job: Job, document: Document) -> Document:
@@ -173,33 +379,6 @@ def _summary(document: Document) -> Summary:
     return replace(document.phases[-1], problems=tuple(problems))
 
 
-def table(summary: Summary) -> str:
-    """Format a summary as on the command line, without colours."""
-    from ycsbpy.report.screen import Result, as_text
-
-    return as_text(Result(summary, summary.problems))
-
-
-def _job(
-    command: Command,
-    files: str | Path | Sequence[str | Path],
-    database: str,
-    driver: Driver | SyncDriver | None,
-    workload: Workload | None,
-    values: Mapping[str, object],
-    save: str | Path | None,
-) -> Job:
-    if driver is not None and not isinstance(driver, Driver | SyncDriver):
-        raise UsageError(f'driver: pass an open driver, not {driver!r:.80}; to name one, write database="memory"')
-    if workload is not None and not isinstance(workload, Workload):
-        to_name = 'write properties={"workload": "closedeconomy"}'
-        raise UsageError(f"workload: pass a Workload object, not {workload!r:.80}; to name one, {to_name}")
-    names = [str(file) for file in ((files,) if isinstance(files, str | Path) else files)]
-    if driver is not None:
-        extra = type(driver).properties
-    else:
-        extra = driver_class(database).properties if database != DATABASE_TIKV else ()
-    config = load_config(names, arguments=values, extra=extra)
-    job = Job.of(command, database if driver is None else driver.name, config, driver=driver, workload=workload)
-    file = "" if save is None else str(save)
-    return with_reports(job, html_file=file) if file.endswith(".html") else with_reports(job, file)
+def _nothing_loaded() -> Summary:
+    note = Problem("Load complete", "nothing was written")
+    return Summary("load", time.time_ns(), 0, 0, 0, None, Accounting(), {}, {}, problems=(note,))

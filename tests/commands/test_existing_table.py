@@ -37,7 +37,7 @@ def test_a_description_that_cannot_be_read_is_not_taken_for_a_missing_one(monkey
         yield Failing(MemoryTables(["field0"]))
 
     monkeypatch.setattr(existing_table, "connected", connected)
-    for read in (existing_table.described, existing_table.rest_of_load):
+    for read in (existing_table.described, existing_table.resumed_job):
         with pytest.raises(ClusterError, match="cannot be read: not_leader"):
             read("tikv", make_config({"recordcount": "100"}))
 

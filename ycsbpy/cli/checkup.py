@@ -46,7 +46,7 @@ PROGRAMS = {"tiup": "--version", "pd-server": "-V", "tikv-server": "-V"}
 """Programs that playgrounds run, and their flags to print the version."""
 READINGS = 2_000
 OTHER_VARIABLES = (
-    "YCSBPY_PORT_OFFSET", "YCSBPY_SUPERVISOR",
+    "YCSBPY_OWN_CLUSTERS", "YCSBPY_PORT_OFFSET", "YCSBPY_SUPERVISOR",
     "YCSBPY_COVERAGE", "YCSBPY_DEBUG", "YCSBPY_PORTABLE", "YCSBPY_SANITIZE", "YCSBPY_STATIC",
     "YCSBPY_TLS",
     "YCSBPY_GO_YCSB", "YCSBPY_PD_SERVER", "YCSBPY_SOAK_SECONDS", "YCSBPY_TIKV_SERVER",

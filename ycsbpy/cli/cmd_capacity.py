@@ -6,13 +6,14 @@ from typing import TYPE_CHECKING
 
 import click
 
-from ycsbpy.cli.cmd_load_run import report
+from ycsbpy.cli.cmd_load_run import gate_options, report
 from ycsbpy.cli.options import bench_options, set_help, without_options, workers_option
 from ycsbpy.cli.time_flags import TimeRange
 from ycsbpy.commands.find_capacity import capacity_job, capacity_search
 
 if TYPE_CHECKING:
     from ycsbpy.cli.options import BenchArguments
+    from ycsbpy.commands.baseline import Baseline
     from ycsbpy.commands.job import Perform
 
 _ONLY_FOR_RUNS = {"target", "stages", "catchup", "interval", "slo_abort", "shard", "start_at", "exporter", "hlog",
@@ -26,7 +27,15 @@ _ONLY_FOR_RUNS = {"target", "stages", "catchup", "interval", "slo_abort", "shard
 @click.option("--minutes", type=TimeRange(0.5, 600, unit=60), default=3.0, show_default=True, metavar="N",
               help="How long the search may take. Clusters that are slow or stall need more time.")  # fmt: skip
 @click.option("--max-rate", type=float, metavar="OPS", help="Try no higher rate than this. [default: no limit]")
-def capacity(arguments: BenchArguments, minutes: float, max_rate: float | None, how: Perform | None) -> None:
+@gate_options
+def capacity(
+    arguments: BenchArguments,
+    minutes: float,
+    max_rate: float | None,
+    how: Perform | None,
+    baseline: Baseline | None,
+    junit_file: str,
+) -> None:
     """Find the highest rate at which the cluster meets your objectives.
 
     The records must be loaded. Ctrl-C ends the search with the best result so far.
@@ -36,7 +45,8 @@ def capacity(arguments: BenchArguments, minutes: float, max_rate: float | None, 
     ycsbpy capacity -P workloadb --slo 'p99.9 < 20ms' --slo 'errors < 0.1%' --json capacity.json
     """
     search = capacity_search(minutes, how, max_rate)
-    report(capacity_job(arguments.database, arguments.config(), minutes, on_workers=how is not None), arguments, search)
+    job = capacity_job(arguments.database, arguments.config(), minutes, on_workers=how is not None)
+    report(job, arguments, search, baseline, junit_file=junit_file)
 
 
 without_options(capacity, *_ONLY_FOR_RUNS)

@@ -5,8 +5,8 @@ from __future__ import annotations
 import errno
 from contextlib import nullcontext
 from dataclasses import replace
-from functools import partial
-from typing import TYPE_CHECKING
+from functools import wraps
+from typing import TYPE_CHECKING, Any
 
 import click
 
@@ -22,20 +22,18 @@ from ycsbpy.cli.options import (
 from ycsbpy.cli.output import output_may_be_lost
 from ycsbpy.cli.printers import printer_for
 from ycsbpy.cli.signals import end_at_once, saving_first, stopped_by_sigterm
-from ycsbpy.commands.baseline import Baseline
 from ycsbpy.commands.bench import perform, verdict
-from ycsbpy.commands.conclusion import concluded, with_reports
-from ycsbpy.commands.existing_table import described, rest_of_load, with_advice
-from ycsbpy.commands.job import Job
+from ycsbpy.commands.conclusion import baseline_of, concluded, with_reports
+from ycsbpy.commands.existing_table import job_for, resumed_job
 from ycsbpy.commands.running_job import not_written
-from ycsbpy.errors import UsageError
 from ycsbpy.report.live import live_line
 from ycsbpy.runner.stop import StopSignal
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from ycsbpy.commands.job import Perform
+    from ycsbpy.commands.baseline import Baseline
+    from ycsbpy.commands.job import Job, Perform
     from ycsbpy.config import Command
     from ycsbpy.report.document import Document
 
@@ -43,11 +41,34 @@ if TYPE_CHECKING:
 dry_run_option = click.option("--dry-run", is_flag=True, help="Only show what would be done, like explain.")
 
 
+def gate_options(command: Callable[..., None]) -> Callable[..., None]:
+    """Add the flags for CI. The command is called with ``baseline`` and ``junit_file``, for ``report``."""
+
+    @click.option("--baseline", multiple=True, metavar="FILE", type=FILE,
+                  help="Compare the result with this earlier report, as compare does. Can be repeated.")  # fmt: skip
+    @fail_on_option
+    @click.option("--fail-inconclusive", is_flag=True, help="Also fail if a change of --fail-on cannot be excluded.")
+    @click.option("--junit", metavar="FILE", type=FILE, help="Write objectives and problems as JUnit XML.")
+    @wraps(command)
+    def wrapped(
+        *arguments: Any,
+        baseline: tuple[str, ...],
+        fail_on: tuple[str, ...],
+        fail_inconclusive: bool,
+        junit: str | None,
+        **rest: Any,
+    ) -> None:
+        earlier = baseline_of(baseline or None, fail_on, fail_inconclusive=fail_inconclusive)
+        command(*arguments, baseline=earlier, junit_file=junit or "", **rest)
+
+    return wrapped
+
+
 @click.command()
 @bench_options
 @log_option
 @pre_split_option
-@click.option("--resume", is_flag=True, help="Continue an interrupted load with the same properties.")
+@click.option("--resume", is_flag=True, help="Continue an interrupted load with the properties that it has stored.")
 @workers_option
 @dry_run_option
 def load(arguments: BenchArguments, dry_run: bool, how: Perform | None, resume: bool) -> None:
@@ -59,19 +80,25 @@ def load(arguments: BenchArguments, dry_run: bool, how: Perform | None, resume: 
     ycsbpy load -P workloada -p recordcount=100000000 --threads 256 --pre-split auto
     ycsbpy load memory -P workloada --json report.json
     """
-    _bench("load", arguments, how, dry_run=dry_run, resume=resume)
+    if dry_run:
+        _dry_run("load", arguments)
+    elif not resume:
+        report(job_for("load", arguments.database, arguments.config()), arguments, how)
+    elif (job := resumed_job(arguments.database, arguments.config())) is None:
+        click.echo("the load is complete; nothing was written")
+    else:
+        click.echo(f"--resume: the load begins at record {job.config.integer('insertstart'):,}", err=True)
+        report(job, arguments, how)
 
 
 @click.command()
 @bench_options
 @log_option
 @workers_option
-@click.option("--baseline", metavar="FILE", type=FILE,
-              help="Compare the result with this earlier report, as compare does.")  # fmt: skip
-@fail_on_option
+@gate_options
 @dry_run_option
 def run(
-    arguments: BenchArguments, dry_run: bool, how: Perform | None, baseline: str | None, fail_on: tuple[str, ...]
+    arguments: BenchArguments, dry_run: bool, how: Perform | None, baseline: Baseline | None, junit_file: str
 ) -> None:
     """Run the operations of a workload on the database DB (default: tikv) and measure them.
 
@@ -81,42 +108,17 @@ def run(
     ycsbpy run -P workloada --threads 64 --stages '1m:20000, 5m:20000' --slo 'READ.p99<5ms'
     ycsbpy run -P workloadc -p maxexecutiontime=60 --json report.json
     """
-    if fail_on and not baseline:
-        raise UsageError("--fail-on needs a report to compare with: --baseline FILE")
-    _bench("run", arguments, how, dry_run=dry_run, baseline=Baseline.read(baseline, fail_on) if baseline else None)
-
-
-def _bench(
-    command: Command,
-    arguments: BenchArguments,
-    how: Perform | None,
-    *,
-    dry_run: bool,
-    resume: bool = False,
-    baseline: Baseline | None = None,
-) -> None:
     if dry_run:
-        from ycsbpy.cli import cmd_explain
-
-        cmd_explain.dry_run(command, arguments)
-        return
-    config = arguments.config()
-    if command == "run":
-        config = described(arguments.database, config, on_workers=how is not None)
-    if resume:
-        if how is not None:
-            raise UsageError("--resume: cannot be used with --workers; give each machine its --shard instead")
-        rest = rest_of_load(arguments.database, config)
-        if rest is None:
-            click.echo("the load is complete; nothing was written")
-            return
-        config = rest
-        click.echo(f"--resume: the load begins at record {config.integer('insertstart'):,}", err=True)
-    job = Job.of(command, arguments.database, config)
-    if command == "load" and how is None:  # --resume cannot be used with --workers
-        report(job, arguments, checked=partial(with_advice, job))
+        _dry_run("run", arguments)
     else:
-        report(job, arguments, how, baseline)
+        job = job_for("run", arguments.database, arguments.config(), on_workers=how is not None)
+        report(job, arguments, how, baseline, junit_file=junit_file)
+
+
+def _dry_run(command: Command, arguments: BenchArguments) -> None:
+    from ycsbpy.cli import cmd_explain
+
+    cmd_explain.dry_run(command, arguments)
 
 
 def report(
@@ -125,11 +127,12 @@ def report(
     how: Perform | None = None,
     baseline: Baseline | None = None,
     checked: Callable[[Document], Document] = lambda document: document,
+    junit_file: str = "",
 ) -> None:
     """Do a job, show its progress and its result, and write the report. ``how`` is the argument of ``perform``.
     ``checked`` adds the results of checks after the run. Raises the job's worst problem, which can be a change since
     the ``baseline``."""
-    job = with_reports(job, arguments.json_file, arguments.html_file, baseline)
+    job = with_reports(job, arguments.json_file, arguments.html_file, baseline, junit_file)
     line = live_line()
     printer = printer_for(job, line, verbose=arguments.verbose)
     for warning in job.warnings:

@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import json
 import math
-from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -26,9 +25,6 @@ from ycsbpy.cli.progress import ProgressLine, loading
 from ycsbpy.cli.time_flags import TimeRange
 from ycsbpy.cli.tls import tls_options
 from ycsbpy.cli.top_screen import store_lines
-from ycsbpy.commands.strict_checks import StrictResult, expecting, strict_result
-from ycsbpy.commands.verify_data import IGNORED, READ_EVERY_RECORD, count_records
-from ycsbpy.config.settings import WorkloadSettings
 from ycsbpy.errors import ClusterError, DataIntegrityError, UsageError
 from ycsbpy.observe.verification import BALANCED_WITHIN_S, REST_S, STABLE_S, verify_balance, verify_replication
 from ycsbpy.wording import counted
@@ -36,7 +32,8 @@ from ycsbpy.wording import counted
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from ycsbpy.commands.job import Perform
+    from ycsbpy.commands.job import Job, Perform
+    from ycsbpy.commands.verify_data import Verification
     from ycsbpy.config import Config
     from ycsbpy.config.tls import TlsFiles
     from ycsbpy.history.calls import Call
@@ -45,7 +42,6 @@ if TYPE_CHECKING:
     from ycsbpy.observe.snapshot import Snapshot
     from ycsbpy.observe.waiting import VerificationResult
     from ycsbpy.report.document import Document
-    from ycsbpy.workload.core import CoreWorkload
 
     Show = Callable[[Snapshot, Verdict], None]
 
@@ -167,21 +163,10 @@ def data(arguments: BenchArguments, how: Perform | None, logs: tuple[str, ...]) 
     ycsbpy run -P workloada --log run.acks
     ycsbpy verify data --log load.acks --log run.acks
 
-    The exit code is 3 if a record is missing or wrong, and 4 if no cluster is found. This command never starts a
-    cluster.
+    For a scenario, its own checks run instead. The exit code is 3 if a record is missing or wrong, and 4 if no cluster
+    is found. This command never starts a cluster.
     """
-    from ycsbpy.commands.existing_table import described
-
-    config = described(arguments.database, arguments.config(), on_workers=how is not None)
-    if logs:
-        if how is not None:
-            raise UsageError("--log: cannot be used with --workers")
-        click.echo(f"data: {check_logs(config, arguments, logs)}")
-        return
-    document, count = _read_all(_reading_all(config), arguments, how=how)
-    if document.phases and not document.phases[-1].stopped_by:
-        click.echo(f"data: {data_line(document, count)}")
-    count_records(document, count)
+    click.echo(f"data: {_verified(arguments.config(), arguments, logs, how)}")
 
 
 without_options(data, "html_file", "slo", "slo_abort", "stages", "catchup", "allow_errors", "exporter")
@@ -192,46 +177,32 @@ def check_logs(config: Config, arguments: BenchArguments, logs: Sequence[str]) -
 
     Raises ``DataIntegrityError`` if a record is wrong, and ``ClusterError`` if one cannot be read.
     """
-    workload, config = expecting(logs, _reading_all(config))
-    document, count = _read_all(config, arguments, workload=workload)
-    assert workload.strict_data is not None
-    result = strict_result(workload.strict_data)
-    _show_strict(result, verbose=arguments.verbose)
-    result.check(document, count)
-    first = config.integer("insertstart")
-    part = f", from record {first:,} on" if first else ""
-    return f"no acknowledged write is lost; {counted(count, 'record')} checked{part}"
+    return _verified(config, arguments, logs)
 
 
-def _reading_all(config: Config) -> Config:
-    if not config.integer("recordcount"):
-        raise UsageError("recordcount: is not set; set it to the number of loaded records")
-    for name, text in READ_EVERY_RECORD.items():
-        config = config.with_value(name, text, "verify data")
-    return config.without(*IGNORED)
-
-
-def _read_all(
-    config: Config, arguments: BenchArguments, *, workload: CoreWorkload | None = None, how: Perform | None = None
-) -> tuple[Document, int]:
-    """Read every record once. Return the result, and the number of records."""
+def _verified(config: Config, arguments: BenchArguments, logs: Sequence[str], how: Perform | None = None) -> str:
     from ycsbpy.commands.bench import perform
-    from ycsbpy.commands.job import Job
-    from ycsbpy.report.document import check_writable, write_document
+    from ycsbpy.commands.conclusion import concluded, with_reports
+    from ycsbpy.commands.verify_data import verify_data
 
-    count = WorkloadSettings.from_config(config).insertcount
-    config = config.with_value("operationcount", str(count), "verify data")
-    job = replace(Job.of("run", arguments.database, config, workload=workload), existing_data=True)
-    if arguments.json_file:
-        check_writable(arguments.json_file)
-    with loading() as observer:
-        document = perform(job, observer=observer, say=lambda line: click.echo(line, err=True), how=how)
-    if arguments.json_file:
-        write_document(document, arguments.json_file)
-    return document, job.settings.shard.share(count)
+    say = partial(click.echo, err=True)
+
+    def do(job: Job) -> Document:
+        job = with_reports(job, arguments.json_file)
+        with loading() as observer:
+            document = perform(job, observer=observer, say=say, how=how)
+        return concluded(job, document)[0]
+
+    result = verify_data(arguments.database, config, do, logs=logs, on_workers=how is not None, say=say)
+    _show_strict(result, verbose=arguments.verbose)
+    if result.error is not None:
+        if result.text:
+            click.echo(f"data: {result.text}")
+        raise result.error
+    return result.text
 
 
-def _show_strict(result: StrictResult, *, verbose: bool) -> None:
+def _show_strict(result: Verification, *, verbose: bool) -> None:
     """Print each wrong record, and those whose last write is uncertain."""
     for finding in result.wrong:
         click.echo(str(finding))
@@ -253,8 +224,8 @@ def economy(arguments: BenchArguments) -> None:
     ycsbpy run -P closedeconomy -p tikv.type=txn -p txn.retries=100 --threads 16
     ycsbpy verify economy -P closedeconomy -p tikv.type=txn
 
-    YCSB+T's anomaly score is the missing or added money per operation, so operationcount must be that of the run. The
-    exit code is 3 if it is not 0. This command never starts a cluster.
+    The exit code is 3 if the total has changed. With the operations of all runs in -p operationcount=N, you also get
+    YCSB+T's anomaly score: the missing or added money per operation. This command never starts a cluster.
     """
     from ycsbpy.commands.existing_table import described
     from ycsbpy.commands.verify_economy import count_money
@@ -313,16 +284,6 @@ def call_lines(calls: Sequence[Call]) -> list[str]:
     return lines
 
 
-def data_line(document: Document, count: int) -> str:
-    """Summarize how many of ``count`` records were found. With checked values, missing records count as wrong."""
-    phase = document.phases[-1]
-    ended, wrong = phase.accounting, phase.integrity_violations
-    good = f"{ended.ok:,} of {counted(count, 'record')} {'is' if count == 1 else 'are'}"
-    if wrong:
-        return f"{good} correct, {wrong:,} missing or wrong, {ended.failed - wrong:,} could not be read"
-    return f"{good} there, {ended.not_found:,} missing, {ended.failed:,} could not be read"
-
-
 def _judge(
     pd: str | None, tls: TlsFiles | None, verify: Callable[[PdHttp, Show], VerificationResult]
 ) -> VerificationResult:
@@ -376,6 +337,8 @@ def _print(what: str, result: VerificationResult) -> None:
         single = len(snapshot.regions) == 1
         regions = counted(len(snapshot.regions), "Region")
         replicas = f"{counted(snapshot.max_replicas, 'voter')} on distinct stores"
+        if not snapshot.max_replicas:
+            replicas = "the replicas that the placement rules ask for"
         leader = "" if reads is None or reads.without_key else ", and a leader"
         sentence = {
             "replication": f"{'the' if single else 'each of'} {regions} has {replicas}{leader}",

@@ -11,14 +11,13 @@ from typing import TYPE_CHECKING
 
 import uvloop
 
-from ycsbpy.commands.connection import chosen_for, cluster_for, driver_for
+from ycsbpy.commands.connection import chosen_for, driver_for
 from ycsbpy.commands.event_loop import run_and_close, stopped_by_signals
-from ycsbpy.commands.job import Job
+from ycsbpy.commands.find_cluster import cluster_for
 from ycsbpy.commands.job_phases import run_phases
 from ycsbpy.commands.memory_check import check_memory
-from ycsbpy.commands.plans import phase_plans
-from ycsbpy.commands.prepare_table import check_inserts_of_shard, prepare_table
-from ycsbpy.commands.running_job import RunningJob, not_written
+from ycsbpy.commands.prepare_table import check_inserts_of_shard, guarded, prepare_table
+from ycsbpy.commands.running_job import RunningJob
 from ycsbpy.commands.watchers import watched, with_metrics
 from ycsbpy.measure.progress import Observer, Observers, Silent
 from ycsbpy.report.recording import check_outputs
@@ -26,13 +25,13 @@ from ycsbpy.runner.common_start import CommonStart, start_text
 from ycsbpy.runner.stop import StopSignal
 
 if TYPE_CHECKING:
-    from ycsbpy.commands.job import Perform, Say
+    from ycsbpy.commands.job import Job, Perform, Say
     from ycsbpy.errors import (
         YcsbpyError,
     )
     from ycsbpy.report.document import Document
 
-__all__ = ["Job", "not_written", "perform", "perform_async", "phase_plans", "verdict"]
+__all__ = ["perform", "perform_async", "verdict"]
 
 
 def perform(
@@ -75,8 +74,9 @@ async def perform_async(
     async with (
         with_metrics(running.observer, job, say) as running.observer,
         cluster_for(job.config, tikv, say, may_start=job.settings.shard.is_whole and not job.existing_data) as cluster,
-        watched(running, cluster, has_client=start is not None) as files,
         driver_for(running, choice, cluster) as driver,
+        guarded(running, cluster),
+        watched(running, cluster, has_client=start is not None) as files,
     ):
         is_new = job.driver is None and (cluster.fresh or not driver.keeps_data)
         workload = await running.stop.unless_requested(prepare_table(running, driver, is_new=is_new))

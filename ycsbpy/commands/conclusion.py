@@ -5,30 +5,51 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from ycsbpy.commands.baseline import Baseline
+from ycsbpy.commands.existing_table import with_advice
 from ycsbpy.commands.journal import Journal
-from ycsbpy.commands.saving import saved_reports
+from ycsbpy.commands.saving import saved, saved_reports
+from ycsbpy.errors import UsageError
 from ycsbpy.report.document import check_writable
+from ycsbpy.report.junit import write_junit
 
 if TYPE_CHECKING:
-    from ycsbpy.commands.baseline import Baseline
+    from collections.abc import Sequence
+
     from ycsbpy.commands.job import Job
     from ycsbpy.report.document import Document
+    from ycsbpy.report.sources import Sources
 
-__all__ = ["concluded", "with_reports"]
+__all__ = ["baseline_of", "concluded", "with_reports"]
 
 
-def with_reports(job: Job, json_file: str = "", html_file: str = "", baseline: Baseline | None = None) -> Job:
+def baseline_of(reports: Sources | None, fail_on: str | Sequence[str], *, fail_inconclusive: bool) -> Baseline | None:
+    """Read the reports to compare a job with, if there are any. Raises ``UsageError``."""
+    if reports is not None:
+        return Baseline.read(reports, fail_on, fail_inconclusive=fail_inconclusive)
+    if fail_on or fail_inconclusive:
+        raise UsageError(
+            f"--fail-{'on' if fail_on else 'inconclusive'} needs a report to compare with: --baseline FILE"
+        )
+    return None
+
+
+def with_reports(
+    job: Job, json_file: str = "", html_file: str = "", baseline: Baseline | None = None, junit_file: str = ""
+) -> Job:
     """Return the job with what ``concluded`` has to do. Raises ``UsageError`` if a file cannot be written."""
-    for file in filter(None, (json_file, html_file)):
+    for file in filter(None, (json_file, html_file, junit_file)):
         check_writable(file)
     job = replace(job, journal=Journal(json_file or html_file))
-    return replace(job, json_file=json_file, html_file=html_file, baseline=baseline)
+    return replace(job, json_file=json_file, html_file=html_file, junit_file=junit_file, baseline=baseline)
 
 
 def concluded(job: Job, document: Document) -> tuple[Document, list[str]]:
     """Compare the result of a job with its baseline, and save it. Return it with the problems of both steps, and the
     comparison as text."""
+    document = with_advice(job, document)
     comparison: list[str] = []
     if job.baseline is not None:
         document, comparison = job.baseline.compare(document)
-    return saved_reports(job, document), comparison
+    document = saved_reports(job, document)
+    return saved(document, job.junit_file, write_junit) if job.junit_file else document, comparison

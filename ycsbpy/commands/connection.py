@@ -1,4 +1,4 @@
-"""Finds or starts the cluster of a command, and opens a driver on it."""
+"""Opens the driver of a command on its cluster, and closes it."""
 
 from __future__ import annotations
 
@@ -6,16 +6,15 @@ import asyncio
 import threading
 from concurrent.futures import Future
 from contextlib import asynccontextmanager
-from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
+from ycsbpy.commands.find_cluster import Cluster, cluster_for
+from ycsbpy.commands.guard import Guard
 from ycsbpy.config.settings import TikvSettings
-from ycsbpy.drivers.base import Driver, SyncDriver
-from ycsbpy.drivers.registry import DriverChoice, checked_driver, create_driver, not_native
+from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver
+from ycsbpy.drivers.registry import DriverChoice, checked_driver, create_driver, driver_class, not_native
 from ycsbpy.errors import (
     DriverError,
-    NoClusterError,
-    NotSupportedError,
 )
 from ycsbpy.runner.blocking import to_its_end
 
@@ -26,74 +25,45 @@ if TYPE_CHECKING:
     from ycsbpy.commands.running_job import RunningJob
     from ycsbpy.config import Config
 
-__all__ = ["Cluster", "chosen_for", "cluster_for", "connected", "driver_for", "driver_of"]
+__all__ = ["Cluster", "chosen_for", "cluster_for", "connected", "driver_for", "driver_of", "settings_of"]
 
 CLOSE_S = 5.0
 """How long a driver may take to close."""
 
 
-@dataclass(slots=True)
-class Cluster:
-    """The cluster that a job uses. ``fresh`` is True if it has no records yet; ``tikv`` is None without TiKV."""
-
-    facts: dict[str, str]
-    config: Config
-    tikv: TikvSettings | None = None
-    fresh: bool = False
-
-
 @asynccontextmanager
 async def connected(
-    database: str, config: Config, say: Say, *, may_start: bool = True
+    database: str,
+    config: Config,
+    say: Say,
+    *,
+    may_start: bool = True,
+    guarded: bool = True,
+    like: DriverBase | None = None,
+    on_open: Callable[[Guard], None] = lambda _: None,
 ) -> AsyncIterator[Driver | SyncDriver]:
     """Open a driver for single calls, on the cluster that ``perform`` would use. At the end, close the driver and stop
-    the cluster if it was started here.
+    the cluster if it was started here. With ``like``, connect as that open TiKV driver does. ``on_open`` gets the
+    guard, whose ``check_writes`` must come before a write.
 
     Raises ``YcsbpyError`` if there is no such driver or no cluster, and ``NoClusterError`` instead of starting one
     without ``may_start``.
     """
-    choice, tikv = checked_driver(database, config)
+    if like is None:
+        choice, tikv = checked_driver(database, config)
+    else:
+        choice, tikv = DriverChoice("python", driver_class("python")), settings_of(like)
     async with cluster_for(config, tikv, say, may_start=may_start) as cluster:
         driver = create_driver(choice.driver_class, cluster.config, cluster.tikv)
         try:
             await _open(driver)
+            guard = Guard(cluster, lambda problem: say(f"warning: {problem}"))
+            if guarded:
+                await guard.check_raw_keys(config.text("table"))
+            on_open(guard)
             yield driver
         finally:
             await _close(driver, lambda line: say(f"warning: {line}"))
-
-
-@asynccontextmanager
-async def cluster_for(
-    config: Config, tikv: TikvSettings | None, say: Say, *, may_start: bool = True
-) -> AsyncIterator[Cluster]:
-    """Find the cluster that the user names or that runs on this machine, or start one for the job."""
-    if tikv is None:
-        yield Cluster({"kind": "none"}, config)
-        return
-    from ycsbpy.cluster.locate import Kind, locate
-
-    located = await locate(tikv.pd, tls=tikv.tls_files)
-    facts = {"kind": located.kind.value, "why": located.why, "pd": ",".join(located.endpoints)}
-    facts |= {name: str(fact) for name, fact in located.facts.items()}
-    if located.kind is not Kind.EMBEDDED:
-        if located.kind is not Kind.GIVEN:
-            say(located.why)
-        config = config.with_value("tikv.pd", ",".join(located.endpoints), located.kind.value)
-        yield Cluster(facts, config, replace(tikv, pd=located.endpoints))
-        return
-    if not may_start:
-        raise NoClusterError(f"{located.why}; name yours with --pd HOST:PORT")
-    if tikv.apiversion == "V2":
-        reason = "the embedded cluster has no keyspaces; set -p tikv.pd= to a cluster with API V2"
-        raise NotSupportedError(f"tikv.apiversion=V2: {located.why}, and {reason}")
-    from ycsbpy.minicluster import MiniCluster
-
-    async with MiniCluster() as cluster:
-        await asyncio.to_thread(cluster.wait_replicated)
-        say(f"{located.why}: started {cluster.describe()} (not a benchmark)")
-        config = config.with_value("tikv.pd", ",".join(cluster.endpoints), located.kind.value)
-        facts |= {"pd": ",".join(cluster.endpoints), "stores": str(len(cluster.stores)), "note": "not a benchmark"}
-        yield Cluster(facts, config, replace(tikv, pd=tuple(cluster.endpoints)), fresh=True)
 
 
 def driver_of(job: Job) -> tuple[DriverChoice, TikvSettings | None]:
@@ -111,7 +81,13 @@ def chosen_for(job: Job) -> tuple[DriverChoice | None, TikvSettings | None]:
     """Like ``driver_of``, but there is no choice if the job has an open driver."""
     if job.driver is None:
         return driver_of(job)
-    return None, TikvSettings.from_config(job.config) if job.driver.needs_tikv else None
+    return None, (settings_of(job.driver) or TikvSettings.from_config(job.config)) if job.driver.needs_tikv else None
+
+
+def settings_of(driver: DriverBase) -> TikvSettings | None:
+    """How an open driver reaches TiKV, if it says so. The properties of a job may name another cluster, or none."""
+    settings = getattr(driver, "settings", None)
+    return settings if isinstance(settings, TikvSettings) else None
 
 
 @asynccontextmanager

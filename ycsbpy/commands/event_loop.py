@@ -5,23 +5,26 @@ from __future__ import annotations
 import asyncio
 import signal
 import threading
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING, Any, TypeVar
 
+import uvloop
+
 if TYPE_CHECKING:
-    from collections.abc import Coroutine, Iterator
+    from collections.abc import Awaitable, Callable, Coroutine, Iterator
 
     from ycsbpy.commands.job import Say
     from ycsbpy.runner.stop import StopSignal
 
-__all__ = ["run_and_close", "stopped_by_signals"]
+__all__ = ["run_and_close", "run_blocking", "stopped_by_signals"]
 
 Answer = TypeVar("Answer")
 
 _CLEAN_UP_S = 2.0
 
 
-def run_and_close(loop: asyncio.AbstractEventLoop, work: Coroutine[Any, Any, Answer]) -> Answer:
+def run_and_close(loop: asyncio.AbstractEventLoop, work: Awaitable[Answer]) -> Answer:
     """Like ``asyncio.run``, but do not wait for tasks and threads that never end, such as those of a broken driver."""
     try:
         return loop.run_until_complete(work)
@@ -32,6 +35,23 @@ def run_and_close(loop: asyncio.AbstractEventLoop, work: Coroutine[Any, Any, Ans
             loop.run_until_complete(asyncio.wait(left, timeout=_CLEAN_UP_S))
         loop.run_until_complete(loop.shutdown_asyncgens())
         loop.close()
+
+
+def run_blocking(work: Coroutine[Any, Any, Answer], interrupt: Callable[[], object] | None = None) -> Answer:
+    """Wait for a coroutine, also on a thread that runs an event loop already, as in a notebook. Ctrl-C calls
+    ``interrupt`` on the coroutine's loop. Without that, it cancels the coroutine and is raised."""
+    loop = uvloop.new_event_loop()
+    task = loop.create_task(work)
+    with ThreadPoolExecutor(1, "ycsbpy") as thread:
+        done = thread.submit(run_and_close, loop, task)
+        while True:
+            try:
+                return done.result()
+            except KeyboardInterrupt:
+                with suppress(RuntimeError):  # the event loop is closed, so the work has ended
+                    loop.call_soon_threadsafe(interrupt or task.cancel)
+                if interrupt is None:
+                    raise
 
 
 @contextmanager

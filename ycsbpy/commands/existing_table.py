@@ -1,28 +1,32 @@
-"""Reads what a load has stored about its table, before a command begins, and says how to continue a load."""
+"""Makes jobs with what a load has stored about its table. The command line and the library both begin here."""
 
 from __future__ import annotations
 
-import asyncio
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import AsyncExitStack
 from dataclasses import replace
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, TypeVar
 
-from ycsbpy.commands.connection import connected
+from ycsbpy.commands.connection import connected, settings_of
+from ycsbpy.commands.event_loop import run_blocking
 from ycsbpy.commands.job import Job
-from ycsbpy.commands.load_progress import load_name, rest_after
-from ycsbpy.commands.table_description import completed, read_stored
-from ycsbpy.drivers.base import Driver, DriverBase
-from ycsbpy.drivers.registry import DATABASE_TIKV
+from ycsbpy.commands.loaded_records import has_no_keys
+from ycsbpy.commands.resume import rest_of_load
+from ycsbpy.commands.table_description import Description, completed, read_stored
+from ycsbpy.drivers.base import Driver
+from ycsbpy.drivers.registry import DATABASE_TIKV, driver_class
 from ycsbpy.errors import ClusterError, DriverError, NoClusterError, NotSupportedError
-from ycsbpy.workload.registry import CLOSED_ECONOMY, CORE_NAMES
 
 if TYPE_CHECKING:
+    from collections.abc import Awaitable, Callable
+
     from ycsbpy.config import Command, Config
+    from ycsbpy.drivers.base import DriverBase
     from ycsbpy.report.document import Document
     from ycsbpy.workload.base import Workload
 
-__all__ = ["described", "job_for", "rest_of_load", "with_advice"]
+__all__ = ["described", "is_empty", "job_for", "resumed_job", "stored_description", "with_advice"]
+
+Answer = TypeVar("Answer")
 
 _ADVICE = "Load can continue: --resume starts at the first missing record"
 
@@ -36,22 +40,34 @@ def job_for(
     workload: Workload | None = None,
     on_workers: bool = False,
 ) -> Job:
-    """Like ``Job.of``, with what the database knows about the table. The command line and the library begin here."""
+    """Like ``Job.of``, but a run uses the description of its table. Raises the errors of ``described`` too."""
     if command == "run" and workload is None:
-        config = described(database, config, on_workers=on_workers)
+        config = described(database, config, driver=driver, on_workers=on_workers)
     return Job.of(command, database, config, driver=driver, workload=workload)
 
 
-def described(database: str, config: Config, *, on_workers: bool = False) -> Config:
+def resumed_job(database: str, config: Config, *, driver: DriverBase | None = None) -> Job | None:
+    """Return the job that continues the table's load; ``None`` if that is complete. Raises ``UsageError`` if the
+    progress is not stored, or if the configuration contradicts that load."""
+    if not _is_described(database, config, driver):
+        raise NotSupportedError("--resume: needs TiKV, without --ignore-manifest")
+    rest = _ask(database, config, driver, lambda opened: rest_of_load(opened, config), config)
+    job = None if rest is None else Job.of("load", database, rest, driver=driver)
+    if job is not None and not job.follows_properties:
+        raise NotSupportedError(f"--resume: {type(job.workload).__name__} stores no progress (describes_table)")
+    return job
+
+
+def described(database: str, config: Config, *, driver: DriverBase | None = None, on_workers: bool = False) -> Config:
     """Complete the configuration by the description of the table, if the database has one.
 
     Raises ``PropertyError`` if the user has set a value that contradicts it, and ``ClusterError`` or ``DriverError`` if
     the cluster does not answer. Without a cluster, nothing changes. With ``on_workers``, only they need to reach it.
     """
-    if not _is_described(database, config):
+    if not _is_described(database, config, driver):
         return config
     try:
-        text = _read(database, config, config.text("table"))
+        text = _ask(database, config, driver, lambda opened: read_stored(opened, config.text("table")), "")
     except (ClusterError, DriverError) as error:
         if not on_workers:
             raise
@@ -60,42 +76,54 @@ def described(database: str, config: Config, *, on_workers: bool = False) -> Con
     return completed(config, text)
 
 
-def rest_of_load(database: str, config: Config) -> Config | None:
-    """Return the configuration for the rest of an interrupted load; ``None`` if the load is complete.
+def stored_description(database: str, config: Config) -> Description | None:
+    """The description of the table, if it has one. Raises the errors of ``described``."""
+    if not _is_described(database, config, None):
+        return None
+    table = config.text("table")
+    return Description.parse(_ask(database, config, None, lambda opened: read_stored(opened, table), ""), table)
 
-    If the database knows no such load, the configuration is returned unchanged. Raises ``NotSupportedError`` if the
-    progress of this load is not stored.
-    """
-    if not _is_described(database, config):
-        raise NotSupportedError("--resume: needs TiKV and the core workload, without --ignore-manifest")
-    return rest_after(config, _read(database, config, load_name(config)))
+
+def is_empty(database: str, config: Config) -> bool:
+    """Whether a table in TiKV has no keys. Raises ``ClusterError`` if it cannot be read."""
+    return _ask(database, config, None, lambda opened: has_no_keys(opened, config.text("table")), otherwise=True)
 
 
 def with_advice(job: Job, document: Document) -> Document:
     """Say in the document of a load that it can be continued, if records are missing and the cluster still runs."""
     is_complete = all(phase.accounting.ok == phase.accounting.planned for phase in document.phases)
     is_gone = document.cluster.get("kind") == "embedded"  # it was started for this load
-    if is_complete or is_gone or not _is_described(job.database, job.config):
+    if job.command != "load" or is_complete or is_gone or not job.follows_properties:
+        return document
+    if not _is_described(job.database, job.config, job.driver):
         return document
     return replace(document, warnings=(*document.warnings, _ADVICE))
 
 
-def _is_described(database: str, config: Config) -> bool:
-    is_known = config.text("workload") in (*CORE_NAMES, CLOSED_ECONOMY)
-    return database == DATABASE_TIKV and is_known and not config.boolean("ignoremanifest")
+def _is_described(database: str, config: Config, driver: DriverBase | None) -> bool:
+    if config.boolean("ignoremanifest"):
+        return False
+    if driver is not None:
+        return settings_of(driver) is not None
+    return database == DATABASE_TIKV or driver_class(database).needs_tikv
 
 
-def _read(database: str, config: Config, name: str) -> str:
-    """Read a stored text from the cluster; empty if there is none, or no cluster."""
+def _ask(
+    database: str,
+    config: Config,
+    driver: DriverBase | None,
+    question: Callable[[Driver], Awaitable[Answer]],
+    otherwise: Answer,
+) -> Answer:
+    """Read from the cluster, on a connection of its own. Return ``otherwise`` if there is no cluster."""
 
-    async def read() -> str:
+    async def ask() -> Answer:
         async with AsyncExitStack() as stack:
             try:
-                opened = connected(database, config, lambda _: None, may_start=False)
-                driver = await stack.enter_async_context(opened)
+                connection = connected(database, config, lambda _: None, may_start=False, guarded=False, like=driver)
+                opened = await stack.enter_async_context(connection)
             except NoClusterError:
-                return ""
-            return await read_stored(driver, name, needed=True) if isinstance(driver, Driver) else ""
+                return otherwise
+            return await question(opened) if isinstance(opened, Driver) else otherwise
 
-    with ThreadPoolExecutor(1) as pool:  # this thread may run an event loop already
-        return pool.submit(asyncio.run, read()).result()
+    return run_blocking(ask())

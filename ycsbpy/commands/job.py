@@ -6,13 +6,16 @@ import secrets
 from collections.abc import Callable, Coroutine
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
+from operator import attrgetter
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.commands.journal import Journal
 from ycsbpy.config.outputs import OutputSettings
-from ycsbpy.config.settings import Command, RunSettings
+from ycsbpy.config.settings import Command, RunSettings, WorkloadSettings
+from ycsbpy.errors import UsageError
 from ycsbpy.history.recorder import check_history_settings
-from ycsbpy.measure.objectives import Objective, objectives_of
+from ycsbpy.measure.objectives import Objective, for_operations, objectives_of
+from ycsbpy.ops import OpKind, Phase
 from ycsbpy.report.document import Document, environment
 from ycsbpy.runner.phases import run_phase
 from ycsbpy.workload.registry import make_workload
@@ -36,6 +39,8 @@ Say = Callable[[str], None]
 Perform = Callable[..., Coroutine[Any, Any, "Document"]]
 """Does a job, with the arguments of ``perform_async``: in this process, or on other machines."""
 
+_OF_RECORDS = attrgetter("table", "insertstart", "insertcount", "fieldnames", "fieldlength", "keyprefix", "zeropadding",
+                         "insertorder", "dataintegrity")  # fmt: skip
 _SEED_BITS = 53
 """Tools like jq change larger numbers in a JSON document."""
 
@@ -65,6 +70,7 @@ class Job:
     measure: Callable[..., Coroutine[Any, Any, Summary]] = run_phase
     json_file: str = ""
     html_file: str = ""
+    junit_file: str = ""
     journal: Journal = field(default_factory=Journal)
     baseline: Baseline | None = None
     has_own_workload: bool = False
@@ -94,6 +100,11 @@ class Job:
         seed = secrets.randbits(_SEED_BITS) if settings.seed is None else settings.seed
         is_own = workload is not None
         workload = make_workload(config, seed) if workload is None else workload
+        names = workload.operation_names(Phase.LOAD if command == "load" else Phase.RUN)
+        if not names:
+            raise UsageError(f"this workload has no {'load step' if command == 'load' else 'operation to run'}")
+        if command == "run":  # a load may share its file with a run
+            objectives = for_operations(objectives, names)
         warnings = dict.fromkeys((*config.warnings, *settings.warnings, *workload.warnings))
         outputs = OutputSettings.from_config(config)
         job = cls(command, database, config, settings, seed, workload, driver, outputs, tuple(warnings), objectives)
@@ -108,6 +119,21 @@ class Job:
     def finds_all(self) -> bool:
         """Whether every record that a run reads must exist: no operation deletes records, and they do not expire."""
         return self.command == "run" and self.workload.finds_all and not self.config.integer("tikv.ttl")
+
+    @property
+    def writes(self) -> bool:
+        """Whether the job may write."""
+        reads = {OpKind.READ.name, OpKind.BATCH_READ.name, OpKind.SCAN.name}
+        return self.command == "load" or bool(self.preload) or not reads >= {*self.workload.operation_names(Phase.RUN)}
+
+    @property
+    def follows_properties(self) -> bool:
+        """Whether the properties describe the records. A workload that was passed as an object may have its own."""
+        own = getattr(self.workload, "settings", None)
+        if self.has_own_workload and isinstance(own, WorkloadSettings):
+            named = WorkloadSettings.from_config(self.config)
+            return self.workload.describes_table and _OF_RECORDS(own) == _OF_RECORDS(named)
+        return self.workload.describes_table and self.workload.table == self.config.text("table")
 
     def shown_properties(self, *, all_of_them: bool = False) -> dict[str, str]:
         """The properties that differ from their defaults, the seed and the profile; or all properties."""

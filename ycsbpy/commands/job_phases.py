@@ -19,7 +19,6 @@ from ycsbpy.errors import (
 from ycsbpy.measure.progress import Observers
 from ycsbpy.ops import Phase
 from ycsbpy.runner.phases import run_phase
-from ycsbpy.workload.core import CoreWorkload
 
 if TYPE_CHECKING:
     from ycsbpy.commands.running_job import RunningJob
@@ -55,7 +54,7 @@ async def run_phases(
             if keeper is not None:
                 await keeper.end(summary)
             await _finish_files(running, files, summary)
-    if job.outputs.write_log and running.phases and isinstance(workload, CoreWorkload):
+    if job.outputs.write_log and running.phases and workload.strict_data is not None:
         running.problems += map(not_written, save_log(workload, job.outputs.write_log, began_ns))
 
 
@@ -81,7 +80,7 @@ async def _run_unmeasured(
 async def _keeper(running: RunningJob, workload: Workload, driver: Driver | SyncDriver) -> ProgressKeeper | None:
     """If the job loads a table that stays in TiKV: describe the table, and return what stores the progress there."""
     job = running.job
-    if job.command != "load" or not isinstance(workload, CoreWorkload) or job.config.boolean("ignoremanifest"):
+    if job.command != "load" or not job.follows_properties or job.config.boolean("ignoremanifest"):
         return None
     if not driver.needs_tikv or not isinstance(driver, Driver):
         return None

@@ -7,26 +7,31 @@ moved its parts.
 from __future__ import annotations
 
 import time
+from collections import defaultdict
+from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.rowcodec import record_key
 from ycsbpy.drivers.tikv.tikv_python import TikvPythonDriver
-from ycsbpy.errors import NotSupportedError
+from ycsbpy.errors import ClusterError, NotSupportedError
+from ycsbpy.observe.pd_http import PdHttp, answer_or
+from ycsbpy.observe.snapshot import wanted_voters
 from ycsbpy.runner.blocking import to_its_end
 from ycsbpy.wording import counted
 from ycsbpy.workload.boundaries import region_boundaries, suggested_regions
-from ycsbpy.workload.core import CoreWorkload
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
     from ycsbpy.drivers.base import DriverBase
+    from ycsbpy.drivers.tikv.keyspace import KeyCodec
     from ycsbpy.drivers.tikv.pd_directory import PdDirectory
     from ycsbpy.workload.base import Workload
 
 __all__ = ["pre_split", "split_and_scatter"]
 
 _WITHIN_S = 60.0
+_OPERATORS_S = 10.0
 _PAUSE_S = 0.2
 
 
@@ -35,19 +40,46 @@ async def pre_split(workload: Workload, driver: DriverBase, regions: int) -> str
 
     Return one line about the result. Raises ``NotSupportedError`` for other workloads and drivers.
     """
-    if not isinstance(driver, TikvPythonDriver) or not isinstance(workload, CoreWorkload):
-        raise NotSupportedError(f"presplit: needs the core workload and the driver native or python, not {driver.name}")
+    if not isinstance(driver, TikvPythonDriver):
+        raise NotSupportedError(f"presplit: needs the driver native or python, not {driver.name}")
+    if not workload.load_keys():
+        raise NotSupportedError(f"presplit: {type(workload).__name__} does not say which keys it loads (load_keys)")
+    pd = PdHttp(driver.settings.pd, tls=driver.settings.tls_files)
     directory = driver.directory()
 
     def split() -> str:
-        keys = region_boundaries(workload, regions or suggested_regions(workload, len(directory.stores())))
+        stores = len(directory.stores())
+        keys = region_boundaries(workload, regions or suggested_regions(workload, stores))
         first, *boundaries = (driver.codec.key(record_key(workload.table, key)) for key in (b"", *keys))
+        if stores < (replicas := answer_or(lambda: wanted_voters(pd), 0)):
+            made = counted(_split_by_operators(directory, pd, driver.codec, boundaries) + 1, "Region")
+            return (
+                f"split the table into {made}; PD moves none, with {counted(stores, 'store')} for {replicas} replicas"
+            )
         return split_and_scatter(directory, first, boundaries)
 
     try:
         return await to_its_end(split, cancel=directory.close)
     finally:
         directory.close()
+
+
+def _split_by_operators(directory: PdDirectory, pd: PdHttp, codec: KeyCodec, boundaries: Sequence[bytes]) -> int:
+    """Split Regions that lack replicas. ``SplitRegions`` would wait a minute for these, and then give up. Return at how
+    many boundaries a Region begins."""
+    deadline, asked = time.monotonic() + _OPERATORS_S, set[int]()
+    while True:
+        missing = defaultdict(list)
+        for key in boundaries:
+            if (region := directory.region(key)) is None or region[1] != key:
+                missing[0 if region is None else region[0]].append(codec.to_pd(key).hex())
+        if not missing or time.monotonic() > deadline:
+            return len(boundaries) - sum(map(len, missing.values()))
+        for region_id in missing.keys() - asked - {0}:
+            with suppress(ClusterError):  # the Region has another operator
+                pd.start_operator("split-region", region_id, policy="usekey", keys=missing[region_id])
+                asked.add(region_id)
+        time.sleep(_PAUSE_S)
 
 
 def split_and_scatter(

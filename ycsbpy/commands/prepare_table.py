@@ -1,36 +1,55 @@
-"""Prepares the table of a job before its first phase."""
+"""Checks the cluster of a job and prepares its table, before its first phase."""
 
 from __future__ import annotations
 
+from contextlib import asynccontextmanager
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import SystemClock
+from ycsbpy.commands.guard import Guard
+from ycsbpy.commands.loaded_records import check_records
 from ycsbpy.errors import (
     ClusterError,
 )
 from ycsbpy.runner.insert_position import first_free
 
 if TYPE_CHECKING:
+    from collections.abc import AsyncIterator
+
+    from ycsbpy.commands.find_cluster import Cluster
     from ycsbpy.commands.job import Job
     from ycsbpy.commands.running_job import RunningJob
     from ycsbpy.drivers.base import Driver, SyncDriver
     from ycsbpy.workload.base import Workload
 
-__all__ = ["check_inserts_of_shard", "prepare_table"]
+__all__ = ["check_inserts_of_shard", "guarded", "prepare_table"]
+
+
+@asynccontextmanager
+async def guarded(running: RunningJob, cluster: Cluster) -> AsyncIterator[None]:
+    """Refuse a job that would harm the cluster. While the block runs, stop a load before a disk is full."""
+    job, guard = running.job, Guard(cluster, running.report)
+    if job.writes:
+        guard.check_writes()
+    splits = job.command == "load" and job.settings.pre_split != 1
+    await running.stop.unless_requested(guard.check_raw_keys(job.workload.table, splits=splits))
+    if cluster.tikv is None or running.stop.reason or not (job.command == "load" or cluster.fresh or job.preload):
+        yield
+        return
+    from ycsbpy.commands.disk_space import disks_watched
+
+    async with disks_watched(running, guard, cluster.tikv):
+        yield
 
 
 async def prepare_table(running: RunningJob, driver: Driver | SyncDriver, *, is_new: bool) -> Workload:
-    """Split the table if the job asks for it. Return the workload with its inserts after the existing records."""
+    """Check the table, or split it. Return the workload with its inserts after the existing records."""
     job = running.job
     if job.existing_data and is_new:
         raise ClusterError(f"{driver.name} keeps no data between commands, so there is nothing to verify")
-    splits = job.settings.pre_split != 1
-    if job.command == "load" and driver.needs_tikv:
-        from ycsbpy.commands.shared_cluster import risk_of_load
-
-        if risk := await risk_of_load(driver, job.workload.table, splits=splits):
-            running.warn(risk)
-    if job.command == "load" and splits:
+    if job.command == "run" and not is_new:
+        await check_records(running, driver)
+    if job.command == "load" and job.settings.pre_split != 1:
         from ycsbpy.commands.pre_split import pre_split
 
         running.say(await pre_split(job.workload, driver, job.settings.pre_split))

@@ -12,6 +12,7 @@ from ycsbpy.errors import (
 )
 from ycsbpy.measure.problems import Problem
 from ycsbpy.observe.events import with_recovery
+from ycsbpy.runner.stop import LOW_DISK
 
 if TYPE_CHECKING:
     from ycsbpy.commands.job import Job, Say
@@ -54,18 +55,27 @@ class RunningJob:
         self.warnings.append(line)
         self.say(f"warning: {safe_text(line)}")
 
+    def report(self, problem: Problem) -> None:
+        """Show a problem now, and keep it for the report."""
+        self.problems.append(problem)
+        self.observer.problem(problem)
+
     def document(self) -> Document:
         """The document with the results so far."""
         problems = list(self.problems)
-        if self.stop.reason and not self.ran and not any(phase.stopped_by for phase in self.phases):
+        if (
+            self.stop.reason not in ("", LOW_DISK)
+            and not self.ran
+            and not any(phase.stopped_by for phase in self.phases)
+        ):
             problems.append(Problem("Interrupted", "nothing was measured yet", Interrupted.exit_code))
         phases = [with_recovery(phase, self.events) for phase in self.phases]
-        of_phases = [str(problem) for phase in phases for problem in phase.problems if not problem.exit_code]
+        found = (*problems, *(problem for phase in phases for problem in phase.problems))
         return self.job.document(
             phases,
             cluster=self.cluster,
             driver=self.driver,
-            warnings=(*self.job.warnings, *self.warnings, *of_phases),
+            warnings=(*self.job.warnings, *self.warnings, *(str(one) for one in found if not one.exit_code)),
             problems=problems,
             events=self.events,
         )

@@ -1,28 +1,47 @@
 """Describes a loaded table in the database itself, so that later commands need no properties for it.
 
 A load writes one small record into a table of its own, outside the key range of the loaded table. It contains the
-properties that determine the keys and the rows. ``run``, ``verify data`` and ``shell`` use them (``existing_table``).
+properties that determine the keys and the rows. Later commands use them (``existing_table``).
 """
 
 from __future__ import annotations
 
 import json
+from dataclasses import dataclass
 from typing import TYPE_CHECKING, NoReturn
 
 from ycsbpy.config import Rank
+from ycsbpy.config.masking import MASK
 from ycsbpy.config.values import printable
 from ycsbpy.errors import ClusterError
+from ycsbpy.formats import Format
 from ycsbpy.ops import Outcome
 from ycsbpy.version import __version__
+from ycsbpy.workload.registry import CLOSED_ECONOMY, CORE_NAMES, ConfigWithWorkload
 
 if TYPE_CHECKING:
+    from collections.abc import Mapping
+
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import Driver
+    from ycsbpy.ops import Result, Row
 
-__all__ = ["completed", "description_of", "read_stored", "write_description", "write_stored"]
+__all__ = [
+    "NOTES",
+    "Description",
+    "answered",
+    "completed",
+    "description_of",
+    "is_explicit",
+    "read_stored",
+    "text_of",
+    "write_stored",
+]
 
-_TABLE = "ycsbpy.tables"
-"""The table that has one record for each loaded table."""
+NOTES = "ycsbpy.tables"
+"""The table that has the description of each loaded table, and the progress of its loads."""
+
+FORMAT = Format("table description", key="format")
 
 _PROPERTIES = (
     "profile",
@@ -38,86 +57,151 @@ _PROPERTIES = (
 )
 """The properties that determine which records a table has, and what they contain."""
 
-_ALL_RECORDS = "allrecords"
+_OF_LOAD = ("minfieldlength", "fieldlengthhistogram", "value.compressibility", "tikv.ttl")
+"""A run may change these, but a load that is continued may not."""
+
+_KEY_LENGTHS = {"minkeylength": "0", "maxkeylength": "0", "keylengthdistribution": "uniform"}
+"""These are stored only if they have other values."""
+
+_BUILT_IN = ("", "core", CLOSED_ECONOMY)
 
 
 def description_of(config: Config) -> dict[str, str]:
     """The properties that determine which records a table has, and what they contain."""
     everything = config.everything()
-    return {name: everything[name] for name in _PROPERTIES}
+    lengths = [name for name, usual in _KEY_LENGTHS.items() if everything[name] != usual]
+    return {name: everything[name] for name in (*_PROPERTIES, *lengths, *_parameters(config))}
 
 
-async def write_description(driver: Driver, config: Config, seed: int) -> int:
-    """Describe the table that is being loaded. If the database cannot store this, the load will report the error.
+def _parameters(config: Config) -> list[str]:
+    """The parameters of a scenario's load, without secrets."""
+    names = config.table_properties() if isinstance(config, ConfigWithWorkload) else ()
+    return [name for name in sorted(names) if MASK not in config.everything()[name]]
 
-    Later commands use as many records as the last load has written. The description also says how many there are.
-    Return that number.
-    """
-    new, text = description_of(config), await read_stored(driver, config.text("table"))
-    old, records = _parsed(text), int(new["recordcount"])
-    if {**old, "recordcount": ""} == {**new, "recordcount": ""}:
-        records = max(records, _all_records(text))  # the records behind the new ones are still there
-    stored = {**new, _ALL_RECORDS: records, "seed": seed, "version": __version__}
-    await write_stored(driver, config, config.text("table"), json.dumps(stored))
-    return records
+
+@dataclass(frozen=True, slots=True)
+class Description:
+    """What a load has stored. ``all_records`` includes those that earlier, larger loads have left. Earlier releases
+    stored neither ``workload`` nor ``of_load``."""
+
+    properties: Mapping[str, str]
+    all_records: int
+    seed: int | None
+    workload: str
+    of_load: Mapping[str, str]
+
+    @classmethod
+    def of(cls, config: Config, seed: int | None = None) -> Description:
+        """Describe the load with this configuration."""
+        everything, workload = config.everything(), config.text("workload")
+        of_load = {name: everything[name] for name in _OF_LOAD}
+        workload = "core" if workload in CORE_NAMES else workload
+        return cls(description_of(config), config.integer("recordcount"), seed, workload, of_load)
+
+    @classmethod
+    def parse(cls, text: str, table: str) -> Description | None:
+        """``None`` if the text is no description. Raises ``NotSupportedError`` if it has a newer version."""
+        try:
+            stored = json.loads(text)
+            FORMAT.version_of(stored, f"table {printable(table)}")
+            return cls(
+                {name: str(stored[name]) for name in _PROPERTIES}
+                | {name: str(value) for name, value in stored.get("more", {}).items()},
+                max(int(stored.get("allrecords", 0)), int(str(stored["recordcount"]))),
+                int(stored["seed"]) if "seed" in stored else None,
+                str(stored.get("workload", "")),
+                {name: str(stored[name]) for name in _OF_LOAD if name in stored},
+            )
+        except (AttributeError, KeyError, TypeError, ValueError, OverflowError, RecursionError):
+            return None
+
+    def text(self) -> str:
+        """The form in which it is stored."""
+        facts = {"allrecords": self.all_records, "seed": self.seed, "workload": self.workload, "version": __version__}
+        more = dict(self.properties)
+        usual = {name: more.pop(name) for name in _PROPERTIES}
+        return json.dumps({**FORMAT.marker, **usual, "more": more, **self.of_load, **facts})
+
+    @property
+    def is_scenario(self) -> bool:
+        """Whether the table has any keys and values, instead of rows."""
+        return self.workload.startswith("scenario ")
+
+    @property
+    def shape(self) -> dict[str, str]:
+        """What the records look like, however many there are."""
+        return {**self.properties, "recordcount": ""}
+
+    def applies_to(self, config: Config) -> bool:
+        """Whether the workload of a command uses the records of this load."""
+        workload = Description.of(config).workload
+        return workload == self.workload or (workload in _BUILT_IN and self.workload in _BUILT_IN)
+
+    def taken(self, config: Config, values: Mapping[str, str], advice: str) -> Config:
+        """Return the configuration with stored values. Raises ``PropertyError`` if the user has set other ones."""
+        table, wanted = printable(config.text("table")), config.everything()
+        known = {*_PROPERTIES, *_KEY_LENGTHS, *_OF_LOAD, *_parameters(config)}  # a cluster must not set other ones
+        usual = {name: value for name, value in _KEY_LENGTHS.items() if name not in self.properties}
+        for name, stored in {**usual, **values}.items():
+            if name not in known:
+                continue
+            if not is_explicit(config, name):
+                where = f"the description of the table {table}"
+                config = config if wanted[name] == stored else config.with_value(name, stored, where)
+            elif wanted[name] != stored:
+                _contradicts(config, name, f"was loaded with {printable(stored)}; {advice}")
+        return config
+
+
+def is_explicit(config: Config, name: str) -> bool:
+    """Whether the user has chosen a value. Those of the shipped workloads are only examples."""
+    return config.was_set(name) and not config.is_example(name)
 
 
 def completed(config: Config, text: str) -> Config:
-    """Complete the configuration by a stored description. Values from it replace defaults and those of the shipped
-    workloads, which are only examples. Raises ``PropertyError`` if the user has set a value that contradicts it."""
-    table, description = printable(config.text("table")), _parsed(text)
-    if text and not description:
+    """Complete the configuration by a stored description. Raises ``PropertyError`` if the user has set a value that
+    contradicts it; only ``recordcount`` may be smaller."""
+    table, advice = printable(config.text("table")), "--ignore-manifest keeps your value"
+    description = Description.parse(text, table)
+    if description is None and text.startswith('{"'):  # null stores have a row for every key
         reason = f"this version cannot read the description of the table {table}"
         return config.with_warning(f"{reason}, so set recordcount as for the load")
-    for name, stored in description.items():
-        wanted = config.everything()[name]
-        if not config.was_set(name) or config.is_example(name):
-            config = config.with_value(name, stored, f"the description of the table {table}")
-        elif name == "recordcount":
-            if int(wanted) > _all_records(text):
-                _contradicts(config, name, wanted, f"has {_all_records(text)} records")
-            if int(wanted) < int(stored) and config.rank(name) < Rank.OPTION:
-                part = f"only the first {int(wanted):,} of {int(stored):,} records of the table {table} are used"
-                config = config.with_warning(f"{part} ({config.origin(name)}: recordcount)")
-        elif wanted != stored:
-            _contradicts(config, name, wanted, f"was loaded with {printable(stored)}")
-    return config
+    if description is None or not description.applies_to(config):
+        return config
+    values = dict(description.properties)
+    if is_explicit(config, "recordcount"):
+        wanted, stored = config.integer("recordcount"), int(values.pop("recordcount"))
+        if wanted > description.all_records:
+            advice += ", and absentreadfraction makes reads miss"
+            _contradicts(config, "recordcount", f"has {description.all_records} records; {advice}")
+        if wanted < stored and config.rank("recordcount") < Rank.OPTION:
+            part = f"only the first {wanted:,} of {stored:,} records of the table {table} are used"
+            config = config.with_warning(f"{part} ({config.origin('recordcount')}: recordcount)")
+    return description.taken(config, values, advice)
 
 
-def _contradicts(config: Config, name: str, wanted: str, fact: str) -> NoReturn:
-    table = printable(config.text("table"))
-    raise config.error(name, f"is {wanted}, but the table {table} {fact}; --ignore-manifest keeps your value")
+def _contradicts(config: Config, name: str, fact: str) -> NoReturn:
+    raise config.error(name, f"is {config.everything()[name]}, but the table {printable(config.text('table'))} {fact}")
 
 
-def _parsed(text: str) -> dict[str, str]:
-    """The properties in a description; empty if there is none, or if another version has written it in a form that this
-    one cannot read."""
-    try:
-        stored = json.loads(text)
-        int(stored["recordcount"])
-        return {name: str(stored[name]) for name in _PROPERTIES}
-    except (KeyError, TypeError, ValueError):
-        return {}
+def answered(result: Result) -> Result:
+    """Return the result of a read. Raises ``ClusterError`` if it failed: that must not look like a missing record."""
+    if result.outcome in (Outcome.OK, Outcome.NOT_FOUND):
+        return result
+    reason = ": ".join(filter(None, (result.error, result.detail)))
+    raise ClusterError(f"what load has stored about the table cannot be read: {reason} (--ignore-manifest skips it)")
 
 
-def _all_records(text: str) -> int:
-    """The number of records in a valid description: those of the last load, and those that earlier ones have left."""
-    stored = json.loads(text)
-    return int(stored.get(_ALL_RECORDS, stored["recordcount"]))
+def text_of(row: Row | None) -> str:
+    """The text in a record of ``NOTES``."""
+    return next(iter((row or {}).values()), b"").decode(errors="replace")
 
 
-async def read_stored(driver: Driver, name: str, *, needed: bool = False) -> str:
-    """Read a text from the table of descriptions; empty if it does not exist. Raises ``ClusterError`` if it is needed
-    and the read fails."""
-    result = await driver.read(_TABLE, name.encode(), None)
-    if needed and result.outcome not in (Outcome.OK, Outcome.NOT_FOUND):
-        reason = ": ".join(filter(None, (result.error, result.detail)))
-        raise ClusterError(
-            f"what load has stored about the table cannot be read: {reason} (--ignore-manifest skips it)"
-        )
-    return next(iter(result.row.values())).decode() if result.outcome is Outcome.OK and result.row else ""
+async def read_stored(driver: Driver, name: str) -> str:
+    """Read a text from ``NOTES``; empty if it does not exist. Raises ``ClusterError`` if the read fails."""
+    return text_of(answered(await driver.read(NOTES, name.encode(), None)).row)
 
 
 async def write_stored(driver: Driver, config: Config, name: str, text: str) -> None:
-    """Write a text into the table of descriptions."""
-    await driver.insert(_TABLE, name.encode(), {f"{config.text('fieldnameprefix')}0": text.encode()})
+    """Write a text into ``NOTES``. If the database cannot store it, the load will report the error."""
+    await driver.insert(NOTES, name.encode(), {f"{config.text('fieldnameprefix')}0": text.encode()})

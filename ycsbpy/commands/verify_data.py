@@ -1,17 +1,29 @@
-"""Verifies that all loaded records exist: the properties of a run that reads each record once, and the check of its
-result."""
+"""Verifies a table: reads each loaded record once, or runs the workload's own checks."""
 
 from __future__ import annotations
 
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
-from ycsbpy.errors import ClusterError, DataIntegrityError, Interrupted
+from ycsbpy.commands.connection import connected, settings_of
+from ycsbpy.commands.event_loop import run_blocking
+from ycsbpy.commands.existing_table import described
+from ycsbpy.commands.job import Job, Say
+from ycsbpy.commands.loaded_records import OTHER_KEYS, UNFINISHED
+from ycsbpy.commands.strict_checks import Finding, expecting, strict_result
+from ycsbpy.config.settings import WorkloadSettings
+from ycsbpy.errors import ClusterError, DataIntegrityError, Interrupted, UsageError, YcsbpyError
 from ycsbpy.wording import counted
+from ycsbpy.workload.registry import CLOSED_ECONOMY, CORE_NAMES, ConfigWithWorkload, make_workload
 
 if TYPE_CHECKING:
+    from collections.abc import Callable, Sequence
+
+    from ycsbpy.config import Config
+    from ycsbpy.drivers.base import DriverBase
     from ycsbpy.report.document import Document
 
-__all__ = ["IGNORED", "READ_EVERY_RECORD", "count_records"]
+__all__ = ["READ_EVERY_RECORD", "Verification", "check_table", "count_records", "verify_data"]
 
 READ_EVERY_RECORD = {
     "requestdistribution": "sequential",
@@ -22,11 +34,106 @@ READ_EVERY_RECORD = {
     "readmodifywriteproportion": "0",
     "deleteproportion": "0",
     "batch.size": "1",
+    "absentreadfraction": "0",
 }
 """Set ``operationcount`` to the number of records as well."""
 IGNORED = ("stages", "catchup", "maxexecutiontime", "warmuptime", "slo", "slo.abort")
 """Properties of runs that are not used, because with them a run may end before it has read every record, or read some
 twice."""
+
+
+@dataclass(frozen=True, slots=True)
+class Verification:
+    """What was found in a table, as one line of ``text``. ``error`` is ``None`` if all is well. ``records`` is how many
+    had to be read. With logs, ``wrong`` has the lost writes, and ``uncertain`` the keys with several right values."""
+
+    text: str
+    records: int = 0
+    error: YcsbpyError | None = None
+    wrong: Sequence[Finding] = ()
+    uncertain: Sequence[str] = ()
+
+    def __str__(self) -> str:
+        return self.text
+
+
+def verify_data(
+    database: str,
+    config: Config,
+    do: Callable[[Job], Document],
+    *,
+    logs: Sequence[str] = (),
+    driver: DriverBase | None = None,
+    on_workers: bool = False,
+    say: Say = lambda _: None,
+) -> Verification:
+    """Verify a table, and with ``logs`` that it has their writes. ``do`` performs the job that reads the records.
+    Raises ``YcsbpyError`` if that cannot begin, and if a check of the workload fails."""
+    if logs and on_workers:
+        raise UsageError("--log: cannot be used with --workers")
+    config = described(database, config, driver=driver, on_workers=on_workers)
+    if config.text("workload") not in (*CORE_NAMES, CLOSED_ECONOMY) and not logs:
+        if make_workload(config, 0).checks_table:
+            return Verification(check_table(database, config, say, driver))
+        if isinstance(config, ConfigWithWorkload):
+            raise UsageError(f"the {config.text('workload')} has no checks; add one with its decorator check")
+    workload, config = expecting(logs, _reading_all(config)) if logs else (None, _reading_all(config))
+    count = WorkloadSettings.from_config(config).insertcount
+    config = config.with_value("operationcount", str(count), "verify data")
+    job = replace(Job.of("run", database, config, driver=driver, workload=workload), existing_data=True)
+    document, count = do(job), job.settings.shard.share(count)
+    if workload is None or workload.strict_data is None:
+        text = _data_line(document, count) if document.phases and not document.phases[-1].stopped_by else ""
+        return Verification(text, count, _error_of(count_records, document, count))
+    result, first = strict_result(workload.strict_data), config.integer("insertstart")
+    error, part = _error_of(result.check, document, count), f", from record {first:,} on" if first else ""
+    text = "" if error else f"no acknowledged write is lost; {counted(count, 'record')} checked{part}"
+    return Verification(text, count, error, result.wrong, result.uncertain)
+
+
+def check_table(database: str, config: Config, say: Say = lambda _: None, driver: DriverBase | None = None) -> str:
+    """Run the workload's own checks of its table, and return their result. Raises ``DataIntegrityError`` if one
+    fails."""
+    workload = make_workload(config, config.optional_integer("seed") or 0)
+
+    async def check() -> str:
+        if driver is not None and settings_of(driver) is None:
+            return await workload.check_table(driver, say)
+        async with connected(database, config, say, may_start=False, like=driver) as opened:
+            if not opened.keeps_data:
+                raise ClusterError(f"{opened.name} keeps no data between commands, so there is nothing to verify")
+            return await workload.check_table(opened, say)
+
+    return run_blocking(check())
+
+
+def _reading_all(config: Config) -> Config:
+    if not config.integer("recordcount"):
+        raise UsageError("recordcount: is not set; set it to the number of loaded records")
+    for name, text in READ_EVERY_RECORD.items():
+        config = config.with_value(name, text, "verify data")
+    return config.without(*IGNORED)
+
+
+def _error_of(check: Callable[[Document, int], object], document: Document, count: int) -> YcsbpyError | None:
+    try:
+        check(document, count)
+    except YcsbpyError as error:
+        reasons = [problem.text for problem in document.problems if problem.title in (UNFINISHED, OTHER_KEYS)]
+        return (
+            DataIntegrityError(f"{reasons[0]}; {error}") if reasons and isinstance(error, DataIntegrityError) else error
+        )
+    return next((problem.error() for problem in document.problems if problem.exit_code), None)
+
+
+def _data_line(document: Document, count: int) -> str:
+    """Summarize how many of ``count`` records were found. With checked values, missing records count as wrong."""
+    phase = document.phases[-1]
+    ended, wrong = phase.accounting, phase.integrity_violations
+    good = f"{ended.ok:,} of {counted(count, 'record')} {'is' if count == 1 else 'are'}"
+    if wrong:
+        return f"{good} correct, {wrong:,} missing or wrong, {ended.failed - wrong:,} could not be read"
+    return f"{good} there, {ended.not_found:,} missing, {ended.failed:,} could not be read"
 
 
 def count_records(document: Document, expected: int) -> int:

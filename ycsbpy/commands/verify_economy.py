@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.commands.connection import connected
+from ycsbpy.config import Rank
 from ycsbpy.drivers.base import Driver
 from ycsbpy.errors import ClusterError, DataIntegrityError, NotSupportedError, UsageError
 from ycsbpy.ops import Outcome
@@ -27,7 +28,9 @@ async def count_money(database: str, config: Config, say: Callable[[str], None] 
     start."""
     if config.text("workload") != CLOSED_ECONOMY:
         raise UsageError("this workload has no accounts; write -P closedeconomy")
-    accounts, operations = config.integer("recordcount"), config.integer("operationcount")
+    accounts = config.integer("recordcount")
+    # The count in a file need not be what has run.
+    operations = config.integer("operationcount") if config.rank("operationcount") >= Rank.OPTION else 0
     async with connected(database, config, say, may_start=False) as driver:
         if not isinstance(driver, Driver):
             raise NotSupportedError(f"{driver.name} cannot change two records together")

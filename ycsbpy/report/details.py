@@ -65,7 +65,7 @@ def _origin(document: Document) -> list[tuple[str, str]]:
 
 def _operations(summary: Summary) -> str:
     done = summary.accounting
-    text = f"{done.planned:,} in {seconds(summary.seconds)} by {counted(summary.clients, 'client')}"
+    text = f"{done.done:,} in {seconds(summary.seconds)} by {counted(summary.clients, 'client')}"
     if summary.batch > 1:
         text += f", each a batch of up to {summary.batch} records"
     if summary.stopped_by:

@@ -11,13 +11,14 @@ if TYPE_CHECKING:
 
 Answer = TypeVar("Answer")
 
-__all__ = ["INTERRUPT", "MISSED_OBJECTIVE", "NO_PROGRESS", "StopSignal"]
+__all__ = ["INTERRUPT", "LOW_DISK", "MISSED_OBJECTIVE", "NO_PROGRESS", "StopSignal"]
 
 INTERRUPT = "interrupt"
 NO_PROGRESS = "no progress"
 MISSED_OBJECTIVE = "a missed objective"
 """Reasons to stop: the user interrupted the run, no operation has succeeded for a long time, or the run has missed an
 objective for a long time."""
+LOW_DISK = "low disk space"
 
 
 class StopSignal:

@@ -23,6 +23,7 @@ if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterator
     from typing import Any
 
+    from ycsbpy.commands.guard import Guard
     from ycsbpy.commands.job import Say
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import Driver
@@ -45,6 +46,7 @@ class Database:
         self._thread = threading.Thread(target=self._run, name="database")
         self._calls = ThreadPoolExecutor(1, thread_name_prefix="blocking driver")
         self._given_up = False
+        self._unchecked: list[Guard] = []
 
     def __enter__(self) -> Self:
         self._loop_task: asyncio.Task[None] | None = None
@@ -73,6 +75,9 @@ class Database:
     def call(self, method: str, *arguments: object) -> Result:
         """Call a method of the driver and wait for the result. Ctrl-C cancels the call and raises
         ``KeyboardInterrupt``."""
+        if self._unchecked and method not in ("read", "scan"):
+            self._unchecked[0].check_writes()
+            self._unchecked.clear()
         function: Callable[..., Any] = getattr(self._driver, method)
         waiting: Future[Result]
         with _noted_interrupts() as interrupts:
@@ -113,7 +118,7 @@ class Database:
         if self._given_up:
             return
         closing = asyncio.Event()
-        async with connected(self._name, self._config, self._notify) as driver:
+        async with connected(self._name, self._config, self._notify, on_open=self._unchecked.append) as driver:
             self._opened.set_result((driver, asyncio.get_running_loop(), closing))
             await closing.wait()
 

@@ -17,7 +17,7 @@ from ycsbpy.errors import PropertyError
 if TYPE_CHECKING:
     from ycsbpy.drivers.tikv.raw_calls import RawCalls
 
-__all__ = ["check_data_kind"]
+__all__ = ["check_data_kind", "is_version", "other_kind"]
 
 _TIMESTAMP_BYTES = 8
 
@@ -29,20 +29,22 @@ async def check_data_kind(calls: RawCalls, table: str, deadline: float, *, is_tx
     try:
         if is_txn:
             key = await calls.first_key(start, end, deadline)
-            if key is not None and not _is_version(key):
-                raise _other_kind(table, "without", "raw")
+            if key is not None and not is_version(key):
+                raise other_kind(table, "raw")
         elif await calls.first_key(memcomparable(start), memcomparable(end), deadline, family="write") is not None:
-            raise _other_kind(table, "with", "txn")
+            raise other_kind(table, "txn")
     except CallFailed:
         return
 
 
-def _other_kind(table: str, how: str, kind: str) -> PropertyError:
+def other_kind(table: str, kind: str) -> PropertyError:
+    """The error for a table that has data of this kind."""
+    how = "with" if kind == "txn" else "without"
     reason = f"the table {printable(table)} was written {how} transactions; write tikv.type={kind} or use another table"
     return PropertyError("tikv.type", reason)
 
 
-def _is_version(key: bytes) -> bool:
+def is_version(key: bytes) -> bool:
     """Whether a key belongs to a long value of a transaction: an encoded key and a timestamp. The keys of a table with
     a short name can look like this in the range of its raw data."""
     try:

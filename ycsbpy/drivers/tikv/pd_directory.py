@@ -12,7 +12,7 @@ import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
 from ycsbpy.drivers.tikv.keyspace import DEFAULT_KEYSPACE, KeyCodec
 from ycsbpy.drivers.tikv.pd_client import Calls, PdAnswerError, PdClient, UnimplementedError, Unread
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import TikvSettings
 
-__all__ = ["Described", "PdDirectory"]
+__all__ = ["Described", "Disk", "PdDirectory"]
 
 Described: TypeAlias = "tuple[int, bytes, bytes, int, int, list[tuple[int, int, int]], int, list[tuple[int, bytes]]]"
 """A Region in the engine's format: id, start, end, conf_ver, version, peers as (id, store, role), id of the leading
@@ -49,6 +49,14 @@ _SCATTER_GROUP = "ycsbpy"
 """PD distributes the Regions of a group evenly, independently of other Regions."""
 _TOMBSTONE = 2
 _REMOVED = 3
+
+
+class Disk(NamedTuple):
+    """The space of a store at its last heartbeat, in bytes."""
+
+    store: int
+    capacity: int
+    available: int
 
 
 class PdDirectory:
@@ -124,6 +132,26 @@ class PdDirectory:
             count, start = learn(self._call("ScanRegions", request, Unread).data, 4)
             if not start or (end and start >= end):
                 return
+
+    def bounds(self, start: bytes, count: int) -> list[tuple[bytes, bytes]]:
+        """The bounds of up to ``count`` Regions from that of ``start`` on. All keys have the form in which PD has
+        them."""
+        answer = self._call(
+            "ScanRegions", pdpb.ScanRegionsRequest(start_key=start, limit=count), pdpb.ScanRegionsResponse
+        )
+        return [(each.region.start_key, each.region.end_key) for each in answer.regions]
+
+    def gc_safe_point(self) -> int:
+        """The timestamp up to which old versions may be deleted; 0 if nobody has ever set it."""
+        return self._call("GetGCSafePoint", pdpb.GetGCSafePointRequest(), pdpb.GetGCSafePointResponse).safe_point
+
+    def disks(self) -> list[Disk]:
+        """The space of the stores that have reported it, except those that are being removed."""
+        ids = [store.id for store in self.stores() if not store.state]
+        stats = {
+            id_: self._call("GetStore", pdpb.GetStoreRequest(store_id=id_), pdpb.GetStoreResponse).stats for id_ in ids
+        }
+        return [Disk(id_, each.capacity, each.available) for id_, each in stats.items() if each.capacity]
 
     def keyspace(self, name: str) -> int:
         """The number of an enabled keyspace. Raises ``ClusterError`` if there is no keyspace of that name."""

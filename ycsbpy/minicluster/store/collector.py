@@ -1,8 +1,9 @@
 """Deletes old versions of transactional data, so that a long run does not fill the disk.
 
 Reads can go back for ten minutes. What became of an older transaction is only known from versions that will be deleted.
-So the store that leads the first Region first commits or rolls back all old locks in the cluster. Then it raises PD's
-safe point, and each store deletes what nobody needs any more from the Regions that it leads.
+So a store that leads transactional data first commits or rolls back all old locks in the cluster. Then it raises PD's
+safe point, and each store deletes what nobody needs any more from the Regions that it leads. In a cluster with only raw
+data the safe point stays 0, as in a real one.
 """
 
 from __future__ import annotations
@@ -55,7 +56,7 @@ class Collector:
         """Collect at the start and then periodically. What fails is repeated in the next round."""
         while True:
             try:
-                if any(replica.is_leader and not replica.region.start for replica in self._replicas):
+                if any(replica.is_leader and self._transactions.has_data(replica.region) for replica in self._replicas):
                     await self.advance_safe_point()
                 await self.collect()
             except (ClusterError, PdRefusedError) as error:

@@ -23,11 +23,12 @@ from ycsbpy.minicluster.store.checks import (
     RegionError,
     check_entry_size,
     check_key,
+    check_range_end,
     check_scan_start,
     max_timestamp_not_synced,
 )
 from ycsbpy.minicluster.store.commands import Write
-from ycsbpy.minicluster.store.engine import CF_WRITE, DELETE
+from ycsbpy.minicluster.store.engine import CF_WRITE, DATA_CFS, DELETE, DELETE_RANGE
 from ycsbpy.minicluster.store.latches import Latches
 from ycsbpy.minicluster.store.rawkv import MAX_KEY_BYTES, StorageError
 from ycsbpy.minicluster.store.transactions import Plan, TransactionError, Transactions, is_abandoned
@@ -38,6 +39,7 @@ if TYPE_CHECKING:
     from google.protobuf.message import Message
 
     from ycsbpy.clock import Clock
+    from ycsbpy.minicluster.model import Region
     from ycsbpy.minicluster.store.admission import Admissions, Admitted
     from ycsbpy.minicluster.store.proposals import Proposals
     from ycsbpy.proto import commandpb_pb2 as commandpb
@@ -111,6 +113,7 @@ class TransactionCalls:
             "ResolveLock": self._resolve_lock,
             "PessimisticLock": self._pessimistic_lock,
             "PessimisticRollback": self._pessimistic_rollback,
+            "DeleteRange": self._delete_range,
             "GC": self._collect_garbage,
         }
 
@@ -130,6 +133,11 @@ class TransactionCalls:
         self._tasks.add(task)
         task.add_done_callback(self._tasks.discard)
         return task
+
+    def has_data(self, region: Region) -> bool:
+        """Whether a Region has a version or a lock."""
+        versions = self._rules.versions
+        return any(versions.rows(region.start, region.end)) or any(versions.locks(region.start, region.end))
 
     def raise_safe_point(self, safe_ts: int) -> bool:
         """Refuse transactions that started before ``safe_ts``. Returns whether this is new."""
@@ -159,6 +167,8 @@ class TransactionCalls:
         response = getattr(kvrpcpb, f"{name}Response")()
         if "errors" in response.DESCRIPTOR.fields_by_name:
             response.errors.append(error)
+        elif isinstance(response.error, str):
+            response.error = error.abort
         else:
             response.error.CopyFrom(error)
         encoded: bytes = response.SerializeToString()
@@ -353,6 +363,19 @@ class TransactionCalls:
             return await self._write(rule, lambda request: request.keys, request)
         await self._execute_on_locks(rule, request, partial(is_abandoned, request))
         return kvrpcpb.PessimisticRollbackResponse()
+
+    async def _delete_range(self, request: kvrpcpb.DeleteRangeRequest) -> Message:
+        """Delete a range of one Region in all column families, with all versions and locks."""
+        start, end = encode_key(request.start_key), encode_key(request.end_key)
+        if start >= end or max(len(request.start_key), len(request.end_key)) > MAX_KEY_BYTES:
+            raise StorageError("invalid delete range command")
+        admitted = await self._admit_current(request.context)
+        check_key(admitted.replica.region, start)
+        check_range_end(admitted.replica.region, end)
+        if not request.notify_only:
+            command = Write([(DELETE_RANGE, cf, start, end) for cf in DATA_CFS], len(DATA_CFS) * len(start + end))
+            await self._proposals.propose(admitted.replica, admitted.version, command)
+        return kvrpcpb.DeleteRangeResponse()
 
     async def _collect_garbage(self, request: kvrpcpb.GCRequest) -> Message:
         """Delete the versions of a Region that nobody needs after the safe point."""

@@ -25,7 +25,6 @@ _TRANSACTIONAL = {
     "Flush": _key_error(),
     "BufferBatchGet": _key_error(),
     "Import": _text(2),
-    "DeleteRange": _text(2),
     "FlashbackToVersion": _text(2),
     "PrepareFlashbackToVersion": _text(2),
 }

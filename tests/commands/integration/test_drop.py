@@ -1,0 +1,140 @@
+"""``ycsbpy drop`` deletes one table, and no other key."""
+
+import asyncio
+
+import pytest
+from click.testing import CliRunner, _NamedTextIOWrapper
+
+import ycsbpy
+from ycsbpy.cli.app import app
+from ycsbpy.config import TikvSettings
+from ycsbpy.drivers.rowcodec import RowCodec
+from ycsbpy.drivers.tikv import deletion
+from ycsbpy.drivers.tikv.keyspace import memcomparable
+from ycsbpy.drivers.tikv.region_calls import Call
+from ycsbpy.errors import PropertyError
+from ycsbpy.minicluster import MiniCluster
+from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
+
+ROW = RowCodec(["field0"]).encode({"field0": b"value"})
+KINDS = pytest.mark.parametrize("kind", ["raw", "txn"])
+
+
+class Database:
+    def __init__(self, pd, kind):
+        self.properties = {"tikv.pd": pd, "tikv.type": kind, "force": True}
+        self.settings = TikvSettings.from_config(ycsbpy.make_config(self.properties))
+
+    def load(self, table, **more):
+        return ycsbpy.load(properties=self.properties, table=table, recordcount=30, threadcount=8, **more)
+
+    def drop(self, table, **more):
+        return ycsbpy.drop(properties=self.properties, table=table, **more)
+
+    def do(self, work):
+        async def connected():
+            async with deletion.keys_of(self.settings) as keys:
+                return await work(keys)
+
+        return asyncio.run(connected())
+
+    def put(self, pairs):
+        async def put(keys):
+            if self.settings.type == "raw":
+                return await keys._calls.put_many(pairs, keys._deadline())
+            transaction = await keys._client.begin(keys._deadline())
+            for pair in pairs.items():
+                transaction.put(*pair)
+            return await transaction.commit()
+
+        self.do(put)
+
+    def all_keys(self):
+        async def scan(keys):
+            return {key async for _, _, page in keys.pages(b"\0", b"\xff") for key in page}
+
+        return self.do(scan)
+
+
+@pytest.fixture(scope="module")
+def pd():
+    with MiniCluster(stores=1, split_keys=[memcomparable(key) for key in (b"a:user4", b"x:user4")]) as cluster:
+        yield cluster.pd_address
+
+
+@pytest.mark.parametrize(("kind", "a"), [("raw", "a"), ("txn", "x")])
+def test_neighbours_and_foreign_keys_stay(pd, kind, a, monkeypatch):
+    monkeypatch.setattr(deletion, "PAGE", 7)
+    database = Database(pd, kind)
+    database.load(f"{a}b")
+    database.load(f"{a}/load-")
+    database.load(a, keyprefix="b:user", ignoremanifest=True)  # go-ycsb's table a:b
+    database.put({f"{a}{rest}".encode(): b"foreign" for rest in ("", "9", ";", ":", ":config", ":user5/name")})
+    database.put({f"{a}:user2:user1".encode(): ROW})
+    before = database.all_keys()
+    database.load(a)
+    database.put({f"{a}:by the shell".encode(): ROW})
+
+    dropped = database.drop(a)
+    assert (dropped.deleted, dropped.kept, dropped.was_described) == (31, 34, True)
+    assert database.all_keys() == before
+    assert database.drop(f"{a}:b").deleted == 30
+    assert database.drop(a, all_keys=True).deleted == 4
+    assert database.all_keys() == {key for key in before if not key.startswith(f"{a}:".encode())}
+    assert database.load(a, resume=True).accounting.ok == 30
+
+
+def test_data_of_the_other_kind_in_the_same_range_stay(pd):
+    """TiKV keeps long values of transactions in the column family of raw data."""
+    raw, txn = Database(pd, "raw"), Database(pd, "txn")
+    txn.load("k")
+    with pytest.raises(PropertyError, match=r"write tikv\.type=txn"):
+        raw.drop("k")
+    version = memcomparable(b"k:user1") + bytes(8)
+    raw.put({b"k:user1": ROW, version: ROW})
+    assert txn.drop("k").deleted == 30
+    assert raw.drop("k", all_keys=True).deleted == 1
+    assert version in raw.all_keys()
+
+
+def test_the_locks_of_a_killed_load_are_resolved(pd):
+    async def lock(keys):
+        key, now = b"locked:user1", await keys._client.timestamps.next(keys._deadline())
+        request = kvrpcpb.PrewriteRequest(primary_lock=key, start_version=now, lock_ttl=300)
+        request.mutations.add(key=key, value=ROW)
+        await keys._regions.run(Call("KvPrewrite", kvrpcpb.PrewriteResponse, lambda: request), key, keys._deadline())
+
+    database = Database(pd, "txn")
+    before = database.all_keys()
+    database.load("locked")
+    database.do(lock)
+    database.drop("locked")
+    assert database.all_keys() == before
+
+
+@KINDS
+def test_a_scenario_has_any_keys(pd, kind):
+    scenario, database = ycsbpy.Scenario(f"any{kind}"), Database(pd, kind)
+
+    @scenario.load()
+    async def fill(db, draw):
+        await db.put_many({b"session:%d" % draw.number: b"text", b"\xff\0%d" % draw.number: b"\1"})
+
+    database.put({f"any{kind}:b:user1".encode(): ROW})
+    before = database.all_keys()
+    database.load(f"any{kind}", workload=scenario)
+    assert database.drop(f"any{kind}").deleted == 60
+    assert database.all_keys() == before
+
+
+def test_it_asks_on_a_terminal_and_needs_yes_otherwise(pd, monkeypatch):
+    Database(pd, "raw").load("asked")
+    assert "ycsbpy drop" in str(Database(pd, "raw").load("asked", dropdata=True, insertcount=1).problems)
+    drop = ["drop", "--pd", pd, "--table", "asked"]
+    assert CliRunner().invoke(app, drop, input="y\n").exit_code == 2
+    monkeypatch.setattr(_NamedTextIOWrapper, "isatty", lambda _: True)
+    result = CliRunner().invoke(app, drop, input="\n")
+    assert result.exit_code == 1
+    assert f"Delete the table asked from the cluster at {pd}? [y/N]" in result.stderr
+    assert "dropped the table asked: 30 keys and its description" in CliRunner().invoke(app, drop, input="y\n").stdout
+    assert CliRunner().invoke(app, [*drop, "--yes"]).stdout == "there is no table asked; nothing was deleted\n"

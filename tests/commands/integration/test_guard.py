@@ -1,0 +1,206 @@
+"""Work that would harm a cluster is refused on every path."""
+
+import asyncio
+from bisect import bisect_right
+from contextlib import closing
+from dataclasses import replace
+
+import pytest
+from click.testing import CliRunner
+
+import ycsbpy
+from ycsbpy.cli.app import app
+from ycsbpy.commands import disk_space
+from ycsbpy.commands.existing_table import is_empty
+from ycsbpy.commands.find_cluster import Cluster
+from ycsbpy.commands.guard import OWN_CLUSTERS, Guard
+from ycsbpy.config import TikvSettings
+from ycsbpy.drivers.tikv import transaction_signs as signs
+from ycsbpy.drivers.tikv.keyspace import memcomparable
+from ycsbpy.drivers.tikv.pd_client import Calls, PdClient
+from ycsbpy.drivers.tikv.pd_directory import Disk, PdDirectory
+from ycsbpy.drivers.tikv.region_calls import CallFailed
+from ycsbpy.drivers.tikv.tikv_errors import UNREACHABLE_PD
+from ycsbpy.drivers.tikv.tikv_python import TikvPythonDriver
+from ycsbpy.errors import ClusterError, UsageError
+from ycsbpy.minicluster import MiniCluster
+from ycsbpy.proto import pdpb_pb2 as pdpb
+
+OF_A_NEW_CLUSTER = [bytes.fromhex("7800000000000000FB"), bytes.fromhex("7800000100000000FB")]
+FOUND = "has transactional data (the column family write has the key"
+MIB = 1 << 20
+
+
+@pytest.fixture(scope="module")
+def shared():
+    """PD of somebody's cluster. Its transactional table has never split, and is in another Region than usertable."""
+    with MiniCluster(stores=1, split_keys=OF_A_NEW_CLUSTER) as cluster:
+        load(cluster.pd_address, table="zapp", ignoremanifest=True, **{"tikv.type": "txn"})
+        yield cluster.pd_address
+
+
+def load(pd, **more):
+    return ycsbpy.load("workloada", properties={"tikv.pd": pd, "recordcount": 10}, **more)
+
+
+def command(pd, line, *more):
+    return CliRunner().invoke(app, [*line.split(), *map(str, more), "--pd", pd])
+
+
+def config_of(pd, **more):
+    return ycsbpy.make_config({"tikv.pd": pd, **more})
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "load -P workloada",
+        "load -P workloada --pre-split 4 -p tikv.apiversion=V1TTL",
+        "load -P workloada --ignore-manifest -p tikv.driver=python",
+        "load -P workloada -P forcing",
+        "run -P workloadc",
+        "capacity -P workloadc --slo p99<5ms",
+        "verify data -P workloada",
+        "replay trace",
+        "shell -c help",
+        pytest.param("load -P workloada --workers 1", marks=pytest.mark.long),
+    ],
+)
+def test_raw_work_beside_transactions_is_refused(shared, line, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "trace").write_text(CliRunner().invoke(app, ["trace", "-P", "workloada", "--phase", "load"]).stdout)
+    (tmp_path / "forcing").write_text("force=true")
+    result = command(shared, line)
+    assert result.exit_code == 2, result.output
+    assert all(text in result.stderr for text in (FOUND, "zapp:user", "tikv.type=txn", "API V2", "--force"))
+    assert is_empty("tikv", config_of(shared))
+
+
+def test_an_open_driver_is_guarded_on_its_own_cluster(shared):
+    async def test():
+        driver = TikvPythonDriver.from_config(config_of(shared))
+        await driver.open()
+        try:
+            with pytest.raises(UsageError, match="transactional data"):
+                await ycsbpy.run_async("workloada", driver=driver)
+        finally:
+            await driver.close()
+
+    asyncio.run(test())
+
+
+def test_the_report_records_an_override(shared, tmp_path):
+    result = command(shared, "load -p recordcount=5 --table forced --force --json", tmp_path / "report")
+    assert result.exit_code == 0, result.output
+    document = ycsbpy.read_document(str(tmp_path / "report"))
+    assert document.config["force"] == "true"
+    assert any(problem.title == "Check overridden" and FOUND in problem.text for problem in document.headlines)
+
+
+def test_a_playground_may_mix_both_kinds_but_not_split(shared, monkeypatch):
+    monkeypatch.setenv(OWN_CLUSTERS, shared)
+    assert "Mixed data" in [problem.title for problem in load(shared, table="mixed").problems]
+    with pytest.raises(UsageError, match="splitting it at raw keys"):
+        load(shared, table="mixed", presplit=4)
+
+
+def test_a_region_that_cannot_be_read_is_not_taken_for_an_empty_one(shared, monkeypatch):
+    async def fails(*_):
+        raise CallFailed([UNREACHABLE_PD])
+
+    monkeypatch.setattr(PdDirectory, "gc_safe_point", lambda _: 0)
+    monkeypatch.setattr(signs, "_first_version", fails)
+    with pytest.raises(ClusterError, match="cannot tell whether this cluster has transactional data"):
+        load(shared)
+
+
+def test_the_other_signs_and_a_new_cluster():
+    with MiniCluster(stores=1, split_keys=OF_A_NEW_CLUSTER, store_flags=["--keep-versions=9000"]) as cluster:
+        pd, txn = cluster.pd_address, {"tikv.type": "txn", "table": "zapp"}
+        result = command(pd, "load -p recordcount=40 --pre-split 4")
+        assert result.exit_code == 0, result.output
+        assert "split the table into 4 Regions; PD moves none, with 1 store for 3 replicas" in result.stderr
+        assert command(pd, "shell -p tikv.cf=lock -c", "read user1").exit_code == 0
+        assert "crash" in command(pd, "shell -p tikv.cf=lock -c", "delete user1").stderr
+
+        load(pd, **txn)
+        ycsbpy.drop(properties={"tikv.pd": pd, **txn})
+        assert load(pd).accounting.ok == 10  # no version is left
+
+        with closing(PdClient(TikvSettings.from_config(config_of(pd)))) as client:
+            request = pdpb.UpdateGCSafePointRequest(safe_point=7)
+            client.call(Calls(), "UpdateGCSafePoint", request, pdpb.UpdateGCSafePointResponse)
+        with pytest.raises(UsageError, match="GC safe point is 7"):
+            load(pd)
+        load(pd, presplit=2, **txn)
+        with pytest.raises(UsageError, match="a Region begins at the encoded key 'zapp:user"):
+            load(pd)
+
+
+@pytest.mark.parametrize("key", [b"app1", b"orders:1", b"t\x80", b"users:1", b"v", b"zzz"])
+def test_one_encoded_bound_among_100000_is_found_with_few_questions(key):
+    tables = (b"cache:", b"queue:", b"user:", b"usertable:", b"y:")
+    starts = sorted([b"", memcomparable(key), *(b"%suser%d" % (one, n) for one in tables for n in range(20_000))])
+    regions, asked = list(zip(starts, [*starts[1:], b""], strict=True)), []
+
+    class Pd:
+        def bounds(self, start, count):
+            asked.append(start)
+            first = bisect_right(starts, start) - 1
+            return regions[first : first + count]
+
+    assert memcomparable(key) in dict(signs._sample(Pd(), b"mine:"))
+    assert len(asked) < 60
+
+
+@pytest.mark.parametrize("family", ["write", "lock"])
+@pytest.mark.parametrize("line", ["load -P workloada", "run -P workloada", "drop --yes"])
+def test_writes_to_the_families_of_transactions_are_refused(shared, family, line):
+    result = command(shared, f"{line} -p tikv.cf={family}")
+    assert result.exit_code == 2, result.output
+    assert f"tikv.cf={family}: raw writes to this column family crash" in result.stderr
+
+
+def test_real_stores_crash_on_a_playground_too(monkeypatch):
+    monkeypatch.setenv(OWN_CLUSTERS, "127.0.0.1:1")
+    config = config_of("127.0.0.1:1", **{"tikv.cf": "write"})
+    embedded = Cluster({"version": "v8.5.0+ycsbpy.0"}, config, TikvSettings.from_config(config))
+    Guard(embedded, print).check_writes()
+    with pytest.raises(UsageError, match="crash"):
+        Guard(replace(embedded, facts={"version": "v8.5.0"}), print).check_writes()
+
+
+def test_a_load_that_cannot_fit_is_refused(cluster):
+    line = "load -p recordcount=1000000000000 --table huge -p maxexecutiontime=0.1"
+    result = command(cluster.pd_address, line)
+    assert result.exit_code == 2, result.output
+    assert "(1 replica of 9" in result.stderr
+    assert is_empty("tikv", config_of(cluster.pd_address, table="huge"))
+    assert "Check overridden: this load needs" in command(cluster.pd_address, f"{line} --force").stderr
+
+
+@pytest.mark.parametrize(("free", "fits"), [((9, 9, 9), False), ((8, 8, 8, 8), True), ((1, 1, 999), False)])
+def test_replicas_need_distinct_stores(cluster, free, fits):
+    disks = [Disk(store, 1000, size) for store, size in enumerate(free)]
+    assert fits != bool(disk_space._too_large(10, disks, TikvSettings.from_config(config_of(cluster.pd_address))))
+
+
+def test_a_small_load_runs_on_a_large_disk_that_is_almost_full():
+    disks = [Disk(1, 1_000_000 * MIB, 20_000 * MIB)]
+    assert not disk_space.DiskWatch(MIB).almost_full(disks)
+    assert disk_space.DiskWatch(10_000 * MIB).almost_full(disks) == "store 1 has only 19.5 GiB of 976.6 GiB free"
+
+
+def test_a_load_stops_before_a_store_is_full_and_continues_later(cluster, monkeypatch):
+    pd, free = cluster.pd_address, [900 * MIB]
+    with monkeypatch.context() as patch:
+        patch.setattr(disk_space, "POLL_S", 0.05)
+        patch.setattr(PdDirectory, "disks", lambda _: [Disk(1, 1000 * MIB, free[-1])])
+        patch.setattr(disk_space.DiskWatch, "progress", lambda _, now: now.ended and free.append(40 * MIB))
+        result = command(pd, "load -p recordcount=600 --target 10 --table filling")
+    assert result.exit_code == 4, result.output
+    assert "Disk almost full: store 1 has only 40.0 MiB" in result.stderr
+    assert "--resume" in result.stderr
+    table = {"tikv.pd": pd, "table": "filling", "threadcount": 32}
+    assert 0 < ycsbpy.load(properties=table, resume=True).accounting.ok < 600
+    assert ycsbpy.verify_data(properties=table).records == 600

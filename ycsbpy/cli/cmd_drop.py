@@ -1,0 +1,43 @@
+"""The command ``ycsbpy drop``."""
+
+from __future__ import annotations
+
+import sys
+
+import click
+
+from ycsbpy.cli.options import BenchArguments, record_options
+from ycsbpy.cli.signals import stopped_by_sigterm
+from ycsbpy.errors import RunError, UsageError
+
+__all__ = ["drop"]
+
+
+@click.command()
+@record_options
+@click.option("-y", "--yes", is_flag=True, help="Do not ask. Needed without a terminal.")
+@click.option("--all-keys", is_flag=True, help="Delete every key that begins with the table's name and a colon.")
+def drop(arguments: BenchArguments, yes: bool, all_keys: bool) -> None:
+    """Delete one table, with its description and the progress of its load.
+
+    Keys that only begin like those of the table stay, such as those of a table a:b beside the table a. This command
+    never starts a cluster. If it is interrupted, repeat it.
+
+    \b
+    ycsbpy drop --pd 10.0.1.5:2379
+    ycsbpy drop --table accounts -p tikv.type=txn --yes
+    """
+    from ycsbpy.commands import drop as dropping
+
+    def confirm(question: str) -> None:
+        if not yes and not click.confirm(question, err=True):
+            raise RunError("nothing was deleted")
+
+    def say(line: str) -> None:
+        click.echo(line, err=True)
+
+    config = arguments.config()
+    if not yes and not (sys.stdin and sys.stdin.isatty()):
+        raise UsageError("drop cannot ask without a terminal; add --yes to delete the table")
+    with stopped_by_sigterm():
+        click.echo(dropping.drop(arguments.database, config, all_keys=all_keys, say=say, confirm=confirm))

@@ -1,0 +1,71 @@
+"""Finds the cluster of a command, or starts one for it."""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import asynccontextmanager
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING
+
+from ycsbpy.errors import (
+    NoClusterError,
+    NotSupportedError,
+)
+
+if TYPE_CHECKING:
+    from collections.abc import AsyncIterator
+
+    from ycsbpy.commands.job import Say
+    from ycsbpy.config import Config
+    from ycsbpy.config.settings import TikvSettings
+
+__all__ = ["Cluster", "cluster_for"]
+
+
+@dataclass(slots=True)
+class Cluster:
+    """The cluster that a job uses. ``fresh`` is True if it has no records yet; ``tikv`` is None without TiKV."""
+
+    facts: dict[str, str]
+    config: Config
+    tikv: TikvSettings | None = None
+    fresh: bool = False
+
+    @property
+    def is_embedded(self) -> bool:
+        """Whether the stores are embedded ones. Their PD says so."""
+        return self.fresh or "+ycsbpy" in self.facts.get("version", "")
+
+
+@asynccontextmanager
+async def cluster_for(
+    config: Config, tikv: TikvSettings | None, say: Say, *, may_start: bool = True
+) -> AsyncIterator[Cluster]:
+    """Find the cluster that the user names or that runs on this machine, or start one for the job."""
+    if tikv is None:
+        yield Cluster({"kind": "none"}, config)
+        return
+    from ycsbpy.cluster.locate import Kind, locate
+
+    located = await locate(tikv.pd, tls=tikv.tls_files)
+    facts = {"kind": located.kind.value, "why": located.why, "pd": ",".join(located.endpoints)}
+    facts |= {name: str(fact) for name, fact in located.facts.items()}
+    if located.kind is not Kind.EMBEDDED:
+        if located.kind is not Kind.GIVEN:
+            say(located.why)
+        config = config.with_value("tikv.pd", ",".join(located.endpoints), located.kind.value)
+        yield Cluster(facts, config, replace(tikv, pd=located.endpoints))
+        return
+    if not may_start:
+        raise NoClusterError(f"{located.why}; name yours with --pd HOST:PORT")
+    if tikv.apiversion == "V2":
+        reason = "the embedded cluster has no keyspaces; set -p tikv.pd= to a cluster with API V2"
+        raise NotSupportedError(f"tikv.apiversion=V2: {located.why}, and {reason}")
+    from ycsbpy.minicluster import MiniCluster
+
+    async with MiniCluster() as cluster:
+        await asyncio.to_thread(cluster.wait_replicated)
+        say(f"{located.why}: started {cluster.describe()} (not a benchmark)")
+        config = config.with_value("tikv.pd", ",".join(cluster.endpoints), located.kind.value)
+        facts |= {"pd": ",".join(cluster.endpoints), "stores": str(len(cluster.stores)), "note": "not a benchmark"}
+        yield Cluster(facts, config, replace(tikv, pd=tuple(cluster.endpoints)), fresh=True)

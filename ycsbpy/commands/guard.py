@@ -1,0 +1,86 @@
+"""Refuses work that would harm a cluster or its other users (``docs/safety.md``)."""
+
+from __future__ import annotations
+
+import os
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from ycsbpy.config import Rank
+from ycsbpy.errors import ClusterError, UsageError
+from ycsbpy.measure.problems import Problem
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from ycsbpy.commands.find_cluster import Cluster
+
+__all__ = ["OWN_CLUSTERS", "Guard"]
+
+OWN_CLUSTERS = "YCSBPY_OWN_CLUSTERS"
+"""An environment variable with addresses of PD, whose clusters count as playgrounds of the user."""
+
+_OWN_S = 1.0
+"""How long the guard waits for a store if it would only warn."""
+
+
+@dataclass(frozen=True, slots=True)
+class Guard:
+    """The checks for one cluster. They raise ``UsageError``. ``warn`` gets what is dangerous but allowed."""
+
+    cluster: Cluster
+    warn: Callable[[Problem], None]
+
+    @property
+    def is_forced(self) -> bool:
+        """Whether the user overrides the checks. A file cannot do that: it may be meant for another cluster."""
+        config = self.cluster.config
+        return config.boolean("force") and config.rank("force") >= Rank.OPTION
+
+    def refuse(self, danger: str, advice: str, kind: type[UsageError | ClusterError] = UsageError) -> None:
+        """Raise an error, or record that the user has overridden it."""
+        if not self.is_forced:
+            raise kind(f"{danger}; {advice} (--force overrides this check)")
+        self.warn(Problem("Check overridden", f"{danger} (--force)"))
+
+    def check_writes(self) -> None:
+        """Refuse raw writes to the column families of transactions. TiKV's resolved-ts worker takes them for parts of
+        transactions, and panics."""
+        tikv = self.cluster.tikv
+        if tikv is not None and tikv.cf != "default" and not (self.cluster.is_embedded and self.is_own()):
+            danger = f"tikv.cf={tikv.cf}: raw writes to this column family crash TiKV's stores"
+            self.refuse(danger, "write tikv.cf=default")
+
+    async def check_raw_keys(self, table: str, *, splits: bool = False) -> None:
+        """Refuse raw work beside transactional data. With API V1, both kinds share Regions. TiKV splits a Region at a
+        raw key when it grows or gets many reads, and then clients with transactions cannot use it."""
+        tikv = self.cluster.tikv
+        if tikv is None or tikv.type == "txn" or tikv.apiversion == "V2" or self.cluster.fresh:
+            return
+        from ycsbpy.drivers.tikv.transaction_signs import transaction_signs
+
+        may_mix = self.is_own() and not splits
+        seconds = _OWN_S if may_mix or self.is_forced else max(tikv.timeout_seconds, 5 * _OWN_S)
+        # The embedded stores of release 0.1 raised the safe point without any transaction, and playgrounds keep it.
+        is_sign = not (self.cluster.is_embedded and self.is_own())
+        signs = await transaction_signs(tikv, f"{table}:".encode(errors="replace"), seconds, by_safe_point=is_sign)
+        if signs.found:
+            cause = "splitting it at raw keys makes" if splits else "raw calls can make"
+            danger = f"this cluster has transactional data ({signs.found}), and {cause} them unreadable"
+            if may_mix:
+                self.warn(Problem("Mixed data", f"{danger}; this is allowed only on your own playground"))
+            else:
+                self.refuse(danger, "write -p tikv.type=txn, or use a cluster with API V2")
+        elif signs.unknown and not may_mix:
+            danger = f"cannot tell whether this cluster has transactional data, which raw calls harm: {signs.unknown}"
+            self.refuse(danger, "try again when it is healthy", ClusterError)
+
+    def is_own(self) -> bool:
+        """Whether the cluster is a playground of this user, or was started for this command."""
+        from ycsbpy.cluster.benchmark_feed import playground_at
+
+        assert self.cluster.tikv is not None
+        pd = self.cluster.tikv.pd
+        if self.cluster.fresh or set(pd) <= set(os.environ.get(OWN_CLUSTERS, "").split(",")):
+            return True
+        return all(playground_at([address, address.replace("localhost:", "127.0.0.1:")]) for address in pd)

@@ -1,0 +1,115 @@
+"""Checks by a few reads that a table has the records that a run expects, and says why if it has not."""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import suppress
+from typing import TYPE_CHECKING
+
+from ycsbpy.commands.load_progress import Part, first_missing, stored_parts
+from ycsbpy.config.values import printable
+from ycsbpy.drivers.base import Driver
+from ycsbpy.errors import ClusterError, NotSupportedError, RunError
+from ycsbpy.measure.problems import Problem
+from ycsbpy.ops import OpKind, Outcome, Phase
+from ycsbpy.runner.insert_position import exist
+from ycsbpy.runner.run_problems import MISSING_SHARE
+from ycsbpy.workload.registry import make_workload
+
+if TYPE_CHECKING:
+    from ycsbpy.commands.running_job import RunningJob
+    from ycsbpy.drivers.base import SyncDriver
+    from ycsbpy.workload.base import Workload
+
+__all__ = ["OTHER_KEYS", "UNFINISHED", "check_records", "has_no_keys", "missing_share"]
+
+UNFINISHED, OTHER_KEYS = "Load unfinished", "Other keys"
+"""The titles of the problems that explain missing records."""
+
+_SAMPLE = 32
+_WITHIN_S = 5.0
+
+
+async def missing_share(driver: Driver | SyncDriver, workload: Workload, numbers: range) -> float | None:
+    """Read some of these records, with the first and the last one. Return the share that is missing; ``None``
+    if the workload does not number its records. Raises ``ClusterError`` if a read fails."""
+    sample = {numbers[(len(numbers) - 1) * step // (_SAMPLE - 1)] for step in range(_SAMPLE) if numbers}
+    try:
+        return (await exist(driver, workload, sample)).count(False) / max(1, len(sample))
+    except NotSupportedError:
+        return None
+
+
+async def has_no_keys(driver: Driver, table: str) -> bool:
+    """Whether a table is empty. Raises ``ClusterError`` if it cannot be read."""
+    found = await driver.scan(table, b"", 1, None)
+    if found.outcome is not Outcome.OK and found.error != "bad_row":
+        raise ClusterError(f"the table {printable(table)} cannot be read: {found.error}")
+    return found.outcome is Outcome.OK and not found.rows
+
+
+async def check_records(running: RunningJob, driver: Driver | SyncDriver) -> None:
+    """Raises ``RunError`` if the load is unfinished, or has written other keys: a run would call that wrong data."""
+    job = running.job
+    if not job.follows_properties or not job.config.integer("recordcount") or job.config.value("insertcount") == 0:
+        return
+    wanted = Part.of(job.config)
+    records = range(wanted.first, wanted.end)
+    with suppress(ClusterError, TimeoutError):  # the run itself reports what is wrong with the cluster
+        async with asyncio.timeout(_WITHIN_S):
+            if driver.needs_tikv and isinstance(driver, Driver):
+                stored = {} if job.config.boolean("ignoremanifest") else await stored_parts(driver, job.config)
+                if parts := [part for part in stored.values() if part is not None]:
+                    await _check_load(running, driver, parts, records)
+                else:
+                    await _check_profile(running, driver, records)
+            if job.finds_all and OpKind.SCAN.name in job.workload.operation_names(Phase.RUN):
+                await _check_scans(running, driver, records)
+
+
+async def _check_load(running: RunningJob, driver: Driver, parts: list[Part], records: range) -> None:
+    job = running.job
+    rest = range(first_missing(parts, records.start), records.stop)
+    share = await missing_share(driver, job.workload, rest) if rest else 0
+    if share == 0:  # an earlier load may have written them
+        return
+    table = printable(job.workload.table)
+    text = (
+        f"the load is unfinished: the table {table} is complete only up to record {rest.start:,} of {rest.stop:,}; "
+        "load --resume continues it"
+    )
+    is_checked = job.workload.checks or job.workload.strict_data is not None
+    matters = is_checked or (share or 1) * len(rest) > MISSING_SHARE * len(records)
+    _tell(running, Problem(UNFINISHED, text), is_fatal=matters and (job.finds_all or share is None))
+
+
+async def _check_profile(running: RunningJob, driver: Driver, records: range) -> None:
+    """go-ycsb hashes the numbers of records differently, and describes no table."""
+    job, first = running.job, records[:3]
+    if job.has_own_workload or await missing_share(driver, job.workload, first[1:] or first) != 1:
+        return  # record 0 has the same key in both
+    profile, tool = ("ycsb", "YCSB") if job.config.text("profile") == "go-ycsb" else ("go-ycsb", "go-ycsb")
+    other = make_workload(job.config.with_value("profile", profile, ""), job.seed)
+    if await missing_share(driver, other, first) == 0:
+        text = f"the table {printable(other.table)} was loaded with the keys of {tool}; write -p profile={profile}"
+        _tell(running, Problem(OTHER_KEYS, text), is_fatal=job.finds_all)
+
+
+def _tell(running: RunningJob, problem: Problem, *, is_fatal: bool) -> None:
+    """A verification goes on, and counts what is missing. So does a run that reads nothing."""
+    job = running.job
+    reads = set(job.workload.operation_names(Phase.RUN)) - {OpKind.INSERT.name, OpKind.BATCH_INSERT.name}
+    if is_fatal and reads and not job.existing_data:
+        raise RunError(problem.text)
+    running.report(problem)
+
+
+async def _check_scans(running: RunningJob, driver: Driver | SyncDriver, records: range) -> None:
+    """A scan succeeds with any later record, also with one that the run has inserted. So it does not notice this."""
+    share = await missing_share(driver, running.job.workload, records)
+    if share is not None and share > 1 / _SAMPLE:
+        text = (
+            f"{share:.0%} of a sample of the {len(records):,} records are missing, so scans read other ones: perhaps "
+            "nothing was loaded into this table, or recordcount is too large"
+        )
+        running.report(Problem("Records not found", text, RunError.exit_code))

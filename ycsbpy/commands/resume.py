@@ -1,0 +1,111 @@
+"""Finds the rest of an interrupted load: its properties, and the record at which it continues.
+
+A resumed load writes a few records again: those since the progress was last stored, and those that were in flight.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ycsbpy.commands.load_progress import Part, first_missing, stored_parts
+from ycsbpy.commands.loaded_records import has_no_keys, missing_share
+from ycsbpy.commands.table_description import Description, is_explicit, read_stored
+from ycsbpy.config.shard import Shard
+from ycsbpy.config.values import printable
+from ycsbpy.errors import UsageError
+from ycsbpy.workload.registry import make_workload
+
+if TYPE_CHECKING:
+    from ycsbpy.config import Config
+    from ycsbpy.drivers.base import Driver
+
+__all__ = ["rest_of_load"]
+
+_ANEW = "without --resume, a load writes over its records"
+_KEEP = "leave it out to continue that load"
+
+
+async def rest_of_load(driver: Driver, config: Config) -> Config | None:
+    """Return the configuration for the rest of the table's load; ``None`` if it is complete. A table that does not
+    exist is loaded from the start. Raises ``UsageError`` if continuing could spoil records."""
+    table = config.text("table")
+    description = Description.parse(await read_stored(driver, table), table)
+    if description is None:
+        if not await has_no_keys(driver, table):
+            raise _refusal(config, f"has records, but no description of their load; {_ANEW}")
+        return config
+    config = _as_described(config, description)
+    stored = await stored_parts(driver, config)
+    parts = [part for part in stored.values() if part is not None]
+    same = [part for part in parts if part.recordcount == config.integer("recordcount")]
+    if not same:  # machines that share a load may each have their own recordcount
+        description.taken(config, {"recordcount": description.properties["recordcount"]}, _KEEP)
+        if None in stored.values():
+            raise _refusal(config, "was loaded with another batch.size, insertcount or shard; repeat those of the load")
+    config = _with_range(config, same, parts)
+    own = Part.of(config)
+    start = min(own.end, _next_record(config, own, parts))
+    if start > own.first and await _are_deleted(driver, config, own._replace(next=start)):
+        return config.with_warning("--resume: the records that the load had written are gone, so it begins again")
+    return None if start == own.end else _between(config, start, own.end)
+
+
+def _as_described(config: Config, description: Description) -> Config:
+    if not description.applies_to(config) or description.workload not in ("", Description.of(config).workload):
+        workload = printable(description.workload or "core")
+        raise _refusal(config, f"was loaded by the workload {workload}; name that one")
+    values = {**description.properties, **description.of_load}
+    if is_explicit(config, "recordcount"):
+        del values["recordcount"]
+    if config.value("seed") is None and description.seed is not None:
+        config = config.with_value("seed", str(description.seed), "--resume")
+    return description.taken(config, values, _KEEP)
+
+
+def _with_range(config: Config, same: list[Part], parts: list[Part]) -> Config:
+    """Take the range of records and the size of batches from the load's progress, unless the user names them."""
+    if not is_explicit(config, "insertstart") and not is_explicit(config, "insertcount"):
+        firsts = {part.end: part.first for part in sorted(same, reverse=True)}
+        unfinished = {end: first for end, first in firsts.items() if first_missing(parts, first) < end}
+        if len(unfinished) > 1:
+            raise _refusal(config, "has several unfinished loads; choose one by its insertstart and insertcount")
+        if len(unfinished or firsts) == 1:
+            [(end, first)] = (unfinished or firsts).items()
+            config = _between(config, first, end)
+    end = Part.of(config).end
+    latest = max((part for part in same if part.end == end), key=lambda part: part.next, default=None)
+    if latest is not None and not is_explicit(config, "batch.size"):
+        config = config.with_value("batch.size", str(latest.batch), "--resume")
+    return config
+
+
+def _next_record(config: Config, own: Part, parts: list[Part]) -> int:
+    start = first_missing(parts, own.first)
+    begun = [part for part in parts if part.end == own.end and part.first <= own.first < part.next]
+    if start >= own.end or (own.shards == 1 and start > own.first):
+        return start
+    alike = [part for part in begun if (part.shards, part.batch) == (own.shards, own.batch)]
+    if begun and not alike and (own.shards > 1 or len(parts) < begun[0].shards):
+        shard, batch = Shard(begun[0].shard, begun[0].shards), begun[0].batch
+        raise _refusal(config, f"was loaded with --shard {shard} and batch.size={batch}; repeat them")
+    return max((part.next for part in alike if part.shard == own.shard), default=own.first)
+
+
+async def _are_deleted(driver: Driver, config: Config, part: Part) -> bool:
+    """Whether the records that the part has written were deleted or have expired. Raises ``UsageError`` if some are."""
+    written = range(part.first + part.shard * part.batch, part.next, part.shards * part.batch)
+    share = await missing_share(driver, make_workload(config, 0), written)
+    if share is None:
+        return await has_no_keys(driver, config.text("table"))
+    if 0 < share < 1:
+        raise _refusal(config, f"has lost about {share:.0%} of the records that its load had written; {_ANEW}")
+    return share == 1
+
+
+def _between(config: Config, first: int, end: int) -> Config:
+    config = config.with_value("insertstart", str(first), "--resume")
+    return config.with_value("insertcount", str(end - first), "--resume")
+
+
+def _refusal(config: Config, reason: str) -> UsageError:
+    return UsageError(f"--resume: the table {printable(config.text('table'))} {reason}")

@@ -1,0 +1,224 @@
+"""Deletes chosen keys that have a common prefix, raw or transactional.
+
+The keys are read in pages, without their values. If all keys of a page are to go, its range is deleted in one call.
+This also removes the old versions of transactions, which would stay for ever in a cluster without garbage collection.
+Otherwise the keys are deleted by name.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from abc import ABC, abstractmethod
+from contextlib import AsyncExitStack, asynccontextmanager, closing
+from typing import TYPE_CHECKING, Any
+
+from ycsbpy.drivers.tikv.data_kind import is_version
+from ycsbpy.drivers.tikv.keyspace import KeyCodec, memcomparable
+from ycsbpy.drivers.tikv.pd_client import PdClient, credentials
+from ycsbpy.drivers.tikv.pd_directory import PdDirectory
+from ycsbpy.drivers.tikv.region_calls import Call, CallFailed, KeysSplitError
+from ycsbpy.drivers.tikv.tikv_errors import key_failure
+from ycsbpy.drivers.tikv.tikv_python import new_calls
+from ycsbpy.drivers.tikv.txn.client import TxnClient
+from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
+
+if TYPE_CHECKING:
+    from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
+
+    from ycsbpy.config import TikvSettings
+    from ycsbpy.drivers.tikv.raw_calls import RawCalls
+    from ycsbpy.drivers.tikv.region_calls import RegionCalls
+
+__all__ = ["Keys", "keys_of"]
+
+PAGE = 10_000
+_BY_NAME = 256
+_PAUSE_S = 0.1
+_PLAIN_BYTES = 8
+"""So many bytes at the start of a key are the same in its encoded form."""
+
+
+class Keys(ABC):
+    """The keys of one kind in a cluster, without the keyspace's prefix. All methods raise ``CallFailed``."""
+
+    def __init__(self, regions: RegionCalls, settings: TikvSettings) -> None:
+        self._regions = regions
+        self._codec = regions.codec
+        self._settings = settings
+
+    async def pages(self, start: bytes, end: bytes) -> AsyncIterator[tuple[bytes, bytes, list[bytes]]]:
+        """Divide a range. Yield the start, the end and the keys of each part."""
+        at, last, skip = self._codec.key(start), self._codec.key(end), len(self._codec.prefix)
+        while at < last:
+            keys, bound = await self._scan(at, last)
+            behind = keys[-1] + b"\0" if len(keys) >= PAGE else min(last, bound or last)
+            yield at[skip:], behind[skip:], [key[skip:] for key in keys]
+            at = behind
+
+    async def delete(self, start: bytes, end: bytes, choose: Callable[[list[bytes]], Awaitable[list[bytes]]]) -> None:
+        """Delete those keys of a range that ``choose`` returns for each page."""
+        async for first, behind, keys in self.pages(start, end):
+            chosen = await choose(keys)
+            first, behind = self._codec.key(first), self._codec.key(behind)  # noqa: PLW2901
+            if len(chosen) == len(keys) and await self._may_delete_range(first, behind, keys):
+                await self._delete_range(first, behind)
+            else:
+                for at in range(0, len(chosen), _BY_NAME):
+                    await self._delete_keys(chosen[at : at + _BY_NAME])
+
+    def is_other_kind(self, key: bytes) -> bool:
+        """Whether a key of a page belongs to the other kind of data."""
+        return False
+
+    @abstractmethod
+    async def values(self, keys: Sequence[bytes]) -> Mapping[bytes, bytes]:
+        """The values of the keys that exist."""
+
+    @abstractmethod
+    async def _scan(self, start: bytes, end: bytes) -> tuple[list[bytes], bytes]:
+        """A page of keys from one Region, and the end of that Region."""
+
+    @abstractmethod
+    async def _may_delete_range(self, start: bytes, end: bytes, keys: list[bytes]) -> bool: ...
+
+    @abstractmethod
+    async def _delete_keys(self, keys: Sequence[bytes]) -> None: ...
+
+    @abstractmethod
+    def _range_call(self, start: bytes, end: bytes) -> Call[Any]: ...
+
+    async def _delete_range(self, start: bytes, end: bytes) -> None:
+        call = self._range_call(start, end)
+        call.last = end[:-1] + (bytes([end[-1] - 1]) + b"\xff" * 64 if end[-1] else b"")  # just before the end
+        try:
+            await self._regions.run(call, start, self._deadline())
+        except KeysSplitError as split:  # a store deletes only within one Region
+            await self._delete_range(start, split.end)
+            await self._delete_range(split.end, end)
+
+    def _deadline(self) -> float:
+        return asyncio.get_running_loop().time() + self._settings.timeout_seconds
+
+
+class _RawKeys(Keys):
+    def __init__(self, calls: RawCalls, settings: TikvSettings) -> None:
+        super().__init__(calls, settings)
+        self._calls = calls
+        self._family = "" if settings.cf == "default" else settings.cf
+
+    def is_other_kind(self, key: bytes) -> bool:
+        return not self._codec.api_version and is_version(key)
+
+    async def values(self, keys: Sequence[bytes]) -> Mapping[bytes, bytes]:
+        return await self._calls.get_many(keys, self._deadline())
+
+    async def _scan(self, start: bytes, end: bytes) -> tuple[list[bytes], bytes]:
+        def request() -> kvrpcpb.RawScanRequest:
+            return kvrpcpb.RawScanRequest(start_key=start, end_key=end, limit=PAGE, key_only=True, cf=self._family)
+
+        call = Call("RawScan", kvrpcpb.RawScanResponse, request)
+        answer, region = await self._calls.run_with_region(call, start, self._deadline())
+        return list(map(_key, answer.kvs)), region[2]
+
+    async def _may_delete_range(self, start: bytes, end: bytes, keys: list[bytes]) -> bool:
+        return bool(keys) and not self._codec.api_version  # in V2, change feeds would not see the deletion
+
+    async def _delete_keys(self, keys: Sequence[bytes]) -> None:
+        await self._calls.delete_many(keys, self._deadline())
+
+    def _range_call(self, start: bytes, end: bytes) -> Call[Any]:
+        def request() -> kvrpcpb.RawDeleteRangeRequest:
+            return kvrpcpb.RawDeleteRangeRequest(start_key=start, end_key=end, cf=self._family)
+
+        return Call("RawDeleteRange", kvrpcpb.RawDeleteRangeResponse, request)
+
+
+class _TransactionalKeys(Keys):
+    def __init__(self, client: TxnClient, raw: Keys, settings: TikvSettings) -> None:
+        super().__init__(client.regions, settings)
+        self._client = client
+        self._raw = raw
+
+    async def values(self, keys: Sequence[bytes]) -> Mapping[bytes, bytes]:
+        return await (await self._client.begin(self._deadline())).get_many(keys)
+
+    async def _scan(self, start: bytes, end: bytes) -> tuple[list[bytes], bytes]:
+        deadline = self._deadline()
+        now = await self._client.timestamps.next(deadline)
+
+        def request() -> kvrpcpb.ScanRequest:
+            return kvrpcpb.ScanRequest(start_key=start, end_key=end, limit=PAGE, key_only=True, version=now)
+
+        while True:
+            call = Call("KvScan", kvrpcpb.ScanResponse, request)
+            answer, region = await self._regions.run_with_region(call, start, deadline)
+            if not answer.HasField("error"):
+                return list(map(_key, answer.pairs)), region[2]
+            await self._wait_for(answer.error, now, deadline)
+
+    async def _may_delete_range(self, start: bytes, end: bytes, keys: list[bytes]) -> bool:
+        """The call clears the range in all column families, so also raw keys in it. And a lock that it removed would
+        hold back the Region's resolved timestamp."""
+        if not self._codec.api_version and b":" in start[:_PLAIN_BYTES]:
+            async for _, _, stored in self._raw.pages(memcomparable(start), memcomparable(end)):
+                if not all(map(is_version, stored)):
+                    return False
+        deadline = self._deadline()
+        now = await self._client.timestamps.next(deadline)
+
+        def request() -> kvrpcpb.ScanLockRequest:
+            return kvrpcpb.ScanLockRequest(start_key=start, end_key=end, limit=_BY_NAME, max_version=now)
+
+        while True:
+            answer = await self._regions.run(Call("KvScanLock", kvrpcpb.ScanLockResponse, request), start, deadline)
+            if answer.HasField("error") or not {lock.key for lock in answer.locks} <= set(map(self._codec.key, keys)):
+                return False
+            if not answer.locks:
+                return True
+            for lock in answer.locks:
+                await self._wait_for(kvrpcpb.KeyError(locked=lock), now, deadline)
+
+    async def _wait_for(self, error: kvrpcpb.KeyError, now: int, deadline: float) -> None:
+        """Remove a lock, or pause if its transaction still runs."""
+        if not error.HasField("locked") or asyncio.get_running_loop().time() + _PAUSE_S > deadline:
+            raise CallFailed([key_failure(error)])
+        if (await self._client.locks.resolve(error.locked, now, deadline, is_write=True)).pause_ms:
+            await asyncio.sleep(_PAUSE_S)
+
+    async def _delete_keys(self, keys: Sequence[bytes]) -> None:
+        transaction = await self._client.begin(self._deadline())
+        for key in keys:
+            transaction.delete(key)
+        await transaction.commit()
+
+    def _range_call(self, start: bytes, end: bytes) -> Call[Any]:
+        return Call(
+            "KvDeleteRange",
+            kvrpcpb.DeleteRangeResponse,
+            lambda: kvrpcpb.DeleteRangeRequest(start_key=start, end_key=end),
+        )
+
+
+def _key(pair: kvrpcpb.KvPair) -> bytes:
+    if key := pair.key or pair.error.locked.key:
+        return key
+    raise CallFailed([key_failure(pair.error)])
+
+
+@asynccontextmanager
+async def keys_of(settings: TikvSettings) -> AsyncIterator[Keys]:
+    """Connect to the keys of the kind that the settings name. Raises ``ClusterError`` if the keyspace is unknown."""
+    async with AsyncExitStack() as stack:
+        pd, codec = stack.enter_context(closing(PdClient(settings))), KeyCodec()
+        if settings.apiversion == "V2":
+            number = await asyncio.to_thread(PdDirectory(settings, codec, pd).keyspace, settings.keyspace)
+            codec = KeyCodec(kvrpcpb.V2, number)
+        calls = new_calls(settings, codec, directory=PdDirectory(settings, codec, pd))
+        stack.push_async_callback(calls.close)
+        keys: Keys = _RawKeys(calls, settings)
+        if settings.type == "txn":
+            codec = KeyCodec(codec.api_version, codec.keyspace_id, is_txn=True)
+            client = TxnClient(PdDirectory(settings, codec, pd), codec, credentials(settings), pd)
+            stack.push_async_callback(client.close)
+            keys = _TransactionalKeys(client, keys, settings)
+        yield keys

@@ -1,0 +1,155 @@
+"""Looks for signs of transactional data in a cluster with API V1, in about a second, however large it is.
+
+A small cluster is searched completely. Of a large one, the search takes the Regions around the places where the keys
+change their prefix. Transactional data that fill Regions of their own show in their bounds.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import suppress
+from os.path import commonprefix
+from typing import TYPE_CHECKING, NamedTuple
+
+from ycsbpy.drivers.tikv.keyspace import KeyCodec, from_memcomparable
+from ycsbpy.drivers.tikv.pd_client import UnimplementedError
+from ycsbpy.drivers.tikv.pd_directory import PdDirectory
+from ycsbpy.drivers.tikv.region_calls import Call, CallFailed
+from ycsbpy.drivers.tikv.tikv_errors import store_failure
+from ycsbpy.drivers.tikv.tikv_python import new_calls
+from ycsbpy.errors import ClusterError
+from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
+
+if TYPE_CHECKING:
+    from ycsbpy.config import TikvSettings
+    from ycsbpy.drivers.tikv.region_calls import RegionCalls
+
+__all__ = ["Signs", "transaction_signs"]
+
+_SEARCH_S = 0.7
+_FIRST_PAGE, _PAGE, _JUMPS = 1024, 8, 24
+_PREFIXES = (1, 8)
+"""The search jumps over Regions whose keys begin with the same bytes: first one byte, then eight."""
+_SCANS, _AT_ONCE = 128, 16
+_ALWAYS = 8
+"""So many Regions are asked also after the time is over, because this machine may be busy."""
+_KEYSPACE_BYTES = 4
+_TIMESTAMP_BYTES = 8
+
+Bounds = tuple[bytes, bytes]
+
+
+class Signs(NamedTuple):
+    """``found`` describes the first sign. ``unknown`` says why a place that may have such data could not be asked."""
+
+    found: str = ""
+    unknown: str = ""
+
+
+async def transaction_signs(
+    settings: TikvSettings, near: bytes, seconds: float, *, by_safe_point: bool = True
+) -> Signs:
+    """Search the cluster, and in any case the Region of the key ``near``. This only reads. If the store of a Region
+    that transactions can use does not answer, wait up to ``seconds`` for it."""
+    began = asyncio.get_running_loop().time()
+    directory = PdDirectory(settings)
+    calls = new_calls(settings, KeyCodec(), directory=directory)
+    try:
+        regions = await asyncio.to_thread(_sample, directory, near)
+        if bound := next((bound for region in regions for bound in region if _is_split_by_transactions(bound)), None):
+            return Signs(f"a Region begins at the encoded key {_shown(bound)}")
+        signs = await _scan_all(calls, sorted(regions, key=_order)[:_SCANS], began + _SEARCH_S, began + seconds)
+        with suppress(UnimplementedError):
+            if by_safe_point and not signs.found and (safe_point := await asyncio.to_thread(directory.gc_safe_point)):
+                return Signs(f"its GC safe point is {safe_point}")
+    except ClusterError as error:
+        return Signs(unknown=str(error))
+    finally:
+        await calls.close()
+    return signs
+
+
+def _sample(directory: PdDirectory, near: bytes) -> list[Bounds]:
+    first = directory.bounds(b"", _FIRST_PAGE)
+    if not first or not first[-1][1]:
+        return first
+    regions = dict(first)
+    for key in (near, b"m", b"t", b"x", b"\xff" * 16):  # TiDB has its keys below m and t
+        regions.update(directory.bounds(key, _PAGE))
+    for length in _PREFIXES:
+        end = first[-1][1]
+        for _ in range(_JUMPS):
+            page = directory.bounds(end[:length] + b"\xff" * 16, _PAGE)
+            regions.update(page)
+            if not page or not (end := page[-1][1]):
+                break
+    return sorted(regions.items())
+
+
+def _order(region: Bounds) -> tuple[bool, int]:
+    """First the Regions that transactions can use, then those with the widest range of keys."""
+    return not _is_usable(region), len(commonprefix(region))  # noqa: RUF071  these are no paths
+
+
+async def _scan_all(calls: RegionCalls, regions: list[Bounds], soon: float, latest: float) -> Signs:
+    loop, slots = asyncio.get_running_loop(), asyncio.Semaphore(_AT_ONCE)
+
+    async def scan(place: int, region: Bounds) -> Signs:
+        async with slots:
+            deadline = latest if _is_usable(region) else soon
+            if place < _ALWAYS:
+                deadline = max(deadline, loop.time() + 3 * _SEARCH_S)
+            try:
+                key = await _first_version(calls, region[0], deadline) if loop.time() < deadline else None
+            except CallFailed as error:
+                return Signs(unknown=f"a Region cannot be read ({error.failures[0].name})" * _is_usable(region))
+        return Signs("" if key is None else f"the column family write has the key {_shown(key)}")
+
+    scans, unknown = [asyncio.create_task(scan(*each)) for each in enumerate(regions)], ""
+    try:
+        for done in asyncio.as_completed(scans):
+            if (signs := await done).found:
+                return signs
+            unknown = unknown or signs.unknown
+        return Signs(unknown=unknown)
+    finally:
+        for task in scans:
+            task.cancel()
+        await asyncio.gather(*scans, return_exceptions=True)
+
+
+async def _first_version(calls: RegionCalls, start: bytes, deadline: float) -> bytes | None:
+    """The first key in the column family of commits. A store ends the scan at the end of the Region."""
+
+    def request() -> kvrpcpb.RawScanRequest:
+        return kvrpcpb.RawScanRequest(start_key=start, limit=1, key_only=True, cf="write")
+
+    for pair in (await calls.run(Call("RawScan", kvrpcpb.RawScanResponse, request), start, deadline)).kvs:
+        if pair.HasField("error"):
+            raise CallFailed([store_failure(pair.error.abort)])
+        return pair.key
+    return None
+
+
+def _decoded(key: bytes) -> bytes | None:
+    try:
+        return from_memcomparable(key)
+    except ValueError:
+        return None
+
+
+def _is_usable(region: Bounds) -> bool:
+    """Whether clients with transactions can decode the bounds."""
+    return all(not bound or _decoded(bound) is not None for bound in region)
+
+
+def _is_split_by_transactions(bound: bytes) -> bool:
+    """The bounds of keyspaces (``x`` or ``r``, and a number) do not count: PD splits there in a new cluster."""
+    key = _decoded(bound)
+    if not key or key in (b"s\0\0\0", b"y\0\0\0"):  # the ends of the last keyspace
+        return False
+    return len(key) != _KEYSPACE_BYTES or key[:1] not in (b"x", b"r")
+
+
+def _shown(key: bytes) -> str:
+    return repr((_decoded(key) or _decoded(key[:-_TIMESTAMP_BYTES]) or key)[:32])[1:]
