@@ -17,6 +17,7 @@ from ycsbpy.config.values import Latency
 from ycsbpy.measure.overview import Glance, over_time
 from ycsbpy.report.chart import bars
 from ycsbpy.report.details import details
+from ycsbpy.report.stages import stage_lines
 from ycsbpy.report.why import why_lines
 from ycsbpy.wording import counted, seconds
 
@@ -56,6 +57,7 @@ class Result:
         yield _operations(self.summary.glances(service=self.show is Latency.OP, over_time=True), width)
         yield ""
         yield _pairs([*details(self.summary, self.show), *self.notes, *why_lines(self.summary)])
+        yield from map(Text, stage_lines(self.summary, service=self.show is Latency.OP))
 
 
 def as_text(shown: RenderableType, width: int = 80) -> str:

@@ -17,6 +17,7 @@ from ycsbpy.report.page.spectrum_chart import spectrum_figure
 from ycsbpy.report.page.template import file_page
 from ycsbpy.report.page.time_charts import IMPORTANT, time_figure
 from ycsbpy.report.page.why_section import key_map_section, store_settings, why_section
+from ycsbpy.report.stages import stage_rows
 from ycsbpy.wording import clock, counted, duration
 
 if TYPE_CHECKING:
@@ -105,6 +106,8 @@ def verdict(document: Document, title: str) -> str:
 def _phase(summary: Summary, events: Sequence[ClusterEvent], number: int) -> str:
     name = f"-{number}" if number else ""
     parts = [_operations(summary.glance(), summary.glances()), why_section(summary)]
+    if rows := stage_rows(summary):
+        parts.append(f"<h2>Stages</h2>\n{table(rows[0], rows[1:], kind='operations')}")
     if chart := time_figure(f"time{name}", summary, events):
         parts.append(f"<h2>Over time</h2>\n{_time_notes(summary)}\n{chart}\n{_events(summary, events)}")
     parts += [key_map_section(summary), _stores(summary), store_settings(summary), _errors(summary)]
