@@ -18,7 +18,7 @@ from ycsbpy.runner.phases import run_phase
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Iterator
 
-    from ycsbpy.commands.connection import Cluster
+    from ycsbpy.commands.find_cluster import Cluster
     from ycsbpy.commands.job import Job, Say
     from ycsbpy.commands.running_job import RunningJob
 

@@ -26,7 +26,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.clock import NS_PER_SECOND, SystemClock
-from ycsbpy.commands.connection import cluster_for
+from ycsbpy.commands.find_cluster import cluster_for
 from ycsbpy.commands.job import Job
 from ycsbpy.commands.plans import phase_plans
 from ycsbpy.commands.running_job import not_written
