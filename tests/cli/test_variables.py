@@ -148,7 +148,9 @@ def test_each_flag_says_its_variable() -> None:
         for path, one in [([name], command), *(([name, sub], found) for sub, found in below)]:
             shown = one.get_help(click.Context(one, info_name=" ".join(path)))
             shown = re.sub(r"\s+", " ", shown)
-            own = variables(click.Command("", params=one.params))
+            own = variables(
+                click.Command("", params=[flag for flag in one.params if not getattr(flag, "hidden", False)])
+            )
             assert len(set(own)) == len(own)
             for variable in own:
                 assert f"[env var: {variable}" in shown, (path, variable)

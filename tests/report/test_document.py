@@ -165,3 +165,9 @@ def test_a_report_that_an_editor_has_saved(tmp_path: Path, encoding: str) -> Non
 def test_a_report_that_is_not_there(tmp_path: Path) -> None:
     with pytest.raises(UsageError, match="cannot be read"):
         read_document(str(tmp_path / "none.json"))
+
+
+def test_the_file_has_the_figures_of_each_stage(tmp_path):
+    phase = replace(reportkit.summary(4), targets=((0.0, 100.0), (2.0, 100.0), (4.0, 200.0)))
+    write_document(document(phase), str(tmp_path / "r.json"))
+    assert len(json.loads((tmp_path / "r.json").read_text())["phases"][0]["stages"]) == 2

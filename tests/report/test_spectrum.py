@@ -100,7 +100,7 @@ def test_a_file_for_each_series(tmp_path: Path) -> None:
 
 
 def test_one_that_cannot_be_written(tmp_path: Path) -> None:
-    with pytest.raises(RunError, match="could not be written: No such file"):
+    with pytest.raises(RunError, match="cannot be written: No such file"):
         write_spectra({"READ": Series(counted([1]))}, f"{tmp_path}/none/", ".hgrm", hgrm)
 
 

@@ -23,8 +23,6 @@ Made = TypeVar("Made")
 
 _LARGEST = 1e24
 """Above the sum of all latencies of any run, in nanoseconds."""
-_SMALLEST = 1e-24
-"""Nearer to 0, a number counts as 0, so that quotients are finite."""
 _WORDS = {
     bool: "true or false",
     int: "a whole number",
@@ -143,7 +141,7 @@ def _number(kind: type, value: Any) -> Any:
         raise InvalidFieldError("is infinite or too large")
     if kind is int and value != int(value):  # jq writes large whole numbers as 1.7e+18
         _expect(value, kind)
-    return kind(value if abs(value) > _SMALLEST else 0)
+    return kind(value)
 
 
 def _expect(value: Any, kind: type) -> None:

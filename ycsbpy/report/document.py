@@ -170,8 +170,7 @@ def environment(secret: Collection[str] = ()) -> dict[str, Any]:
 
 def write_document(document: Document, path: str) -> None:
     """Write a document as JSON. Raises ``RunError`` if it cannot be written."""
-    phases = tuple(replace(phase, windows=()) for phase in document.phases)
-    beginning, *parts = json.dumps(to_json(replace(document, phases=phases)), indent=1).split(f"{_WINDOWS}]")
+    beginning, *parts = json.dumps(to_json(document, windows=False), indent=1).split(f"{_WINDOWS}]")
 
     def text() -> Iterator[str]:
         yield beginning
@@ -203,11 +202,11 @@ def read_document(path: str) -> Document:
     return replace(document, private=True) if is_private(path) else document
 
 
-def to_json(document: Document) -> dict[str, Any]:
+def to_json(document: Document, *, windows: bool = True) -> dict[str, Any]:
     """Convert a document to plain dictionaries, lists, strings and numbers."""
     data = plain_fields(
         document,
-        phases=[summary_to_json(phase) for phase in document.phases],
+        phases=[summary_to_json(phase, windows=windows) for phase in document.phases],
         exit_code=document.exit_code,  # derived, like the headlines; for readers without ycsbpy
         headlines=[str(problem) for problem in document.headlines],
     )

@@ -28,8 +28,8 @@ _MOST_SERIES = 2048
 _LONGEST_NS = 10 * 366 * 86_400 * NS_PER_SECOND
 
 
-def summary_to_json(summary: Summary) -> dict[str, Any]:
-    """Convert a summary. ``throughput`` and ``is_limit`` are derived, for readers without ycsbpy."""
+def summary_to_json(summary: Summary, *, windows: bool = True) -> dict[str, Any]:
+    """Convert a summary. ``throughput``, ``stages`` and ``is_limit`` are derived, for readers without ycsbpy."""
     load = summary.client_load
     return plain_fields(
         summary,
@@ -37,7 +37,9 @@ def summary_to_json(summary: Summary) -> dict[str, Any]:
         inner={name: _series_to_json(series) for name, series in summary.inner.items()},
         objectives=[plain_fields(verdict, objective=str(verdict.objective)) for verdict in summary.objectives],
         client_load=None if load is None else plain_fields(load, is_limit=load.is_limit),
+        windows=plain(summary.windows) if windows else [],
         throughput=summary.throughput,
+        stages=plain(summary.stages),
     )
 
 
@@ -62,7 +64,7 @@ def check_figures(summary: Summary) -> None:
         "elapsed_ns": 0 <= summary.elapsed_ns <= _LONGEST_NS,
         "clients": summary.clients > 0,
         "batch": summary.batch > 0,
-        "target": (summary.target or 0) >= 0,
+        "target": not summary.target or summary.target > 1e-18,
         "accounting": min(astuple(summary.accounting)) >= 0,
         "series": TOTAL in summary.series or not summary.accounting.ok,
     }
