@@ -125,7 +125,7 @@ class LazyGroup(click.Group):
         except click.UsageError as error:  # it can quote an argument
             from ycsbpy.config.masking import safe_text
 
-            error.message = safe_text(error.message)
+            error.message = safe_text(error.message)  # type: ignore[misc]  # click declares it as final
             raise
         except KeyboardInterrupt:  # load and run handle Ctrl-C themselves
             raise ShownError(Interrupted("interrupted")) from None
