@@ -39,6 +39,7 @@ nav:
       - coming-from-ycsb.md
   - How to:
       - playground.md
+      - safety.md
       - security.md
       - load.md
       - core-workload.md

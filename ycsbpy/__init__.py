@@ -15,7 +15,7 @@ from ycsbpy.version import __version__
 
 if TYPE_CHECKING:
     from ycsbpy._native.workload import Draw
-    from ycsbpy.api import load, load_async, run, run_async, table
+    from ycsbpy.api import capacity, compare, drop, load, load_async, replay, run, run_async, table, verify_data
     from ycsbpy.config import Config, Property, load_config, make_config
     from ycsbpy.drivers.base import Driver, SyncDriver
     from ycsbpy.drivers.memory import MemoryDriver
@@ -53,20 +53,36 @@ __all__ = [
     "Workload",
     "YcsbpyError",
     "__version__",
+    "capacity",
+    "compare",
+    "drop",
     "load",
     "load_async",
     "load_config",
     "make_config",
     "read_document",
+    "replay",
     "run",
     "run_async",
     "table",
+    "verify_data",
     "write_document",
 ]
 
 _HOMES = {
     "ycsbpy._native.workload": ("Draw",),
-    "ycsbpy.api": ("load", "load_async", "run", "run_async", "table"),
+    "ycsbpy.api": (
+        "capacity",
+        "compare",
+        "drop",
+        "load",
+        "load_async",
+        "replay",
+        "run",
+        "run_async",
+        "table",
+        "verify_data",
+    ),
     "ycsbpy.config": ("Config", "Property", "load_config", "make_config"),
     "ycsbpy.drivers.base": ("Driver", "SyncDriver"),
     "ycsbpy.drivers.memory": ("MemoryDriver",),

@@ -29,6 +29,7 @@ class _Command(NamedTuple):
 COMMANDS = {
     "load": _Command("ycsbpy.cli.cmd_load_run:load", "Load a workload's records into the database."),
     "run": _Command("ycsbpy.cli.cmd_load_run:run", "Run a workload's operations and measure them."),
+    "drop": _Command("ycsbpy.cli.cmd_drop:drop", "Delete one table from the database."),
     "merge": _Command("ycsbpy.cli.cmd_merge:merge", "Merge the reports of several machines that shared a run."),
     "report": _Command("ycsbpy.cli.cmd_report:report", "Make an HTML page from the JSON document of a run."),
     "capacity": _Command("ycsbpy.cli.cmd_capacity:capacity", "Find the highest rate that meets your objectives."),
