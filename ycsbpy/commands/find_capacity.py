@@ -74,7 +74,7 @@ def capacity_job(
 ) -> Job:
     """Like ``search_job``, with what the database knows about the table."""
     if workload is None:
-        config = described(database, config, on_workers=on_workers)
+        config = described(database, config, driver=driver, on_workers=on_workers)
     return search_job(database, config, minutes, driver=driver, workload=workload)
 
 
