@@ -9,6 +9,7 @@ import re
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from functools import cached_property
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config.values import printable
@@ -25,7 +26,6 @@ from ycsbpy.wording import counted, duration, per_second
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
-    from pathlib import Path
 
     from ycsbpy.report.sweep_state import SweepState
 
@@ -67,8 +67,8 @@ class SweepResult:
 
     @property
     def is_trend(self) -> bool:
-        """Whether these are runs of one configuration."""
-        return not self.variants[0].values
+        """Whether these are collected runs of one configuration."""
+        return not self.is_sweep and not self.variants[0].values
 
     @cached_property
     def problems(self) -> tuple[Problem, ...]:
@@ -91,14 +91,15 @@ class SweepResult:
         if not self.is_trend:
             return self.variants
         return tuple(
-            Variant({"run": f"{_date(each):%Y-%m-%d %H:%M} {each.label}".strip()}, (each,)) for each in self.points
+            Variant({"run": f"{_date(each):%Y-%m-%d %H:%M} {each.label or Path(each.file).stem}"}, (each,))
+            for each in self.points
         )
 
     def table(self) -> list[list[str]]:
         """The titles and the cells of the table."""
         rate = "capacity" if self.points and all(point.capacity for point in self.points if point.figures) else "ops/s"
         names = "run (UTC)" if self.is_trend else ", ".join(self.variants[0].values)
-        return [[names, "runs", rate, "", "p50", "p99", "limited by"], *map(_cells, self.rows or self.variants)]
+        return [[names, "runs", rate, "", "p50", "p99", "limited by"], *map(_cells, self.rows)]
 
     def to_pandas(self, *, runs: bool = False) -> Any:
         """Return a ``pandas.DataFrame`` with a row for each variant, or with ``runs`` for each run."""
@@ -134,7 +135,7 @@ class SweepResult:
         for title, found in warned.items():
             (name, warning), *more = found.items()
             yield Problem(f"{name}: {title}", warning.text + f" (also {', '.join(dict(more))})" * bool(more))
-        is_varied = not {"recordcount", "file", "label", "run"}.isdisjoint(self.variants[0].values)
+        is_varied = not {"recordcount", "file", "label"}.isdisjoint(self.variants[0].values)
         if not is_varied and "recordcount" in differing([point.settings for point in self.points]):
             yield Problem("Tables differ", "the variants have different numbers of records")
         if any(point.is_embedded for point in self.points):

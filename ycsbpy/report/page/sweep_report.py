@@ -51,6 +51,8 @@ def sweep_report(result: SweepResult) -> str:
     figures = table(head, rows, kind="operations variants", rare=(1, 4))
     if result.is_trend:
         parts += [_over_dates(result.variants), "<h2>Each run</h2>", figures]
+    elif not result.variants[0].values:
+        parts += [figures, _over_dates(result.variants)]
     else:
         parts += [figures, _over_values(result.variants), "" if result.is_sweep else _over_dates(result.variants)]
     return file_page(title, "\n".join(filter(None, [*parts, _limits(result.rows)])))

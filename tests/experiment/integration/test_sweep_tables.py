@@ -1,0 +1,78 @@
+"""Sweeps on a cluster: which tables they load and drop, and that they continue. Also the nightly job of the manual."""
+
+import os
+import re
+import signal
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+import ycsbpy
+from ycsbpy.commands.existing_table import is_empty
+from ycsbpy.experiment.library import sweep
+
+
+def tables_of(result):
+    documents = [ycsbpy.read_document(point.file) for point in result.points]
+    return [each.everything["table"] for each in documents], {each.everything["recordcount"] for each in documents}
+
+
+def exists(cluster, table):
+    return not is_empty("tikv", ycsbpy.make_config({"tikv.pd": cluster.endpoint, "table": table}))
+
+
+def test_only_own_tables_grow_and_are_dropped(cluster, tmp_path) -> None:
+    given = {"properties": {"tikv.pd": cluster.endpoint}, "table": "swept", "operationcount": 40}
+    ycsbpy.load("workloada", recordcount=30, **given)
+    result = sweep(vary={"workload": "a,d,e"}, out=tmp_path / "grow", **given)
+    (a, d, e), records = tables_of(result)
+    assert (result.exit_code, a, records, len({a, d, e})) == (0, "swept", {"30"}, 3)
+    result = sweep("workloadc", vary={"fieldlength": [100, 10]}, repeat=2, out=tmp_path / "sizes", **given)
+    tables, records = tables_of(result)
+    assert (result.exit_code, records, len(set(tables))) == (0, {"30"}, 2)
+    assert [table for table in (a, d, e, *tables) if exists(cluster, table)] == ["swept"]
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(("name", "code"), [("KILL", -signal.SIGKILL), ("INT", 130)])
+def test_the_same_command_continues(cluster, tmp_path, name, code) -> None:
+    before = f"echo $SWEEP_THREADCOUNT >> seen; if [ $(wc -l < seen) = 2 ]; then kill -{name} $PPID; sleep 1; fi"
+    command = [
+        sys.executable,
+        "-m",
+        "ycsbpy",
+        "sweep",
+        "-P",
+        "workloadc",
+        "--pd",
+        cluster.endpoint,
+        "--table",
+        "absent",
+    ]
+    command += ["-p", "recordcount=30", "-p", "operationcount=40", "--vary", "threadcount=1,2,3", "--before", before]
+    first, second = (subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False) for _ in "12")
+    assert (first.returncode, second.returncode) == (code, 0), second.stderr
+    assert (tmp_path / "seen").read_text().split() == ["1", "2", "2", "3"]
+    (table,) = re.findall(r"loading 30 records into the table (\w+)", first.stderr + second.stderr)
+    assert not exists(cluster, table)
+
+
+@pytest.mark.long
+def test_the_nightly_job_fails_when_the_stores_get_slower(tmp_path) -> None:
+    from ycsbpy.minicluster import NullCluster
+
+    page = (Path(__file__).parents[3] / "docs/compare.md").read_text()
+    script = re.search(r"```bash\n(.*?)```", page, re.DOTALL)[1].replace("--duration 2m", "--duration 3s")
+
+    def night(build, delay_us):
+        with NullCluster(stores=1, delay_us=delay_us) as stores:
+            path = f"{Path(sys.executable).parent}:{os.environ['PATH']}"
+            environment = {**os.environ, "PATH": path, "YCSBPY_PD": stores.endpoint, "BUILD": build}
+            return subprocess.run(["sh", "-c", script], cwd=tmp_path, env=environment, check=False).returncode
+
+    assert [night("one", 100_000), night("two", 100_000), night("three", 600_000)] == [0, 0, 5]
+    assert len(list((tmp_path / "nightly").iterdir())) == 2
+    assert "<failure" in (tmp_path / "gate.xml").read_text()
+    assert "The last run against the 2 before it: slower" in (tmp_path / "trend.html").read_text()

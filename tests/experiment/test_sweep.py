@@ -1,0 +1,78 @@
+"""Sweeps on the memory driver: the plan, the folder and the user's command."""
+
+import csv
+import re
+
+import pytest
+from click.testing import CliRunner
+
+from ycsbpy.cli.cmd_sweep import sweep as command
+from ycsbpy.errors import UsageError
+from ycsbpy.experiment.folder import locked
+from ycsbpy.experiment.library import sweep
+
+SMALL = {"database": "memory", "recordcount": 20, "operationcount": 50, "quiet": True}
+
+
+def test_variants_take_turns_and_only_missing_runs_are_repeated(tmp_path) -> None:
+    seen = []
+
+    def before(values):
+        seen.append(values["threadcount"])
+        if len(seen) == 2:
+            raise ValueError("no such version")
+
+    arguments = {"vary": {"threads": [1, 2]}, "repeat": 2, "out": tmp_path, "before": before, **SMALL}
+    first = sweep("workloadc", **arguments)
+    assert seen == ["1", "2", "1", "2"]
+    assert str(first).startswith("✗ threadcount=2: Failed: before raised ValueError: no such version")
+    assert (first.exit_code, first.table()[2][-1]) == (1, "1 failed")
+    second = sweep("workloadc", **arguments)
+    assert (seen[4:], second.exit_code, len(second.points)) == (["2"], 0, 4)
+    with pytest.raises(UsageError, match="other settings"):
+        sweep("workloada", **arguments)
+    with locked(tmp_path), pytest.raises(UsageError, match="another sweep"):
+        sweep("workloadc", **arguments)
+
+
+def test_values_stay_text(tmp_path, monkeypatch) -> None:
+    monkeypatch.chdir(tmp_path)
+    values = ["=1+1", "$(touch made) ../<img src=x>", "8.10"]
+    sweep("workloadc", vary={"env.v": values}, before='printf "%s\\n" "$SWEEP_V" >> seen', out="out", **SMALL)
+    assert (tmp_path / "seen").read_text().splitlines() == values
+    assert {file.name for file in tmp_path.iterdir()} == {"seen", "out"}
+    rows = csv.DictReader((tmp_path / "out/sweep.csv").read_text("utf-8-sig").splitlines())
+    assert [row["env.v"] for row in rows] == ["'=1+1", values[1], "'8.10"]
+    assert "<img" not in (tmp_path / "out/sweep.html").read_text()
+
+
+def test_a_command_that_hangs_fails_its_run() -> None:
+    result = sweep("workloadc", vary={"threadcount": 1}, before="tail -f /dev/null", before_timeout=0.1, **SMALL)
+    assert "--before did not end" in result.problems[0].text
+
+
+@pytest.mark.parametrize(
+    ("arguments", "reason"),
+    [
+        ({"vary": {"threadcount": [1, "many"]}}, "threadcount"),
+        ({"vary": {"thredcount": [1]}}, "did you mean"),
+        ({"vary": {"threadcount": [1, 1]}}, "the same settings"),
+        ({"vary": {"threadcount": "1,,2"}}, "write NAME=VALUE"),
+        ({"vary": {"workload": ["a", "nowhere"]}}, "no such file"),
+        ({"vary": {"env.version": [1]}}, "--before"),
+        ({"vary": {"seed": range(2000)}}, "at most 1,000"),
+        ({"suite": True, "files": "workloada"}, "would override"),
+        ({"suite": True, "slo": "READ.p99<1s"}, "workload=e: READ.p99"),
+        ({"suite": True, "capacity": True}, "needs a limit"),
+        ({}, "needs --vary"),
+    ],
+)
+def test_invalid_variants_are_refused_before_the_first_run(tmp_path, arguments, reason) -> None:
+    with pytest.raises(UsageError, match=re.escape(reason)):
+        sweep(out=tmp_path, **arguments, **SMALL)
+    assert not list(tmp_path.iterdir())
+
+
+def test_the_plan_has_the_duration() -> None:
+    arguments = ["--suite", "--vary", "threads=8,32", "--duration", "1m", "--repeat", "3", "--dry-run"]
+    assert "36 runs to do: about 36 min" in CliRunner().invoke(command, arguments).output

@@ -1,0 +1,136 @@
+"""The command ``ycsbpy sweep``."""
+
+from __future__ import annotations
+
+from contextlib import nullcontext, suppress
+from dataclasses import replace
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+import click
+import uvloop
+
+from ycsbpy.cli.options import FILE, bench_options, pre_split_option, without_options
+from ycsbpy.cli.signals import end_at_once
+from ycsbpy.cli.time_flags import TimeRange
+from ycsbpy.cli.variables import SharedOption
+from ycsbpy.commands.event_loop import run_and_close, stopped_by_signals
+from ycsbpy.experiment.folder import Folder
+from ycsbpy.experiment.plan import RELOADS, Options, Plan, parse_vary
+from ycsbpy.experiment.sweeping import perform_sweep
+from ycsbpy.measure.progress import Silent
+from ycsbpy.report.live import live_line
+from ycsbpy.report.sweep_state import CSV_FILE, PAGE_FILE
+from ycsbpy.runner.stop import StopSignal
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from ycsbpy.cli.options import BenchArguments
+    from ycsbpy.config import Config
+    from ycsbpy.measure.problems import Problem
+    from ycsbpy.measure.progress import Progress
+    from ycsbpy.measure.summary import Interval
+
+__all__ = ["sweep"]
+
+
+class _Printer(Silent):
+    """Shows the progress on standard error."""
+
+    def __init__(self) -> None:
+        self.line = live_line()
+
+    def say(self, text: str) -> None:
+        with suppress(OSError):  # a closed terminal must not cost the results
+            if self.line is None:
+                click.echo(text, err=True)
+            else:
+                self.line.print(text)
+
+    def progress(self, progress: Progress) -> None:
+        if self.line is not None:
+            self.line.progress(progress)
+
+    def interval(self, interval: Interval) -> None:
+        if self.line is None:
+            self.say(interval.glance().line(interval.end_ns / 1e9))
+
+    def problem(self, problem: Problem) -> None:
+        self.say(f"  warning: {problem}")
+
+
+@click.command()
+@click.option(
+    "--vary",
+    multiple=True,
+    metavar="NAME=A,B,…",
+    help="Values of a property, of workload (files or scripts), file, pd or env.NAME. Can be repeated.",
+)
+@click.option("--suite", is_flag=True, help="Vary the workload over YCSB's A to F.")
+@click.option("--repeat", type=click.IntRange(1), default=1, metavar="N", help="Runs of each variant. [default: 1]")
+@click.option("--out", metavar="FOLDER", type=FILE, help="Folder for the results. [default: sweep-CHECKSUM]")
+@click.option("--dry-run", is_flag=True, help="Only check the variants and show the plan.")
+@click.option("--before", metavar="COMMAND", help="Shell command before each run; gets the values as $SWEEP_NAME.")
+@click.option(
+    "--before-timeout",
+    type=TimeRange(0.1, 86_400),
+    default=600,
+    metavar="TIME",
+    help="Time limit for that command. [default: 10m]",
+)
+@click.option(
+    "--reload",
+    type=click.Choice(RELOADS),
+    default=RELOADS[0],
+    metavar="WHEN",
+    help="Load a new table after inserts or deletes (changed), always, or never. [default: changed]",
+)
+@click.option("--capacity", is_flag=True, help="Search the highest rate that meets --slo, instead of each run.")
+@click.option(
+    "--minutes",
+    type=TimeRange(0.5, 600, unit=60),
+    default=3.0,
+    metavar="N",
+    help="How long each search may take. [default: 3]",
+)
+@click.option("--max-rate", type=float, metavar="OPS", help="Searches try no higher rate. [default: no limit]")
+@click.option(
+    "--workers",
+    cls=SharedOption,
+    metavar="ADDRESS|N",
+    help="Use all workers of a Dask scheduler, or N local processes.",
+)
+@bench_options
+@pre_split_option
+def sweep(
+    arguments: BenchArguments, vary: tuple[str, ...], suite: bool, out: str | None, dry_run: bool, **options: Any
+) -> None:
+    """Run each combination of some values, and compare the results.
+
+    Tables are loaded when needed. The folder gets a report for each run, a CSV file and a page. After an interruption,
+    the same command continues.
+
+    \b
+    ycsbpy sweep -P workloada --vary threadcount=8,32,128,512 --duration 1m --repeat 3 --out results/
+    ycsbpy sweep --suite --threads 32 --duration 30s
+    """
+
+    def configure(files: Sequence[str], flags: Mapping[str, str]) -> Config:
+        return replace(arguments, property_files=tuple(files), flags={**arguments.flags, **flags}).config()
+
+    shared = Options(arguments.database, **options)
+    plan = Plan.of(arguments.property_files, map(parse_vary, vary), configure, shared, suite=suite)
+    folder = Path(out or plan.folder_name)
+    if dry_run:
+        click.echo("\n".join(plan.lines(Folder(folder, plan).left)))
+        return
+    printer, stop, loop = _Printer(), StopSignal(last_resort=end_at_once), uvloop.new_event_loop()
+    with printer.line or nullcontext(), stopped_by_signals(loop, stop, printer.say):
+        result = run_and_close(loop, perform_sweep(plan, folder, stop=stop, say=printer.say, observer=printer))
+    click.echo(f"wrote {folder / PAGE_FILE} and {folder / CSV_FILE}\n", err=True)
+    click.echo(str(result))
+    raise click.exceptions.Exit(result.exit_code)
+
+
+without_options(sweep, "shard", "start_at", "json_file", "html_file", "verbose", "exporter", "hlog", "hgrm", "history")

@@ -1,0 +1,1 @@
+"""Whole experiments: ``ycsbpy sweep`` runs a job for each combination of some values."""

@@ -1,0 +1,84 @@
+"""The folder of a sweep. A run is done if its report is there, so the same command continues after any interruption."""
+
+from __future__ import annotations
+
+import fcntl
+import os
+import secrets
+from contextlib import contextmanager, suppress
+from typing import TYPE_CHECKING
+
+from ycsbpy.config.values import printable
+from ycsbpy.errors import UsageError
+from ycsbpy.experiment.plan import Run
+from ycsbpy.report.files import check_writable
+from ycsbpy.report.sweep_state import CSV_FILE, PAGE_FILE, STATE_FILE, PlannedVariant, SweepState
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from pathlib import Path
+
+    from ycsbpy.experiment.plan import Plan
+
+__all__ = ["Folder", "locked"]
+
+
+class Folder:
+    """The state of a sweep, and the runs that are ``left``. Nothing is written before ``save``."""
+
+    def __init__(self, path: Path, plan: Plan) -> None:
+        """Raises ``UsageError`` if the folder has results of other settings."""
+        self.path = path
+        with _usable(path):
+            files = {file.name for file in path.iterdir()} if path.exists() else set()
+        self.state = state = SweepState.read(path) if STATE_FILE in files else SweepState(secrets.randbits(32))
+        of_case = {case: plan.checksum(case) for case in plan.cases}
+        checksums = {run.file: of_case[run.case] for run in plan.runs}
+        foreign = [file for file, own in checksums.items() if state.checksums.get(file) != own]
+        if STATE_FILE not in files:
+            foreign += [CSV_FILE, PAGE_FILE]
+        elif list(state.variants[0].values) != list(plan.cases[0].shown):
+            foreign += state.checksums
+        if found := sorted(files.intersection(foreign)):
+            raise UsageError(f"{printable(str(path / found[0]))}: is a result of other settings; write another --out")
+        numbers = range(1, plan.options.repeat + 1)
+        state.variants = tuple(
+            PlannedVariant(case.shown, tuple(Run(case, n).file for n in numbers)) for case in plan.cases
+        )
+        state.checksums |= checksums
+        state.failures = {}
+        self.left = [run for run in plan.runs if run.file not in files]
+
+    def save(self) -> None:
+        """Write the state. Raises ``RunError``."""
+        self.state.write(self.path)
+
+
+@contextmanager
+def locked(path: Path) -> Iterator[None]:
+    """Make the folder, and keep other sweeps out of it. Raises ``UsageError``."""
+    with _usable(path):
+        is_new = not path.exists()
+        path.mkdir(parents=True, exist_ok=True)
+        check_writable(str(path / STATE_FILE))
+        descriptor = os.open(path, os.O_RDONLY)
+    try:
+        with suppress(OSError):  # not every network file system has locks
+            try:
+                fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            except BlockingIOError:
+                raise UsageError(f"{printable(str(path))}: another sweep is using this folder") from None
+        yield
+    finally:
+        os.close(descriptor)
+        if is_new:
+            with suppress(OSError):  # it is empty only if the sweep was refused
+                path.rmdir()
+
+
+@contextmanager
+def _usable(path: Path) -> Iterator[None]:
+    try:
+        yield
+    except OSError as error:
+        raise UsageError(f"{printable(str(path))}: cannot be the folder of a sweep: {error.strerror}") from error

@@ -1,0 +1,87 @@
+"""The function ``ycsbpy.sweep``."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Iterable
+from contextlib import nullcontext
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import TYPE_CHECKING, Any
+
+from ycsbpy.commands.event_loop import run_blocking
+from ycsbpy.config import Placed
+from ycsbpy.drivers.registry import DATABASE_TIKV, driver_properties
+from ycsbpy.experiment.plan import Options, Plan, parse_vary
+from ycsbpy.experiment.sweeping import perform_sweep
+from ycsbpy.runner.stop import StopSignal
+from ycsbpy.scenario.config import configured
+from ycsbpy.scenario.definition import Scenario
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from ycsbpy.config import Config
+    from ycsbpy.experiment.plan import Before
+    from ycsbpy.report.sweep_result import SweepResult
+
+__all__ = ["sweep"]
+
+
+def sweep(
+    files: str | Path | Scenario | Sequence[str | Path | Scenario] = (),
+    *,
+    vary: Mapping[str, Iterable[object]] | None = None,
+    suite: bool = False,
+    repeat: int = 1,
+    duration: str | float | None = None,
+    out: str | Path | None = None,
+    capacity: bool = False,
+    minutes: float = 3.0,
+    max_rate: float | None = None,
+    before: Before | None = None,
+    before_timeout: float = 600.0,
+    reload: str = "changed",
+    workers: str | int | None = None,
+    database: str = DATABASE_TIKV,
+    properties: Mapping[str, object] | None = None,
+    quiet: bool = False,
+    **more: Any,
+) -> SweepResult:
+    """Run each combination of some values, such as ``vary={"threadcount": [8, 32]}``, and compare the results.
+
+    The arguments are those of ``run`` and the flags of ``ycsbpy sweep``. ``before`` can also be a function, which gets
+    the varied values as texts. Reports are kept only with ``out``; then the same call continues after an interruption.
+    Progress goes to standard error, unless ``quiet`` is set. Ctrl-C returns the results until then. Raises
+    ``UsageError`` or ``ClusterError`` if the sweep cannot begin; failed runs are in the result's ``problems``.
+    """
+    values = {**(properties or {}), **more}
+    time = {} if duration is None else {"maxexecutiontime": Placed(str(duration), "duration")}
+
+    def configure(names: Sequence[Any], flags: Mapping[str, str]) -> Config:
+        extra = driver_properties(database, str({**values, **flags}.get("tikv.driver")))
+        return configured(names, flags={**time, **flags}, arguments=values, extra=extra)
+
+    def say(line: str) -> None:
+        if not quiet:
+            sys.stderr.write(f"{line}\n")
+
+    given = [files] if isinstance(files, str | Path | Scenario) else files
+    fleet = None if workers is None else str(workers)
+    plan = Plan.of(
+        [file if isinstance(file, Scenario) else str(file) for file in given],
+        [(name, _listed(name, each)) for name, each in (vary or {}).items()],
+        configure,
+        Options(database, repeat, capacity, minutes, max_rate, before, before_timeout, reload, fleet),
+        suite=suite,
+    )
+    stop = StopSignal()
+    with TemporaryDirectory(prefix="ycsbpy-sweep-") if out is None else nullcontext(out) as folder:
+        work = perform_sweep(plan, Path(folder).expanduser(), stop=stop, say=say, is_temporary=out is None)
+        return run_blocking(work, stop.request)
+
+
+def _listed(name: str, values: object) -> Sequence[object]:
+    if isinstance(values, str):
+        return parse_vary(f"{name}={values}")[1]
+    return list(values) if isinstance(values, Iterable) else [values]

@@ -1,0 +1,256 @@
+"""What a sweep has to do: all combinations of the varied values, each checked as far as possible without a cluster."""
+
+from __future__ import annotations
+
+import csv
+import hashlib
+import math
+import os
+import re
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass
+from itertools import product
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from ycsbpy.commands.connection import driver_of
+from ycsbpy.commands.find_capacity import capacity_search, search_job
+from ycsbpy.commands.job import Job
+from ycsbpy.commands.plans import phase_plans
+from ycsbpy.config import Config, Placed
+from ycsbpy.config.masking import MASK, masked, remember
+from ycsbpy.config.shipped_workloads import shipped_workload
+from ycsbpy.config.values import printable
+from ycsbpy.errors import UsageError
+from ycsbpy.report.variants import WORKLOAD, name_of
+from ycsbpy.scenario.definition import Scenario
+from ycsbpy.wording import counted, seconds
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator
+
+__all__ = ["RELOADS", "Before", "Case", "Options", "Plan", "Run", "checksum", "parse_vary"]
+
+Before = str | Callable[[dict[str, str]], object]
+Configure = Callable[[Sequence[Any], Mapping[str, str]], Config]
+"""Makes a configuration of these files, with values that override all others."""
+
+RELOADS = ("changed", "always", "never")
+_SUITE = ("a", "b", "c", "f", "d", "e")
+"""The workloads that insert come last, so that the others share a table."""
+_FILE, _ENV = "file", "env."
+_ALIASES = {"threads": "threadcount", "pd": "tikv.pd", "cluster": "tikv.pd", "duration": "maxexecutiontime"}
+_MOST_VARIANTS, _MOST_RUNS = 1000, 10_000
+
+
+@dataclass(frozen=True, slots=True)
+class Options:
+    """The arguments of ``ycsbpy.sweep`` that all variants share."""
+
+    database: str
+    repeat: int = 1
+    capacity: bool = False
+    minutes: float = 3.0
+    max_rate: float | None = None
+    before: Before | None = None
+    before_timeout: float = 600.0
+    reload: str = "changed"
+    workers: str | None = None
+
+    def __post_init__(self) -> None:
+        if not isinstance(self.repeat, int) or self.repeat < 1:
+            raise UsageError(f"repeat: {self.repeat!r} is not a whole number from 1")
+        if self.reload not in RELOADS:
+            raise UsageError(f"reload: {self.reload!r} is not one of {', '.join(RELOADS)}")
+        if self.max_rate is not None and not self.capacity:
+            raise UsageError("--max-rate needs --capacity; --target limits the rate of a run")
+        capacity_search(self.minutes, max_rate=self.max_rate)  # checks the rate
+
+    def job(self, config: Config) -> Job:
+        """The job of one run. Raises ``UsageError``."""
+        return (
+            search_job(self.database, config, self.minutes) if self.capacity else Job.of("run", self.database, config)
+        )
+
+
+@dataclass(frozen=True, eq=False)
+class Case:
+    """One variant. ``shown`` has its ``values`` without secrets. ``job`` does not know its table yet."""
+
+    values: dict[str, str]
+    shown: dict[str, str]
+    config: Config
+    job: Job
+
+    @property
+    def name(self) -> str:
+        return name_of(self.shown)
+
+    @property
+    def seconds(self) -> float | None:
+        """How long a run takes; ``None`` if that depends on the cluster."""
+        plan = phase_plans(self.job, load_first=False)[-1]
+        times = [plan.seconds, plan.count / plan.target if plan.count and plan.target else None]
+        return min(filter(None, times)) + self.job.settings.warmup_seconds if any(times) else None
+
+
+class Run(NamedTuple):
+    """One repetition of a variant, counted from 1."""
+
+    case: Case
+    repetition: int
+
+    @property
+    def file(self) -> str:
+        """The name of its report. Values that do not suit a file name are told apart by a checksum."""
+        name = ",".join(f"{name}={value}" for name, value in self.case.shown.items()) or "run"
+        safe = re.sub(r"[^a-z0-9=,._-]+", "_", name.lower())[:120]
+        return f"{safe}{f'-{checksum(name)}' * (safe != name)}.{self.repetition}.json"
+
+
+@dataclass(frozen=True, slots=True)
+class Plan:
+    """The variants of a sweep."""
+
+    cases: tuple[Case, ...]
+    options: Options
+
+    @classmethod
+    def of(
+        cls,
+        files: Sequence[Any],
+        vary: Iterable[tuple[str, Sequence[Any]]],
+        configure: Configure,
+        options: Options,
+        *,
+        suite: bool = False,
+    ) -> Plan:
+        """Raises ``UsageError`` for the first invalid variant."""
+        variables = _variables([*[(WORKLOAD, _SUITE)] * suite, *vary], options)
+        if WORKLOAD in variables and (own := [file for file in files if shipped_workload(str(file))]):
+            raise UsageError(f"-P {own[0]} would override each of the varied workloads; leave it out")
+        cases: dict[str, Case] = {}
+        for values in product(*variables.values()):
+            case = _case(dict(zip(variables, values, strict=True)), files, configure, options)
+            others = {name: value for name, value in case.shown.items() if name.startswith(_ENV)}
+            if (same := cases.setdefault(checksum(case.config.everything(), others), case)) is not case:
+                raise UsageError(f"{same.name} and {case.name} would have the same settings in their reports")
+        return cls(tuple(cases.values()), options)
+
+    @property
+    def runs(self) -> list[Run]:
+        """The variants take turns, so that a drift of the cluster hits all of them."""
+        return [Run(case, number) for number in range(1, self.options.repeat + 1) for case in self.cases]
+
+    @property
+    def folder_name(self) -> str:
+        """A name that is the same for the same command."""
+        return f"sweep-{checksum(*map(self.checksum, self.cases))}"
+
+    def checksum(self, case: Case) -> str:
+        """Changes with the settings of a variant."""
+        search = (float(self.options.minutes), float(self.options.max_rate or 0)) if self.options.capacity else ()
+        return checksum(case.config.non_default(), case.config.everything().get("scenario.checksum"), case.shown,
+                        self.options.database, search)  # fmt: skip
+
+    def lines(self, left: Sequence[Run]) -> Iterator[str]:
+        """The plan for people, if these runs are not done yet."""
+        total, kind = len(self.runs), " of capacity" * self.options.capacity
+        yield f"{counted(len(self.cases), 'variant')}, {counted(self.options.repeat, 'run')}{kind} for each, in turns"
+        for name in self.cases[0].shown:
+            yield f"  {name}: {', '.join(dict.fromkeys(case.shown[name] for case in self.cases))}"
+        if len(left) < total:
+            yield f"{total - len(left)} of {counted(total, 'run')} are in the folder already"
+        times = [run.case.seconds for run in left]
+        if None in times:
+            yield f"{counted(len(left), 'run')} to do, which end after their operations (--duration 1m sets a time)"
+        elif left:
+            yield f"{counted(len(left), 'run')} to do: about {seconds(sum(filter(None, times)))}, without loads"
+
+
+def parse_vary(text: str) -> tuple[str, list[str]]:
+    """Parse ``NAME=A,B``. A value with commas stands in double quotes. Raises ``UsageError``."""
+    name, equals, values = text.partition("=")
+    remember(name, values)
+    try:
+        items = [value.strip() for value in next(csv.reader([values], skipinitialspace=True, strict=True))]
+    except csv.Error:
+        items = []
+    if not name.strip() or not equals or not items or not all(items):
+        raise UsageError(f'--vary "{printable(name, 40)}": write NAME=VALUE,VALUE, such as threadcount=8,32')
+    return name.strip(), items
+
+
+def checksum(*parts: object) -> str:
+    """A short text that changes with the parts."""
+    return hashlib.sha256(ascii(parts).encode()).hexdigest()[:8]
+
+
+def _variables(vary: Iterable[tuple[str, Sequence[Any]]], options: Options) -> dict[str, Sequence[Any]]:
+    variables: dict[str, Sequence[Any]] = {}
+    for written, values in vary:
+        name = WORKLOAD if written == "script" else _ALIASES.get(written.lower(), written.lower())
+        if name in variables or not values:
+            raise UsageError(f"--vary {printable(name)}: {'is varied twice' if values else 'has no values'}")
+        if name.startswith(_ENV) and not options.before:
+            raise UsageError(f"--vary {printable(name)}: only the command of --before gets this value; name one")
+        variables[name] = values
+    count = math.prod(map(len, variables.values()))
+    if not variables and options.repeat == 1:
+        raise UsageError("a sweep needs --vary NAME=VALUE,VALUE, --suite or --repeat N")
+    if count > _MOST_VARIANTS or count * options.repeat > _MOST_RUNS:
+        limits = f"{_MOST_VARIANTS:,} variants and {_MOST_RUNS:,} runs"
+        raise UsageError(f"a sweep has at most {limits}, not {count:,} and {count * options.repeat:,}")
+    return variables
+
+
+def _case(values: Mapping[str, Any], files: Sequence[Any], configure: Configure, options: Options) -> Case:
+    texts = {name: _text(value) for name, value in values.items()}
+    flags = {
+        name: Placed(text, "--vary") for name, text in texts.items() if name != _FILE and not name.startswith(_ENV)
+    }
+    if WORKLOAD in values and (file := _workload_file(values[WORKLOAD])) is not None:
+        files = [file, *files]
+        del flags[WORKLOAD]
+    config = configure([*files, Placed(texts[_FILE], "--vary file")] if _FILE in texts else files, flags)
+    secret = config.secret_names()
+    shown = {name: MASK if name in secret else printable(masked(name, text)) for name, text in texts.items()}
+    try:
+        return Case(texts, shown, config, _checked(config, options))
+    except UsageError as error:
+        raise UsageError(f"{name_of(shown)}: {error}") from error
+
+
+def _checked(config: Config, options: Options) -> Job:
+    for name in ("shard", "startat", *(("target", "stages") if options.capacity else ())):
+        if not config.is_default(name):
+            raise config.error(name, f"cannot be set for a sweep{' with --capacity' * options.capacity}")
+    if not config.integer("recordcount"):  # the description of the table may have it
+        config = config.with_value("recordcount", "1000", "the sweep")
+    job = options.job(config)
+    driver_of(job)
+    plan = phase_plans(job, load_first=False)[-1]
+    if plan.count is None and not plan.seconds:
+        raise UsageError("this run would never end; write for example --duration 1m")
+    if options.workers is not None:
+        from ycsbpy.fleet.workers import check_for_workers
+
+        check_for_workers(job)
+    return job
+
+
+def _workload_file(value: object) -> Scenario | str | None:
+    """What ``-P`` would get for a varied workload; ``None`` if it is a value of the property."""
+    if isinstance(value, Scenario):
+        return value
+    text = str(value)
+    if not os.path.isfile(text):  # noqa: PTH113  it raises nothing
+        if text == "core" or ":" in text:
+            return None
+        text = f"workload{text.lower()}" if text.lower() in _SUITE else text
+    return Placed(text, "--vary workload")
+
+
+def _text(value: object) -> str:
+    if isinstance(value, list | tuple):
+        return ",".join(map(str, value))
+    return value.name if isinstance(value, Scenario) else str(value).lower() if isinstance(value, bool) else str(value)

@@ -1,0 +1,155 @@
+"""Performs the runs of a sweep one after the other. The command line and the library both come here."""
+
+from __future__ import annotations
+
+import time
+from contextlib import AsyncExitStack
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from ycsbpy.commands.bench import perform_async
+from ycsbpy.commands.connection import driver_of
+from ycsbpy.commands.find_capacity import capacity_search
+from ycsbpy.commands.make_page import write_result
+from ycsbpy.errors import ObjectiveMissed, RunError, UsageError, YcsbpyError
+from ycsbpy.experiment.before import run_before
+from ycsbpy.experiment.clusters import Clusters
+from ycsbpy.experiment.folder import Folder, locked
+from ycsbpy.experiment.tables import Tables
+from ycsbpy.measure.problems import Problem
+from ycsbpy.report.capacity_curve import answer
+from ycsbpy.report.document import write_document
+from ycsbpy.report.files import write_somewhere
+from ycsbpy.report.sweep_result import SweepResult
+from ycsbpy.report.sweep_state import CSV_FILE, PAGE_FILE
+from ycsbpy.runner.stop import StopSignal
+from ycsbpy.wording import seconds
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from ycsbpy.commands.job import Job, Perform, Say
+    from ycsbpy.experiment.plan import Case, Plan, Run
+    from ycsbpy.measure.progress import Observer
+    from ycsbpy.report.document import Document
+
+__all__ = ["perform_sweep"]
+
+
+async def perform_sweep(
+    plan: Plan, path: Path, *, stop: StopSignal, say: Say, observer: Observer | None = None, is_temporary: bool = False
+) -> SweepResult:
+    """Do the runs whose reports are not in the folder yet, and write the page and the CSV file. A stopped sweep keeps
+    its tables, unless its folder ``is_temporary``. Raises ``YcsbpyError`` if it cannot begin, or cannot save."""
+    with locked(path):
+        folder = Folder(path, plan)
+        for line in plan.lines(folder.left):
+            say(line)
+        for warning in dict.fromkeys(warning for run in folder.left for warning in run.case.job.warnings):
+            say(f"warning: {warning}")
+        if folder.left or folder.state.tables:
+            async with AsyncExitStack() as stack:
+                await _Sweep(plan, folder, stack, stop, say, observer).perform(is_temporary=is_temporary)
+        folder.save()
+        for table in map(folder.state.table_name, folder.state.tables.values()):
+            say(f"the table {table} stays for the rest of the sweep; to delete it: ycsbpy drop --table {table}")
+        result = SweepResult.read(path, folder.state)
+        write_result(result, str(path / PAGE_FILE), str(path / CSV_FILE))
+    return result
+
+
+class _Sweep:
+    def __init__(
+        self, plan: Plan, folder: Folder, stack: AsyncExitStack, stop: StopSignal, say: Say, observer: Observer | None
+    ) -> None:
+        self._plan, self._options, self._folder = plan, plan.options, folder
+        self._stop, self._say, self._observer = stop, say, observer
+        self._clusters = Clusters(stack, say)
+        self._tables = Tables(plan, folder, self._job, self._detail)
+        self._fleet = stack.push_async_exit(AsyncExitStack())
+        self._on_workers: Perform | None = None
+
+    async def perform(self, *, is_temporary: bool) -> None:
+        await self._stop.unless_requested(self._begin())
+        left, total, began = self._folder.left, len(self._plan.runs), time.monotonic()
+        last_use = {self._tables.key[run.case]: run for run in left}
+        for done, run in enumerate(left):
+            if self._stop.reason:
+                break
+            rest = f" (about {seconds((time.monotonic() - began) / done * (len(left) - done))} left)" if done else ""
+            self._say(f"[{total - len(left) + done + 1}/{total}] {run.case.name}{rest}")
+            await self._run(run)
+            if last_use[self._tables.key[run.case]] is run and not self._stop.reason:
+                await self._drop(run.case)
+        for case in {key: case for case, key in self._tables.key.items()}.values():
+            if is_temporary or not self._stop.reason or self._clusters.ends_with_sweep(case):
+                await self._drop(case)
+
+    async def _begin(self) -> None:
+        await self._how()
+        await self._clusters.check(self._plan.cases, may_be_down=bool(self._options.before))
+        self._folder.save()
+
+    async def _run(self, run: Run) -> None:
+        """Leave a report, or note why there is none. An interrupted run leaves nothing, so it is repeated."""
+        try:
+            document = await self._measured(run)
+        except YcsbpyError as error:
+            if not self._stop.reason:
+                exit_code = RunError.exit_code if isinstance(error, UsageError) else error.exit_code
+                self._folder.state.failures[run.file] = failure = Problem("Failed", str(error), exit_code)
+                self._folder.save()
+                self._detail(f"✗ {failure}")
+            document = None
+        if document is not None and not self._stop.reason:
+            document = replace(document, environment={**document.environment, "arguments": []})  # --before has any text
+            write_somewhere(str(self._folder.path / run.file), lambda path: write_document(document, path))
+            self._detail(_outcome(document))
+        if document is None or document.exit_code not in (0, ObjectiveMissed.exit_code):
+            self._on_workers = None  # one of them may be lost
+            await self._fleet.aclose()
+
+    async def _measured(self, run: Run) -> Document | None:
+        options, case, config = self._options, run.case, self._clusters.config(run.case)
+        if options.before:
+            pd = ",".join(config.items("tikv.pd"))
+            await self._stop.unless_requested(run_before(options.before, run, pd, options.before_timeout))
+        if not self._stop.reason and driver_of(case.job)[1] is not None:
+            config = await self._tables.prepared(case, config)
+        if self._stop.reason:
+            return None
+        if case.shown and not config.was_set("label"):
+            config = config.with_value("label", case.name, "the sweep")
+        how = await self._how()
+        how = capacity_search(options.minutes, how, options.max_rate) if options.capacity else how
+        return await self._job(options.job(config), how)
+
+    async def _job(self, job: Job, how: Perform = perform_async) -> Document:
+        stop = StopSignal()  # a job also stops itself, which must not end the sweep
+        with self._stop.listening(stop.request):
+            return await how(job, observer=self._observer, say=self._detail, stop=stop)
+
+    async def _how(self) -> Perform:
+        """Workers take seconds to start, so they stay."""
+        if self._options.workers is not None and self._on_workers is None:
+            from ycsbpy.fleet.workers import open_fleet
+
+            self._on_workers = (await self._fleet.enter_async_context(open_fleet(self._options.workers))).perform
+        return self._on_workers or perform_async
+
+    async def _drop(self, case: Case) -> None:
+        if self._clusters.ends_with_sweep(case):
+            self._tables.forget(case)
+        try:
+            await self._tables.drop(case, self._clusters.config(case))
+        except YcsbpyError as error:
+            self._say(f"warning: {error}")
+
+    def _detail(self, line: str) -> None:
+        self._say(f"  {line}")
+
+
+def _outcome(document: Document) -> str:
+    if document.exit_code:
+        return f"✗ {document.headlines[0]}"
+    return answer(document.capacity)[0] if document.capacity else document.phases[-1].glance().text()

@@ -1,0 +1,132 @@
+"""Gives each run of a sweep its table: the user's if that fits and keeps its size, and otherwise one that the sweep
+loads and later drops."""
+
+from __future__ import annotations
+
+import asyncio
+from typing import TYPE_CHECKING
+
+from ycsbpy.commands.bench import verdict
+from ycsbpy.commands.drop import drop
+from ycsbpy.commands.existing_table import is_empty, resumed_job, stored_description
+from ycsbpy.commands.job import Job
+from ycsbpy.commands.table_description import Description, is_explicit
+from ycsbpy.config.property_class import Section
+from ycsbpy.config.values import printable
+from ycsbpy.experiment.plan import checksum
+from ycsbpy.ops import Phase
+from ycsbpy.report.sweep_state import OwnTable
+
+if TYPE_CHECKING:
+    from collections.abc import Awaitable, Callable
+
+    from ycsbpy.commands.job import Say
+    from ycsbpy.config import Config
+    from ycsbpy.experiment.folder import Folder
+    from ycsbpy.experiment.plan import Case, Plan
+    from ycsbpy.report.document import Document
+
+__all__ = ["Tables"]
+
+_PLACE = ("tikv.pd", "tikv.type", "tikv.apiversion", "tikv.keyspace", "tikv.cf", "table")
+_KEEP_THE_SIZE = {"READ", "UPDATE", "SCAN", "READ_MODIFY_WRITE", "BATCH_READ", "BATCH_UPDATE"}
+_ALSO_FOR_LOADS = ("presplit", "giveupafter", "core_workload_insertion")
+_LOADERS = "64"
+_SWEEP = "the sweep"
+
+
+class Tables:
+    """The tables of a sweep. Variants with the same ``key`` share one."""
+
+    def __init__(self, plan: Plan, folder: Folder, perform: Callable[[Job], Awaitable[Document]], say: Say) -> None:
+        self._options = plan.options
+        self._folder, self._state = folder, folder.state
+        self._perform, self._say = perform, say
+        self.key = {case: checksum(_records(case.config), [*map(case.config.value, _PLACE)]) for case in plan.cases}
+        self._told: set[str] = set()
+        records = [_records(case.config) for case in plan.cases]
+        self._are_alike = all(each == records[0] for each in records)
+
+    async def prepared(self, case: Case, config: Config) -> Config:
+        """Return the configuration of a run with its table, which is loaded. Raises ``YcsbpyError``."""
+        database, key = self._options.database, self.key[case]
+        grows = not _KEEP_THE_SIZE.issuperset(case.job.workload.operation_names(Phase.RUN))
+        spoils = self._options.reload == "always" or (grows and self._options.reload == "changed")
+        config, fits = await asyncio.to_thread(self._like_users_table, config)
+        if fits and not spoils and not grows:
+            if key not in self._told:
+                self._told.add(key)
+                self._say(f"using your table {printable(config.text('table'))}")
+            return config
+        table = self._state.tables.get(key)
+        if table and (table.state == "changed" or await asyncio.to_thread(is_empty, database, self._at(config, table))):
+            await self.drop(case, config)
+        if key not in self._state.tables or self._state.tables[key].state == "loading":
+            await self._load(case, config)
+        return self._at(config, self._mark(key, "changed" if spoils else "ready"))
+
+    async def drop(self, case: Case, config: Config) -> None:
+        """Drop the table that the sweep made for a variant, if there is one. Raises ``YcsbpyError``."""
+        if (key := self.key[case]) in self._state.tables:
+            own = self._at(config, self._mark(key, "changed"))
+            self._say(f"dropping the table {own.text('table')}")
+            await asyncio.to_thread(drop, self._options.database, own, all_keys=True, say=self._say)
+            self.forget(case)
+
+    def forget(self, case: Case) -> None:
+        """The table of this variant is gone."""
+        if self._state.tables.pop(self.key[case], None):
+            self._folder.save()
+
+    def _like_users_table(self, config: Config) -> tuple[Config, bool]:
+        """Take what the user has not set from the table that ``run`` would use, and say whether that table fits. If
+        the records vary, no variant uses it: an old table would compete with new ones."""
+        database = self._options.database
+        stored = stored_description(database, config)
+        if stored is None or not stored.applies_to(config):
+            fits = stored is None and (config.was_set("table") or config.boolean("ignoremanifest"))
+        else:
+            values = {**stored.properties, **stored.of_load}
+            given = config.everything()
+            values |= {name: given[name] for name in given if is_explicit(config, name)}
+            config = stored.taken(config, values, "")
+            wanted = Description.of(config)
+            fits = wanted.properties == stored.properties and stored.of_load.items() <= wanted.of_load.items()
+            fits = fits and not config.was_set("presplit")
+        return config, fits and self._are_alike and not is_empty(database, config)
+
+    async def _load(self, case: Case, config: Config) -> None:
+        database, key = self._options.database, self.key[case]
+        can_resume = key in self._state.tables and case.job.follows_properties and not config.boolean("ignoremanifest")
+        if key not in self._state.tables:
+            self._state.loads += 1
+            self._state.tables[key] = OwnTable(self._state.loads, "loading")
+        config = _for_load(self._at(config, self._mark(key, "loading")))
+        if not case.job.workload.operation_names(Phase.LOAD):
+            return
+        job = await asyncio.to_thread(resumed_job, database, config) if can_resume else Job.of("load", database, config)
+        if job is not None:
+            self._say(f"loading {job.settings.operations or 0:,} records into the table {config.text('table')}")
+            if (error := verdict(await self._perform(job))) is not None:
+                raise type(error)(f"its table was not loaded: {error}")
+
+    def _mark(self, key: str, state: str) -> OwnTable:
+        """Note what will happen to a table before it does, in case the sweep is killed."""
+        table = self._state.tables[key] = OwnTable(self._state.tables[key].number, state)
+        self._folder.save()
+        return table
+
+    def _at(self, config: Config, table: OwnTable) -> Config:
+        return config.with_value("table", self._state.table_name(table), _SWEEP)
+
+
+def _records(config: Config) -> tuple[object, ...]:
+    """All that decides what a load writes."""
+    return Description.of(config), config.value("presplit"), config.everything().get("scenario.checksum")
+
+
+def _for_load(config: Config) -> Config:
+    """A load is not measured, and has none of the run's limits."""
+    of_runs = (name for name, entry in config.properties.items() if entry.section in (Section.RUN, Section.MEASUREMENT))
+    config = config.without(*(name for name in of_runs if not name.startswith(_ALSO_FOR_LOADS)))
+    return config.with_value("threadcount", _LOADERS, _SWEEP).with_value("diagnosis", "false", _SWEEP)
