@@ -42,8 +42,8 @@ def main() -> int:
     counts = [str(count + 1) for count in range(options.runs)]
     print(*machine(), "", sep="\n")
     with MiniCluster() as cluster, tempfile.TemporaryDirectory() as folder:
-        load("workloada", properties={"tikv.pd": cluster.endpoint}, threadcount=32)
-        run = ["-P", "workloada", "--pd", cluster.endpoint, "--duration", options.duration, "--target", "50"]
+        load("workloada", properties={"tikv.pd": cluster.endpoints[0]}, threadcount=32)
+        run = ["-P", "workloada", "--pd", cluster.endpoints[0], "--duration", options.duration, "--target", "50"]
         sweep = ["sweep", *run, "--vary", f"threadcount={','.join(counts)}", "--out", "."]
         singles = [["run", *run, "--threads", count, "--json", f"{count}.1.json"] for count in counts]
         swept, single = added_seconds([sweep], Path(folder, "sweep")), added_seconds(singles, Path(folder, "single"))

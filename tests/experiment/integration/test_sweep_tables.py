@@ -20,11 +20,11 @@ def tables_of(result):
 
 
 def exists(cluster, table):
-    return not is_empty("tikv", ycsbpy.make_config({"tikv.pd": cluster.endpoint, "table": table}))
+    return not is_empty("tikv", ycsbpy.make_config({"tikv.pd": cluster.endpoints[0], "table": table}))
 
 
 def test_only_own_tables_grow_and_are_dropped(cluster, tmp_path) -> None:
-    given = {"properties": {"tikv.pd": cluster.endpoint}, "table": "swept", "operationcount": 40}
+    given = {"properties": {"tikv.pd": cluster.endpoints[0]}, "table": "swept", "operationcount": 40}
     ycsbpy.load("workloada", recordcount=30, **given)
     result = sweep(vary={"workload": "a,d,e"}, out=tmp_path / "grow", **given)
     (a, d, e), records = tables_of(result)
@@ -47,7 +47,7 @@ def test_the_same_command_continues(cluster, tmp_path, name, code) -> None:
         "-P",
         "workloadc",
         "--pd",
-        cluster.endpoint,
+        cluster.endpoints[0],
         "--table",
         "absent",
     ]
