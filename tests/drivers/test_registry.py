@@ -81,7 +81,8 @@ def test_built_in_drivers_are_those_of_the_metadata() -> None:
     from pathlib import Path
 
     project = tomllib.loads((Path(__file__).parents[2] / "pyproject.toml").read_text())
-    assert dict(registry._BUILT_IN) == project["project"]["entry-points"]["ycsbpy.drivers"]
+    old = {"tikv-python": registry._BUILT_IN["python"]}
+    assert {**registry._BUILT_IN, **old} == project["project"]["entry-points"]["ycsbpy.drivers"]
 
 
 def test_a_third_party_is_found_by_its_entry_point(declared: dict[str, Any]) -> None:
