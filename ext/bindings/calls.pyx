@@ -83,7 +83,6 @@ cdef class _Pending:
     cdef object error
     cdef object callback
     cdef object context
-    cdef int64_t ended_ns
 
     def __await__(self):
         if not self.is_done:
@@ -174,8 +173,6 @@ cdef class Caller:
     cdef bint will_flush
     cdef int64_t timeout_ns
     cdef readonly size_t in_flight
-    cdef readonly uint64_t answers
-    cdef readonly int64_t waited_ns
 
     def __cinit__(self, loop, contract, int64_t timeout_ns):
         self.queue = make_shared[CallQueue]()
@@ -222,8 +219,6 @@ cdef class Caller:
                 if now - flushed > HOLD_NS:
                     self.queue.get().sent.put(self.unsent)
                     flushed = now
-                self.answers += 1
-                self.waited_ns += now - pending.ended_ns
                 pending.context.run(callback, pending)
         except BaseException:  # tasks pass on SystemExit and KeyboardInterrupt
             for pending in answered:
@@ -245,7 +240,6 @@ cdef class Caller:
             error = self.contract.AccessError(call.outcome, call.error.decode(), call.detail.decode("utf-8", "replace"))
         if not pending.is_done:
             pending.is_done = True
-            pending.ended_ns = call.ended_ns
             pending.error = error
             pending.value = pending.answer(self.contract) if error is None else None
         if pending.transaction is not None:
@@ -362,7 +356,7 @@ cdef class Access:
             return pending
         if self.is_txn:
             alone.is_alone = True
-            alone.start_ts = 0 if pending.shape == NOTHING else self.read_ts
+            alone.start_ts = self.read_ts if pending.shape == VALUE else 0
             pending.call.transaction = alone
         return self.caller.send(pending)
 

@@ -36,6 +36,9 @@ struct CallRow {
     bool is_locked = false;  ///< by an earlier call of the transaction
 };
 
+/// A read at this timestamp takes the newest value.
+inline constexpr std::uint64_t kLatest = ~std::uint64_t{0};
+
 /// The engine forgets a transaction between its calls. Each call brings this, and takes it back.
 struct CallTransaction {
     std::uint64_t start_ts = 0;       ///< 0: ask PD
@@ -75,7 +78,6 @@ struct Call : CallOptions {
     int outcome = 0;
     std::string error;
     std::string detail;
-    std::int64_t ended_ns = 0;
 
     [[nodiscard]] std::span<CallRow> rows() noexcept { return std::span(room).first(count); }
 

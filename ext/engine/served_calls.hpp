@@ -97,7 +97,7 @@ class ServedCalls {
     }
 
     void call_ended(Client& client, std::uint32_t index, Outcome outcome, std::string_view error,
-                    std::string_view detail, std::int64_t now) {
+                    std::string_view detail) {
         Call& call = *std::exchange(client.call, nullptr);
         if (outcome != Outcome::ok) {
             call.error = error;
@@ -112,7 +112,7 @@ class ServedCalls {
         client.wait = Wait::nothing;
         ++client.turn;
         _free[client.batch != nullptr].push_back(index);
-        give_back(call, outcome, now);
+        give_back(call, outcome);
     }
 
   private:
@@ -122,7 +122,7 @@ class ServedCalls {
         std::ranges::sort(call.rows(), {}, &CallRow::key);
         if (call.kind == CallKind::roll_back) {
             self().unlock(call);
-            return give_back(call, Outcome::ok, now);
+            return give_back(call, Outcome::ok);
         }
         const bool is_transactional = self()._plan.transactions.are_on;
         const bool is_read = call.kind == CallKind::get || call.kind == CallKind::scan;
@@ -172,9 +172,8 @@ class ServedCalls {
         return index;
     }
 
-    void give_back(Call& call, Outcome outcome, std::int64_t now) {
+    void give_back(Call& call, Outcome outcome) {
         call.outcome = static_cast<int>(outcome);
-        call.ended_ns = now;
         _ended.push_back(&call);
     }
 

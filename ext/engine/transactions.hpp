@@ -467,6 +467,9 @@ class Transactions {
     /// Most locks exist only for a few milliseconds, so first try again a few times. Then ask the control plane.
     void met_lock(Client& client, std::uint32_t index, const kvproto::KeyError& error, std::int64_t now) {
         note_lock(client);
+        if (of(client).start_ts == kLatest) {  // with a timestamp, later locks cannot hold it up too
+            return begin_anew(client, index);
+        }
         if (client.attempts <= kShortPauses && client.stage != Stage::lock) {  // else the store has waited
             return pause(client, index, short_pause_ns(client), now);
         }

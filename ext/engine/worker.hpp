@@ -613,7 +613,7 @@ class Worker : private BatchParts<Worker>,
         }
         _times.end_delay(client.times, now);
         if (client.call != nullptr) {
-            return call_ended(client, index, outcome, error, detail, now);
+            return call_ended(client, index, outcome, error, detail);
         }
         const std::uint8_t kind = _plan.recorded_as[static_cast<std::size_t>(client.op.kind)];
         _recorder.record(kind, static_cast<std::size_t>(outcome), client.intended_ns, client.start_ns, now);

@@ -106,6 +106,12 @@ def _prewrite(cluster: ScriptedTransactions, request: Any, response: Any) -> Non
         response.min_commit_ts = request.min_commit_ts
 
 
+def _lock(_cluster, request, response):
+    if request.return_values:
+        response.values.extend([ROW] * len(request.mutations))
+        response.not_founds.extend([False] * len(request.mutations))
+
+
 def _nothing(_cluster: ScriptedTransactions, _request: Any, _response: Any) -> None:
     pass
 
@@ -115,6 +121,16 @@ _METHODS = {
     "Scan": (kvrpcpb.ScanRequest, kvrpcpb.ScanResponse, _prepared("Scan", _scan)),
     "BatchGet": (kvrpcpb.BatchGetRequest, kvrpcpb.BatchGetResponse, _prepared("BatchGet", _batch_get)),
     "Prewrite": (kvrpcpb.PrewriteRequest, kvrpcpb.PrewriteResponse, _prepared("Prewrite", _prewrite)),
+    "PessimisticLock": (
+        kvrpcpb.PessimisticLockRequest,
+        kvrpcpb.PessimisticLockResponse,
+        _prepared("PessimisticLock", _lock),
+    ),
+    "PessimisticRollback": (
+        kvrpcpb.PessimisticRollbackRequest,
+        kvrpcpb.PessimisticRollbackResponse,
+        _prepared("PessimisticRollback", _nothing),
+    ),
     "Commit": (kvrpcpb.CommitRequest, kvrpcpb.CommitResponse, _prepared("Commit", _nothing)),
     "BatchRollback": (
         kvrpcpb.BatchRollbackRequest,

@@ -25,14 +25,6 @@ class Caller:
     def in_flight(self) -> int:
         """The number of calls that have not ended, without rollbacks."""
 
-    @property
-    def answers(self) -> int:
-        """The number of answers that a task has waited for."""
-
-    @property
-    def waited_ns(self) -> int:
-        """How long these answers have waited for Python in all, after the engine had them."""
-
 @final
 class Access:
     """The table whose keys in requests begin with ``prefix`` and are below ``end``. ``ttl`` is the default of puts."""

@@ -141,6 +141,7 @@ class AutoCommit(Access):
         self._seconds = seconds
 
     def _reader(self) -> Transaction:
+        """The transaction for a ``get``."""
         return self.begin()
 
     async def _alone(self, begin: Callable[[], Transaction], call: Callable[[Calls], Awaitable[Answer]]) -> Answer:
@@ -163,13 +164,13 @@ class AutoCommit(Access):
 
     async def get_many(self, keys: Iterable[bytes], *, to_write: bool = False) -> dict[bytes, bytes]:
         listed = list(keys)
-        return await self._alone(self._reader, lambda calls: calls.get_many(listed))
+        return await self._alone(self.begin, lambda calls: calls.get_many(listed))
 
     async def scan(
         self, start: bytes, end: bytes, count: int, *, reverse: bool = False, keys_only: bool = False
     ) -> list[Pair]:
         return await self._alone(
-            self._reader, lambda calls: calls.scan(start, end, count, reverse=reverse, keys_only=keys_only)
+            self.begin, lambda calls: calls.scan(start, end, count, reverse=reverse, keys_only=keys_only)
         )
 
     async def put(self, key: bytes, value: bytes, *, ttl: int | None = None) -> None:

@@ -145,8 +145,7 @@ class Driver(DriverBase):
         """Calls on the keys and values of a table, while the driver is open. Scenarios need them.
 
         ``atomic`` is TiKV's atomic mode for raw writes, which compare-and-swap needs. Without ``read_timestamps``, a
-        read outside of a transaction may take the newest values without asking for a timestamp. A read of several keys
-        can then see a part of a transaction."""
+        ``get`` outside of a transaction may take the newest value without asking for a timestamp."""
         raise NotSupportedError(f"the driver {self.name} has no calls on keys and values, which scenarios need")
 
     async def change(

@@ -140,10 +140,14 @@ class RegionCalls:
         for task in (self._lookup, self._search):
             if task is not None:
                 task.cancel()
+        await self.disconnect()
+        self._directory.close()
+
+    async def disconnect(self) -> None:
+        """Close the connections to stores. A later call opens new ones."""
         channels, self._channels = self._channels, {}
         for channel in chain.from_iterable(channels.values()):
             await channel.close()
-        self._directory.close()
 
     # ---- attempts
 

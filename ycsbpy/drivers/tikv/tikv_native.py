@@ -140,6 +140,10 @@ class TikvNativeDriver(TikvPythonDriver):
             ttl=self.settings.ttl,
         )
 
+    async def _connect(self, key: bytes) -> None:
+        await super()._connect(key)
+        await (self.calls if self._transactions is None else self._transactions.regions).disconnect()
+
     async def _disconnect(self) -> None:
         if self._serving is not None:
             await self._serving.close(at_once=self.caller.in_flight != 0)

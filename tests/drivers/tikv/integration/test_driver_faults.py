@@ -1,7 +1,7 @@
-"""The TiKV drivers in Python against a cluster that fails on command: outcomes, rows on the wire, connections, opening.
+"""Calls of the TiKV drivers against a cluster that fails on command: outcomes, rows, connections, opening.
 
-``tikv-client`` repeats writes after a lost answer, ``python`` does not. For both, no write is reported as ``FAILED`` if
-it may have been applied.
+``tikv-client`` repeats writes after a lost answer, ``native`` and ``python`` do not. No write is reported as
+``FAILED`` if it may have been applied.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ ROW = {"field0": b"zero", "field1": b"one"}
 STORED = b"\x08\x00\x02\x08zero" + b"\x08\x02\x02\x06one"
 
 
-@pytest.fixture(params=["tikv-client", "python"])
+@pytest.fixture(params=["tikv-client", "python", "native"])
 def name(request: pytest.FixtureRequest) -> str:
     if request.param == "tikv-client":
         pytest.importorskip("tikv_client", reason="its wheels are for CPython 3.11")
@@ -107,7 +107,7 @@ NOT_REPEATED = {
     "lost, then too large": "connection_lost",
     "lost, then busy": "connection_lost",
 }
-"""Writes that ``python`` reports as unknown after the first attempt, and the name of their error."""
+"""Writes that ``native`` and ``python`` report as unknown after the first attempt, and the name of their error."""
 
 
 @pytest.mark.parametrize("case", WRITE_FAULTS)
@@ -123,9 +123,9 @@ def test_other_writes(name: str, kind: str, case: str) -> None:
 
 async def write_meets(name: str, kind: str, case: str) -> None:
     faults, outcome, error = WRITE_FAULTS[case]
-    if name == "python" and case in NOT_REPEATED:
+    if name != "tikv-client" and case in NOT_REPEATED:
         outcome, error = UNKNOWN, NOT_REPEATED[case]
-    is_repeated = name != "python" and any("times" in fault for fault in faults)
+    is_repeated = name == "tikv-client" and any("times" in fault for fault in faults)
     timeout = 3 if case == "no answer" else 1 if is_repeated else 20
     async with ScriptedCluster() as cluster, opened(name, cluster, tikv_timeout=timeout) as driver:
         cluster.data[b"usertable:user1"] = STORED
@@ -213,7 +213,7 @@ def test_a_store_that_is_gone(name: str) -> None:
                     assert write.error == "timeout"
                     if name == "tikv-client":
                         break
-            assert write.outcome is (FAILED if name == "python" else UNKNOWN)
+            assert write.outcome is (FAILED if name != "tikv-client" else UNKNOWN)
             assert cluster.count("RawPut") == 0
             await cluster.relays[1].start()
             async with asyncio.timeout(60):

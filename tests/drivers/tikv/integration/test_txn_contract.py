@@ -67,6 +67,10 @@ class TestPythonPessimistic(TxnContract):
     properties: ClassVar[Mapping[str, object]] = {"tikv_pessimistic": True, "txn_retries": 0}
 
 
+class TestNativePessimistic(TestPythonPessimistic):
+    tikv_driver = "native"
+
+
 @pytest.mark.long
 class TestTikvClientPessimistic(TxnContract):
     tikv_driver = "tikv-client"

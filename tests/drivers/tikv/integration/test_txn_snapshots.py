@@ -92,9 +92,10 @@ async def history_of(driver: Driver, table: str, unrest: Unrest) -> History:
     ("name", "kind", "changes"),
     [
         ("python", "split", 6),
+        ("native", "split", 6),
         *(
             pytest.param(name, kind, CHANGES, marks=pytest.mark.long)
-            for name in ("python", "tikv-client")
+            for name in ("native", "python", "tikv-client")
             for kind in ("split", "killed", "moved")
             if kind != "killed" or name != "tikv-client"  # it writes half a transaction if it cannot connect
         ),

@@ -1,0 +1,279 @@
+"""All drivers give the same answers to calls on keys and values, on tables in several Regions."""
+
+import asyncio
+import contextlib
+import random
+
+import pytest
+import tikv
+from driverkit import made
+from scripted_cluster import run
+
+import ycsbpy
+from ycsbpy.drivers.access import AccessError
+from ycsbpy.drivers.tikv.keyspace import memcomparable
+from ycsbpy.errors import NotSupportedError
+from ycsbpy.minicluster import MiniCluster
+from ycsbpy.ops import Operation, OpKind
+
+BOUNDS = [b"b", b"c" + b"\xff" * 12, b"d", b"d\0"]
+KEYS = [b"", b"\0", b"a", *BOUNDS, b"b\0", b"c", b"c" + b"\xff" * 13, b"e:", b"\xff" * 10]
+TWO_PHASES = {"tikv_one_pc": False, "tikv_async_commit": False}
+OURS = pytest.mark.parametrize("name", ["native", "python"])
+
+
+@pytest.fixture(scope="module")
+def clusters():
+    splits = [b"t:" + bound for bound in BOUNDS]
+    with (
+        MiniCluster(stores=1, split_keys=splits) as raw,
+        MiniCluster(stores=1, split_keys=[*map(memcomparable, splits)]) as txn,
+    ):
+        yield {"raw": raw, "txn": txn}
+
+
+@pytest.fixture
+def table(clusters, name):
+    """Opens an empty table between two others."""
+
+    @contextlib.asynccontextmanager
+    async def opened(kind, properties=(), **options):
+        properties = TWO_PHASES if name == "tikv-client" else dict(properties)
+        driver = made(name, clusters[kind].pd_address, 1, tikv_type=kind, **properties)
+        await driver.open()
+        try:
+            for other in ("t9", "t;"):
+                await driver.access(other).put(b"", b"foreign")
+            access = driver.access("t", **options)
+            await access.delete_many([key for key, _ in await access.scan(b"", b"", 10**6, keys_only=True)])
+            yield access
+        finally:
+            await driver.close()
+
+    return opened
+
+
+async def random_call(calls, model, dice, name):
+    keys, value, to_write = (
+        dice.choices(KEYS, k=dice.randrange(7)),
+        dice.randbytes(dice.choice([0, 3, 300])),
+        dice.random() < 0.5,
+    )
+    key = dice.choice(KEYS)
+    match dice.randrange(9):
+        case 0:
+            assert await calls.get(key, to_write=to_write) == model.get(key)
+        case 1:
+            assert await calls.get_many(iter(keys), to_write=to_write) == {k: model[k] for k in keys if k in model}
+        case 2:
+            await calls.put(key, value)
+            model[key] = value
+        case 3 | 4:
+            await calls.put_many({k: value + k for k in keys})
+            model |= {k: value + k for k in keys}
+        case 5:
+            await asyncio.gather(calls.delete(key), calls.delete_many(keys[:2]))
+            for k in (key, *keys[:2]):
+                model.pop(k, None)
+        case _:
+            start, end = dice.choice([b"", key]), dice.choice([b"", b"", b"d", *KEYS])
+            count, keys_only = dice.choice([0, 1, 3, 2**40]), dice.random() < 0.3
+            reverse = name != "tikv-client" and dice.random() < 0.5
+            inside = sorted((k for k in model if start <= k and (not end or k < end)), reverse=reverse)[:count]
+            found = await calls.scan(start, end, count, reverse=reverse, keys_only=keys_only)
+            assert found == [(k, b"" if keys_only else model[k]) for k in inside]
+
+
+@pytest.mark.parametrize("name", ["native", "python", "tikv-client"])
+@pytest.mark.parametrize("kind", ["raw", "txn"])
+def test_single_calls_answer_like_a_dictionary(table, name, kind):
+    async def test():
+        async with table(kind, read_timestamps=False) as access:
+            model, dice = {}, random.Random(1)
+            for _ in range(150):
+                await random_call(access, model, dice, name)
+
+    run(test())
+
+
+@pytest.mark.parametrize(
+    ("name", "properties"), [("native", {}), ("native", TWO_PHASES), ("python", {}), ("tikv-client", {})]
+)
+@pytest.mark.parametrize("pessimistic", [False, True])
+def test_transactions_see_their_own_writes_and_others_see_them_after_the_commit(table, name, properties, pessimistic):
+    async def test():
+        async with table("txn", properties) as access:
+            model, dice = {}, random.Random(2)
+            for _ in range(16):
+                transaction, own = access.begin(pessimistic=pessimistic), dict(model)
+                for _ in range(dice.randrange(12)):
+                    await random_call(transaction, own, dice, name)
+                assert await access.get_many(KEYS) == model
+                if dice.random() < 0.75:
+                    await transaction.commit()
+                    model = own
+                await transaction.rollback()
+            assert await access.get_many(KEYS) == model
+            with pytest.raises(NotSupportedError, match="has ended"):
+                await transaction.get(b"a")
+
+    run(test())
+
+
+@OURS
+def test_the_later_of_two_optimistic_transactions_has_a_conflict(table):
+    async def test():
+        async with table("txn") as access:
+            transaction = access.begin()
+            assert await asyncio.gather(transaction.get(b"a"), transaction.get(b"b")) == [None, None]
+            await access.put_many({b"a": b"other", b"c": b"other"})
+            assert await transaction.get(b"c") is None
+            await transaction.put_many({b"a": b"mine", b"e": b"mine"})
+            with pytest.raises(AccessError, match="write_conflict") as caught:
+                await transaction.commit()
+            assert caught.value.is_conflict
+            assert await access.get_many([b"a", b"e"]) == {b"a": b"other"}
+            await asyncio.gather(*(access.put(b"a", b"alone") for _ in range(6)))  # these are repeated
+
+    run(test())
+
+
+@OURS
+def test_pessimistic_transactions_wait_for_each_other(table):
+    async def count(access):
+        transaction = access.begin(pessimistic=True)
+        first, second = await asyncio.gather(*(transaction.get(key, to_write=True) for key in (b"a", b"e")))
+        assert await transaction.get(b"a") == first == second
+        await transaction.put_many({b"a": first + b"|", b"e": second + b"|"})
+        await transaction.commit()
+
+    async def test():
+        async with table("txn") as access:
+            await access.put_many({b"a": b"", b"e": b""})
+            await asyncio.gather(*(count(access) for _ in range(8)))
+            assert await access.get(b"e") == b"|" * 8
+
+    run(test())
+
+
+@OURS
+def test_a_deadlock_is_a_conflict_for_one_transaction(table):
+    async def test():
+        async with table("txn") as access:
+            up, down = access.begin(pessimistic=True), access.begin(pessimistic=True)
+            await asyncio.gather(up.get(b"a", to_write=True), down.get(b"e", to_write=True))
+            await asyncio.gather(up.put(b"e", b"up"), down.put(b"a", b"down"))
+            won, lost = await asyncio.gather(up.commit(), down.commit(), return_exceptions=True)
+            assert (won, lost.result.error, lost.is_conflict) == (None, "deadlock", True)
+            assert await access.get_many([b"a", b"e"]) == {b"e": b"up"}
+
+    run(test())
+
+
+@OURS
+def test_compare_and_swap_has_one_winner(table):
+    async def test():
+        async with table("raw", atomic=True) as access:
+            assert await access.compare_and_swap(b"a", b"", b"new") == (False, None)
+            assert await access.compare_and_swap(b"a", None, b"") == (True, None)
+            assert await access.compare_and_swap(b"a", None, b"new") == (False, b"")
+            swaps = [
+                call for n in range(20) for call in (access.compare_and_swap(b"a", b"", b"%d" % n), access.get(b"b"))
+            ]
+            answers = (await asyncio.gather(*swaps))[::2]
+            winner = b"%d" % answers.index((True, b""))
+            assert (answers.count((False, winner)), await access.get(b"a")) == (19, winner)
+
+    run(test())
+
+
+@OURS
+def test_each_put_has_its_own_time_to_live(table, clusters):
+    async def test():
+        async with table("raw", {"tikv_ttl": 1000}, atomic=True) as access:
+            await access.put(b"0", b"v", ttl=0)
+            await access.put(b"1", b"v")
+            await access.put(b"2", b"v", ttl=2000)
+            await access.put_many({b"3": b"v", b"e": b"v"}, ttl=3000)
+            await access.compare_and_swap(b"4", None, b"v", ttl=4000)
+
+    run(test())
+    with tikv.RawClient(clusters["raw"].endpoints) as client:
+        assert [round(client.get_key_ttl(b"t:%d" % n) / 1000) for n in range(5)] == [0, 1, 2, 3, 4]
+
+
+@pytest.mark.parametrize("name", ["native"])
+def test_a_scan_continues_after_a_full_answer(table):
+    async def test():
+        async with table("raw") as access:
+            pairs = [(b"e%05d" % number, b"") for number in range(10_300)]
+            await access.put_many(dict(pairs))
+            assert await access.scan(b"", b"", 10_299) == pairs[:-1]
+            assert await access.scan(b"", b"", 20_000, reverse=True) == pairs[::-1]
+
+    run(test())
+
+
+@OURS
+@pytest.mark.parametrize(
+    ("kind", "call", "error", "text"),
+    [
+        ("raw", lambda db: db.begin(), NotSupportedError, "tikv.type=txn"),
+        ("raw", lambda db: db.compare_and_swap(b"a", None, b""), NotSupportedError, "atomic mode"),
+        ("txn", lambda db: db.compare_and_swap(b"a", None, b""), NotSupportedError, "tikv.type=raw"),
+        ("txn", lambda db: db.put(b"a", b"", ttl=5), NotSupportedError, "time to live"),
+        ("raw", lambda db: db.put(b"a", b"", ttl=-1), ValueError, "-1"),
+        ("raw", lambda db: db.get("a"), TypeError, "bytes"),
+        ("txn", lambda db: db.put_many({b"a": b"", b"b": None}), TypeError, "a value must be bytes, not NoneType"),
+        ("txn", lambda db: db.put_many({b"a": b"", b"e" * 9000: b""}), AccessError, "key_too_large"),
+    ],
+)
+def test_a_wrong_call_writes_nothing(table, kind, call, error, text):
+    async def test():
+        async with table(kind) as access:
+            with pytest.raises(error, match=text):
+                await call(access)
+            assert await access.scan(b"", b"", 1) == []
+
+    run(test())
+
+
+@pytest.mark.parametrize("name", ["tikv-client"])
+def test_tikv_client_names_what_it_lacks(table):
+    async def test():
+        async with table("raw") as access:
+            for call in (access.put(b"a", b"", ttl=5), access.scan(b"", b"", 1, reverse=True)):
+                with pytest.raises(NotSupportedError, match=r"tikv-client has no .*; write tikv\.driver=native"):
+                    await call
+        with pytest.raises(NotSupportedError, match="tikv-client has no compare-and-swap"):
+            await table("raw", atomic=True).__aenter__()
+
+    run(test())
+
+
+class Carts(ycsbpy.Workload):
+    table = "carts"
+
+    def draw(self, phase, number):
+        if phase == ycsbpy.Phase.LOAD:
+            return Operation(number, OpKind.INSERT, b"k", values={"user": b"\xffu", "field1": b"1", "größe": b""})
+        return Operation(number, OpKind.UPDATE, b"k", values={"größe": b"9", "": b"new"})
+
+
+@OURS
+@pytest.mark.parametrize("kind", ["raw", "txn"])
+def test_a_workload_may_have_any_field_names(clusters, name, kind):
+    pd = clusters[kind].pd_address
+    properties = {"tikv.pd": pd, "tikv.type": kind, "tikv.driver": name, "recordcount": 1, "operationcount": 1}
+
+    async def test():
+        for command in (ycsbpy.load_async, ycsbpy.run_async):
+            assert (await command(workload=Carts(), properties=properties)).accounting.ok == 1
+        driver = made("native", pd, 10, tikv_type=kind)
+        await driver.open()
+        rows = [(await driver.read("carts", b"k", fields)).row for fields in (None, ["user"])]
+        await driver.delete("carts", b"k")
+        await driver.close()
+        assert rows == [{"field1": b"1", "user": b"\xffu", "größe": b"9", "": b"new"}, {"user": b"\xffu"}]
+
+    run(test())
