@@ -153,12 +153,7 @@ def _choose_tikv_driver(tikv: TikvSettings) -> DriverChoice:
     raise NotSupportedError(message) if refused else DriverError(message)
 
 
-def checked_driver(
-    database: str,
-    config: Config,
-    *,
-    natively_drawn: bool = True,  # noqa: ARG001
-) -> tuple[DriverChoice, TikvSettings | None]:
+def checked_driver(database: str, config: Config) -> tuple[DriverChoice, TikvSettings | None]:
     """Select the driver and check that it supports the properties. No cluster is needed for that. Return it with the
     settings for TiKV, or ``None`` if it does not need TiKV. Raises the errors of ``tikv_settings`` and
     ``choose_driver``."""

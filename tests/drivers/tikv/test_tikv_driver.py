@@ -98,6 +98,18 @@ def test_an_update_whose_write_was_lost_is_unknown() -> None:
     assert asyncio.run(driver.update("t", b"k", {"field0": b"new"})).outcome is Outcome.UNKNOWN
 
 
+@pytest.mark.parametrize(
+    ("key", "values"), [("k", {}), (b"k", {"field0": "text"}), (b"k", {"own": 5}), (b"k", {1: b""})]
+)
+def test_a_write_with_wrong_types_has_certainly_failed(key, values) -> None:
+    driver = DictionaryDriver()
+    driver.data[b"t:k"] = b"\0"
+    for write in (driver.insert, driver.update):
+        result = asyncio.run(write("t", key, values))
+        assert (result.outcome, result.error) == (Outcome.FAILED, "type_error")
+    assert "put" not in driver.calls
+
+
 def test_an_invalid_row_fails_reads_of_it() -> None:
     driver = DictionaryDriver()
     driver.data[b"t:k"] = b"not a row"

@@ -20,7 +20,7 @@ import textwrap
 import time
 from abc import abstractmethod
 from collections.abc import Awaitable, Callable
-from functools import lru_cache
+from functools import lru_cache, partial
 from typing import TYPE_CHECKING, ClassVar
 
 from ycsbpy.clock import NS_PER_SECOND, SystemClock
@@ -31,8 +31,8 @@ from ycsbpy.drivers.base import Driver, modified
 from ycsbpy.drivers.rowcodec import RowCodec, field_names, record_key, table_prefix
 from ycsbpy.drivers.tikv.keyspace import DEFAULT_KEYSPACE
 from ycsbpy.drivers.tikv.pd_directory import PdDirectory
-from ycsbpy.drivers.tikv.tikv_errors import Failure, Proof
-from ycsbpy.errors import ClusterError, NotSupportedError, PropertyError, YcsbpyError
+from ycsbpy.drivers.tikv.tikv_errors import Failure, Proof, snake_case
+from ycsbpy.errors import ClusterError, DriverError, NotSupportedError, PropertyError, YcsbpyError
 from ycsbpy.ops import OpKind, Outcome, Result
 from ycsbpy.processes.open_files import raise_file_limit
 
@@ -57,6 +57,8 @@ _MISSING = Result(Outcome.NOT_FOUND)
 _OK = Outcome.OK
 _DONE = Result(_OK)
 _READ, _UPDATE, _INSERT = OpKind.READ, OpKind.UPDATE, OpKind.INSERT  # looking up a member takes long
+_FAILURES = (AccessError, DriverError, TypeError)
+"""The last two are raised before anything is sent: the driver is closed, or a key or value is not ``bytes``."""
 _HOPELESS = frozenset(
     {
         "pd_unreachable",
@@ -215,30 +217,28 @@ class TikvDriver(Driver):
     async def read(self, table: str, key: bytes, fields: Sequence[str] | None) -> Result:
         try:
             return self._row_read(await self._access(table, _READ).get(key), fields)
-        except AccessError as error:
-            return error.result
+        except _FAILURES as error:
+            return _failed(error)
 
     async def scan(self, table: str, start_key: bytes, count: int, fields: Sequence[str] | None) -> Result:
         try:
             pairs = await self._access(table, OpKind.SCAN).scan(start_key, b"", count)
             rows = [self._codec.decode(value, fields) for _, value in pairs]
-        except AccessError as error:
-            return error.result
+        except _FAILURES as error:
+            return _failed(error)
         except ValueError as error:
             return _bad_row(error)
         return Result(_OK, rows=rows, keys=[key for key, _ in pairs])
 
     async def insert(self, table: str, key: bytes, values: Mapping[str, bytes], ttl: int | None = None) -> Result:
         """``ttl`` replaces ``tikv.ttl`` for this record."""
-        value = self._codec.encode(values)
-        if self._is_txn:
-            return await self._perform_one(
-                self._access(table, _INSERT), lambda calls: _written(calls.put(key, value, ttl=ttl))
-            )
         try:
+            value = self._codec.encode(values)
+            if self._is_txn:
+                return await self._perform_one(table, _INSERT, partial(_put, key, value, ttl))
             await self._access(table, _INSERT).put(key, value, ttl=ttl)
-        except AccessError as error:
-            return error.result
+        except _FAILURES as error:
+            return _failed(error)
         return _DONE
 
     async def update(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
@@ -246,10 +246,10 @@ class TikvDriver(Driver):
             old = await calls.get(key, to_write=True)
             return _MISSING if old is None else await self._merge(calls, key, old, values)
 
-        return await self._perform_one(self._access(table, _UPDATE), update)
+        return await self._perform_one(table, _UPDATE, update)
 
     async def delete(self, table: str, key: bytes) -> Result:
-        return await self._perform_one(self._access(table, OpKind.DELETE), lambda calls: _written(calls.delete(key)))
+        return await self._perform_one(table, OpKind.DELETE, lambda calls: _written(calls.delete(key)))
 
     async def read_modify_write(
         self, table: str, key: bytes, fields: Sequence[str] | None, values: Mapping[str, bytes]
@@ -264,7 +264,7 @@ class TikvDriver(Driver):
                 return read
             return (await self._merge(calls, key, old, values))._replace(row=read.row)
 
-        return await self._perform_one(self._access(table, OpKind.READ_MODIFY_WRITE), modify)
+        return await self._perform_one(table, OpKind.READ_MODIFY_WRITE, modify)
 
     async def change(
         self, table: str, keys: Sequence[bytes], change: Callable[[Sequence[Row]], Sequence[Row]]
@@ -281,22 +281,21 @@ class TikvDriver(Driver):
             await calls.put_many(new)
             return _DONE
 
-        return await self._perform_one(self._access(table, OpKind.READ_MODIFY_WRITE), work)
+        return await self._perform_one(table, OpKind.READ_MODIFY_WRITE, work)
 
     async def batch_read(self, table: str, rows: Sequence[Operation]) -> list[Result]:
         try:
             stored = await self._access(table, OpKind.BATCH_READ).get_many([row.key for row in rows])
-        except AccessError as error:
-            return [error.result] * len(rows)
+        except _FAILURES as error:
+            return [_failed(error)] * len(rows)
         return [self._row_read(stored.get(row.key), row.fields) for row in rows]
 
     async def batch_insert(self, table: str, rows: Sequence[Operation]) -> list[Result]:
-        pairs = {row.key: self._codec.encode(row.values or {}) for row in rows}
-        return [
-            await self._perform_one(
-                self._access(table, OpKind.BATCH_INSERT), lambda calls: _written(calls.put_many(pairs))
-            )
-        ] * len(rows)
+        async def insert(calls: Calls) -> Result:
+            await calls.put_many({row.key: self._codec.encode(row.values or {}) for row in rows})
+            return _DONE
+
+        return [await self._perform_one(table, OpKind.BATCH_INSERT, insert)] * len(rows)
 
     async def batch_update(self, table: str, rows: Sequence[Operation]) -> list[Result]:
         """Several changes to the same key are applied in order."""
@@ -304,14 +303,12 @@ class TikvDriver(Driver):
         async def update(calls: Calls) -> list[Result]:
             return await self._update_all(calls, rows, await calls.get_many([row.key for row in rows], to_write=True))
 
-        return await self._perform(self._access(table, OpKind.BATCH_UPDATE), update, len(rows))
+        return await self._perform(table, OpKind.BATCH_UPDATE, update, len(rows))
 
     async def batch_delete(self, table: str, rows: Sequence[Operation]) -> list[Result]:
         keys = [row.key for row in rows]
         return [
-            await self._perform_one(
-                self._access(table, OpKind.BATCH_DELETE), lambda calls: _written(calls.delete_many(keys))
-            )
+            await self._perform_one(table, OpKind.BATCH_DELETE, lambda calls: _written(calls.delete_many(keys)))
         ] * len(rows)
 
     async def batch_read_modify_write(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
@@ -324,7 +321,7 @@ class TikvDriver(Driver):
             existing = [row for row, read in zip(rows, reads, strict=True) if read.outcome is _OK]
             return modified(reads, await self._update_all(calls, existing, stored))
 
-        return await self._perform(self._access(table, OpKind.BATCH_READ_MODIFY_WRITE), modify, len(rows))
+        return await self._perform(table, OpKind.BATCH_READ_MODIFY_WRITE, modify, len(rows))
 
     async def _merge(self, calls: Calls, key: bytes, old: bytes, values: Mapping[str, bytes]) -> Result:
         try:
@@ -357,26 +354,28 @@ class TikvDriver(Driver):
 
     # -- operations
 
-    async def _perform_one(self, access: Access, work: Callable[[Calls], Awaitable[Result]]) -> Result:
+    async def _perform_one(self, table: str, kind: OpKind, work: Callable[[Calls], Awaitable[Result]]) -> Result:
         if not self._is_txn:
             try:
-                return await work(access)
-            except AccessError as error:
-                return error.result
+                return await work(self._access(table, kind))
+            except _FAILURES as error:
+                return _failed(error)
 
         async def listed(calls: Calls) -> list[Result]:
             return [await work(calls)]
 
-        return (await self._perform(access, listed, 1))[0]
+        return (await self._perform(table, kind, listed, 1))[0]
 
-    async def _perform(self, access: Access, work: Work, count: int) -> list[Result]:
+    async def _perform(self, table: str, kind: OpKind, work: Work, count: int) -> list[Result]:
         """Do the work of one operation on ``count`` records, and return a result for each."""
+        try:
+            access = self._access(table, kind)
+            return await (self._transact(access, work, count) if self._is_txn else work(access))
+        except _FAILURES as error:
+            return [_failed(error)] * count
+
+    async def _transact(self, access: Access, work: Work, count: int) -> list[Result]:
         settings = self.settings
-        if not self._is_txn:
-            try:
-                return await work(access)
-            except AccessError as error:
-                return [error.result] * count
         deadline, retries = time.monotonic() + settings.timeout_seconds, settings.txn_retries
         while True:
             transaction = access.begin(pessimistic=settings.pessimistic)
@@ -404,6 +403,16 @@ class TikvDriver(Driver):
 
 def _bad_row(error: ValueError) -> Result:
     return Result(Outcome.FAILED, error="bad_row", detail=str(error))
+
+
+def _failed(error: Exception) -> Result:
+    if isinstance(error, AccessError):
+        return error.result
+    return Result(Outcome.FAILED, error=snake_case(type(error).__name__), detail=str(error))
+
+
+def _put(key: bytes, value: bytes, ttl: int | None, calls: Calls) -> Awaitable[Result]:
+    return _written(calls.put(key, value, ttl=ttl))
 
 
 async def _written(call: Awaitable[None]) -> Result:

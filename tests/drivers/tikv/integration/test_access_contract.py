@@ -199,7 +199,7 @@ def test_each_put_has_its_own_time_to_live(table, clusters):
 
     run(test())
     with tikv.RawClient(clusters["raw"].endpoints) as client:
-        assert [round(client.get_key_ttl(b"t:%d" % n) / 1000) for n in range(5)] == [0, 1, 2, 3, 4]
+        assert [round((client.ttl(b"t:%d" % n) or 0) / 1000) for n in range(5)] == [0, 1, 2, 3, 4]
 
 
 @pytest.mark.parametrize("name", ["native"])
