@@ -50,6 +50,7 @@ nav:
       - report.md
       - capacity.md
       - compare.md
+      - sweep.md
       - consistency.md
       - transactions.md
       - library.md

@@ -20,9 +20,11 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import Driver, SyncDriver
     from ycsbpy.drivers.memory import MemoryDriver
     from ycsbpy.errors import YcsbpyError
+    from ycsbpy.experiment.library import sweep
     from ycsbpy.measure.summary import Accounting, LatencyStats, Series, Summary
     from ycsbpy.ops import Operation, OpKind, Outcome, Phase, Result
     from ycsbpy.report.document import Document, read_document, write_document
+    from ycsbpy.report.sweep_result import SweepResult
     from ycsbpy.runner.stop import StopSignal
     from ycsbpy.scenario.db import Db
     from ycsbpy.scenario.definition import Scenario
@@ -49,6 +51,7 @@ __all__ = [
     "Series",
     "StopSignal",
     "Summary",
+    "SweepResult",
     "SyncDriver",
     "Workload",
     "YcsbpyError",
@@ -64,6 +67,7 @@ __all__ = [
     "replay",
     "run",
     "run_async",
+    "sweep",
     "table",
     "verify_data",
     "write_document",
@@ -87,9 +91,11 @@ _HOMES = {
     "ycsbpy.drivers.base": ("Driver", "SyncDriver"),
     "ycsbpy.drivers.memory": ("MemoryDriver",),
     "ycsbpy.errors": ("YcsbpyError",),
+    "ycsbpy.experiment.library": ("sweep",),
     "ycsbpy.measure.summary": ("Accounting", "LatencyStats", "Series", "Summary"),
     "ycsbpy.ops": ("OpKind", "Operation", "Outcome", "Phase", "Result"),
     "ycsbpy.report.document": ("Document", "read_document", "write_document"),
+    "ycsbpy.report.sweep_result": ("SweepResult",),
     "ycsbpy.runner.stop": ("StopSignal",),
     "ycsbpy.scenario.db": ("Db",),
     "ycsbpy.scenario.definition": ("Scenario",),

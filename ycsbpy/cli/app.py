@@ -33,6 +33,7 @@ COMMANDS = {
     "merge": _Command("ycsbpy.cli.cmd_merge:merge", "Merge the reports of several machines that shared a run."),
     "report": _Command("ycsbpy.cli.cmd_report:report", "Make an HTML page from the JSON document of a run."),
     "capacity": _Command("ycsbpy.cli.cmd_capacity:capacity", "Find the highest rate that meets your objectives."),
+    "sweep": _Command("ycsbpy.cli.cmd_sweep:sweep", "Run each combination of some values, and compare the results."),
     "compare": _Command("ycsbpy.cli.cmd_compare:compare", "Say whether new runs are faster or slower than old ones."),
     "shell": _Command("ycsbpy.cli.cmd_shell:shell", "Read and write single records interactively or from a pipe."),
     "playground": _Command("ycsbpy.cli.cmd_playground:playground", "Start and manage a TiKV cluster on this machine."),
