@@ -171,7 +171,7 @@ class Connections {
   private:
     static constexpr std::size_t kReadRoom = std::size_t{256} << 10;
     static constexpr std::uint32_t kNone = 0xFFFFFFFF;
-    static constexpr std::uint64_t kFewest = 16;  ///< commands per message; longer messages save little
+    static constexpr std::uint64_t kFewest = 64;  ///< commands per message; longer messages save little
 
     struct Pool {
         std::vector<std::uint32_t> numbers;

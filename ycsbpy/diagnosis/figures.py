@@ -179,7 +179,8 @@ class Figures:
             counts = {store: part.service.total + part.failed for store, part in window.stores.items()}
             timed += sum(counts.values())
             for store in stores:
-                overlap = min(end_s, store.begin_s + store.seconds) - max(begin_s, store.begin_s)
+                doubt_s = store.figures.get("doubt_s", 0.0)  # a busy store takes long for a scrape
+                overlap = min(end_s, store.begin_s + store.seconds + doubt_s) - max(begin_s, store.begin_s - doubt_s)
                 if overlap > 0:
                     sent += counts.get(store.id, 0) * overlap / window.seconds / store.seconds
         if not timed:

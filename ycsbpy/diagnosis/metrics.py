@@ -168,10 +168,11 @@ class Growth:
         self._seconds = 0.0
         self._totals: Thinned[_Total] = Thinned(most_points)
 
-    def add(self, at_s: float, scraped: Mapping[str, float]) -> None:
-        """Add a scrape. The time in which a store was restarted does not count."""
+    def add(self, at_s: float, scraped: Mapping[str, float], doubt_s: float = 0.0) -> None:
+        """Add a scrape, taken within ``doubt_s`` of ``at_s``. The time around a restart does not count."""
         if self._totals and at_s - self._totals[-1].at_s < self.SHORTEST_S:
             return
+        self._grown["doubt_s"] = max(self._grown["doubt_s"], doubt_s)
         last, self._last = self._last, scraped
         restarted = scraped.get("started") != last.get("started") or scraped.get("cpu", 0) < last.get("cpu", 0)
         if last and scraped and not restarted:

@@ -67,7 +67,8 @@ def few_clients(run: Figures) -> Finding | None:
     if run.in_flight < FULL * summary.clients or (summary.target and waited.ns < run.service_ns):
         return None
     successful = [summary.series[name].service for name in summary.by_kind if name in summary.series]
-    is_quick = all(counts.value_at_percentile(50) <= 6 * counts.min_ns for counts in successful)
+    spread = 6 if run.hosts or summary.clients <= 8 else 2  # without metrics, only the latencies can show a queue
+    is_quick = all(counts.value_at_percentile(50) <= spread * counts.min_ns for counts in successful)
     has_queues = not is_quick or run.time_in(*_QUEUES).ns > run.service_ns / 2
     if not successful or (has_queues and summary.clients > len(run.served)):
         return None

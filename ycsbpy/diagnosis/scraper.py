@@ -113,6 +113,7 @@ class _Source:
                 self._config = flattened(json.loads(b"".join(self._get("/config"))))
 
     def scrape(self) -> None:
+        began_s = time.time()
         try:
             figures = parse(self._get("/metrics"))
         except (OSError, HTTPException, ValueError) as error:
@@ -122,7 +123,8 @@ class _Source:
         if figures and host_of(self.store.address) == "localhost":
             figures |= _machine()
         with self._lock:
-            self._growth.add(time.time(), figures)
+            half_s = (time.time() - began_s) / 2
+            self._growth.add(began_s + half_s, figures, half_s)
             self._problem = "" if figures else f"{self._address}: no metrics of TiKV"
 
     def result(self, origin_s: float) -> Store:

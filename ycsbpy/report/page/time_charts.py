@@ -126,13 +126,14 @@ def _inside_stores(summary: Summary, windows: Sequence[Window]) -> list[Panel]:
     for store in stores:
         name, colour = f"store {store.id}", colours[store.id]
         if store.rate("cpu"):
-            cpu.append(Line(name, [(point.second, point.cpu) for point in store.points], colour, store.rate("cpu")))
+            points = [(point.second, point.cpu and 100 * point.cpu) for point in store.points]
+            cpu.append(Line(name, points, colour, 100 * store.rate("cpu")))
         if store.count("sync"):
             points = [(point.second, point.sync_ns and point.sync_ns / 1e3) for point in store.points]
             syncs.append(Line(name, points, colour, store.mean_ns("sync") / 1e3))
     dots = all(len(store.points) <= _MOST_DOTS for store in stores)
     return [
-        Panel("CPU of each store, in cores", cpu, dots=dots),
+        Panel("CPU of each store, in % of a core", cpu, dots=dots),
         Panel("Mean sync of the Raft log", syncs, unit="us", dots=dots),
     ]
 
