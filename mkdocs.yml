@@ -48,6 +48,7 @@ nav:
       - machines.md
       - kubernetes.md
       - report.md
+      - why.md
       - capacity.md
       - compare.md
       - sweep.md
