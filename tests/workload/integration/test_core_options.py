@@ -32,7 +32,7 @@ def test_absent_keys_are_answers_but_missing_records_still_fail(cluster, driver)
     assert failures(ycsbpy.run("workloadc", properties=table)) == ["Records not found"]
     ycsbpy.load("workloadc", properties=table, dataintegrity=True)
     summary = ycsbpy.run("workloadc", properties=table, dataintegrity=True)
-    assert 15 < summary.accounting.not_found == 100 - summary.accounting.ok < 45
+    assert 15 < summary.by_kind["READ_ABSENT"].ok == 100 - summary.by_kind["READ"].ok < 45
     assert not failures(summary)
     assert not failures(ycsbpy.run("workloadc", properties=table | {"batch.size": 4}, dataintegrity=True))
 
