@@ -60,6 +60,9 @@ struct Engine::Parts {
         // Half of the files that may be open are left for other purposes, and for stores that are added.
         const std::uint64_t sockets = std::max<std::uint64_t>(1, loop::most_open_files() / 2 / stores);
         p.threads = static_cast<std::uint32_t>(std::min<std::uint64_t>(p.threads, sockets));
+        if (p.connections == 0) {  // one gRPC thread of a store serves a whole connection, so many clients need several
+            p.connections = static_cast<std::uint32_t>(std::clamp<std::uint64_t>(p.clients / (8 * stores), 1, 16));
+        }
         p.connections = static_cast<std::uint32_t>(std::min<std::uint64_t>(p.connections, sockets));
         for (std::uint32_t i = 0; i < p.threads; ++i) {
             const std::uint64_t clients = share(p.clients, p.threads, i);
