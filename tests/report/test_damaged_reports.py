@@ -76,6 +76,7 @@ def test_any_value_anywhere(reports, tmp_path_factory, data):
         (("phases", 0, "target"), float("inf"), "not a finite number"),
         (("phases", 0, "clients"), GONE, "phases.0.clients is missing"),
         (("config",), [], "config is a list, but must be an object"),
+        (("capacity",), reportkit.capacity().to_json() | {"rate": -1}, "capacity has an impossible value"),
         (("phases",), [{}] * 17, "the limit is 16"),
     ],
 )

@@ -34,6 +34,8 @@ __all__ = ["Journal"]
 
 _FIRST_NS, _EVERY_NS = 2 * NS_PER_SECOND, 30 * NS_PER_SECOND
 """In between, it saves whenever the run has become about twice as long. Saving can delay clients that run in Python."""
+_ABOUT_TO_BEGIN_NS = 50_000_000
+"""An operation that has been due for a shorter time does not count as dropped."""
 
 
 class Journal(Silent):
@@ -109,7 +111,7 @@ class Journal(Silent):
         ended = sum(by_kind.values(), Accounting())
         begun = max(progress.begun, ended.done)
         times = plan.recorded or due_times(plan)
-        due = 0 if times is None else plan.shard.share(times.due_before(elapsed_ns))
+        due = 0 if times is None else plan.shard.share(times.due_before(max(0, elapsed_ns - _ABOUT_TO_BEGIN_NS)))
         planned = max(begun, due if progress.planned is None else progress.planned)
         dropped = max(0, min(due, planned) - begun)
         wrong = [error for error in progress.error_counts if error.error == "wrong_data"]
@@ -117,7 +119,7 @@ class Journal(Silent):
             phase=plan.phase.name.lower(),
             started_wall_ns=self._started_wall_ns,
             elapsed_ns=elapsed_ns,
-            cpu_ns=time.process_time_ns() - self._cpu_ns,
+            cpu_ns=time.process_time_ns() - self._cpu_ns if self._document.driver else 0,  # that of workers is unknown
             clients=plan.clients,
             target=plan.own_target,
             targets=plan.target_points,

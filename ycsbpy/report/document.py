@@ -24,6 +24,7 @@ from ycsbpy.formats import Format
 from ycsbpy.measure.capacity import Capacity
 from ycsbpy.measure.events import ClusterEvent
 from ycsbpy.measure.known_fields import InvalidFieldError, checked, declare, made_of, plain_fields
+from ycsbpy.measure.objectives import Objective
 from ycsbpy.measure.problems import Problem, worst_first
 from ycsbpy.measure.summary import Summary
 from ycsbpy.measure.windows import added
@@ -197,9 +198,17 @@ def read_document(path: str) -> Document:
         document = from_json(read_json(path, _LARGEST), file_name(path))
         for place, phase in enumerate(document.phases):
             checked(check_figures, phase, "phases", place)
+        if document.capacity is not None:
+            checked(_check_capacity, document.capacity, "capacity")
     except InvalidFieldError as error:
         raise UsageError(f"{file_name(path)}: not a report that ycsbpy can read: {printable(str(error))}") from error
     return replace(document, private=True) if is_private(path) else document
+
+
+def _check_capacity(capacity: Capacity) -> None:
+    figures = {Objective.parse(text).figure for text in (capacity.objective, *capacity.objectives)}
+    if figures == {"errors"} or min(capacity.rate, capacity.low, capacity.high or 0, capacity.client_rate) < 0:
+        raise InvalidFieldError("has an impossible value")
 
 
 def to_json(document: Document, *, windows: bool = True) -> dict[str, Any]:
