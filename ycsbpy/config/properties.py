@@ -352,7 +352,7 @@ _OPERATION_PROPERTIES = (
         "absentreadfraction",
         Kind.FLOAT,
         "0",
-        "Share of the reads that ask for a key that does not exist. They count as not found, which is no failure.",
+        "Share of the reads that ask for a key that does not exist. They succeed, under the name READ_ABSENT.",
         _OPERATIONS,
         minimum=0,
         maximum=1,
