@@ -124,7 +124,7 @@ def test_intervals_are_printed_as_they_end() -> None:
         (["run", "memory", "-P", "workloada", "--history", ""], 2, "is empty; write the name of a file"),
         (["run", "memory", "-P", "workloada", "--baseline", ""], 2, "is empty; write the name of a file"),
         (["run", "memory", "-P", "workloada", "--json", "-"], 2, "write /dev/stdout"),
-        (["report", "/"], 2, "/: cannot be read: Is a directory"),
+        (["report", "/"], 2, "/: this folder has no report"),
         (["load", "memory", "-P", "workloada", "-p", "workload=no.such:Thing"], 2, "no.such"),
         (["load", "-P", "workloada", "-p", "tikv.type=coprocessor"], 2, "tikv.type=coprocessor"),
     ],
@@ -152,7 +152,7 @@ def test_a_page_does_not_replace_its_document(tmp_path: Path) -> None:
     document = report.read_text()
     result = invoke("report", str(report))
     assert (result.exit_code, report.read_text()) == (2, document)
-    assert "the page would replace the document; write another name with -o" in result.stderr
+    assert "this would replace the document; write another name" in result.stderr
 
 
 def test_python_m_ycsbpy_is_the_same_command() -> None:

@@ -56,6 +56,11 @@ def test_properties_can_come_from_a_pipe():
         assert counts(ran(f"load memory -P /dev/fd/{reading}"))["TOTAL"] == 7
 
 
+def test_a_file_only_for_loads_has_no_mix():
+    output = ran("explain memory -P file", "recordcount=7 readproportion=0 updateproportion=0").stdout
+    assert ("7 operations" in output, "mix " in output) == (True, False)
+
+
 def test_weights_are_scaled():
     line = "run memory -P workloada,file --seed 1"
     weights, shares = "readproportion=6 updateproportion=2", "readproportion=.75 updateproportion=.25"

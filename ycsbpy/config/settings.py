@@ -99,6 +99,8 @@ class WorkloadSettings:
     minkeylength: int = 0
     maxkeylength: int = 0
     keylengthdistribution: str = "uniform"
+    has_mix: bool = True
+    """False if all proportions are 0, which only a load accepts."""
 
     @classmethod
     def from_config(cls, config: Config) -> WorkloadSettings:
@@ -119,6 +121,7 @@ class WorkloadSettings:
             "insertstart": insertstart,
             "insertcount": insertcount,
             "proportions": _proportions(config),
+            "has_mix": any(config.number(name) for name in PROPORTIONS),
             "requestdistribution": _request_distribution(config),
             "fieldnames": tuple(f"{prefix}{number}" for number in range(config.integer("fieldcount"))),
             "fieldlengths": fieldlengths,
@@ -146,7 +149,7 @@ class WorkloadSettings:
 
     def source_arguments(self) -> dict[str, Any]:
         """The keyword arguments for ``OperationSource``, except the seed. They have the names of the fields."""
-        others = ("table", "fieldlengths", "strict", "go_ycsb_values", "warnings")
+        others = ("table", "fieldlengths", "strict", "go_ycsb_values", "warnings", "has_mix")
         arguments = {field.name: getattr(self, field.name) for field in fields(self) if field.name not in others}
         lengths = self.fieldlengths
         arguments["fieldlengthhistogram"] = () if lengths is None else lengths.counts

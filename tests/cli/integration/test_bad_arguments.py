@@ -43,10 +43,10 @@ CASES = {
     "not a pair": (["load", "-p", "recordcount"], 2, "write name=value"),
     "1e3": (["load", "-p", "recordcount=1e3"], 2, "-p: recordcount: .*write 1000"),
     "words": (["load", "-P", "{tmp}/words.properties"], 2, "words.properties:1: recordcount"),
-    "negative target": (["run", "-P", "workloada", "--target", "-1"], 2, "--target: target"),
+    "negative target": (["run", "-P", "workloada", "--target", "-0.5"], 2, "--target: target"),
     "no threads": (["run", "-P", "workloada", "--threads", "0"], 2, "--threads: threadcount"),
     "words for threads": (["run", "-P", "workloada", "--threads", "many"], 2, "--threads: threadcount"),
-    "fraction above one": (["run", "-P", "workloada", "-p", "readproportion=1.5"], 2, "readproportion"),
+    "fraction above one": (["run", "-P", "workloada", "-p", "exponential.frac=1.5"], 2, "exponential.frac"),
     "all zero": (
         ["run", "-p", "recordcount=1", "-p", "operationcount=1", "-p", "readproportion=0", "-p", "updateproportion=0"],
         2,
