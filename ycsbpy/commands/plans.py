@@ -33,7 +33,6 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
         give_up_after=settings.give_up_seconds,
         allowed_errors=settings.allowed_errors,
         finds_all=job.finds_all,
-        absent_share=job.workload.absent_share,
         objectives=tuple(one for one in job.objectives if shard.is_whole or one.of_target or one.figure != "rate"),
         shard=shard,
         abort_after=settings.abort_seconds,
