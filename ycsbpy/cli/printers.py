@@ -18,6 +18,7 @@ from ycsbpy.report.details import details, notes
 from ycsbpy.report.recording import final_figures
 from ycsbpy.report.stages import stage_lines
 from ycsbpy.report.text import headlines, interval_lines, properties_lines
+from ycsbpy.report.why import why_lines
 from ycsbpy.wording import per_second
 
 if TYPE_CHECKING:
@@ -175,7 +176,7 @@ class ForPrograms(Printer):
                 click.echo(final_figures(outputs, phase, show), nl=False)
             for line in stage_lines(phase, service=show is Latency.OP):
                 click.echo(line, err=True)
-            for title, text in [*details(phase, show), *notes(document)]:
+            for title, text in [*details(phase, show), *notes(document), *why_lines(phase)]:
                 click.echo(f"{title}: {text}", err=True)
 
     def _echo(self, lines: list[str]) -> None:

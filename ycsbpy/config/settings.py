@@ -273,6 +273,8 @@ class TikvSettings:
     txn_retries: int = 0
     txn_timestamps: int = 1
     replica_read: str = "leader"
+    chooses_connections: bool = False
+    """Whether the native engine may open more connections than ``conncount``."""
 
     @property
     def tls_files(self) -> TlsFiles | None:
@@ -296,7 +298,8 @@ class TikvSettings:
             driver=config.text("tikv.driver"),
             type=config.text("tikv.type"),
             apiversion=config.text("tikv.apiversion"),
-            conncount=config.integer("tikv.conncount"),
+            conncount=config.integer("tikv.conncount") or 1,
+            chooses_connections=not config.integer("tikv.conncount"),
             timeout_seconds=config.number("tikv.timeout"),
             ca=ca,
             cert=cert,
