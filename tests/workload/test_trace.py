@@ -59,6 +59,12 @@ def test_any_part_of_a_load_can_be_printed() -> None:
     ]
 
 
+@pytest.mark.parametrize("workload", [["sessions"], ["-P", "workloada", "-p", "workload=closedeconomy"]])
+def test_workloads_with_calls_of_their_own_have_no_trace(workload: list[str]) -> None:
+    result = CliRunner().invoke(app, ["trace", *workload])
+    assert (result.exit_code, "depend on their answers" in result.stderr) == (2, True)
+
+
 def test_a_trace_is_run(tmp_path: Path) -> None:
     file = tmp_path / "some.trace"
     file.write_text(

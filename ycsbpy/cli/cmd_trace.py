@@ -13,10 +13,10 @@ from ycsbpy.commands.job import Job
 from ycsbpy.commands.plans import phase_plans
 from ycsbpy.commands.replay import replay_job
 from ycsbpy.config.properties import MAX_COUNT
+from ycsbpy.drivers.memory import MemoryDriver
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.ops import Phase
 from ycsbpy.runner.pacing import due_times
-from ycsbpy.workload.core import CoreWorkload
 from ycsbpy.workload.trace import traced
 
 __all__ = ["replay", "trace"]
@@ -44,8 +44,8 @@ def trace(arguments: BenchArguments, phase: str, first: int, count: int) -> None
     ycsbpy trace -P workloadf --seed 7 --count 100000 --target 5000 --arrivals poisson > workloadf.trace
     """
     job = Job.of("load" if phase == "load" else "run", arguments.database, arguments.config())
-    if type(job.workload) is not CoreWorkload:
-        raise NotSupportedError(f"trace: prints operations of the core workload, not of {type(job.workload).__name__}")
+    if job.workload.own_calls(MemoryDriver(), _PHASES[phase]):
+        raise NotSupportedError("trace: the calls of this workload depend on their answers; see --dry-run")
     if job.settings.seed is None:
         click.echo(f"--seed {job.seed} repeats these operations", err=True)
     plan = phase_plans(job, load_first=False)[-1]
@@ -56,7 +56,8 @@ def trace(arguments: BenchArguments, phase: str, first: int, count: int) -> None
         and first > (most := int(plan.target * _MOST_SECONDS / plan.batch))
     ):
         raise UsageError(f"--from: the limit at this rate is {most}, because random times depend on all earlier ones")
-    for line in traced(job.workload, _PHASES[phase], first, count, None if times is None else times.due_ns, _say):
+    size = job.config.integer("fieldcount") * job.config.integer("fieldlength")
+    for line in traced(job.workload, _PHASES[phase], first, count, None if times is None else times.due_ns, _say, size):
         click.echo(line)
 
 

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.rowcodec import field_names
 from ycsbpy.errors import NotSupportedError, UsageError
-from ycsbpy.ops import Operation, OpKind, Phase
+from ycsbpy.ops import Operation, OpKind, Outcome, Phase, Result
 from ycsbpy.workload.base import Workload
 from ycsbpy.workload.key_order import KeyOrder
 from ycsbpy.workload.trace_formats.own import line_of
@@ -19,8 +19,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import DriverBase
-    from ycsbpy.ops import Result
-    from ycsbpy.workload.core import CoreWorkload
     from ycsbpy.workload.trace_store import Rows, TraceStore
 
 __all__ = ["TraceWorkload", "traced"]
@@ -34,28 +32,29 @@ _STRIDE = 2_592_223  # odd, and near the golden section of the noise, so that ne
 
 
 def traced(
-    workload: CoreWorkload,
+    workload: Workload,
     phase: Phase,
     first: int,
     count: int,
     due_ns: Callable[[int], int] | None = None,
     say: Callable[[str], None] = lambda _: None,
+    record_bytes: int = 0,
 ) -> Iterator[str]:
     """Return operations ``first`` to ``first + count - 1`` of a phase, one line each. ``due_ns`` says when an operation
     is due, if the phase has a schedule.
 
     Inserts get their keys in order. So if the workload inserts records, all earlier operations are drawn too, and the
-    workload cannot be used again. Raises ``UsageError`` if that would take minutes.
+    workload cannot be used again. Raises ``UsageError`` if that would take minutes, for records of ``record_bytes``.
     """
-    source = workload.source
-    inserts = phase != Phase.LOAD and workload.settings.proportions[OpKind.INSERT] > 0
-    most = min(_MOST_SKIPPED, _MOST_SKIPPED_BYTES // max(1, workload.settings.largest_record))
+    names = workload.operation_names(phase)
+    inserts = phase != Phase.LOAD and (OpKind.INSERT.name in names or OpKind.BATCH_INSERT.name in names)
+    most = min(_MOST_SKIPPED, _MOST_SKIPPED_BYTES // max(1, record_bytes))
     if inserts and first > most:
         raise UsageError(f"--from: the limit is {most}, because the keys depend on all earlier inserts")
     for number in range(0 if inserts else first, first + count):
-        operation = source.draw(phase, number)
+        operation = workload.draw(phase, number)
         if inserts and operation.kind == OpKind.INSERT:
-            source.acknowledge(operation.key_number, ok=True)
+            workload.completed(phase, operation, Result(Outcome.OK))
         if number >= first:
             yield line_of(operation, None if due_ns is None else due_ns(number))
         elif number and not number % (most // _SAY_TIMES):
