@@ -83,8 +83,12 @@ cdef class _Pending:
     cdef object error
     cdef object callback
     cdef object context
+    cdef int64_t ended_ns
 
     def __await__(self):
+        return NO_STEPS if self is DONE else self._steps()
+
+    def _steps(self):
         if not self.is_done:
             self._asyncio_future_blocking = True
             yield self
@@ -161,6 +165,10 @@ cdef _Pending ready(value):
     return pending
 
 
+cdef _Pending DONE = ready(None)
+cdef object NO_STEPS = iter(())
+
+
 @cython.final
 cdef class Caller:
     cdef shared_ptr[CallQueue] queue
@@ -173,6 +181,7 @@ cdef class Caller:
     cdef bint will_flush
     cdef int64_t timeout_ns
     cdef readonly size_t in_flight
+    cdef readonly int64_t waited_ns
 
     def __cinit__(self, loop, contract, int64_t timeout_ns):
         self.queue = make_shared[CallQueue]()
@@ -219,6 +228,7 @@ cdef class Caller:
                 if now - flushed > HOLD_NS:
                     self.queue.get().sent.put(self.unsent)
                     flushed = now
+                self.waited_ns += now - pending.ended_ns
                 pending.context.run(callback, pending)
         except BaseException:  # tasks pass on SystemExit and KeyboardInterrupt
             for pending in answered:
@@ -240,6 +250,7 @@ cdef class Caller:
             error = self.contract.AccessError(call.outcome, call.error.decode(), call.detail.decode("utf-8", "replace"))
         if not pending.is_done:
             pending.is_done = True
+            pending.ended_ns = call.ended_ns
             pending.error = error
             pending.value = pending.answer(self.contract) if error is None else None
         if pending.transaction is not None:
@@ -431,7 +442,7 @@ cdef class Access:
 
     cdef _Pending write_many(self, dict writes, uint64_t life):
         if not writes:
-            return ready(None)
+            return DONE
         cdef _Pending pending = self.make(CallKind.write, NOTHING)
         pending.call.ttl = life
         for key, value in writes.items():
@@ -440,6 +451,7 @@ cdef class Access:
 
 
 @cython.final
+@cython.freelist(64)
 cdef class Transaction:
     """Collects the writes. A call that changes the state (the first one, or one that locks) makes later ones wait."""
 
@@ -484,13 +496,13 @@ cdef class Transaction:
         self.check_open()
         self.access.life(ttl)
         self.writes[key] = value
-        return ready(None)
+        return DONE
 
     def put_many(self, pairs, *, ttl=None):
         self.check_open()
         self.access.life(ttl)
         self.writes.update(checked_pairs(pairs))
-        return ready(None)
+        return DONE
 
     def delete(self, key):
         return self.delete_many((key,))
@@ -498,7 +510,7 @@ cdef class Transaction:
     def delete_many(self, keys):
         self.check_open()
         self.writes.update(checked_keys(keys))
-        return ready(None)
+        return DONE
 
     def commit(self):
         self.check_open()
@@ -511,7 +523,7 @@ cdef class Transaction:
         if not self.has_ended:
             self.has_ended = True
             self.unlock()
-        return ready(None)
+        return DONE
 
     cdef int check_open(self) except -1:
         if self.has_ended:

@@ -58,6 +58,7 @@ cdef extern from "engine/calls.hpp" namespace "ycsbpy::engine" nogil:
         int outcome
         string error
         string detail
+        int64_t ended_ns
         CallRow* add(string_view, string_view, string_view, Change) except +
 
     cdef cppclass CallLane:

@@ -125,7 +125,7 @@ class FoundValues {
                                       _pairs.emplace_back(pair.key, pair.value);
                                   }) &&
                good;
-        std::stable_sort(_pairs.begin(), _pairs.end(), [](const auto& a, const auto& b) { return a.first < b.first; });
+        std::sort(_pairs.begin(), _pairs.end(), [](const auto& a, const auto& b) { return a.first < b.first; });
         return good;
     }
 

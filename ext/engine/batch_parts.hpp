@@ -51,9 +51,9 @@ class BatchParts {
 
     /// Start with one part that has all rows.
     void begin_parts(Client& client, std::uint32_t index) {
-        std::vector<std::uint32_t> rows(client.batch->count);
-        std::iota(rows.begin(), rows.end(), 0U);
-        begin_part(client, index, self().first_stage(client.op.kind), rows);
+        _all_rows.resize(client.batch->count);
+        std::iota(_all_rows.begin(), _all_rows.end(), 0U);
+        begin_part(client, index, self().first_stage(client.op.kind), _all_rows);
     }
 
     /// Start a part with these rows. `cut_part` divides it when it is sent.
@@ -196,6 +196,7 @@ class BatchParts {
     [[nodiscard]] Worker& self() noexcept { return static_cast<Worker&>(*this); }
 
     std::vector<std::uint32_t> _free_parts;
+    std::vector<std::uint32_t> _all_rows;  ///< keeps its memory
 };
 
 }  // namespace ycsbpy::engine

@@ -66,16 +66,17 @@ struct CallOptions {
 };
 
 /// A call and its result. It belongs to the engine from when it is sent until it has ended.
-struct Call : CallOptions {
+struct alignas(64) Call : CallOptions {
     std::size_t number = 0;     ///< in its queue
     std::vector<CallRow> room;  ///< the rows, with different keys; those after `count` keep their memory for reuse
-    std::string start;          ///< the range that remains to be scanned
+    int outcome = 0;
+    std::int64_t ended_ns = 0;
+    CallTransaction transaction;
+
+    std::string start;  ///< the range that remains to be scanned
     std::string end;
     std::string bound;  ///< where the Region ends that is being scanned, in the direction of the scan
     std::string expected;
-    CallTransaction transaction;
-
-    int outcome = 0;
     std::string error;
     std::string detail;
 
@@ -119,11 +120,29 @@ class CallLane {
     void take(std::vector<Call*>& calls) {
         calls.clear();
         _nudge.take();
-        const std::lock_guard lock(_mutex);
-        _calls.swap(calls);
+        {
+            const std::lock_guard lock(_mutex);
+            _calls.swap(calls);
+        }
+        prefetch(calls);
     }
 
   private:
+    /// The calls are in the cache of another processor. Each step fetches a part of all, so that they wait together.
+    static void prefetch(std::span<Call* const> calls) noexcept {
+        for (const Call* const call : calls) {
+            __builtin_prefetch(call);
+            __builtin_prefetch(&call->outcome);
+            __builtin_prefetch(&call->transaction.is_alone);
+        }
+        for (Call* const call : calls) {
+            for (const CallRow& row : call->rows()) {
+                __builtin_prefetch(row.key.data());
+                __builtin_prefetch(row.value.data());
+            }
+        }
+    }
+
     loop::Nudge _nudge;
     std::mutex _mutex;
     std::vector<Call*> _calls;

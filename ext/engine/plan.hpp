@@ -76,7 +76,8 @@ struct Plan {
     integrity::StrictData* strict = nullptr;  ///< for `dataintegrity=strict`; null: off
     bool samples_inner = false;  ///< also record samples of the read and the update inside each read-modify-write
     loop::TlsFiles tls;
-    /// If not null, one thread serves these calls until it is stopped. Then there are no clients and no key prefix.
+    /// If not null, one thread serves these calls until it is stopped. Then the clients are in Python, and there is no
+    /// key prefix.
     std::shared_ptr<CallQueue> calls;
 
     /// Number of operations of this engine. The last operation of the phase may have fewer rows.

@@ -39,6 +39,10 @@ class ServedCalls {
 
     void return_calls() {
         if (!_ended.empty()) {
+            const std::int64_t now = loop::now_ns();
+            for (Call* const call : _ended) {
+                call->ended_ns = now;
+            }
             self()._plan.calls->ended.put(_ended);
         }
     }

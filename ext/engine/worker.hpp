@@ -69,7 +69,7 @@ class Worker : private BatchParts<Worker>,
           _pacer(shared),
           _writer(_plan, _source),
           _transaction_writer(_plan, _writer),
-          _clients(clients),
+          _clients(_plan.calls == nullptr ? clients : 0),
           _operations(_clients),
           _regions(shared.regions),
           _recorder(_plan.kinds(), kOutcomes, _plan.paced, _plan.samples),
@@ -79,7 +79,7 @@ class Worker : private BatchParts<Worker>,
           _timestamps(*this, shared, _reactor) {
         _key_room.resize(source.key_room());
         _reactor.add(_shared.inboxes[_number].fd(), loop::kReadable, kInbox);
-        for (std::size_t i = 0; i < clients; ++i) {
+        for (std::size_t i = 0; i < _clients.size(); ++i) {
             _clients[i].batch = _plan.batch_size > 1 ? std::make_shared<Batch>() : nullptr;
             _clients[i].transaction = _plan.transactions.are_on ? std::make_shared<Transaction>() : nullptr;
         }

@@ -25,6 +25,10 @@ class Caller:
     def in_flight(self) -> int:
         """The number of calls that have not ended, without rollbacks."""
 
+    @property
+    def waited_ns(self) -> int:
+        """How long answers have waited for Python in all, after the engine had them."""
+
 @final
 class Access:
     """The table whose keys in requests begin with ``prefix`` and are below ``end``. ``ttl`` is the default of puts."""

@@ -17,7 +17,7 @@ HAS_TLS: bool
 @final
 class Engine:
     """Runs one phase with operations from ``source``. If that is a ``Caller``, one thread serves its calls until
-    ``stop``; then the engine must have no clients and no key range.
+    ``stop``; then the clients are in Python, and the engine must have no key range.
 
     Times are nanoseconds of ``time.monotonic_ns()``.
 

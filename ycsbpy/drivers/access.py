@@ -42,7 +42,7 @@ _REFUSALS = {
     "ended": "the transaction has ended; await all of its calls before",
     "ttl": "TiKV has a time to live only for tikv.type=raw",
     "swap": "compare-and-swap needs tikv.type=raw; in a transaction, get the key and put it",
-    "atomic": "compare-and-swap needs the atomic mode for all writes to the table",
+    "atomic": "compare-and-swap needs the atomic mode for all writes; write Scenario(…, atomic=True)",
 }
 
 

@@ -47,6 +47,8 @@ class NullCluster:
     answers (0: none) is delayed by another ``rare_us``. With ``workers``, the stores together serve only this many
     commands at the same time, so their highest rate is ``workers`` divided by the delay. Raises ``ClusterError`` if the
     cluster cannot start.
+
+    With ``transactions``, the Regions are split at the keys of transactional data, otherwise at raw keys.
     """
 
     def __init__(
@@ -61,8 +63,9 @@ class NullCluster:
         rare_every: int = 0,
         rare_us: int = 0,
         workers: int = 0,
+        transactions: bool = False,
     ) -> None:
-        self._arguments = [f"--{name}={value}" for name, value in locals().items() if name != "self"]
+        self._arguments = [f"--{name}={value:d}" for name, value in locals().items() if name != "self"]
         self._process: subprocess.Popen[str] | None = None
         self.endpoint = ""
         """PD's HOST:PORT."""
@@ -124,11 +127,12 @@ def main(argv: Sequence[str] | None = None) -> int:
     closes."""
     parser = argparse.ArgumentParser(prog="python -m ycsbpy.minicluster.null_cluster")
     numbers = ("delay_us", "mean_us", "rare_every", "rare_us", "workers")
-    for name in ("stores", "fieldcount", "fieldlength", "drop_after", *numbers):
+    for name in ("stores", "fieldcount", "fieldlength", "drop_after", "transactions", *numbers):
         parser.add_argument(f"--{name}", type=int, required=True)
     arguments = parser.parse_args(argv)
     from ycsbpy._native.nullstore import NullStores
     from ycsbpy._native.workload import encode_row
+    from ycsbpy.minicluster.store.versions import encode_key
 
     fields = [f"field{number}" for number in range(arguments.fieldcount)]
     row = encode_row(
@@ -139,13 +143,14 @@ def main(argv: Sequence[str] | None = None) -> int:
     stores = NullStores(arguments.stores, row, arguments.drop_after, delay, arguments.workers)
     thread = threading.Thread(target=stores.run, daemon=True)
     thread.start()
-    asyncio.run(_serve(stores))
+    bounds = _bounds(arguments.stores)
+    asyncio.run(_serve(stores, [*map(encode_key, bounds)] if arguments.transactions else bounds))
     stores.stop()
     thread.join()
     return 0
 
 
-async def _serve(stores: NullStores) -> None:
+async def _serve(stores: NullStores, splits: Sequence[bytes]) -> None:
     from grpc import aio
 
     from ycsbpy.clock import SystemClock
@@ -155,7 +160,7 @@ async def _serve(stores: NullStores) -> None:
     from ycsbpy.minicluster.rpc import Router, health_routes, server_options
 
     clock = SystemClock()
-    state = _state(stores.ports, clock.wall_ns())
+    state = _state(stores.ports, splits, clock.wall_ns())
     server = aio.server(options=server_options())
     address = f"127.0.0.1:{server.add_insecure_port('127.0.0.1:0')}"
     service = PdService(state, only_member("null", 1, address), HeartbeatStreams(state.cluster_id))
@@ -192,7 +197,7 @@ def _times(stores: NullStores) -> dict[str, int]:
     }
 
 
-def _state(ports: Sequence[int], wall_ns: int) -> ClusterState:
+def _state(ports: Sequence[int], splits: Sequence[bytes], wall_ns: int) -> ClusterState:
     """A cluster in which store n leads the n-th part of the table's keys."""
     from ycsbpy.clock import SystemClock
     from ycsbpy.minicluster.model import Epoch, Peer, Region, Store
@@ -204,7 +209,7 @@ def _state(ports: Sequence[int], wall_ns: int) -> ClusterState:
     state.bootstrap(stores[0], Region(10, peers=(Peer(11, 1),)))
     for store in stores[1:]:
         state.put_store(store)
-    bounds = [b"", *_bounds(len(stores)), b""]
+    bounds = [b"", *splits, b""]
     for place, store in enumerate(stores):
         peer = Peer(100 + place, store.id)
         region = Region(10 + place, bounds[place], bounds[place + 1], Epoch(1, 2), (peer,))

@@ -83,13 +83,13 @@ async def ready_engine(
         lookups.cancel()
 
 
-async def serving_engine(driver: DriverBase, table: str, stop: StopSignal) -> CountingEngine | None:
+async def serving_engine(driver: DriverBase, table: str, stop: StopSignal, clients: int = 1) -> CountingEngine | None:
     """Give the native driver a new engine for calls from Python, prepared like that of ``ready_engine``. Return
     ``None`` for other drivers, and after a stop."""
     if not isinstance(driver, TikvNativeDriver):
         return None
     start, end = map(driver.codec.key, table_range(table, b""))
-    engine = driver.new_engine(driver.caller)
+    engine = driver.new_engine(driver.caller, clients=clients)
     lookups, locks = driver.answerers(engine)
     await _prepare(engine, lookups, start, end, stop)
     if stop.reason:
