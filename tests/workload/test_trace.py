@@ -59,9 +59,13 @@ def test_any_part_of_a_load_can_be_printed() -> None:
     ]
 
 
-@pytest.mark.parametrize("workload", [["sessions"], ["-P", "workloada", "-p", "workload=closedeconomy"]])
-def test_workloads_with_calls_of_their_own_have_no_trace(workload: list[str]) -> None:
-    result = CliRunner().invoke(app, ["trace", *workload])
+def test_blind_updates_are_printed_as_inserts() -> None:
+    result = CliRunner().invoke(app, ["trace", "-P", "workloada", "-p", "blindupdates=true", "--seed", "1"])
+    assert {json.loads(line)["kind"] for line in result.stdout.splitlines()} == {"read", "insert"}
+
+
+def test_scenarios_have_no_trace() -> None:
+    result = CliRunner().invoke(app, ["trace", "sessions"])
     assert (result.exit_code, "depend on their answers" in result.stderr) == (2, True)
 
 

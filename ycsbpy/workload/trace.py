@@ -56,6 +56,8 @@ def traced(
         if inserts and operation.kind == OpKind.INSERT:
             workload.completed(phase, operation, Result(Outcome.OK))
         if number >= first:
+            if workload.blind_updates and operation.kind == OpKind.UPDATE:
+                operation.kind = OpKind.INSERT  # which a replay also sends without a read
             yield line_of(operation, None if due_ns is None else due_ns(number))
         elif number and not number % (most // _SAY_TIMES):
             say(f"{number:,} of {first:,} earlier operations drawn …")
