@@ -35,6 +35,8 @@ class Format:
         """Return the version of the data from the place ``where``; without a marker it is 1. Raises
         ``NotSupportedError`` for a newer version, and ``UsageError`` if the marker is no version."""
         version = data.get(self.key, 1)
+        if isinstance(version, float) and version.is_integer():
+            version = int(version)
         if type(version) is not int or version < 1:
             raise UsageError(f'{where}: "{self.key}" of this {self.name} is {version!r:.40}, not a number from 1')
         if version > self.version:

@@ -144,7 +144,8 @@ def _made(stream: TextIO | None) -> TextIO:
     if not isinstance(stream, TextIOWrapper):
         return stream
     raw: Any = getattr(stream.buffer, "raw", stream.buffer)  # python -u has no buffer
-    errors = "replace" if stream.errors == "strict" else stream.errors  # an old terminal must not cost the result
+    can_fail = stream.errors == "strict" or (stream.errors == "surrogateescape" and stream.encoding != "utf-8")
+    errors = "replace" if can_fail else stream.errors  # an old terminal must not cost the result
     return TextIOWrapper(Output(raw), stream.encoding, errors, line_buffering=stream.line_buffering)
 
 

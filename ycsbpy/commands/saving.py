@@ -17,12 +17,7 @@ if TYPE_CHECKING:
     from ycsbpy.commands.job import Job
     from ycsbpy.report.document import Document
 
-__all__ = ["format_of", "saved", "saved_reports"]
-
-
-def format_of(path: str) -> Callable[[Document, str], None]:
-    """The function that writes a document to this file: as a web page if the name ends with ``.html``, else as JSON."""
-    return write_page if path.endswith(".html") else write_document
+__all__ = ["saved", "saved_reports"]
 
 
 def saved(document: Document, path: str, write: Callable[[Document, str], None]) -> Document:

@@ -21,7 +21,7 @@ __all__ = ["OLD_REPORT", "with_problems"]
 
 OLD_REPORT = Problem(
     "Old report",
-    "schema 1 has no histograms for each second, no figures of stores and no events, so intervals of percentiles and "
+    "schema 1 has no histograms for each second, no figures of stores and no events, so how steady the run was and "
     "the recovery from faults cannot be computed; where seconds are joined, the highest percentile is shown",
 )
 

@@ -7,6 +7,7 @@ import sys
 from pathlib import Path
 
 import pytest
+from releases import RELEASED
 from terminal import Terminal
 
 from ycsbpy.processes.child import python_environment
@@ -50,3 +51,9 @@ def test_a_closed_terminal_does_not_lose_the_report(tmp_path: Path) -> None:
         terminal.close()
         assert terminal.process.wait(60) == 130
     assert read_document(str(report)).phases[0].accounting.ok > 0
+
+
+def test_a_result_is_shown_in_a_locale_without_unicode():
+    environment = python_environment() | {"LC_ALL": "C", "PYTHONUTF8": "0", "PYTHONCOERCECLOCALE": "0"}
+    command = [sys.executable, "-P", "-m", "ycsbpy", "merge", RELEASED / "31b200c" / "report.json"]
+    assert b" ops/s " in subprocess.run(command, env=environment, capture_output=True, check=True).stdout
