@@ -54,7 +54,10 @@ def _origin(document: Document) -> list[tuple[str, str]]:
     cluster = document.cluster
     pairs = [("Seed", f"--seed {document.seed} repeats these operations")]
     if cluster.get("kind") == "embedded":
-        return [("Cluster", f"{cluster['stores']} embedded stores, started for this command: not a benchmark"), *pairs]
+        return [
+            ("Cluster", f"{cluster.get('stores', 'some')} embedded stores, started for this command: not a benchmark"),
+            *pairs,
+        ]
     if "pd" in cluster:
         playground = f"playground {cluster['playground']}, " if "playground" in cluster else ""
         version = f", {cluster['version']}" if cluster.get("version") else ""
@@ -114,6 +117,6 @@ def _client(summary: Summary) -> str:
         parts.append(f"{busy:.0%} busy")
         if summary.client_load.is_limit:
             parts[0] += ", which limited the rate"
-    if summary.accounting.done:
+    if summary.accounting.done and summary.cpu_ns:
         parts.append(f"{duration(summary.cpu_ns / summary.accounting.done)} of CPU time per operation")
     return ", ".join(parts)
