@@ -70,6 +70,12 @@ class BatchedWorkload(Workload):
     def answered(self, operation: Operation, results: Sequence[Result]) -> Result:
         """Keep the result of each record until ``completed`` is called, and return the result of the batch."""
         self._results[operation.number] = results
+        if self._workload.absent_share:
+            is_absent, rows = self._workload.asks_for_absent, self.rows(operation)
+            results = [
+                Result(Outcome.OK) if result.outcome is Outcome.NOT_FOUND and is_absent(row) else result
+                for row, result in zip(rows, results, strict=True)
+            ]
         return whole(results, is_write=operation.kind != OpKind.BATCH_READ)
 
     def completed(self, phase: Phase, operation: Operation, result: Result) -> None:

@@ -128,7 +128,7 @@ class _Clients:
             end = now_ns()
             if result.outcome or workload.checks:
                 result = check(workload, operation, result)
-            record(kind, result.outcome, intended, start, end)
+            record(operation.kind, result.outcome, intended, start, end)
             workload.completed(phase, operation, result)
             self.ended_ns = end
             if cancelled:

@@ -112,13 +112,17 @@ class AnswerChecks:
         self.violation_example = ""
 
     def check(self, workload: Workload, operation: Operation, result: Result) -> Result:
-        """Return the result, or a failure if the data are wrong. ``workload`` is the one that drew the operation."""
+        """Return the result, or a failure if the data are wrong. ``workload`` is the one that drew the operation.
+        A read of an absent key gets the kind under which it counts."""
         if workload.checks and result.outcome in (Outcome.OK, Outcome.NOT_FOUND):
             violation = workload.check(operation, result)
             if violation:
                 self.violations += 1
                 self.violation_example = self.violation_example or violation
                 result = Result(Outcome.FAILED, error="wrong_data", detail=violation)
+        if workload.absent_share and workload.asks_for_absent(operation):
+            operation.kind = len(workload.kind_names) - 1
+            result = Result(Outcome.OK) if result.outcome is Outcome.NOT_FOUND else result
         if result.outcome in (Outcome.FAILED, Outcome.UNKNOWN):
             self._errors.add(operation.kind, result.outcome, str(result.error or "unnamed"), str(result.detail))
         return result

@@ -46,7 +46,8 @@ class Workload(ABC):
     finds_all: bool = False
     """Whether each record that a run asks for must exist, unless records expire. A run that misses many then fails."""
     absent_share: float = 0.0
-    """The share of reads that ask for an absent key on purpose, in spite of ``finds_all``."""
+    """The share of reads that ask for an absent key on purpose (``asks_for_absent``). They succeed without a record,
+    and count under the last of ``kind_names``."""
     blind_updates: bool = False
     """Whether an update replaces the record without reading it, like an insert."""
     appends_from: int = 0
@@ -90,6 +91,10 @@ class Workload(ABC):
         """Check the data of a result that is ``OK`` or ``NOT_FOUND``. Return one line that describes the error, or an
         empty string."""
         return ""
+
+    def asks_for_absent(self, operation: Operation) -> bool:
+        """Whether an operation reads a key that is meant not to exist."""
+        return False
 
     def for_thread(self) -> Self:
         """Return a workload for another thread that shares the inserted keys. A thread-safe one returns itself."""

@@ -23,6 +23,7 @@ if TYPE_CHECKING:
 __all__ = ["CoreWorkload"]
 
 _WRITER_BITS = 32
+_READ_ABSENT = "READ_ABSENT"
 _DONE_BY_ENGINE = ("draw", "draw_as", "completed", "check", "for_thread", "own_calls")
 """If a subclass overrides one of these, the settings no longer say what it does."""
 _SAMPLE_KEYS = 100_000
@@ -55,6 +56,8 @@ class CoreWorkload(Workload):
         self.strict_data = strict_data or (_new_strict_data(settings) if settings.strict else None)
         self.warnings = settings.warnings
         self.absent_share, self.blind_updates = settings.absentreadfraction, settings.blindupdates
+        if self.absent_share:
+            self.kind_names = (*self.kind_names, _READ_ABSENT)
         self._deletes = settings.proportions[OpKind.DELETE] > 0
         self._follows_settings = all(
             getattr(type(self), name) is getattr(CoreWorkload, name) for name in _DONE_BY_ENGINE
@@ -102,7 +105,8 @@ class CoreWorkload(Workload):
     def _names_in_mix(self, phase: Phase) -> Sequence[str]:
         mix = [OpKind(kind) for kind, share in enumerate(self.settings.proportions) if share]
         kinds = [OpKind.INSERT] if phase == Phase.LOAD else mix
-        return [(kind if self.settings.batchsize == 1 or kind is OpKind.SCAN else kind.batch).name for kind in kinds]
+        names = [(kind if self.settings.batchsize == 1 or kind is OpKind.SCAN else kind.batch).name for kind in kinds]
+        return [*names, _READ_ABSENT] if self.absent_share and OpKind.READ.name in names else names
 
     def explanation(self) -> Explanation:
         return explain(self)
@@ -135,13 +139,16 @@ class CoreWorkload(Workload):
     def check(self, operation: Operation, result: Result) -> str:
         if operation.kind not in (OpKind.READ, OpKind.READ_MODIFY_WRITE):
             return ""
-        if operation.key_number >= ABSENT:
+        if self.asks_for_absent(operation):
             return "" if result.row is None else f"{_key(operation)}: there is a record that was never written"
         if result.row is not None:
             return self._compare(operation, result.row)
         if result.outcome == Outcome.NOT_FOUND and not self._deletes:
             return f"{_key(operation)}: the record is missing"
         return ""
+
+    def asks_for_absent(self, operation: Operation) -> bool:
+        return self.absent_share > 0 and operation.key_number >= ABSENT
 
     def _compare(self, operation: Operation, row: Row) -> str:
         wanted = operation.fields if operation.fields is not None else self.settings.fieldnames
