@@ -84,7 +84,8 @@ def explain(workload: _Drawn, *, drawn: int = DRAWN) -> Explanation:
     kinds: Counter[str] = Counter()
     asked: Counter[bytes] = Counter()
     scanned: list[int] = []
-    for number in range(drawn if records else 0):
+    drawn = drawn if records and settings.has_mix else 0
+    for number in range(drawn):
         operation = source.draw(DOMAIN_RUN, number)
         kinds[OpKind(operation.kind).name] += 1
         if operation.kind == OpKind.INSERT:
@@ -100,7 +101,7 @@ def explain(workload: _Drawn, *, drawn: int = DRAWN) -> Explanation:
         key_example=f"{settings.table}:{keys[0].decode(errors='backslashreplace')}" if keys else "",
         key_bytes=prefix + sum(map(len, keys)) / max(1, len(keys)),
         row_bytes=row_bytes / max(1, len(keys)),
-        drawn=drawn if records else 0,
+        drawn=drawn,
         mix={kind: count / drawn for kind, count in kinds.most_common()},
         keys_drawn=len(asked),
         hottest_key_share=asked.most_common(1)[0][1] / chosen if chosen else 0.0,
