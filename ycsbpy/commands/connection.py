@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from ycsbpy.commands.running_job import RunningJob
     from ycsbpy.config import Config
 
-__all__ = ["Cluster", "chosen_for", "cluster_for", "connected", "driver_for", "driver_of", "settings_of"]
+__all__ = ["chosen_for", "connected", "driver_for", "driver_of", "settings_of"]
 
 CLOSE_S = 5.0
 """How long a driver may take to close."""
@@ -145,7 +145,8 @@ def _on_daemon(call: Callable[[], None]) -> asyncio.Future[None]:
 
     def work() -> None:
         try:
-            done.set_result(call())
+            call()
+            done.set_result(None)
         except Exception as error:  # noqa: BLE001  the future passes it on
             done.set_exception(error)
 

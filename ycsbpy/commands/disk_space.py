@@ -4,7 +4,6 @@ accepts raw writes."""
 from __future__ import annotations
 
 import asyncio
-import time
 from contextlib import asynccontextmanager, closing, suppress
 from typing import TYPE_CHECKING
 
@@ -32,8 +31,11 @@ _RESERVE = 0.05
 """The share of a disk that stays free. TiKV calls a disk with less almost full."""
 _SMALL = 0.1
 """A load that needs less than this share of the free space may use half of it, also on a disk that is almost full."""
-_AHEAD_S = 20
-"""PD's figures are up to ten seconds old, and the Raft log needs space too."""
+_AHEAD_S = 12
+"""PD's figures are up to ten seconds old."""
+_COPIES = 2
+"""A store first writes each record to its Raft log."""
+_STORES_A_POLL = 20
 _USUAL_REPLICAS = 3
 
 
@@ -46,25 +48,28 @@ class DiskWatch(Silent):
         self._floors: dict[int, float] = {}
         self._last: dict[int, int] = {}
         self._bytes_a_second = 0.0
+        self.has_rate = asyncio.Event()
 
     def progress(self, progress: Progress) -> None:
         if progress.planned and progress.elapsed_ns:
             self._bytes_a_second = self._size * progress.ended / progress.planned / (progress.elapsed_ns / 1e9)
+            self.has_rate.set()
 
     def almost_full(self, disks: Sequence[Disk]) -> str:
         """Describe a store that would use its reserve before its next reports; an empty string if there is none."""
         for disk in disks:
             floor = self._floors.setdefault(disk.store, self._floor(disk))
-            fall = self._last.get(disk.store, 0) - disk.available  # also by other stores on the same disk
+            fall = self._last.get(disk.store, 0) - disk.available  # also by other programs
             self._last[disk.store] = disk.available
-            ahead = max(self._bytes_a_second * _AHEAD_S, 2 * fall)
-            if disk.available - min(ahead, self._size or ahead) <= floor:
+            copies = _COPIES * disk.sharers
+            ahead = max(self._bytes_a_second * _AHEAD_S * copies, 2 * fall)
+            if disk.available - min(ahead, self._size * copies or ahead) <= floor:
                 return f"store {disk.store} has only {_size(disk.available)} of {_size(disk.capacity)} free"
         return ""
 
     def _floor(self, disk: Disk) -> float:
-        reserve = disk.capacity * _RESERVE
-        return min(reserve, disk.available / 2) if self._is_forced or self._size < disk.available * _SMALL else reserve
+        reserve, is_small = disk.capacity * _RESERVE, self._size * disk.sharers < disk.available * _SMALL
+        return min(reserve, disk.available / 2) if self._is_forced or is_small else reserve
 
 
 @asynccontextmanager
@@ -90,11 +95,12 @@ async def disks_watched(running: RunningJob, guard: Guard, tikv: TikvSettings) -
 
 
 def _too_large(size: int, disks: Sequence[Disk], tikv: TikvSettings) -> str:
-    if all(size <= disk.available for disk in disks):
+    free = [disk.available // disk.sharers for disk in disks]
+    if all(size <= each for each in free):
         return ""
     wanted = answer_or(lambda: wanted_voters(PdHttp(tikv.pd, tls=tikv.tls_files)), 0)
     replicas = min(wanted or _USUAL_REPLICAS, len(disks))
-    room = sum(min(size, disk.available) for disk in disks)  # a store holds at most one replica of each record
+    room = sum(min(size, each) for each in free)  # a store holds at most one replica of each record
     if size * replicas <= room:
         return ""
     needed = f"about {_size(size * replicas)} ({counted(replicas, 'replica')} of {_size(size)})"
@@ -102,15 +108,19 @@ def _too_large(size: int, disks: Sequence[Disk], tikv: TikvSettings) -> str:
 
 
 async def _watch(running: RunningJob, directory: PdDirectory, watch: DiskWatch) -> None:
-    danger, took = "", 0.0
-    while not danger:
-        await asyncio.sleep(POLL_S + min(4 * POLL_S, 50 * took))  # ask less often if there are many stores
-        began = time.monotonic()
+    with suppress(TimeoutError):  # a small disk is full within seconds, so look as soon as the rate is known
+        await asyncio.wait_for(watch.has_rate.wait(), 5 * POLL_S)
+    disks: list[Disk] = []
+    while True:
         with suppress(ClusterError):  # the load itself reports what is wrong with PD
-            danger = watch.almost_full(await asyncio.to_thread(directory.disks))
-        took = time.monotonic() - began
+            disks = await asyncio.to_thread(directory.disks)
+        if danger := watch.almost_full(disks):
+            break
+        await asyncio.sleep(POLL_S * max(1, len(disks) / _STORES_A_POLL))
     if not running.stop.reason and not running.ran:
-        running.report(Problem("Disk almost full", f"{danger}, so the load stops", ClusterError.exit_code))
+        running.report(
+            Problem("Disk almost full", f"{danger}, which this load could fill within seconds", ClusterError.exit_code)
+        )
         running.stop.request(LOW_DISK)
 
 

@@ -110,9 +110,11 @@ async def _drop(cluster: Cluster, say: Say, *, all_keys: bool) -> Dropped:
             return [key for key in found if key == name or is_progress(key[len(progress) :])]
 
         # If this is interrupted, the rest must not count as loaded, and the description still tells its keys.
-        await keys.delete(*_range(progress), notes)
+        if table.has_notes:
+            await keys.delete(*_range(progress), notes)
         await keys.delete(*_range(table.prefix), table.choose)
-        await keys.delete(name, name + b"\0", notes)
+        if table.has_notes:
+            await keys.delete(name, name + b"\0", notes)
     if not table.result.deleted and not table.result.was_described:
         await _check_other_kind(config, tikv, table.prefix)
     return table.result
@@ -122,10 +124,14 @@ class _Table:
     """Tells the keys of a table from others with its prefix, and counts both."""
 
     def __init__(self, keys: Keys, config: Config, stored: Description | None, say: Say, *, all_keys: bool) -> None:
-        self.prefix = _bytes(f"{config.text('table')}:")
-        self.result = Dropped(config.text("table"), was_described=stored is not None)
+        whole, keyprefix = _bytes(f"{config.text('table')}:"), config.text("keyprefix")
+        inner = keyprefix[: keyprefix.rfind(":") + 1]  # table=a with keyprefix=b:user names the table a:b
+        self.prefix = whole + _bytes(inner)
+        self.has_notes = stored is None or stored.properties["keyprefix"].startswith(inner)
+        stored = stored if self.has_notes else None
+        self.result = Dropped(f"{config.text('table')}:{inner}"[:-1], was_described=stored is not None)
         loads = [load for load in (stored, Description.of(config)) if load is not None]
-        starts = b"|".join(re.escape(self.prefix + _bytes(load.properties["keyprefix"])) for load in loads)
+        starts = b"|".join(re.escape(whole + _bytes(load.properties["keyprefix"])) for load in loads)
         self._is_numbered = re.compile(b"(?:%s)-?[0-9]+" % starts).fullmatch
         self._is_loaded = stored is not None
         self._has_any_values = loads[0].is_scenario
@@ -136,7 +142,7 @@ class _Table:
 
     async def choose(self, page: list[bytes]) -> list[bytes]:
         """The table's keys in a page. The numbered ones of a described table need no look at their values."""
-        result, chosen, others = self.result, [], []
+        result, chosen, others = self.result, list[bytes](), list[bytes]()
         if time.monotonic() > self._told + _PROGRESS_S:
             self._told = time.monotonic()
             self._say(f"deleted {counted(result.deleted, 'key')} …")

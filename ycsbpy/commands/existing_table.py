@@ -51,7 +51,7 @@ def resumed_job(database: str, config: Config, *, driver: DriverBase | None = No
     progress is not stored, or if the configuration contradicts that load."""
     if not _is_described(database, config, driver):
         raise NotSupportedError("--resume: needs TiKV, without --ignore-manifest")
-    rest = _ask(database, config, driver, lambda opened: rest_of_load(opened, config), config)
+    rest: Config | None = _ask(database, config, driver, lambda opened: rest_of_load(opened, config), config)
     job = None if rest is None else Job.of("load", database, rest, driver=driver)
     if job is not None and not job.follows_properties:
         raise NotSupportedError(f"--resume: {type(job.workload).__name__} stores no progress (describes_table)")

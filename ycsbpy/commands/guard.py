@@ -20,8 +20,8 @@ __all__ = ["OWN_CLUSTERS", "Guard"]
 OWN_CLUSTERS = "YCSBPY_OWN_CLUSTERS"
 """An environment variable with addresses of PD, whose clusters count as playgrounds of the user."""
 
-_OWN_S = 1.0
-"""How long the guard waits for a store if it would only warn."""
+_PATIENCE_S, _OWN_S = 10.0, 1.0
+"""How long the guard waits for a store, and how long if it would only warn."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -60,7 +60,7 @@ class Guard:
         from ycsbpy.drivers.tikv.transaction_signs import transaction_signs
 
         may_mix = self.is_own() and not splits
-        seconds = _OWN_S if may_mix or self.is_forced else max(tikv.timeout_seconds, 5 * _OWN_S)
+        seconds = _OWN_S if may_mix or self.is_forced else _PATIENCE_S
         # The embedded stores of release 0.1 raised the safe point without any transaction, and playgrounds keep it.
         is_sign = not (self.cluster.is_embedded and self.is_own())
         signs = await transaction_signs(tikv, f"{table}:".encode(errors="replace"), seconds, by_safe_point=is_sign)

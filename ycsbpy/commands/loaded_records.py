@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.commands.load_progress import Part, first_missing, stored_parts
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.base import Driver
-from ycsbpy.errors import ClusterError, NotSupportedError, RunError
+from ycsbpy.errors import ClusterError, DataIntegrityError, NotSupportedError, RunError
 from ycsbpy.measure.problems import Problem
 from ycsbpy.ops import OpKind, Outcome, Phase
 from ycsbpy.runner.insert_position import exist
@@ -18,10 +18,11 @@ from ycsbpy.workload.registry import make_workload
 
 if TYPE_CHECKING:
     from ycsbpy.commands.running_job import RunningJob
+    from ycsbpy.config import Config
     from ycsbpy.drivers.base import SyncDriver
     from ycsbpy.workload.base import Workload
 
-__all__ = ["OTHER_KEYS", "UNFINISHED", "check_records", "has_no_keys", "missing_share"]
+__all__ = ["OTHER_KEYS", "UNFINISHED", "check_finished", "check_records", "has_no_keys", "missing_share"]
 
 UNFINISHED, OTHER_KEYS = "Load unfinished", "Other keys"
 """The titles of the problems that explain missing records."""
@@ -73,14 +74,26 @@ async def _check_load(running: RunningJob, driver: Driver, parts: list[Part], re
     share = await missing_share(driver, job.workload, rest) if rest else 0
     if share == 0:  # an earlier load may have written them
         return
-    table = printable(job.workload.table)
-    text = (
-        f"the load is unfinished: the table {table} is complete only up to record {rest.start:,} of {rest.stop:,}; "
-        "load --resume continues it"
-    )
+    text = _unfinished(job.workload.table, rest)
     is_checked = job.workload.checks or job.workload.strict_data is not None
     matters = is_checked or (share or 1) * len(rest) > MISSING_SHARE * len(records)
     _tell(running, Problem(UNFINISHED, text), is_fatal=matters and (job.finds_all or share is None))
+
+
+async def check_finished(driver: Driver, config: Config) -> None:
+    """Raise ``DataIntegrityError`` if the stored progress says that the table's load is unfinished."""
+    if driver.needs_tikv and config.integer("recordcount") and not config.boolean("ignoremanifest"):
+        parts = [part for part in (await stored_parts(driver, config)).values() if part is not None]
+        wanted = Part.of(config)
+        if parts and (rest := range(first_missing(parts, wanted.first), wanted.end)):
+            raise DataIntegrityError(_unfinished(config.text("table"), rest))
+
+
+def _unfinished(table: str, rest: range) -> str:
+    return (
+        f"the load is unfinished: the table {printable(table)} is complete only up to record {rest.start:,} of "
+        f"{rest.stop:,}; load --resume continues it"
+    )
 
 
 async def _check_profile(running: RunningJob, driver: Driver, records: range) -> None:

@@ -62,7 +62,8 @@ class RunningJob:
 
     def document(self) -> Document:
         """The document with the results so far."""
-        problems = list(self.problems)
+        measured = {problem.title for phase in self.phases for problem in phase.problems}  # better than a sample
+        problems = [problem for problem in self.problems if problem.title not in measured]
         if (
             self.stop.reason not in ("", LOW_DISK)
             and not self.ran

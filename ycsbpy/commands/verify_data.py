@@ -9,9 +9,10 @@ from ycsbpy.commands.connection import connected, settings_of
 from ycsbpy.commands.event_loop import run_blocking
 from ycsbpy.commands.existing_table import described
 from ycsbpy.commands.job import Job, Say
-from ycsbpy.commands.loaded_records import OTHER_KEYS, UNFINISHED
+from ycsbpy.commands.loaded_records import OTHER_KEYS, UNFINISHED, check_finished
 from ycsbpy.commands.strict_checks import Finding, expecting, strict_result
 from ycsbpy.config.settings import WorkloadSettings
+from ycsbpy.drivers.base import Driver
 from ycsbpy.errors import ClusterError, DataIntegrityError, Interrupted, UsageError, YcsbpyError
 from ycsbpy.wording import counted
 from ycsbpy.workload.registry import CLOSED_ECONOMY, CORE_NAMES, ConfigWithWorkload, make_workload
@@ -102,6 +103,8 @@ def check_table(database: str, config: Config, say: Say = lambda _: None, driver
         async with connected(database, config, say, may_start=False, like=driver) as opened:
             if not opened.keeps_data:
                 raise ClusterError(f"{opened.name} keeps no data between commands, so there is nothing to verify")
+            if workload.describes_table and isinstance(opened, Driver):
+                await check_finished(opened, config)
             return await workload.check_table(opened, say)
 
     return run_blocking(check())

@@ -8,7 +8,6 @@ import pytest
 from click.testing import CliRunner
 
 from ycsbpy.cli.app import app
-from ycsbpy.drivers.tikv.keyspace import memcomparable
 from ycsbpy.minicluster import MiniCluster
 
 if TYPE_CHECKING:
@@ -88,25 +87,3 @@ def test_raw_data_in_several_regions_exclude_transactions() -> None:
     reason = "this cluster has Regions that were split at raw keys, so transactions are impossible"
     assert result.exit_code == 2
     assert result.stderr.splitlines()[-1] == f"ycsbpy: tikv.type: {reason}; write raw or use another cluster"
-
-
-def test_a_raw_load_does_not_damage_transactional_data() -> None:
-    """TiDB, for example, has its tables in Regions that begin and end at encoded keys."""
-    reason = "this cluster has transactional data, perhaps of TiDB, and raw data in several Regions make it unreadable"
-    with MiniCluster(stores=1, split_keys=[memcomparable(b"t\x80\0\0\0\0\0\0\x01")]) as cluster:
-        load = ["load", "-P", "workloada", "-p", "recordcount=10"]
-        result = ycsbpy(cluster.pd_address, *load, kind="raw")
-        assert result.exit_code == 0, result.output
-        assert f"warning: {reason}; use another cluster for large tables" in result.stderr.splitlines()
-        result = ycsbpy(cluster.pd_address, *load, "--pre-split", "3", kind="raw")
-        assert result.exit_code == 2
-        assert result.stderr.splitlines()[-1] == f"ycsbpy: presplit: {reason}; use another cluster"
-
-
-def test_the_bounds_of_keyspaces_are_no_transactional_data() -> None:
-    """A new PD 9 has these Regions before anything is written."""
-    bounds = [memcomparable(bytes([*b"x", 0, 0, number])) for number in (0, 1)]
-    with MiniCluster(stores=1, split_keys=bounds) as cluster:
-        result = ycsbpy(cluster.pd_address, "load", "-P", "workloada", "-p", "recordcount=10", kind="raw")
-        assert result.exit_code == 0, result.output
-        assert "transactional" not in result.stderr

@@ -84,6 +84,15 @@ def test_neighbours_and_foreign_keys_stay(pd, kind, a, monkeypatch):
     assert database.load(a, resume=True).accounting.ok == 30
 
 
+def test_a_keyprefix_with_a_colon_names_only_the_inner_table(pd):
+    database = Database(pd, "raw")
+    database.load("outer")
+    before = database.all_keys()
+    database.load("outer", keyprefix="b:user", ignoremanifest=True)
+    assert str(database.drop("outer", keyprefix="b:user")) == "dropped the table outer:b: 30 keys"
+    assert database.all_keys() == before
+
+
 def test_data_of_the_other_kind_in_the_same_range_stay(pd):
     """TiKV keeps long values of transactions in the column family of raw data."""
     raw, txn = Database(pd, "raw"), Database(pd, "txn")

@@ -23,6 +23,7 @@ from ycsbpy.drivers.tikv.region_calls import CallFailed
 from ycsbpy.drivers.tikv.tikv_errors import UNREACHABLE_PD
 from ycsbpy.drivers.tikv.tikv_python import TikvPythonDriver
 from ycsbpy.errors import ClusterError, UsageError
+from ycsbpy.measure.progress import Progress
 from ycsbpy.minicluster import MiniCluster
 from ycsbpy.proto import pdpb_pb2 as pdpb
 
@@ -183,6 +184,15 @@ def test_a_load_that_cannot_fit_is_refused(cluster):
 def test_replicas_need_distinct_stores(cluster, free, fits):
     disks = [Disk(store, 1000, size) for store, size in enumerate(free)]
     assert fits != bool(disk_space._too_large(10, disks, TikvSettings.from_config(config_of(cluster.pd_address))))
+
+
+def test_stores_on_one_disk_fill_it_together(cluster):
+    own, shared = ([Disk(store, 400 * MIB, 400 * MIB, sharers) for store in range(3)] for sharers in (1, 3))
+    tikv = TikvSettings.from_config(config_of(cluster.pd_address))
+    assert [bool(disk_space._too_large(200 * MIB, disks, tikv)) for disks in (own, shared)] == [False, True]
+    watch = disk_space.DiskWatch(100 * MIB)
+    watch.progress(Progress(ycsbpy.Phase.LOAD, 10, 100, 10**9, None, 0, None))
+    assert [bool(watch.almost_full(disks)) for disks in (own, shared)] == [False, True]
 
 
 def test_a_small_load_runs_on_a_large_disk_that_is_almost_full():

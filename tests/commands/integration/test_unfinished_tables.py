@@ -52,6 +52,14 @@ def test_resume_takes_the_stored_properties(table, batch):
     assert resume(table) == 0
 
 
+def test_a_scenario_is_continued(table):
+    loaded = ycsbpy.load("filesystem", properties=table, recordcount=60, target=40, duration=0.5).records
+    with pytest.raises(DataIntegrityError, match="the load is unfinished"):
+        ycsbpy.verify_data("filesystem", properties=table)
+    assert ycsbpy.load("filesystem", properties=table, resume=True).records == 60 - loaded
+    assert "holds" in ycsbpy.verify_data("filesystem", properties=table).text
+
+
 def test_resume_stays_in_the_range_of_the_load(table):
     loaded = begin(table, insertstart=100, insertcount=80)
     assert resume(table) == 80 - loaded

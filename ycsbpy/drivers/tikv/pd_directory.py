@@ -10,6 +10,7 @@ from __future__ import annotations
 import socket
 import threading
 import time
+from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from typing import TYPE_CHECKING, NamedTuple, TypeAlias
@@ -47,16 +48,18 @@ _RETRIES = 8
 """How often PD repeats a split or a scatter that fails, with growing pauses."""
 _SCATTER_GROUP = "ycsbpy"
 """PD distributes the Regions of a group evenly, independently of other Regions."""
+_LOCAL = ("127.", "localhost:", "[::1]:")
 _TOMBSTONE = 2
 _REMOVED = 3
 
 
 class Disk(NamedTuple):
-    """The space of a store at its last heartbeat, in bytes."""
+    """The space of a store at its last heartbeat, in bytes. ``sharers`` stores use this same space."""
 
     store: int
     capacity: int
     available: int
+    sharers: int = 1
 
 
 class PdDirectory:
@@ -146,12 +149,19 @@ class PdDirectory:
         return self._call("GetGCSafePoint", pdpb.GetGCSafePointRequest(), pdpb.GetGCSafePointResponse).safe_point
 
     def disks(self) -> list[Disk]:
-        """The space of the stores that have reported it, except those that are being removed."""
-        ids = [store.id for store in self.stores() if not store.state]
-        stats = {
-            id_: self._call("GetStore", pdpb.GetStoreRequest(store_id=id_), pdpb.GetStoreResponse).stats for id_ in ids
-        }
-        return [Disk(id_, each.capacity, each.available) for id_, each in stats.items() if each.capacity]
+        """The space of the stores that have reported it, except those that are being removed.
+
+        Stores on this machine with the same capacity share a disk, unless that is their setting ``capacity``. Then all
+        that they do not use themselves is available."""
+        disks, local = [], {}
+        for store in self.stores():
+            stats = self._call("GetStore", pdpb.GetStoreRequest(store_id=store.id), pdpb.GetStoreResponse).stats
+            if stats.capacity and not store.state:
+                disks.append(Disk(store.id, stats.capacity, stats.available))
+                if store.address.startswith(_LOCAL) and stats.available + stats.used_size != stats.capacity:
+                    local[store.id] = stats.capacity
+        sharers = Counter(local.values())
+        return [disk._replace(sharers=sharers[disk.capacity]) if disk.store in local else disk for disk in disks]
 
     def keyspace(self, name: str) -> int:
         """The number of an enabled keyspace. Raises ``ClusterError`` if there is no keyspace of that name."""
