@@ -6,7 +6,7 @@ import math
 from html import escape
 from typing import TYPE_CHECKING
 
-from ycsbpy.report.chart import COLOURS, Line, Panel, figure
+from ycsbpy.report.chart import Line, Panel, figure
 from ycsbpy.report.page.capacity_chart import overlaid_curves
 from ycsbpy.report.page.parts import table, verdict_list
 from ycsbpy.report.page.template import file_page
@@ -26,6 +26,8 @@ __all__ = ["sweep_report"]
 
 _INTERVALS = "Bars are 95 % intervals; more runs make them narrower. A hollow dot has a failed run."
 _LONGEST_TITLE = 90
+_COLOURS = (0, 1, 2, 3, 4, 6, 7, 5)
+"""The second blue comes last."""
 
 
 def sweep_report(result: SweepResult) -> str:
@@ -54,7 +56,12 @@ def sweep_report(result: SweepResult) -> str:
     elif not result.variants[0].values:
         parts += [figures, _over_dates(result.variants)]
     else:
-        parts += [figures, _over_values(result.variants), "" if result.is_sweep else _over_dates(result.variants)]
+        parts += [
+            "<h2>Each variant</h2>",
+            figures,
+            _over_values(result.variants),
+            "" if result.is_sweep else _over_dates(result.variants),
+        ]
     return file_page(title, "\n".join(filter(None, [*parts, _limits(result.rows)])))
 
 
@@ -69,7 +76,7 @@ def _over_values(variants: Sequence[Variant]) -> str:
         groups.setdefault(name_of(others) if others else "", []).append(variant)
     if not any(variant.figures for variant in variants):
         return ""
-    step = min(0.04, 0.4 / len(groups))  # so that intervals do not hide each other
+    step = min(0.008 * len(values[axis]), 0.4 / len(groups))  # so that intervals do not hide each other
     series = {
         name: [(values[axis].index(each.values[axis]) + step * (at - (len(groups) - 1) / 2), each) for each in group]
         for at, (name, group) in enumerate(groups.items())
@@ -127,7 +134,7 @@ def _lines(series: _Series, name: str) -> list[Line]:
             Line(
                 title or "all operations",
                 [(at, each.value / size) for at, each, _ in shown],
-                colour if colour < COLOURS else f"c{colour % COLOURS} dashed",
+                f"c{_COLOURS[colour % len(_COLOURS)]}" + " dashed" * (colour >= len(_COLOURS)),
                 intervals=[(low / size, high / size) for low, high in ends],
                 hollow=[has_failed for _, _, has_failed in shown],
             )
