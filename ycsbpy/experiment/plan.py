@@ -159,7 +159,7 @@ class Plan:
         for name in self.cases[0].shown:
             yield f"  {name}: {', '.join(dict.fromkeys(case.shown[name] for case in self.cases))}"
         if len(left) < total:
-            yield f"{total - len(left)} of {counted(total, 'run')} are in the folder already"
+            yield f"{total - len(left)} of {counted(total, 'run')} are in the folder already; another --out starts anew"
         times = [run.case.seconds for run in left]
         if None in times:
             yield f"{counted(len(left), 'run')} to do, which end after their operations (--duration 1m sets a time)"

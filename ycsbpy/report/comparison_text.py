@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 import re
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config.values import printable
@@ -21,6 +21,7 @@ if TYPE_CHECKING:
 
 __all__ = ["cells", "comparison_json", "comparison_lines", "comparison_markdown", "gate", "head", "headline"]
 
+_LONGEST_TITLE = 12
 _MARKUP = re.compile(r"[\\`*_\[\]|~$#!]|^[-+=]|(?<=\d)[.)](?= )")
 _ENTITIES = str.maketrans({"&": "&amp;", "<": "&lt;", ">": "&gt;"})
 _LINKS = re.compile(r"@|#(?=\d)|:(?=//)|www(?=\.)", re.IGNORECASE)
@@ -31,7 +32,10 @@ def comparison_lines(comparison: Comparison) -> list[str]:
     """Return the result in lines of at most 80 characters."""
     above = [*(text for text, _ in headline(comparison)), *(f"! {warning}" for warning in comparison.warnings)]
     below = [*(text for text, _ in gate(comparison)), *(f"note: {note}" for note in comparison.notes)]
-    rows = [[printable(name, 14) for name in head(comparison)], *map(cells, comparison.rows)]
+    if max(map(len, comparison.labels)) > _LONGEST_TITLE:
+        above += [f"{side}: {label}" for side, label in zip(("old", "new"), comparison.labels, strict=True) if label]
+        comparison = replace(comparison, labels=("", ""))
+    rows = [head(comparison), *map(cells, comparison.rows)]
     lines = [line for text in above for line in wrapped(text)]
     lines += ["", *table_lines(rows, numbers=(1, 2, 3))] if comparison.rows else []
     return [*lines, *[""] * bool(below), *(line for text in below for line in wrapped(text))]

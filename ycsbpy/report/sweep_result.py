@@ -135,9 +135,10 @@ class SweepResult:
         for title, found in warned.items():
             (name, warning), *more = found.items()
             yield Problem(f"{name}: {title}", warning.text + f" (also {', '.join(dict(more))})" * bool(more))
-        is_varied = not {"recordcount", "file", "label"}.isdisjoint(self.variants[0].values)
-        if not is_varied and "recordcount" in differing([point.settings for point in self.points]):
-            yield Problem("Tables differ", "the variants have different numbers of records")
+        found_out = differing([point.settings for point in self.points]) if self.is_sweep else []
+        for setting, variable in (("recordcount", "recordcount"), ("cluster", "tikv.pd")):
+            if setting in found_out and {variable, "file"}.isdisjoint(self.variants[0].values):
+                yield Problem("Unequal runs", f"they differ in {setting}, which was not to vary")
         if any(point.is_embedded for point in self.points):
             yield Problem("Not a benchmark", "the stores were embedded ones")
 
