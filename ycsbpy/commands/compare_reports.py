@@ -61,7 +61,7 @@ def compare(
     """
     conditions = conditions_of(fail_on)
     ours, theirs = list(read_reports(old, "old")), list(read_reports(new, "new"))
-    for file in map(os.fspath, filter(None, (json_file, html_file, junit_file))):
+    for file in (os.fspath(each) for each in (json_file, html_file, junit_file) if each):
         check_writable(file)
         check_not_read(file, (each.name for each in (*ours, *theirs)))
     if not ours or not theirs:

@@ -53,8 +53,8 @@ class Clusters:
                 guard.refuse("raw and transactional variants harm each other's data", "use two clusters, or API V2")
         if len(errors) == len(places) and not may_be_down:
             raise errors[0]
-        for error in errors:
-            self._say(f"warning: {error}")
+        for reason in errors:
+            self._say(f"warning: {reason}")
 
     def config(self, case: Case) -> Config:
         """The configuration of a variant, with the address of its cluster."""

@@ -128,7 +128,7 @@ def figure(
     """
     digits = {"percentile": 5, "names": 2}.get(axis, 1)
     axes = _Axes(digits)
-    data = {
+    data: dict[str, Any] = {
         "title": title,
         "x": axis,
         "range": [begin, max(end, begin + 1.0) if axis == "time" else end],

@@ -25,7 +25,7 @@ from ycsbpy.statistics.comparison import RATE, Speed, compare
 from ycsbpy.wording import counted, duration, per_second
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterator, Sequence
 
     from ycsbpy.report.sweep_state import SweepState
 
@@ -110,7 +110,7 @@ class SweepResult:
         a text."""
         records, file = self._records(runs=self.is_trend), io.StringIO()
         names = list(dict.fromkeys(name for record in records for name in record))
-        rows = [names, *([record.get(name) for name in names] for record in records)]
+        rows: list[Sequence[object]] = [names, *([record.get(name) for name in names] for record in records)]
         csv.writer(file, quoting=csv.QUOTE_NONNUMERIC).writerows([_kept(cell) for cell in row] for row in rows)
         return "\N{BYTE ORDER MARK}" * (not file.getvalue().isascii()) + file.getvalue()
 
@@ -189,7 +189,7 @@ def _date(point: Point) -> datetime:
 
 
 def _cells(row: Variant) -> list[str]:
-    name, planned, failed = ", ".join(row.values.values()), len(row.points) + row.missing, len(row.failures)
+    name, planned, failed = ", ".join(row.values.values()) or row.name, len(row.points) + row.missing, len(row.failures)
     runs = f"{len(row.points)}/{planned}" if row.missing else str(planned)
     state = row.limit if not failed else "failed" if failed == len(row.points) else f"{failed} failed"
     if not row.figures:

@@ -185,8 +185,11 @@ class _Blocks:
         for _ in range(2):  # the share above the lower rank varies more, most of all if it is one stall
             lowest = max(0.0, min(lowest, rank - 100 * t * self._error_of_share(lowest)))
         value = self._log_percentile(rank)
-        spread = math.hypot(_STEADY_TAIL, 1.5 * self._wander()) if rank > 50 else math.hypot(_STEADY, self._wander())
-        return Estimate(value, (value - self._log_percentile(lowest)) / z, spread)
+        error = (value - self._log_percentile(lowest)) / z
+        if rank <= 50:
+            return Estimate(value, error, math.hypot(_STEADY, self._wander()))
+        # A tail that is uncertain within a run comes from disturbances, and the next run meets other ones.
+        return Estimate(value, error, math.hypot(_STEADY_TAIL, 1.5 * self._wander(), 3 * error))
 
     def _error_of_share(self, rank: float) -> float:
         """The standard error of the share of operations above a percentile."""
