@@ -88,9 +88,7 @@ def problems_of(
 def missing_records(plan: PhasePlan, by_kind: Mapping[str, Accounting]) -> Problem | None:
     """Return a problem if too many reads found no record. This can be called while the run continues."""
     asking = sum((ended for kind, ended in by_kind.items() if kind not in _INSERTS), Accounting())
-    reads = by_kind.get((OpKind.READ if plan.batch == 1 else OpKind.BATCH_READ).name, Accounting())
-    intended = min(reads.not_found, plan.intended_misses(reads.done))
-    if not plan.finds_all or asking.not_found - intended <= MISSING_SHARE * asking.done:
+    if not plan.finds_all or asking.not_found <= MISSING_SHARE * asking.done:
         return None
     return Problem(
         "Records not found",
