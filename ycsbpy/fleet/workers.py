@@ -61,7 +61,7 @@ if TYPE_CHECKING:
     from ycsbpy.report.document import Document
     from ycsbpy.report.recording import Recording
 
-__all__ = ["Fleet", "on_workers", "open_fleet"]
+__all__ = ["Fleet", "check_for_workers", "on_workers", "open_fleet"]
 
 CONNECT_S = 10
 ANSWER_S = 60
@@ -86,14 +86,14 @@ def on_workers(where: str) -> Perform:
     ``tcp://10.0.0.1:8786``, or as many new local processes as ``where`` says."""
 
     async def perform(job: Job, **options: Any) -> Document:
-        _check(job)
+        check_for_workers(job)
         async with open_fleet(where) as fleet:
             return await fleet.perform(job, **options)
 
     return perform
 
 
-def _check(job: Job) -> None:
+def check_for_workers(job: Job) -> None:
     """Raise ``UsageError`` for what workers cannot do."""
     if job.driver is not None:
         raise UsageError("workers: they cannot use an open driver of this process; name a database instead")
