@@ -7,7 +7,7 @@ delays one message in 100 by another 40 ms. It measures each delay with its own 
 writing the answer. The driver measures the same operations from outside. The difference is the network, the driver's
 event loop and its queue, and can never be negative. Requirements (exit code 1 if one is not met): a difference of at
 most 250 us at the median and at most 5 % at the 99th percentile. They apply to one client and to 64 clients on one
-connection, at full speed and at a target rate.
+connection, at full speed and at a target rate, and to a scenario in Python.
 """
 
 from __future__ import annotations
@@ -17,6 +17,7 @@ import statistics
 import sys
 from typing import NamedTuple
 
+from bench_python import SCENARIO
 from contestants import ycsbpy
 from harness import machine
 
@@ -47,6 +48,7 @@ class Cell(NamedTuple):
 
 
 CELLS = [Cell("C", 1, 0), Cell("C", 16, 0), Cell("C", 64, 0), Cell("load", 64, 0), Cell("C", 64, 2_000)]
+CELLS += [Cell("scenario", 1, 0), Cell("scenario", 64, 0), Cell("scenario", 64, 2_000)]
 
 
 class Times(NamedTuple):
@@ -66,7 +68,10 @@ def measure(cell: Cell, cluster: NullCluster) -> Times:
     if cell.target:
         properties["target"] = cell.target
     cluster.times()
-    result = ycsbpy("native", cell.phase, properties)
+    if cell.phase == "scenario":
+        result = ycsbpy("native", "C", properties | {"weight.get": 1, "tikv.type": "raw"}, file=SCENARIO)
+    else:
+        result = ycsbpy("native", cell.phase, properties)
     took = cluster.times()
     if took["count"] != cell.operations:
         raise SystemExit(f"{cell.label}: the store has seen {took['count']} commands of {cell.operations}")

@@ -32,16 +32,27 @@ class Result:
     p99_us: float
 
 
-def ycsbpy(driver: str, phase: str, properties: dict[str, object], *, confirmed: bool = True) -> Result:
+def ycsbpy(driver: str, phase: str, properties: dict[str, object], *, confirmed: bool = True, file: str = "") -> Result:
     """Run one command of ycsbpy. All its operations must succeed. Without ``confirmed``, the outcome of writes may be
-    unknown."""
+    unknown. ``file`` replaces the workload of the phase."""
     command, workload = PHASES[phase]
     allowed = [] if confirmed else ["--allow-errors", "100%"]
     with tempfile.TemporaryDirectory() as folder:
         report = Path(folder) / "report.json"
         arguments = [f"-p{name}={value}" for name, value in {"tikv.driver": driver, **properties}.items()]
         done = subprocess.run(
-            [sys.executable, "-m", "ycsbpy", command, "-P", workload, *arguments, *allowed, "--json", str(report)],
+            [
+                sys.executable,
+                "-m",
+                "ycsbpy",
+                command,
+                "-P",
+                file or workload,
+                *arguments,
+                *allowed,
+                "--json",
+                str(report),
+            ],
             capture_output=True,
             text=True,
             check=False,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import secrets
-from dataclasses import fields
+from dataclasses import fields, replace
 from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -19,13 +19,15 @@ from ycsbpy.cli.time_flags import TimeRange
 from ycsbpy.cluster.playground import Playground
 from ycsbpy.cluster.topology import Spec
 from ycsbpy.commands.bench import perform, verdict
-from ycsbpy.commands.chaos import REPLICATED, disturbed, planned_faults, together, with_proofs
+from ycsbpy.commands.chaos import REPLICATED, Fault, disturbed, planned_faults, together, with_proofs
+from ycsbpy.commands.chaos_scenario import require_checks, with_own_proofs
 from ycsbpy.commands.job import Job
 from ycsbpy.commands.verify_economy import count_money
 from ycsbpy.drivers.tikv.keyspace import KeyCodec
-from ycsbpy.errors import ClusterError
+from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.observe.pd_http import PdHttp
 from ycsbpy.observe.verification import verify_replication
+from ycsbpy.ops import Phase
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -42,9 +44,11 @@ _TRANSACTIONS = {"tikv.type": "txn", "txn.retries": "1000"}
 
 
 @click.command()
+@click.argument("scenario", type=FILE, required=False)
+@click.option("-p", "--prop", "given", multiple=True, metavar="NAME=VALUE", help="Set a property of the scenario.")
 @playground_options
 @click.option("--seconds", type=TimeRange(5), default=60.0, show_default=True, help="Length of the run.")
-@click.option("--records", type=POSITIVE, default=1000, show_default=True, metavar="N", help="Records of the table.")
+@click.option("--records", type=POSITIVE, metavar="N", help="Records of the table. [default: 1000, or the scenario's]")
 @click.option("--threads", type=POSITIVE, default=16, show_default=True, metavar="N", help="Clients of each workload.")
 @click.option(
     "--seed", type=click.IntRange(min=0), metavar="N", help="Seed for faults and operations. [default: random]"
@@ -54,8 +58,8 @@ _TRANSACTIONS = {"tikv.type": "txn", "txn.retries": "1000"}
 @click.option("--json", "json_file", type=FILE, metavar="FILE", help="Write the full report as JSON.")
 @report_option
 def chaos(
-    seconds: float, records: int, threads: int, seed: int | None, transactions: bool, history: Path | None,
-    json_file: str | None, html_file: str | None, **flags: Any,
+    seconds: float, records: int | None, threads: int, seed: int | None, transactions: bool, history: Path | None,
+    json_file: str | None, html_file: str | None, scenario: str | None, given: tuple[str, ...], **flags: Any,
 ) -> None:  # fmt: skip
     """Run two workloads on a new playground while stores are paused and killed, connections are cut, leaders move and
     Regions split. Then check the data, the answers and the replicas.
@@ -64,36 +68,41 @@ def chaos(
     for ten records, and one order of the calls must explain all answers. At the end, all Regions must be replicated.
 
     With --transactions, each operation is a transaction, and a third workload transfers money between accounts. Their
-    total must not change.
+    total must not change. A SCENARIO runs instead of these workloads, and its own checks must hold.
 
     \b
     ycsbpy chaos --backend minicluster                one minute on the embedded cluster
     ycsbpy chaos --transactions                       the same with transactions
+    ycsbpy chaos shop.py                              your own operations and checks
     ycsbpy chaos --backend binaries --seconds 600     with the real programs
 
     The exit code is 3 if data were lost or answers contradict each other, and 4 if the cluster does not recover.
     """
     spec = Spec(**{field.name: flags.pop(field.name) for field in fields(Spec) if field.name in flags})
     seed = secrets.randbits(32) if seed is None else seed
+    common = {
+        "operationcount": "0",
+        "threadcount": str(threads),
+        "seed": str(seed),
+        "diagnosis": "false",  # the causes are known, and each workload would be other traffic to the next
+        **(_TRANSACTIONS if transactions else {}),
+    }
+    tolerant = {"maxexecutiontime": str(seconds), "allowerrors": "100%", "giveupafter": "0"}
+    outputs = BenchArguments(json_file=json_file or "", html_file=html_file or "")
+    if scenario:
+        common |= {name: str(value) for name, value in (("recordcount", records), ("history", history)) if value}
+        arguments = replace(outputs, property_files=(scenario,), properties=given, flags=common)
+        _run_scenario(spec, arguments, tolerant, planned_faults(seed, seconds))
+        return
+    if given:
+        raise UsageError("-p: only a scenario takes properties here")
     with TemporaryDirectory(prefix="ycsbpy-") as folder, Playground(spec, notify=_notify) as playground:
         file, logs = history or Path(folder) / "history", [str(Path(folder) / name) for name in ("load", "run")]
-        properties = {
-            "tikv.pd": ",".join(playground.endpoints),
-            "operationcount": "0",
-            "threadcount": str(threads),
-            "seed": str(seed),
-            "diagnosis": "false",  # the causes are known, and each workload would be other traffic to the next
-            **(_TRANSACTIONS if transactions else {}),
-        }
-        arguments = BenchArguments(
-            property_files=("workloada",),
-            flags=properties | {"recordcount": str(records), "dataintegrity": "strict"},
-            json_file=json_file or "",
-            html_file=html_file or "",
-        )
+        properties = {"tikv.pd": ",".join(playground.endpoints), **common}
+        strict = {"recordcount": str(records or 1000), "dataintegrity": "strict"}
+        arguments = replace(outputs, property_files=("workloada",), flags=properties | strict)
         config = arguments.config()
         _load(_with(config, writelog=logs[0]))
-        tolerant = {"maxexecutiontime": str(seconds), "allowerrors": "100%", "giveupafter": "0"}
         recorded = BenchArguments(property_files=("workloada",), flags=properties | _HISTORY_TABLE).config()
         others = [Job.of("run", "tikv", _with(recorded, **tolerant, history=str(file)))]
         checks: list[Callable[[], str]] = [
@@ -115,6 +124,21 @@ def chaos(
             how=partial(together, others, faults),
             checked=partial(with_proofs, checks),
         )
+
+
+def _run_scenario(spec: Spec, arguments: BenchArguments, tolerant: dict[str, str], faults: list[Fault]) -> None:
+    config = arguments.config()
+    require_checks(_with(config, **tolerant))
+    with Playground(spec, notify=_notify) as playground:
+        config = config.with_value("tikv.pd", ",".join(playground.endpoints), "chaos")
+        job = Job.of("run", "tikv", _with(config, **tolerant))
+        if job.workload.operation_names(Phase.LOAD):
+            _notify("loading the records …")
+            _load(config.without("target", "slo"))
+        codec, keys = KeyCodec(is_txn=config.text("tikv.type") == "txn"), sorted(job.workload.load_keys())
+        disturb = partial(disturbed, playground, faults, [job.workload.table], codec, keys=keys)
+        checked = partial(with_own_proofs, config, partial(_check_replication, playground))
+        report(job, arguments, how=partial(together, (), disturb), checked=checked)
 
 
 def _load(config: Config) -> None:

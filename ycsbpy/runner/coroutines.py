@@ -48,16 +48,15 @@ async def run_coroutines(phase: PhaseState, driver: Driver) -> ClientsResult:
             task.cancel()
 
     try:
-        with phase.stop.listening(stopped), DelayWatch(lambda: phase.dispenser.begun) as watch:
+        with phase.stop.listening(stopped), DelayWatch(lambda: phase.dispenser.begun, driver) as watch:
             await _all_done(tasks)
     finally:
         if watchdog is not None:
             watchdog.cancel()
     checks = clients.checks
-    is_remote = driver.needs_tikv  # otherwise the database itself may be what keeps the thread busy
-    delays = watch.blocked() or (watch.busy() if is_remote else None)
-    load = watch.load if is_remote else None
-    return ClientsResult(clients.ended_ns, checks.violations, checks.violation_example, client_load=load, delays=delays)
+    return ClientsResult(
+        clients.ended_ns, checks.violations, checks.violation_example, client_load=watch.load, delays=watch
+    )
 
 
 class _Clients:

@@ -21,11 +21,11 @@ if TYPE_CHECKING:
     from ycsbpy._native.recording import Recorder
     from ycsbpy.clock import Clock
     from ycsbpy.drivers.base import Driver, SyncDriver
-    from ycsbpy.measure.problems import Problem
     from ycsbpy.measure.sinks import Sinks
     from ycsbpy.measure.summary import Attempts, ClientLoad
     from ycsbpy.ops import Operation
     from ycsbpy.runner.plan import PhasePlan
+    from ycsbpy.runner.python_delays import DelayWatch
     from ycsbpy.runner.stop import StopSignal
     from ycsbpy.workload.base import Workload
 
@@ -46,8 +46,8 @@ class ClientsResult:
     violation_example: str = ""
     attempts: Attempts | None = None
     client_load: ClientLoad | None = None
-    delays: Problem | None = None
-    """Set if Python has delayed the operations."""
+    delays: DelayWatch | None = None
+    """Knows whether Python has delayed the operations."""
 
 
 class PhaseState:

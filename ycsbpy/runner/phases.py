@@ -22,7 +22,7 @@ from ycsbpy.measure.progress import Observer, Progress, Silent
 from ycsbpy.measure.sinks import Sinks
 from ycsbpy.measure.stage_figures import mean_target
 from ycsbpy.measure.summary import Accounting, Summary
-from ycsbpy.ops import Phase
+from ycsbpy.ops import TOTAL, Phase
 from ycsbpy.runner.client_estimate import ClientEstimate
 from ycsbpy.runner.coroutines import run_coroutines
 from ycsbpy.runner.live_objectives import LiveObjectives
@@ -77,7 +77,7 @@ async def run_phase(
         elif workload.strict_data is not None:
             reason = f"strict needs the native engine, which does not run this phase (driver {driver.name})"
             raise NotSupportedError(f"dataintegrity: {reason}")
-        counting = engine or await _serving_engine(driver, workload, stop)
+        counting = engine or await _serving_engine(driver, workload, stop, plan.busy_clients)
         origin_ns, late_ns = await _beginning(start, plan, clock, stop, engine)
         in_engine = engine is not None
         state = PhaseState(plan, workload, driver, clock, stop, sinks, in_engine=in_engine, origin_ns=origin_ns)
@@ -299,11 +299,13 @@ class _PhaseRun:
             client_load=result.client_load,
             batch=self._plan.batch,
             short_batch=self._short_batch(),
-            problems=(result.delays,) if result.delays else (),
             windows=self._collector.windows,
             times=self._times,
             stores={} if self._counting is None else self._counting.addresses(),
         )
+        service_ns = sum(part.service.sum_ns for name, part in summary.series.items() if name != TOTAL)
+        if result.delays is not None and (delayed := result.delays.problem(service_ns)):
+            summary = replace(summary, problems=(delayed,))
         summary = replace(summary, objectives=tuple(one.judge(summary) for one in self._plan.objectives))
         seen = [*self._watch.lost_stores(self._state.clock.now_ns()), *self._collector.problems()]
         if self._objectives.problem is not None:
@@ -311,12 +313,14 @@ class _PhaseRun:
         return replace(summary, problems=problems_of(self._plan, summary, seen, self._clients.service_ns))
 
 
-async def _serving_engine(driver: Driver | SyncDriver, workload: Workload, stop: StopSignal) -> CountingEngine | None:
+async def _serving_engine(
+    driver: Driver | SyncDriver, workload: Workload, stop: StopSignal, clients: int
+) -> CountingEngine | None:
     if not driver.unwrapped.needs_tikv:
         return None
     from ycsbpy.runner.engine import serving_engine
 
-    return await serving_engine(driver.unwrapped, workload.table, stop)
+    return await serving_engine(driver.unwrapped, workload.table, stop, clients)
 
 
 def _runs_natively(driver: Driver | SyncDriver, workload: Workload, plan: PhasePlan) -> bool:

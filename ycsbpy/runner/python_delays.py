@@ -14,7 +14,6 @@ from collections import Counter
 from pathlib import Path
 from typing import TYPE_CHECKING, Self
 
-from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.problems import Problem
 from ycsbpy.measure.summary import ClientLoad
 
@@ -22,7 +21,9 @@ if TYPE_CHECKING:
     from collections.abc import Callable
     from types import FrameType
 
-__all__ = ["PYTHON_DELAYS", "DelayWatch"]
+    from ycsbpy.drivers.base import DriverBase
+
+__all__ = ["PYTHON_DELAYS", "DelayWatch", "busy_problem"]
 
 PYTHON_DELAYS = "Delayed by Python"
 """The title of the problem."""
@@ -34,6 +35,8 @@ _STALLED_SHARE = 0.01
 """Long stalls change the 99th percentile from this share of the time on."""
 _BUSY_SHARE = 0.75
 """An answer then waits for the thread about three times as long as the thread needs for it."""
+_WAITED_SHARE = 0.2
+"""Answers that come in bursts wait for a thread that is half as busy. This is the limit for their share of latency."""
 _CALLERS = ("ycsbpy.scenario.", "ycsbpy.runner.coroutines")
 """The modules that call users' code."""
 
@@ -41,7 +44,8 @@ _CALLERS = ("ycsbpy.scenario.", "ycsbpy.runner.coroutines")
 class DelayWatch:
     """Watches the thread that enters it. ``begun`` says how many operations have begun."""
 
-    def __init__(self, begun: Callable[[], int]) -> None:
+    def __init__(self, begun: Callable[[], int], driver: DriverBase) -> None:
+        self._driver = driver.unwrapped
         self.load: ClientLoad | None = None
         self._begun = begun
         self._blocked_ns: Counter[str] = Counter()
@@ -50,17 +54,26 @@ class DelayWatch:
 
     def __enter__(self) -> Self:
         self._before = _thread_times()
+        self._answers_waited_ns = -_answers_waited_ns(self._driver)
         self._thread = threading.Thread(target=self._look, args=(threading.get_ident(),), daemon=True)
         self._thread.start()
         return self
 
     def __exit__(self, *_: object) -> None:
         self._elapsed_ns, cpu, waited = (now - then for now, then in zip(_thread_times(), self._before, strict=True))
-        self.load = ClientLoad.of([(self._elapsed_ns, cpu, waited)])
+        self._answers_waited_ns += _answers_waited_ns(self._driver)
+        if self._driver.needs_tikv:  # otherwise the database itself may be what keeps the thread busy
+            self.load = ClientLoad.of([(self._elapsed_ns, cpu, waited)])
         self._over.set()
         self._thread.join()
 
-    def blocked(self) -> Problem | None:
+    def problem(self, service_ns: int) -> Problem | None:
+        """Whether Python has delayed the operations, which took ``service_ns`` together."""
+        if (blocked := self._blocked()) or self.load is None or self.load.cpu * self._elapsed_ns < _LEAST_NS:
+            return blocked
+        return busy_problem(self.load, self._answers_waited_ns / max(1, service_ns))
+
+    def _blocked(self) -> Problem | None:
         """The problem if users' code has held up the thread."""
         elapsed, blocked = self._elapsed_ns, self._blocked_ns.total()
         often = blocked >= max(_LEAST_NS, _BLOCKED_SHARE * elapsed)
@@ -73,21 +86,6 @@ class DelayWatch:
             "blocking, or use more processes with --workers N",
         )
 
-    def busy(self) -> Problem | None:
-        """The problem if the thread had little time left. Its waits for a CPU are the machine's fault, not Python's."""
-        load = self.load
-        if (
-            load is None
-            or load.cpu * self._elapsed_ns < NS_PER_SECOND / 2
-            or load.cpu < _BUSY_SHARE * (1 - load.waiting)
-        ):
-            return None
-        return Problem(
-            PYTHON_DELAYS,
-            f"its thread was busy for {min(1, load.cpu + load.waiting):.0%} of the time, so operations waited for it "
-            "and the figures are not the database's; use more processes with --workers N",
-        )
-
     def _look(self, thread: int) -> None:
         last_ns, last_begun = time.monotonic_ns(), -1
         while not self._over.wait(_LOOK_S):
@@ -97,6 +95,28 @@ class DelayWatch:
                 self._blocked_ns[place] += now_ns - last_ns
                 self._stalled_ns += (now_ns - last_ns) * (begun == last_begun)
             last_ns, last_begun = now_ns, begun if place else -1
+
+
+def busy_problem(load: ClientLoad, waited_share: float) -> Problem | None:
+    """The problem if the thread had too little time left. ``waited_share`` is the part of the service times in which
+    answers waited for it. What it has waited for a CPU is the machine's fault, not Python's."""
+    waited = waited_share * load.cpu / (load.cpu + load.waiting) >= _WAITED_SHARE
+    if load.cpu < (_BUSY_SHARE / 2 if waited else _BUSY_SHARE) * (1 - load.waiting):
+        return None
+    return Problem(
+        PYTHON_DELAYS,
+        f"its thread was busy for {min(1, load.cpu + load.waiting):.0%} of the time and operations waited for it, so "
+        "the figures are not the database's; use more processes with --workers N",
+    )
+
+
+def _answers_waited_ns(driver: DriverBase) -> int:
+    """How long answers have waited for the thread so far. Only the native driver knows."""
+    if not driver.needs_tikv:
+        return 0
+    from ycsbpy.drivers.tikv.tikv_native import TikvNativeDriver
+
+    return driver.caller.waited_ns if isinstance(driver, TikvNativeDriver) else 0
 
 
 def _users_line(frame: FrameType | None) -> str:

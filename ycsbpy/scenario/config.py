@@ -29,7 +29,7 @@ _REFUSED = {
     "dataintegrity": "a scenario has its own checks, which verify data runs",
     "history": "only operations on single records can be recorded, not those of a scenario",
 }
-_USED = {"workload", "table", "seed", "profile", "ignoremanifest", "presplit", "operationcount",
+_USED = {"workload", "table", "seed", "profile", "ignoremanifest", "presplit", "force", "operationcount",
          "recordcount", "insertstart", "insertcount"}  # fmt: skip
 """The properties of records and operations that are not only for the core workload."""
 
@@ -83,7 +83,7 @@ def _properties(scenario: Scenario, checksum: str | None) -> list[Property]:
             Property(f"weight.{name}", Kind.FLOAT, shown(float(step.weight)), "Its weight.", minimum=0, maximum=1e18)
             for name, step in scenario.operations.items()
         ),
-        Property("scenario.readtimestamps", Kind.BOOL, timestamps, "Whether lone reads ask PD for a timestamp."),
+        Property("scenario.readtimestamps", Kind.BOOL, timestamps, "Whether a lone get asks PD for a timestamp."),
         Property("scenario.checksum", Kind.TEXT, checksum, "Shows whether two results are of the same file."),
     ]
 

@@ -44,8 +44,8 @@ class Scenario:
     """The workload of your application: named operations, a load step, parameters and checks.
 
     ``name`` is also the default table. A load calls the load step ``recordcount`` times. The data are transactional if
-    a step has ``transaction``, or with ``transactions``; otherwise they are raw. Without ``read_timestamps``, reads of
-    transactional data outside a transaction do not ask PD for a timestamp. ``atomic`` is TiKV's mode for raw data that
+    a step has ``transaction``, or with ``transactions``; otherwise they are raw. Without ``read_timestamps``, a ``get``
+    of transactional data outside a transaction asks PD for no timestamp. ``atomic`` is TiKV's mode for raw data that
     ``compare_and_swap`` needs. ``properties`` are further defaults, such as ``{"threadcount": 64}``.
     """
 
@@ -108,7 +108,7 @@ class Scenario:
     def operation(self, function: Decorated, /) -> Decorated: ...
     @overload
     def operation(
-        self, *, weight: float = 1, transaction: Mode = False, name: str = ""
+        self, /, *, weight: float = 1, transaction: Mode = False, name: str = ""
     ) -> Callable[[Decorated], Decorated]: ...
     def operation(
         self, function: Function | None = None, /, *, weight: float = 1, transaction: Mode = False, name: str = ""
@@ -135,7 +135,7 @@ class Scenario:
     @overload
     def load(self, function: Decorated, /) -> Decorated: ...
     @overload
-    def load(self, *, transaction: Mode = False) -> Callable[[Decorated], Decorated]: ...
+    def load(self, /, *, transaction: Mode = False) -> Callable[[Decorated], Decorated]: ...
     def load(self, function: Function | None = None, /, *, transaction: Mode = False) -> Callable[..., Any]:
         """Decorate ``async def NAME(db, draw)``, which writes the record ``draw.number``, with any number of keys. It
         is called for each number below ``recordcount``, in any order; ``--resume`` repeats a few."""
@@ -153,7 +153,7 @@ class Scenario:
     @overload
     def check(self, function: Decorated, /) -> Decorated: ...
     @overload
-    def check(self) -> Callable[[Decorated], Decorated]: ...
+    def check(self, /) -> Callable[[Decorated], Decorated]: ...
     def check(self, function: Function | None = None, /) -> Callable[..., Any]:
         """Decorate ``async def NAME(db)``, which reads the data and asserts what must hold. It may return a line about
         what it has seen. ``verify data`` and ``chaos`` call it."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 import random
+from dataclasses import replace
 from functools import cached_property
 from typing import TYPE_CHECKING
 
@@ -48,6 +49,7 @@ class ScenarioWorkload(Workload):
         self.kind_names = (*KIND_NAMES, *(step.name for step in self._steps))
         weights = list(self.weights.values()) if any(self.weights.values()) else [1]
         self._draws = {phase: DrawSource(seed, phase, weights).draw for phase in Phase}
+        self.needs_load = scenario.load_step is not None
         self.checks_table = bool(scenario.checks)
         self._first = self._next = config.integer("insertstart")
         self._loading: set[int] = set()
@@ -78,10 +80,11 @@ class ScenarioWorkload(Workload):
 
     def own_calls(self, driver: DriverBase, phase: Phase) -> Mapping[int, Callable[[Operation], Awaitable[Result]]]:
         table = table_of(self.scenario, self.config, driver)
-        return {
-            kind: performer(step, with_parameters(step, self.scenario, self.config), table, self.seed, phase)
-            for kind, step in enumerate(self._steps, _FIRST_KIND)
-        }
+        calls = {}
+        for kind, step in enumerate(self._steps, _FIRST_KIND):
+            counted = replace(table, access=table.access.counted_as(kind))
+            calls[kind] = performer(step, with_parameters(step, self.scenario, self.config), counted, self.seed, phase)
+        return calls
 
     async def check_table(self, driver: DriverBase, say: Callable[[str], None]) -> str:
         return await run_checks(self.scenario, self.config, driver, say)

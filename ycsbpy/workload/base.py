@@ -45,6 +45,8 @@ class Workload(ABC):
     """The name of each ``Operation.kind`` in results. Append names for kinds that ``own_calls`` does."""
     finds_all: bool = False
     """Whether each record that a run asks for must exist, unless records expire. A run that misses many then fails."""
+    needs_load: bool = False
+    """Whether a run is refused on a table that was never loaded, since absent keys would not show that."""
     absent_share: float = 0.0
     """The share of reads that ask for an absent key on purpose (``asks_for_absent``). They succeed without a record,
     and count under the last of ``kind_names``."""

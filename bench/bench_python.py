@@ -1,0 +1,105 @@
+"""Measures the client's CPU time for workloads that are written in Python, and their memory.
+
+    python bench/bench_python.py
+    YCSBPY_GO_YCSB=/path/to/go-ycsb python bench/bench_python.py
+
+Each measurement is a new process with 64 clients on null stores. The cases take turns, and the table shows the medians.
+The CPU time is that of all threads. The exit code is 1 if a case is above its limit, if a single call needs more than
+ten times the built-in workload or an eighth of go-ycsb, or if a run that is ten times as long needs 5 MiB more.
+"""
+
+from __future__ import annotations
+
+import argparse
+import os
+import statistics
+import subprocess
+import sys
+from pathlib import Path
+from typing import NamedTuple
+
+from contestants import go_ycsb, ycsbpy
+from harness import machine
+
+from ycsbpy.minicluster import NullCluster
+
+SCENARIO = str(Path(__file__).resolve().with_name("python_workloads.py"))
+SINGLE_US = 10
+GROWTH_MIB = 5
+
+
+class Case(NamedTuple):
+    label: str
+    file: str
+    properties: dict[str, object]
+    operations: int
+    limit_us: float = 0
+
+
+CASES = [
+    Case("built-in workload: read", "workloadc", {}, 300_000),
+    Case("scenario: get", SCENARIO, {"weight.get": 1, "tikv.type": "raw"}, 100_000, SINGLE_US),
+    Case("scenario: put", SCENARIO, {"weight.put": 1, "tikv.type": "raw"}, 100_000, SINGLE_US),
+    Case("Workload class: read", "workloadc", {"workload": "python_workloads:Reads"}, 100_000, SINGLE_US),
+    Case("Workload class: insert", "workloadc", {"workload": "python_workloads:Inserts"}, 100_000, SINGLE_US),
+    Case("transaction: read 2 keys, write 3", SCENARIO, {"weight.change": 1}, 30_000, 30),
+    Case("the same, pessimistic", SCENARIO, {"weight.change": 1, "tikv.pessimistic": "true"}, 30_000, 50),
+]
+
+
+def peak_mib(common: dict[str, object], operations: int) -> float:
+    """The memory of a run of lone reads and transactions."""
+    properties = common | {"weight.get": 9, "weight.change": 1, "operationcount": operations}
+    arguments = [f"-p{name}={value}" for name, value in properties.items()]
+    command = [sys.executable, "-m", "ycsbpy", "run", SCENARIO, *arguments]
+    with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as process:
+        _, status, usage = os.wait4(process.pid, 0)
+    if status:
+        raise SystemExit(f"failed: {' '.join(command)}")
+    return usage.ru_maxrss / 1024
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--rounds", type=int, default=3, help="commands for each row (default: 3)")
+    parser.add_argument("--stores", type=int, default=1, help="with more, transactions span Regions (default: 1)")
+    parser.add_argument("--memory", action="store_true", help="also compare the memory of a short and a long run")
+    options, binary = parser.parse_args(), os.environ.get("YCSBPY_GO_YCSB", "")
+    os.environ["PYTHONPATH"] = str(Path(SCENARIO).parent)
+    runs: list[list[float]] = [[] for _ in CASES]
+    theirs = []
+    with NullCluster(stores=options.stores) as cluster, NullCluster(stores=options.stores, transactions=True) as txn:
+        common: dict[str, object] = {"tikv.pd": cluster.endpoint, "threadcount": 64, "recordcount": 100_000}
+        for number in range(options.rounds):
+            print(f"round {number + 1}", file=sys.stderr)
+            for case, times in zip(CASES, runs, strict=True):
+                properties = common | case.properties | {"operationcount": case.operations}
+                properties |= {"tikv.pd": txn.endpoint} if "weight.change" in properties else {}
+                times.append(ycsbpy("auto", "C", properties, file=case.file).cpu_us)
+            if binary:
+                theirs.append(go_ycsb(binary, "C", common | {"operationcount": 30_000}).cpu_us)
+        memory = [
+            peak_mib(common | {"tikv.pd": txn.endpoint}, operations)
+            for operations in (200_000, 2_000_000)
+            if options.memory
+        ]
+    print(*machine(), f"{options.rounds} rounds", "", sep="\n")
+    print("| case | CPU us each | min … max | limit | x built-in |\n| --- | --: | --: | --: | --: |")
+    built_in, missed = statistics.median(runs[0]), []
+    single = min(SINGLE_US, 10 * built_in, statistics.median(theirs) / 8 if theirs else SINGLE_US)
+    rows = [*zip(CASES, runs, strict=True), *[(Case("go-ycsb: read", "", {}, 0), theirs)] * bool(theirs)]
+    for case, times in rows:
+        median, limit = statistics.median(times), single if case.limit_us == SINGLE_US else case.limit_us
+        spread, shown_limit = f"{min(times):.1f} … {max(times):.1f}", f"{limit:.1f}" if limit else ""
+        print(f"| {case.label} | {median:.1f} | {spread} | {shown_limit} | {median / built_in:.1f} |")
+        missed += [case.label] * (0 < limit < median)
+    if memory:
+        print(f"\nmemory: {memory[0]:.1f} MiB for 200,000 operations, {memory[1]:.1f} MiB for 2,000,000")
+        missed += ["memory"] * (memory[1] - memory[0] > GROWTH_MIB)
+    if missed:
+        print(f"\nmissed: {'; '.join(missed)}", file=sys.stderr)
+    return 1 if missed else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,42 @@
+"""Prepares a scenario for ``ycsbpy chaos``, and decides whether its run can prove anything."""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import TYPE_CHECKING
+
+from ycsbpy.commands.chaos import with_proofs
+from ycsbpy.commands.job import Job
+from ycsbpy.commands.verify_data import check_table
+from ycsbpy.errors import RunError, UsageError
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from ycsbpy.config import Config
+    from ycsbpy.report.document import Document
+
+__all__ = ["require_checks", "with_own_proofs"]
+
+
+def require_checks(config: Config) -> None:
+    """Raise ``UsageError`` if the workload cannot run, or has no check."""
+    if not Job.of("run", "tikv", config).workload.checks_table:
+        raise UsageError("this workload has no check of its data; name a scenario that has a function with @NAME.check")
+
+
+def with_own_proofs(config: Config, recovered: Callable[[], str], document: Document) -> Document:
+    """Wait until the cluster has ``recovered``, and add the results of the workload's checks to the document."""
+    return with_proofs([recovered, partial(_checked, config, document)], document)
+
+
+def _checked(config: Config, document: Document) -> str:
+    """Faults excuse failed calls, but no exceptions. And data that no operation has touched prove nothing."""
+    proof, run = check_table("tikv", config), document.phases[-1]
+    for error in run.errors:
+        if error.error.startswith("raised_"):
+            raise RunError(f"the checks hold, but {error.kind} has raised exceptions")
+    for name, ended in run.by_kind.items():
+        if not ended.ok:
+            raise RunError(f"the checks hold, but {name} has never succeeded")
+    return proof
