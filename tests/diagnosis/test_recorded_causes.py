@@ -54,6 +54,15 @@ def test_the_clients_findings_remain_without_metrics():
     assert diagnose(phase("light")).findings == diagnose(phase("cpu-bound")).findings == ()
 
 
+def test_a_burst_of_our_own_between_two_scrapes_is_not_other_traffic():
+    summary = phase("cpu-bound")
+    store = summary.diagnosis.stores[0]
+    ours = summary.windows[5].stores[store.id].service.total
+    for requests, is_found in ((ours, False), (2 * ours, True)):
+        scraped = replace(store, begin_s=5.3, seconds=0.5, figures={"requests": requests})
+        assert ("other_traffic" in [finding.rule for finding in diagnose(summary, [scraped]).findings]) == is_found
+
+
 def test_a_missing_metric_is_named():
     stores = phase("slow-sync").diagnosis.stores
     stores = [replace(one, figures={k: v for k, v in one.figures.items() if "sync" not in k}) for one in stores]

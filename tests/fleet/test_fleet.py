@@ -23,7 +23,7 @@ from ycsbpy.fleet.live import Live
 from ycsbpy.fleet.member import Member
 from ycsbpy.fleet.search_phases import SearchPhases
 from ycsbpy.fleet.task import _packed
-from ycsbpy.fleet.workers import _check, _config_for, _hosts, _offset_ns, _Run
+from ycsbpy.fleet.workers import _config_for, _hosts, _offset_ns, _Run, check_for_workers
 from ycsbpy.measure.objectives import Objective
 from ycsbpy.measure.sinks import Sinks
 from ycsbpy.measure.summary import TOTAL, Interval, Series
@@ -302,7 +302,7 @@ def test_each_worker_gets_its_shard_and_writes_no_files() -> None:
 
 def test_a_workload_of_this_process_is_rejected() -> None:
     with pytest.raises(UsageError, match="MODULE:CLASS"):
-        _check(Job.of("run", "tikv", _job().config, workload=Numbered()))
+        check_for_workers(Job.of("run", "tikv", _job().config, workload=Numbered()))
 
 
 @pytest.mark.parametrize(
@@ -310,4 +310,4 @@ def test_a_workload_of_this_process_is_rejected() -> None:
 )
 def test_what_workers_cannot_do_is_rejected(properties: dict[str, Any]) -> None:
     with pytest.raises(UsageError, match="--workers"):
-        _check(_job(**properties))
+        check_for_workers(_job(**properties))

@@ -12,7 +12,7 @@ from ycsbpy.diagnosis.metrics import READS, WRITES
 from ycsbpy.drivers.tikv.tikv_errors import WRITE_CONFLICT
 from ycsbpy.measure.diagnosis import IN_STORES, PARTS, Breakdown
 from ycsbpy.measure.windows import added
-from ycsbpy.ops import TOTAL, OpKind, Outcome
+from ycsbpy.ops import TOTAL, Outcome
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
@@ -49,7 +49,7 @@ def breakdowns(summary: Summary, stores: Sequence[Store]) -> tuple[Breakdown, ..
     if not series:
         return ()
     times = summary.times
-    if TOTAL in times or (not times and series.keys() - OpKind.__members__ and any(one.figures for one in stores)):
+    if TOTAL in times or (not times and not _are_usual(series) and any(one.figures for one in stores)):
         name = TOTAL if len(series) > 1 else next(iter(series))
         series = {name: [one for each in series.values() for one in each]}
         times = {name: added(times.values())} if times else {}
@@ -131,10 +131,14 @@ def _is_current(store: Store, used: Collection[str]) -> bool:
     return not received or sum(map(store.count, used)) <= received + 20
 
 
+def _are_usual(names: Collection[str]) -> bool:
+    return all(name.removeprefix("BATCH_") in _USUAL for name in names)
+
+
 def _estimated(summary: Summary, stores: Sequence[Store], names: Collection[str]) -> dict[str, Parts]:
     """The requests of each kind of operation, for drivers that do not count them."""
     seen = {kind: sum(store.rate(f"{kind}.count") for store in stores) * summary.seconds for kind in (*READS, *WRITES)}
-    if any(name not in OpKind.__members__ for name in names):
+    if not _are_usual(names):
         return {name: {f"{kind}.count": count for kind, count in seen.items()} for name in names}
     is_raw = max(seen, key=seen.__getitem__).startswith("raw")
     done = {name: summary.by_kind[name].done for name in names}

@@ -169,7 +169,7 @@ class Figures:
 
     @cached_property
     def request_rates(self) -> tuple[float, float]:
-        """The requests a second that the stores received, and those of them that we did not send; 0 if not known."""
+        """The requests a second that the stores received, and how many at least were not ours; 0 if not known."""
         stores = [store for store in self.stores if store.rate("requests")]
         if not self.is_whole or self.summary.attempts is None or not stores:
             return 0.0, 0.0
@@ -181,8 +181,8 @@ class Figures:
             for store in stores:
                 doubt_s = store.figures.get("doubt_s", 0.0)  # a busy store takes long for a scrape
                 overlap = min(end_s, store.begin_s + store.seconds + doubt_s) - max(begin_s, store.begin_s - doubt_s)
-                if overlap > 0:
-                    sent += counts.get(store.id, 0) * overlap / window.seconds / store.seconds
+                if overlap > 0:  # all requests of the window may have been sent in this part of it
+                    sent += counts.get(store.id, 0) / store.seconds
         if not timed:
             return 0.0, 0.0
         sent *= max(1.0, self.summary.attempts.requests / timed)  # no operation waits for some requests

@@ -109,7 +109,7 @@ def other_traffic(run: Figures) -> Finding | None:
     received, others = run.request_rates
     if others < max(20, NOTABLE * received):
         return None
-    evidence = f"{per_second(others)} of the {per_second(received)} requests a second to the stores are not ours"
+    evidence = f"at least {others:,.0f} of the {received:,.0f} requests a second to the stores are not ours"
     advice = "Stop the other clients, or read the result as what they leave"
     return Finding("other_traffic", "Other traffic", evidence, advice, _needs_cpu(run) * others / received)
 

@@ -71,7 +71,7 @@ def status_address(address: str, advertised: str) -> str:
 
 def flattened(config: Mapping[str, Any], prefix: str = "") -> dict[str, str]:
     """Nested settings as texts with dotted names."""
-    flat = {}
+    flat: dict[str, str] = {}
     for name, value in config.items():
         if isinstance(value, list) and any(isinstance(each, dict) for each in value):
             flat |= flattened({str(place): each for place, each in enumerate(value)}, f"{prefix}{name}.")

@@ -3,6 +3,7 @@
 import os
 import signal
 import threading
+from contextlib import suppress
 
 import pytest
 
@@ -76,15 +77,18 @@ def test_workers_are_not_other_traffic_to_each_other(stores):
 
 
 @pytest.mark.long
-def test_operations_that_leave_a_stopped_store_count_as_affected():
+@pytest.mark.parametrize("fault", [signal.SIGSTOP, signal.SIGKILL])
+def test_each_operation_that_waits_for_a_lost_store_counts_once(fault):
     with MiniCluster() as cluster:
         cluster.wait_replicated()
         (leader,) = ycsbpy.load("workloadc", recordcount=50, **on(cluster)).windows[-1].stores
         pid = next(store.process.pid for store in cluster.stores if store.id == leader)
-        threading.Timer(2, os.kill, (pid, signal.SIGSTOP)).start()
+        threading.Timer(2, os.kill, (pid, fault)).start()
         try:
             summary = run(cluster, "workloadc", 7, threadcount=32, target=200)
         finally:
-            os.kill(pid, signal.SIGCONT)
+            with suppress(ProcessLookupError):
+                os.kill(pid, signal.SIGCONT)
     assert any(problem.text.endswith("; 32 operations affected") for problem in summary.problems)
-    assert (summary.findings[0].rule, summary.findings[0].stores) == ("slow_store", (leader,))
+    if fault == signal.SIGSTOP:
+        assert (summary.findings[0].rule, summary.findings[0].stores) == ("slow_store", (leader,))

@@ -509,6 +509,17 @@ def test_batches_are_no_larger_than_allowed_and_may_be_one() -> None:
     run(test())
 
 
+def test_many_clients_get_several_connections_by_default() -> None:
+    async def test() -> None:
+        async with ScriptedCluster() as cluster:
+            seen = []
+            cluster.on_request = lambda: seen.append(cluster.relays[1].connections)
+            await Rig(cluster, readproportion=1, native_threads=1).run(count=400, clients=200)
+            assert max(seen) >= 8
+
+    asyncio.run(test())
+
+
 def test_all_connections_are_used_and_messages_are_not_of_one_command() -> None:
     """There are more connections than clients. Commands that are ready together share a message, and later ones use the
     next connection."""
