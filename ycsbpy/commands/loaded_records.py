@@ -62,6 +62,8 @@ async def check_records(running: RunningJob, driver: Driver | SyncDriver) -> Non
                 stored = {} if job.config.boolean("ignoremanifest") else await stored_parts(driver, job.config)
                 if parts := [part for part in stored.values() if part is not None]:
                     await _check_load(running, driver, parts, records)
+                elif job.workload.needs_load and not job.config.boolean("ignoremanifest"):
+                    await _check_never_loaded(running, driver)
                 else:
                     await _check_profile(running, driver, records)
             if job.finds_all and OpKind.SCAN.name in job.workload.operation_names(Phase.RUN):
@@ -94,6 +96,14 @@ def _unfinished(table: str, rest: range) -> str:
         f"the load is unfinished: the table {printable(table)} is complete only up to record {rest.start:,} of "
         f"{rest.stop:,}; load --resume continues it"
     )
+
+
+async def _check_never_loaded(running: RunningJob, driver: Driver) -> None:
+    """The run would take each absent key for an answer, and look fast."""
+    table = running.job.workload.table
+    is_empty = await has_no_keys(driver, table)
+    text = f"the table {printable(table)} {'is empty' if is_empty else 'has keys, but no load is known'}"
+    _tell(running, Problem("Not loaded", f"{text}; load it first, or write --ignore-manifest"), is_fatal=is_empty)
 
 
 async def _check_profile(running: RunningJob, driver: Driver, records: range) -> None:
