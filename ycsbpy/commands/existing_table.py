@@ -27,6 +27,7 @@ if TYPE_CHECKING:
 __all__ = ["described", "is_empty", "job_for", "resumed_job", "stored_description", "with_advice"]
 
 Answer = TypeVar("Answer")
+Other = TypeVar("Other")
 
 _ADVICE = "Load can continue: --resume starts at the first missing record"
 
@@ -51,7 +52,7 @@ def resumed_job(database: str, config: Config, *, driver: DriverBase | None = No
     progress is not stored, or if the configuration contradicts that load."""
     if not _is_described(database, config, driver):
         raise NotSupportedError("--resume: needs TiKV, without --ignore-manifest")
-    rest: Config | None = _ask(database, config, driver, lambda opened: rest_of_load(opened, config), config)
+    rest = _ask(database, config, driver, lambda opened: rest_of_load(opened, config), config)
     job = None if rest is None else Job.of("load", database, rest, driver=driver)
     if job is not None and not job.follows_properties:
         raise NotSupportedError(f"--resume: {type(job.workload).__name__} stores no progress (describes_table)")
@@ -113,11 +114,11 @@ def _ask(
     config: Config,
     driver: DriverBase | None,
     question: Callable[[Driver], Awaitable[Answer]],
-    otherwise: Answer,
-) -> Answer:
+    otherwise: Other,
+) -> Answer | Other:
     """Read from the cluster, on a connection of its own. Return ``otherwise`` if there is no cluster."""
 
-    async def ask() -> Answer:
+    async def ask() -> Answer | Other:
         async with AsyncExitStack() as stack:
             try:
                 connection = connected(database, config, lambda _: None, may_start=False, guarded=False, like=driver)

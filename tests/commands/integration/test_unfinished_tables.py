@@ -53,7 +53,9 @@ def test_resume_takes_the_stored_properties(table, batch):
 
 
 def test_a_scenario_is_continued(table):
-    loaded = ycsbpy.load("filesystem", properties=table, recordcount=60, target=40, duration=0.5).records
+    loaded = ycsbpy.load("filesystem", properties=table, recordcount=60, directories=7, target=40, duration=0.5).records
+    with pytest.raises(PropertyError, match="was loaded with 7"):
+        ycsbpy.load("filesystem", properties=table, directories=8, resume=True)
     with pytest.raises(DataIntegrityError, match="the load is unfinished"):
         ycsbpy.verify_data("filesystem", properties=table)
     assert ycsbpy.load("filesystem", properties=table, resume=True).records == 60 - loaded
