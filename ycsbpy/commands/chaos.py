@@ -78,11 +78,16 @@ def planned_faults(seed: int, seconds: float) -> list[Fault]:
 
 @contextmanager
 def disturbed(
-    playground: Playground, faults: list[Fault], tables: Sequence[str], codec: KeyCodec, say: Say
+    playground: Playground,
+    faults: list[Fault],
+    tables: Sequence[str],
+    codec: KeyCodec,
+    say: Say,
+    keys: Sequence[bytes] = (),
 ) -> Iterator[Injector]:
     """Cause the faults while the block runs. Paused stores always continue at the end. ``codec`` is that of the tables'
-    keys."""
-    injector = Injector(playground, tables, codec, say)
+    keys. ``keys`` are where the first table may be split, if not at those of the core workload."""
+    injector = Injector(playground, tables, codec, say, keys)
     thread = threading.Thread(target=injector.run, args=(faults,), name="ycsbpy-chaos")
     thread.start()
     try:
@@ -138,7 +143,10 @@ class Injector:
     """Causes faults in a playground, at the stores that lead Regions of the tables, until ``over`` is set. ``faults``
     are those that occurred, and ``failures`` tells which were not possible."""
 
-    def __init__(self, playground: Playground, tables: Sequence[str], codec: KeyCodec, say: Say) -> None:
+    def __init__(
+        self, playground: Playground, tables: Sequence[str], codec: KeyCodec, say: Say, keys: Sequence[bytes] = ()
+    ) -> None:
+        self._keys = keys or [b"user%d" % number for number in range(10, 100)]
         self.over = threading.Event()
         self.faults: list[ClusterEvent] = []
         self.failures: list[str] = []
@@ -224,8 +232,8 @@ class Injector:
 
     def _split(self, fault: Fault) -> None:
         table = self._tables[0]
-        name = f"{table}:user{10 + fault.choice % 90}"
-        key = self._codec.to_pd(name.encode())
+        whole = f"{table}:".encode() + self._keys[fault.choice % len(self._keys)]
+        name, key = repr(whole)[2:-1], self._codec.to_pd(whole)
         for region in self._regions(table):
             if region.start <= key and (key < region.end or not region.end):
                 self._pd.start_operator("split-region", region.id, policy="usekey", keys=[key.hex()])
