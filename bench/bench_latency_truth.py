@@ -26,6 +26,8 @@ from ycsbpy.minicluster import NullCluster
 MEDIAN_BAR_US = 250.0
 TAIL_BAR = 0.05
 SECONDS = 5
+PROBES = 10
+"""Before its operations, a command looks at the table with at most so many reads."""
 MEAN_S = 0.0054
 """The approximate duration of an operation."""
 
@@ -64,7 +66,7 @@ def measure(cell: Cell, cluster: NullCluster) -> Times:
     """Run one command. The store delays whole messages, so the driver is limited to a few commands per message."""
     properties: dict[str, object] = {"tikv.pd": cluster.endpoint, "threadcount": cell.clients, "native.threads": 1}
     properties["recordcount"] = cell.operations if cell.phase == "load" else 1000
-    properties |= {"operationcount": cell.operations, "tikv.batchsize": 1}
+    properties |= {"operationcount": cell.operations, "tikv.batchsize": 1, "ignoremanifest": "true"}
     if cell.target:
         properties["target"] = cell.target
     cluster.times()
@@ -73,7 +75,7 @@ def measure(cell: Cell, cluster: NullCluster) -> Times:
     else:
         result = ycsbpy("native", cell.phase, properties)
     took = cluster.times()
-    if took["count"] != cell.operations:
+    if not 0 <= took["count"] - cell.operations <= PROBES:
         raise SystemExit(f"{cell.label}: the store has seen {took['count']} commands of {cell.operations}")
     return Times(took["p50_ns"] / 1e3, result.p50_us, took["p99_ns"] / 1e3, result.p99_us)
 

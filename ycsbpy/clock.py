@@ -25,6 +25,9 @@ if TYPE_CHECKING:
 __all__ = ["NS_PER_SECOND", "Clock", "SystemClock"]
 
 NS_PER_SECOND = 1_000_000_000
+_LEAST_GAP_NS = 150_000
+"""The timer fires no more often. A wake-up costs as much CPU as several operations, so with one for each, a thread
+would have no time left at a fraction of the rate that it can reach."""
 
 
 class Clock(ABC):
@@ -78,16 +81,18 @@ class _LoopAlarm:
         self._order = itertools.count()
         self._sleepers: list[tuple[int, int, asyncio.Future[None]]] = []
         self._armed_ns: int | None = None
+        self._fired_ns = 0
         self._handle: asyncio.TimerHandle | None = None
         self._timer = _new_timer()
         if self._timer is not None:
             loop.add_reader(self._timer.fileno(), self._fired)
 
-    async def wait_until(self, deadline_ns: int) -> None:
+    def wait_until(self, deadline_ns: int) -> asyncio.Future[None]:
         sleeper: asyncio.Future[None] = self.loop.create_future()
         heapq.heappush(self._sleepers, (deadline_ns, next(self._order), sleeper))
-        self._arm()
-        await sleeper
+        if self._armed_ns is None or deadline_ns < self._armed_ns:
+            self._arm()
+        return sleeper
 
     def close(self) -> None:
         if self._timer is not None:
@@ -104,7 +109,7 @@ class _LoopAlarm:
             heapq.heappop(self._sleepers)
         if not self._sleepers:
             return
-        earliest = self._sleepers[0][0]
+        earliest = max(self._sleepers[0][0], self._fired_ns + _LEAST_GAP_NS)
         if self._armed_ns is not None and self._armed_ns <= earliest:
             return
         self._armed_ns = earliest
@@ -120,7 +125,7 @@ class _LoopAlarm:
         if self._timer is not None:
             self._timer.acknowledge()
         self._armed_ns = None
-        now = time.monotonic_ns()
+        now = self._fired_ns = time.monotonic_ns()
         while self._sleepers and self._sleepers[0][0] <= now:
             sleeper = heapq.heappop(self._sleepers)[2]
             if not sleeper.done():

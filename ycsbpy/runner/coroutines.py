@@ -8,6 +8,7 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING
 
+from ycsbpy.ops import Operation, Result
 from ycsbpy.runner.calls import abandoned, checked, method_table, raised, with_own_calls
 from ycsbpy.runner.phase_state import NOT_STARTED, AnswerChecks, ClientsResult
 from ycsbpy.runner.python_delays import DelayWatch
@@ -15,7 +16,6 @@ from ycsbpy.runner.read_modify_write import with_inner_times
 
 if TYPE_CHECKING:
     from ycsbpy.drivers.base import Driver
-    from ycsbpy.ops import Operation
     from ycsbpy.runner.calls import Methods
     from ycsbpy.runner.phase_state import PhaseState
     from ycsbpy.workload.key_order import Place
@@ -119,7 +119,8 @@ class _Clients:
                 return
             cancelled, begun = False, dispenser.begun
             try:
-                result = checked(await methods[kind](operation))
+                result = await methods[kind](operation)
+                result = result if type(result) is Result else checked(result)
             except asyncio.CancelledError:
                 result, cancelled = abandoned(kind), True
             except Exception as error:  # noqa: BLE001  an error in a driver must not end the run

@@ -37,6 +37,8 @@ _BUSY_SHARE = 0.75
 """An answer then waits for the thread about three times as long as the thread needs for it."""
 _WAITED_SHARE = 0.2
 """Answers that come in bursts wait for a thread that is half as busy. This is the limit for their share of latency."""
+_HARMLESS_SHARE = 0.05
+"""Below this, a busy thread keeps up: it wakes up often only because it has the time."""
 _CALLERS = ("ycsbpy.scenario.", "ycsbpy.runner.coroutines")
 """The modules that call users' code."""
 
@@ -99,9 +101,11 @@ class DelayWatch:
 
 def busy_problem(load: ClientLoad, waited_share: float) -> Problem | None:
     """The problem if the thread had too little time left. ``waited_share`` is the part of the service times in which
-    answers waited for it. What it has waited for a CPU is the machine's fault, not Python's."""
-    waited = waited_share * load.cpu / (load.cpu + load.waiting) >= _WAITED_SHARE
-    if load.cpu < (_BUSY_SHARE / 2 if waited else _BUSY_SHARE) * (1 - load.waiting):
+    answers waited for it, or 0 if that is not known. Its own waits for a CPU are the machine's fault."""
+    waited = waited_share >= _WAITED_SHARE and load.cpu >= load.waiting / 2
+    if 0 < waited_share < _HARMLESS_SHARE or load.cpu < (_BUSY_SHARE / 2 if waited else _BUSY_SHARE) * (
+        1 - load.waiting
+    ):
         return None
     return Problem(
         PYTHON_DELAYS,

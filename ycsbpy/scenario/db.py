@@ -59,7 +59,9 @@ class Db:
 
     def get(self, key: bytes, *, lock: bool = True) -> Coroutine[Any, Any, bytes | None]:
         """The value of a key, or ``None``. A pessimistic transaction locks the key, unless ``lock`` is false."""
-        return self._begun(self._calls.get(key, to_write=lock), 0)
+        call = self._calls.get(key, to_write=lock)
+        self._open += 1  # as in _begun, which would cost the two commonest calls a few per cent
+        return self._answer(call, 0)
 
     def get_many(self, keys: Iterable[bytes], *, lock: bool = True) -> Coroutine[Any, Any, dict[bytes, bytes]]:
         """The keys that exist, with their values."""
@@ -67,7 +69,9 @@ class Db:
 
     def put(self, key: bytes, value: bytes, *, ttl: int | None = None) -> Coroutine[Any, Any, None]:
         """Write a key. Raw data expire after ``ttl`` seconds; the default is ``tikv.ttl``."""
-        return self._begun(self._calls.put(key, value, ttl=ttl), 1)
+        call = self._calls.put(key, value, ttl=ttl)
+        self._open += 1
+        return self._answer(call, 1)
 
     def put_many(self, pairs: Mapping[bytes, bytes], *, ttl: int | None = None) -> Coroutine[Any, Any, None]:
         """Write several keys. With raw data, this is not atomic."""

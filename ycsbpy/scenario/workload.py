@@ -56,7 +56,7 @@ class ScenarioWorkload(Workload):
         self._first_failed = math.inf
 
     def draw(self, phase: Phase, number: int) -> Operation:
-        if phase != _LOAD:
+        if phase is not _LOAD:
             return Operation(number, _FIRST_KIND + self._draws[phase](number).operation, b"")
         record = self._first + number
         self._loading.add(record)
@@ -64,7 +64,7 @@ class ScenarioWorkload(Workload):
         return Operation(record, len(self.kind_names) - 1, b"")
 
     def completed(self, phase: Phase, operation: Operation, result: Result) -> None:
-        if phase == _LOAD:
+        if phase is _LOAD:
             self._loading.discard(operation.number)
             if result.outcome:
                 self._first_failed = min(self._first_failed, operation.number)
