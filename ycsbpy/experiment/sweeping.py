@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+import asyncio
 import time
-from contextlib import AsyncExitStack
+from contextlib import AsyncExitStack, suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -11,7 +12,7 @@ from ycsbpy.commands.bench import perform_async
 from ycsbpy.commands.connection import driver_of
 from ycsbpy.commands.find_capacity import capacity_search
 from ycsbpy.commands.make_page import write_result
-from ycsbpy.errors import ObjectiveMissed, RunError, UsageError, YcsbpyError
+from ycsbpy.errors import ClusterError, ObjectiveMissed, RunError, UsageError, YcsbpyError
 from ycsbpy.experiment.before import run_before
 from ycsbpy.experiment.clusters import Clusters
 from ycsbpy.experiment.folder import Folder, locked
@@ -52,7 +53,7 @@ async def perform_sweep(
                 await _Sweep(plan, folder, stack, stop, say, observer).perform(is_temporary=is_temporary)
         folder.save()
         for table in map(folder.state.table_name, folder.state.tables.values()):
-            say(f"the table {table} stays for the rest of the sweep; to delete it: ycsbpy drop --table {table}")
+            say(f"the table {table} stays until the sweep is continued, or until you delete it with ycsbpy drop")
         result = SweepResult.read(path, folder.state)
         write_result(result, str(path / PAGE_FILE), str(path / CSV_FILE))
     return result
@@ -81,13 +82,17 @@ class _Sweep:
             await self._run(run)
             if last_use[self._tables.key[run.case]] is run and not self._stop.reason:
                 await self._drop(run.case)
-        for case in {key: case for case, key in self._tables.key.items()}.values():
+        for case in self._tables.users.values():
             if is_temporary or not self._stop.reason or self._clusters.ends_with_sweep(case):
                 await self._drop(case)
 
     async def _begin(self) -> None:
         await self._how()
         await self._clusters.check(self._plan.cases, may_be_down=bool(self._options.before))
+        for case in self._tables.users.values():
+            if driver_of(case.job)[1] is not None and not self._options.before:
+                with suppress(ClusterError):  # its runs will fail, and the others go on
+                    await asyncio.to_thread(self._tables.check, case, self._clusters.config(case))
         self._folder.save()
 
     async def _run(self, run: Run) -> None:

@@ -43,9 +43,18 @@ class Tables:
         self._folder, self._state = folder, folder.state
         self._perform, self._say = perform, say
         self.key = {case: checksum(_records(case.config), [*map(case.config.value, _PLACE)]) for case in plan.cases}
+        self.users = {key: case for case, key in self.key.items()}
+        """One variant for each table."""
         self._told: set[str] = set()
         records = [_records(case.config) for case in plan.cases]
         self._are_alike = all(each == records[0] for each in records)
+
+    def check(self, case: Case, config: Config) -> None:
+        """Raise ``UsageError`` if neither the variant nor the user's table says how many records there are."""
+        if not config.integer("recordcount") and case.job.workload.operation_names(Phase.LOAD):
+            config, fits = self._like_users_table(config)
+            if not fits:
+                Job.of("load", self._options.database, _for_load(config))
 
     async def prepared(self, case: Case, config: Config) -> Config:
         """Return the configuration of a run with its table, which is loaded. Raises ``YcsbpyError``."""

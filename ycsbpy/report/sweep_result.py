@@ -97,7 +97,7 @@ class SweepResult:
 
     def table(self) -> list[list[str]]:
         """The titles and the cells of the table."""
-        rate = "capacity" if self.points and all(point.capacity for point in self.points if point.figures) else "ops/s"
+        rate = "capacity" if {bool(point.capacity) for point in self.points if point.figures} == {True} else "ops/s"
         names = "run (UTC)" if self.is_trend else ", ".join(self.variants[0].values)
         return [[names, "runs", rate, "", "p50", "p99", "limited by"], *map(_cells, self.rows)]
 

@@ -76,3 +76,14 @@ def test_the_nightly_job_fails_when_the_stores_get_slower(tmp_path) -> None:
     assert len(list((tmp_path / "nightly").iterdir())) == 2
     assert "<failure" in (tmp_path / "gate.xml").read_text()
     assert "The last run against the 2 before it: slower" in (tmp_path / "trend.html").read_text()
+
+
+@pytest.mark.parametrize(
+    ("vary", "reason"), [({"threads": [1]}, "recordcount"), ({"tikv.type": "raw,txn"}, "transact")]
+)
+def test_what_only_the_cluster_shows_is_refused_first(cluster, tmp_path, monkeypatch, vary, reason) -> None:
+    if "tikv.type" in vary:
+        monkeypatch.delenv("YCSBPY_OWN_CLUSTERS", raising=False)
+    with pytest.raises(ycsbpy.YcsbpyError, match=reason):
+        sweep(vary=vary, duration=1, table="absent", out=tmp_path, properties={"tikv.pd": cluster.endpoints[0]})
+    assert not list(tmp_path.iterdir())

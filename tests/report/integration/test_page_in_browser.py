@@ -12,8 +12,9 @@ import reportkit
 from browser import needs_browser
 from devtools import Tab, opened
 
+from ycsbpy.experiment.library import sweep
 from ycsbpy.report.compare_documents import Comparison, ComparisonRow
-from ycsbpy.report.page.comparison_report import write_comparison
+from ycsbpy.report.page.comparison_report import comparison_report
 from ycsbpy.report.page.run_report import write_page
 from ycsbpy.statistics.comparison import Change, Speed
 
@@ -127,16 +128,35 @@ def test_the_highest_rate_is_written_on_the_side_of_the_lower_ones(document: Doc
 @pytest.fixture
 def comparison(tmp_path: Path) -> str:
     changes = (
-        Change(4.1e6, 4.6e6, 0.07, 0.18, 0.08, Speed.SLOWER),
-        Change(12e6, 13e6, -math.inf, math.inf, math.inf, Speed.UNKNOWN),
+        Change(4.1e6, 46e9, 8000, 15_000, 0.08, Speed.SLOWER),
+        Change(12e6, 13e6, -1, math.inf, math.inf, Speed.UNKNOWN),
     )
     rows = tuple(ComparisonRow("READ", rank, change) for rank, change in zip((99.0, 99.9), changes, strict=True))
     path = tmp_path / "comparison.html"
-    write_comparison(Comparison(("old.json",), ("new.json",), rows), str(path))
+    path.write_text(comparison_report(Comparison(("old.json",), ("long/" * 20 + "new.json",), rows)), encoding="utf-8")
     return path.as_uri()
 
 
-@pytest.mark.parametrize("page", ["address", "comparison"])
+@pytest.fixture
+def swept(tmp_path: Path) -> str:
+    sweep(
+        vary={"workload": "a,c", "threads": "1,8"}, database="memory", recordcount=20, operationcount=50, out=tmp_path
+    )
+    return (tmp_path / "sweep.html").as_uri()
+
+
+@pytest.mark.parametrize("page", ["comparison", "swept"])
+def test_labels_of_axes_are_whole(page: str, request: pytest.FixtureRequest) -> None:
+    address = request.getfixturevalue(page)
+
+    async def look() -> None:
+        async with opened(address) as tab:
+            assert min(await tab.evaluate("[...document.querySelectorAll('text.tick')].map((t) => t.getBBox().x)")) >= 0
+
+    asyncio.run(look())
+
+
+@pytest.mark.parametrize("page", ["address", "comparison", "swept"])
 def test_a_phone_shows_everything_within_its_width(page: str, request: pytest.FixtureRequest) -> None:
     address = request.getfixturevalue(page)
 
