@@ -149,6 +149,12 @@ def test_a_condition_for_a_percentile_with_a_decimal_point(folder: Path) -> None
     assert (code, "Got slower: READ.p99.5 5.0" in text) == (5, True)
 
 
+def test_records_that_are_not_found_do_not_lower_the_rate() -> None:
+    old = run(5, 1.0, 1).phases[0]
+    new = replace(old, accounting=replace(old.accounting, ok=100, not_found=old.accounting.ok - 100))
+    assert compare_reports.compare(old, new).rows[0].change.change == pytest.approx(0)
+
+
 def test_rates_are_those_of_records() -> None:
     old = run(40, 1.0, 1)
     new = replace(old, phases=(replace(old.phases[0], batch=2),))

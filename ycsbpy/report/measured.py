@@ -129,16 +129,17 @@ class NamedDocument:
         return blocks
 
     def rate(self) -> Estimate:
-        """The rate of the run, or the rate that the search found."""
+        """The rate of the run, in which "not found" is an answer too, or the rate that the search found."""
         if (capacity := self.document.capacity) is not None:
             error = math.log(capacity.high / capacity.low) / 4 if capacity.high and capacity.low else 0.0
             found = Estimate(math.log(capacity.rate), error, at_least=capacity.high is None)
             return found._replace(spread=UNSTEADY / 2) if capacity.stalls else found
         run = self.run
-        value = math.log(run.throughput)
+        answers = run.accounting.ok + run.accounting.not_found
+        value = math.log(run.throughput * answers / run.accounting.ok)
         if run.target and (run.target_share or 0.0) > 0.98:
-            is_random = self.document.everything.get("arrivals") == "poisson" or run.accounting.not_found
-            return Estimate(value, run.accounting.ok**-0.5 if is_random else 0.0, _PACED)
+            is_random = self.document.everything.get("arrivals") == "poisson"
+            return Estimate(value, answers**-0.5 if is_random else 0.0, _PACED)
         return self.latencies(TOTAL, (), 0.05)[RATE]._replace(value=value)
 
     def latencies(
