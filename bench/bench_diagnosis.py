@@ -1,7 +1,7 @@
 """What the diagnosis costs: CPU with 100 stores, rate and latency of a run, and the size of the report of an hour.
 
 The status ports play a recorded scrape, filled up with buckets to the 21,650 lines of a real one. They run in another
-process, which on a small machine competes with the run. It takes about a minute.
+process, which on a small machine competes with the run. It takes about 80 s.
 """
 
 from __future__ import annotations
@@ -42,10 +42,10 @@ BUCKET = b'tikv_grpc_msg_duration_seconds_bucket{priority="low",type="raw_get",l
 
 def _serve(addresses: Any) -> None:
     metrics = files()["light/32181.after.prom"] + BUCKET * 21_500
-    with status_ports(
-        {"/metrics": lambda: metrics, "/config": lambda: files()["light/config.json"]}, STORES
-    ) as address:
-        addresses.put(address)
+    pages = {"/metrics": lambda: metrics, "/config": lambda: files()["light/config.json"]}
+    in_a_run = round(SECONDS * STORES / pause_s(STORES, len(metrics)))
+    with status_ports(pages, STORES) as all_stores, status_ports(pages, in_a_run) as some:
+        addresses.put((all_stores, some))
         time.sleep(600)
 
 
@@ -54,14 +54,14 @@ def _cpu(address: str) -> None:
     time.sleep(1.5)  # the settings are read only once
     began = time.process_time()
     scraper.begin()
-    time.sleep(6)
+    time.sleep(16)
     used, pause = time.process_time() - began, pause_s(STORES, 1_800_000)
     assert sum(bool(store["cores"]) for store in scraper.end(0)["stores"]) == STORES
     print(f"{STORES} stores: {used / STORES * 1e3:.1f} ms a scrape, every {pause:.0f} s: {used / pause:.1%} of a core")
 
 
 def _runs(address: str, title: str, properties: dict[str, Any], figures: dict[str, Any]) -> None:
-    """Runs this short scrape 20 stores a second; long ones scrape 3 on average."""
+    """Each run has as many scrapes a second as a long one on 100 stores, and also pays for the start of the scraper."""
     config = make_config({"recordcount": 1000, "operationcount": 0, "maxexecutiontime": SECONDS, **properties})
     job = Job.of("run", "tikv", config.with_value("diagnosis", "false", "bench"))
     jobs = job, replace(job, measure=partial(run_diagnosed, run_phase, [address], None))
@@ -92,8 +92,8 @@ def main() -> None:
     print("\n".join(machine()))
     addresses: Any = multiprocessing.Queue()
     multiprocessing.Process(target=_serve, args=(addresses,), daemon=True).start()
-    address = addresses.get(timeout=30)
-    _cpu(address)
+    all_stores, address = addresses.get(timeout=30)
+    _cpu(all_stores)
     with NullCluster(stores=3, delay_us=500) as cluster:
         pd = {"tikv.pd": cluster.endpoint, "threadcount": 64}
         rate = {"rate": lambda run: run.throughput, "CPU an operation": lambda run: run.cpu_ns / run.accounting.done}

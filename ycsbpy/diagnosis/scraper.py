@@ -8,6 +8,7 @@ writes the stores as JSON. It ends when its input does.
 from __future__ import annotations
 
 import json
+import os
 import sys
 import threading
 import time
@@ -34,8 +35,8 @@ __all__ = ["Scraper", "flattened", "pause_s", "status_address", "store_of"]
 TIMEOUT_S = 5.0
 LAST_WAIT_S = 0.5
 """How long the result waits for the last scrapes, and 10 ms more for each store."""
-_STAGGER_S = 0.05
-"""Stores are asked one after the other, so that their answers do not fill the client's network."""
+_STAGGER_S = 0.15
+"""Stores are asked one after the other, so that their answers take little of the client's network and CPU."""
 _NEW_STORES_S = 10.0
 _MOST_BYTES = 64 << 20
 _ALL_POINTS = 2000
@@ -209,7 +210,7 @@ class Scraper:
     def _follow_store(self, source: _Source, place: int) -> None:
         source.read_config()
         self._begun.wait()
-        pause = place * _STAGGER_S
+        pause = place * _STAGGER_S * min(1.0, len(self._sources) / 10)
         while not self._ended.wait(pause):
             source.scrape()
             pause = pause_s(len(self._sources), source.size)
@@ -218,6 +219,8 @@ class Scraper:
 
 
 def _main() -> None:
+    with suppress(AttributeError, OSError):  # on Linux, waking up then takes no core away from a client
+        os.sched_setscheduler(0, os.SCHED_BATCH, os.sched_param(0))
     pd, files = json.loads(sys.stdin.readline())
     tls = None
     if files:
