@@ -42,6 +42,9 @@ INSTEAD = {
     "10.0.1.5:2379": "{pd}",
     "recordcount=1000000000": "recordcount=2000",
     "maxexecutiontime=120": "maxexecutiontime=2",
+    "--duration 2m": "--duration 2s",
+    "8,32,128,512 --duration 1m --repeat 3": "8,32 --duration 1s --repeat 2",
+    '"$BUILD"': "tonight",
     "maxexecutiontime=60 ": "maxexecutiontime=2 ",
     "'30s:1000, 2m:5000, 0s:2000, 1m:2000, 30s:0'": "'1s:100, 0s:50, 1s:50'",
     "--target 20000 \\\n    --slo 'READ.p99<5ms' --slo 'errors<0.1%' --slo 'rate>=99%'":
