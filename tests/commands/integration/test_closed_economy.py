@@ -27,7 +27,8 @@ TWO_PHASES = ["-p", "tikv.one_pc=false", "-p", "tikv.async_commit=false"]
 
 @pytest.fixture(scope="module")
 def cluster() -> Iterator[MiniCluster]:
-    with MiniCluster(stores=4) as cluster:
+    with MiniCluster(stores=4) as cluster, pytest.MonkeyPatch.context() as patch:
+        patch.setenv("YCSBPY_OWN_CLUSTERS", cluster.pd_address)  # it gets raw and transactional data
         cluster.wait_replicated()
         yield cluster
 
@@ -53,8 +54,11 @@ def test_raw_calls_lose_or_make_money(cluster: MiniCluster) -> None:
         if result.exit_code:
             break
     assert result.exit_code == 3
-    assert result.stderr.startswith("ycsbpy: the accounts have ")
+    assert result.stderr.splitlines()[-1].startswith("ycsbpy: the accounts have ")
     assert f"than the 10,000 at the start, after {OPERATIONS} operations (anomaly score " in result.stderr
+    table = ["-P", "closedeconomy", "--pd", cluster.pd_address, "--table", "raw"]
+    result = CliRunner().invoke(app, ["verify", "economy", *table])  # the file's operationcount did not run
+    assert result.stderr.endswith("than the 10,000 at the start\n")
 
 
 @pytest.mark.parametrize(
@@ -113,7 +117,7 @@ def test_a_table_without_balances(cluster: MiniCluster) -> None:
     assert result.exit_code == 1
     assert reason in result.output
     result = CliRunner().invoke(app, ["verify", "economy", "-P", "closedeconomy", *table])
-    assert (result.exit_code, result.stderr) == (3, f"ycsbpy: {reason}\n")
+    assert (result.exit_code, result.stderr.splitlines()[-1]) == (3, f"ycsbpy: {reason}")
 
 
 def test_a_database_without_data() -> None:
