@@ -199,7 +199,7 @@ BAD = [
     ("measurement.interval=service", PropertyError,
      'measurement.interval: "service" is neither seconds nor op, intended or both'),
     ("tikv.pd=,", PropertyError, "tikv.pd: is empty"),
-    ("tikv.conncount=0", PropertyError, "tikv.conncount: 0 is too small; the least is 1"),
+    ("tikv.conncount=-1", PropertyError, "tikv.conncount: -1 is too small; the least is 0"),
     ("tikv.timeout=0", PropertyError, "tikv.timeout: 0 is too small; the least is 0.001"),
     ("tikv.apiversion=V3", PropertyError, 'tikv.apiversion: "V3" is not one of its choices; choose from V1, V1TTL, V2'),
     ("requestdistributon=zipfian", PropertyError,

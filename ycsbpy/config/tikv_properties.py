@@ -119,12 +119,13 @@ TIKV_PROPERTIES = (
     Property(
         "tikv.conncount",
         Kind.INT,
-        "1",
-        "Connections to each store. tikv.driver=native uses at least one per OS thread, and fewer if the limit of open "
-        "files (ulimit -Hn) is too low.",
+        "0",
+        "Connections to each store. With 0, tikv.driver=native opens one for every 8 clients per store, up to 16, and "
+        "other drivers one. native uses at least one per OS thread, and fewer if the limit of open files (ulimit -Hn) "
+        "is too low.",
         _TIKV,
         _GO,
-        minimum=1,
+        minimum=0,
         maximum=1024,
         differs="go-ycsb opens 128, which needs up to twice the CPU time because fewer operations share a packet",
     ),
