@@ -94,6 +94,7 @@ cdef extern from "engine/plan.hpp" namespace "ycsbpy::engine" nogil:
         CxxStrictData* strict
         uint64_t batch_size
         KindNumbers recorded_as
+        uint8_t absent_as
         TlsFiles tls
         shared_ptr[CallQueue] calls
 

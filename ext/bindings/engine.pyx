@@ -78,6 +78,7 @@ cdef class Engine:
         cbool samples_inner=False,
         uint64_t batch_size=1,
         recorded_as=(0, 1, 2, 3, 4, 5),
+        unsigned char absent_as=0,
         shard=(0, 1),
         tls=(b"", b"", b""),
         transactions=None,
@@ -122,6 +123,7 @@ cdef class Engine:
             plan.strict = <CxxStrictData*> PyCapsule_GetPointer(strict._capsule(), "ycsbpy.StrictData")
         plan.batch_size = batch_size
         plan.tls.ca, plan.tls.cert, plan.tls.key = tls
+        plan.absent_as = absent_as
         if len(recorded_as) != <Py_ssize_t> plan.recorded_as.size():
             raise ValueError(f"recorded_as: {plan.recorded_as.size()} kinds have a number each")
         for kind, number in enumerate(recorded_as):

@@ -162,7 +162,7 @@ class BatchParts {
             return false;
         }
         if (value == nullptr) {
-            batch.settle({number}, Outcome::not_found, {}, {});
+            batch.settle({number}, is_absent(row.op.record) ? Outcome::ok : Outcome::not_found, {}, {});
             return false;
         }
         if (is_last_read(part)) {

@@ -71,6 +71,7 @@ struct Plan {
     ReplicaRead replica_read = ReplicaRead::leader;
     std::uint64_t batch_size = 1;               ///< rows per operation; `count` counts rows
     KindNumbers recorded_as{0, 1, 2, 3, 4, 5};  ///< the kind under which each kind is recorded
+    std::uint8_t absent_as = 0;                 ///< the same for a single read of an absent key
 
     SampleQueue* samples = nullptr;           ///< receives a sample of each operation; null: none
     integrity::StrictData* strict = nullptr;  ///< for `dataintegrity=strict`; null: off
@@ -89,7 +90,10 @@ struct Plan {
         return (all - shard + shards - 1) / shards;
     }
     [[nodiscard]] std::size_t kinds() const noexcept {
-        return std::max<std::size_t>(kOpKinds, *std::ranges::max_element(recorded_as) + std::size_t{1});
+        return std::max<std::size_t>(kOpKinds, std::max(absent_as, std::ranges::max(recorded_as)) + std::size_t{1});
+    }
+    [[nodiscard]] std::uint8_t recorded_kind(const Operation& op) const noexcept {
+        return is_absent(op.record) && batch_size == 1 ? absent_as : recorded_as[static_cast<std::size_t>(op.kind)];
     }
 };
 

@@ -23,7 +23,7 @@ class RowReads {
         if (!problem.error.empty()) {
             return self().finish(client, index, Outcome::failed, problem.error, problem.detail, now);
         }
-        if (answer.not_found) {
+        if (answer.not_found && !is_absent(client.op.record)) {
             return self().finish(client, index, Outcome::not_found, {}, {}, now);
         }
         if (client.stage == Stage::read) {

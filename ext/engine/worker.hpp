@@ -443,7 +443,7 @@ class Worker : private BatchParts<Worker>,
 
     void drop_late(const Client& client, std::int64_t now) {
         acknowledge_all(client, Outcome::failed);
-        _recorder.record_dropped(_plan.recorded_as[static_cast<std::size_t>(client.op.kind)], client.intended_ns, now);
+        _recorder.record_dropped(_plan.recorded_kind(client.op), client.intended_ns, now);
         if (client.op.kind == OpKind::read_modify_write && client.batch == nullptr) {
             _inner.record_dropped(static_cast<std::size_t>(OpKind::read), client.intended_ns, now);
             _inner.record_dropped(static_cast<std::size_t>(OpKind::update), client.intended_ns, now);
@@ -457,7 +457,7 @@ class Worker : private BatchParts<Worker>,
             return;
         }
         ++_begun;
-        client.times = {_plan.recorded_as[static_cast<std::size_t>(client.op.kind)]};
+        client.times = {_plan.recorded_kind(client.op)};
         client.start_ns = client.sent_ns = now;
         if (_plan.paced) {
             _worst_lag_ns = std::max(_worst_lag_ns, now - client.intended_ns);
@@ -615,7 +615,7 @@ class Worker : private BatchParts<Worker>,
         if (client.call != nullptr) {
             return call_ended(client, index, outcome, error, detail);
         }
-        const std::uint8_t kind = _plan.recorded_as[static_cast<std::size_t>(client.op.kind)];
+        const std::uint8_t kind = _plan.recorded_kind(client.op);
         _recorder.record(kind, static_cast<std::size_t>(outcome), client.intended_ns, client.start_ns, now);
         if (client.op.kind == OpKind::read_modify_write && client.batch == nullptr) {
             record_inner(client, static_cast<std::size_t>(outcome), now);

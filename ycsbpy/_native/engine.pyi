@@ -85,6 +85,7 @@ class Engine:
         tls: tuple[bytes, bytes, bytes] = (b"", b"", b""),
         transactions: tuple[bool, bool, int] | None = None,
         txn_timestamps: int = 1,
+        absent_as: int = 0,
     ) -> None: ...
     def learn(self, answer: bytes, field: int) -> tuple[int, bytes]:
         """Add the Regions in a response from PD. ``field`` is the number of the field that has them: 4 in a

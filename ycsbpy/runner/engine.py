@@ -253,6 +253,7 @@ def _make_engine(
         key_end=end,
         batch_size=plan.batch,
         recorded_as=_recorded_as(plan.batch),
+        absent_as=len(workload.kind_names) - 1 if workload.absent_share else 0,
         samples=sinks.samples,
         samples_inner=sinks.samples_inner,
         strict=workload.strict_data,
