@@ -2,6 +2,7 @@
 // leaders.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -72,7 +73,10 @@ class SilentStores {
             _stores.data_received(connection->store_id(), connection->received_ns());
             const std::string_view name = connection->is_ready() ? "connection_lost" : connection->reason();
             if (!waiting.empty() || connection->is_unanswered()) {
-                _stores.lost(connection->store_id(), connection->address(), now, waiting.size());
+                const auto first_attempts = std::ranges::count_if(  // an operation is affected only once
+                    waiting, [&](const auto& each) { return self()._clients[each.first].last_error.empty(); });
+                _stores.lost(connection->store_id(), connection->address(), now,
+                             static_cast<std::uint64_t>(first_attempts));
             }
             if (connection->is_unanswered()) {  // otherwise, the next connection shows whether the store is reachable
                 self()._shared.questions.suspect_store(connection->store_id());

@@ -81,7 +81,7 @@ class TikvNativeDriver(TikvPythonDriver):
         try:
             return Engine(
                 source,
-                connections=settings.conncount,
+                connections=0 if settings.chooses_connections else settings.conncount,
                 batch_limit=settings.batchsize,
                 timeout_ns=round(settings.timeout_seconds * NS_PER_SECOND),
                 column_family=self.column_family.encode(),
@@ -153,11 +153,12 @@ class TikvNativeDriver(TikvPythonDriver):
         await super()._disconnect()
 
     def describe(self) -> Mapping[str, str]:
+        connections = "1 to 16, by the clients" if self.settings.chooses_connections else self.settings.conncount
         return {
             **super().describe(),
             "client": f"ycsbpy {__version__}",
             "engine": f"native, up to {self.threads} OS threads, batches of up to {self.settings.batchsize}",
-            "connections per store": f"{self.settings.conncount}, but at least one for each OS thread",
+            "connections per store": f"{connections}, but at least one for each OS thread",
         }
 
 
