@@ -154,7 +154,7 @@ def extension(
         depends=[*sorted(os.path.relpath(header, ROOT) for header in headers), *([flags_stamp()] if BUILDS else [])],
         extra_compile_args=COMPILE,
         extra_link_args=[*LINK, *(OPENSSL if tls else []), *(["-lz"] if zlib else [])],
-        define_macros=[(macro, "1") for macro, is_on in (("YCSBPY_TLS", tls), ("YCSBPY_ZLIB", zlib)) if is_on],
+        define_macros=[(f"YCSBPY_{part}", "1") for part, is_on in (("TLS", tls), ("ZLIB", zlib)) if is_on],
         undef_macros=UNDEFINE,
     )
 

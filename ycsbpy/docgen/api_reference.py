@@ -20,11 +20,19 @@ Examples are in [the library](library.md) and in the folder `examples/`.
 SECTIONS = (
     ("Load and run", ("ycsbpy.api", "ycsbpy.runner.stop")),
     (
+        "Compare and sweep",
+        (
+            "ycsbpy.commands.compare_reports:compare", "ycsbpy.report.compare_documents:Comparison",
+            "ycsbpy.experiment.library:sweep", "ycsbpy.report.sweep_result:SweepResult",
+        ),
+    ),
+    ("Scenarios", ("ycsbpy.scenario.definition:Scenario", "ycsbpy.scenario.db:Db", "ycsbpy._native.workload:Draw")),
+    (
         "What was measured",
         (
             "ycsbpy.measure.summary", "ycsbpy.measure.windows", "ycsbpy._native.recording:CoarseCounts",
             "ycsbpy.measure.overview:Glance", "ycsbpy.measure.objectives:Verdict", "ycsbpy.measure.recovery:Recovery",
-            "ycsbpy.measure.problems",
+            "ycsbpy.measure.problems", "ycsbpy.measure.diagnosis",
         ),
     ),
     ("Operations", ("ycsbpy.ops", "ycsbpy._native.workload:Operation")),
