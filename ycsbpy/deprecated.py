@@ -21,11 +21,15 @@ if TYPE_CHECKING:
 
 __all__ = ["OLD_DRIVERS", "OldModules", "current_driver", "keep_old_flag", "keep_old_names"]
 
+_TIKV_MODULES = ("pd_directory", "tikv_client", "tikv_driver", "tikv_native", "tikv_python")
 _MODULES = {
+    "ycsbpy.cluster.pdhttp": "ycsbpy.observe.pd_http",
     "ycsbpy.cluster.picture": "ycsbpy.observe.snapshot",
     "ycsbpy.cluster.verdict": "ycsbpy.observe.health",
     "ycsbpy.cluster.verification": "ycsbpy.observe.verification",
     "ycsbpy.cluster.waiting": "ycsbpy.observe.waiting",
+    **{f"ycsbpy.drivers.{name}": f"ycsbpy.drivers.tikv.{name}" for name in _TIKV_MODULES},
+    "ycsbpy.nullcluster": "ycsbpy.minicluster.null_cluster",
     "ycsbpy.parts": "ycsbpy.workload.compose",
     "ycsbpy.walk": "ycsbpy.commands.walk",
 }

@@ -15,6 +15,7 @@ from ycsbpy.cluster import Playground
 from ycsbpy.drivers.base import modified
 from ycsbpy.drivers.registry import driver_class, driver_names
 from ycsbpy.observe import health, snapshot, waiting
+from ycsbpy.workload.trace import TraceWorkload
 
 
 def released(release):
@@ -104,3 +105,15 @@ def test_old_flags_work_but_are_not_offered():
     with pytest.warns(DeprecationWarning, match="--interval of .*explain"):
         assert CliRunner().invoke(app, ["explain", "-P", "workloada", "--interval", "5"]).exit_code == 0
     assert "--interval" not in CliRunner().invoke(app, ["explain", "--help"]).output
+
+
+def test_the_old_path_of_a_driver():
+    assert old_module("ycsbpy.drivers.tikv_native").TikvNativeDriver is driver_class("native")
+
+
+def test_a_trace_as_a_workload(tmp_path):
+    file = tmp_path / "trace"
+    file.write_text('{"at":1,"kind":"insert","key":"a","values":{"f":"x"}}\n{"at":2,"kind":"read","key":"a"}')
+    trace = TraceWorkload(file, "usertable")
+    assert (len(trace), trace.times) == (2, [1, 2])
+    assert ycsbpy.run(workload=trace, database="memory", recordcount=9, operationcount=4).accounting.ok == 4

@@ -230,3 +230,23 @@ def test_memory_does_not_grow_with_the_trace(job_of):
             tracemalloc.stop()
 
     assert peak(100) + 50_000 > peak(10_000)
+
+
+def test_a_long_file_is_read_during_the_run(job_of, monkeypatch):
+    monkeypatch.setattr("ycsbpy.commands.replay._SAMPLE", 2)
+    text = "a,set,1\na,get,1\nb,set,5000000\nb,get,1\n"
+    with job_of(text, {"maxexecutiontime": 3600}) as job:
+        drawn = [job.workload.draw(Phase.RUN, number) for number in (0, 2, 5, 3)]
+    assert [(one.kind, one.key) for one in drawn] == [(INSERT, b"a"), (INSERT, b"b"), (READ, b"a"), (READ, b"b")]
+    assert len(drawn[1].values["field0"]) == 5_000_000
+    with job_of(text + "cut sh", {"operationcount": 6, "threadcount": 3}) as job:
+        [phase] = perform(job).phases
+    assert (phase.accounting.ok, phase.problems[0].exit_code) == (6, 2)
+    assert "trace:5: expected 3 columns" in phase.problems[0].text
+
+
+def test_the_operations_of_a_trace_are_known_before_the_run(job_of):
+    with job_of("a,get,1") as job:
+        assert not job.writes
+    with pytest.raises(UsageError, match="SCAN"), job_of("a,get,1", {"slo": "scan.p99<1ms"}):
+        pass

@@ -64,8 +64,8 @@ class Printer(ABC):
 
     def notify(self, text: str) -> None:
         """Print a message to standard error."""
-        self._told.add(text.removeprefix(_WARNING))
         text = safe_text(text)
+        self._told.add(text.removeprefix(_WARNING))
         if self._line is not None:
             self._line.print(text)
         else:
@@ -85,7 +85,7 @@ class Printer(ABC):
         """Print the remaining warnings, except the problem that the command itself reports as its error."""
         problems = document.headlines[1:] if document.exit_code else document.headlines
         for text in (*map(str, problems), *document.warnings):
-            if text not in self._told:
+            if safe_text(text) not in self._told:
                 self.notify(f"{_WARNING}{text}")
 
     def _out(self, text: str) -> None:
@@ -120,8 +120,8 @@ class ForPeople(Printer):
             properties = properties_lines(self._job.shown_properties(all_of_them=True))
             console.print("\n".join(properties), soft_wrap=True)
         problems = document.headlines
-        known = {*self._job.warnings, *map(str, problems)}
-        warnings = [text for text in document.warnings if text not in known]
+        known = {safe_text(str(one)) for one in (*self._job.warnings, *problems)}
+        warnings = [text for text in document.warnings if safe_text(text) not in known]
         if document.capacity is not None:
             console.print(notices(problems, warnings))
             console.print(

@@ -19,6 +19,7 @@ from ycsbpy.errors import (
 from ycsbpy.measure.progress import Observers
 from ycsbpy.ops import Phase
 from ycsbpy.runner.phases import run_phase
+from ycsbpy.wording import counted
 
 if TYPE_CHECKING:
     from ycsbpy.commands.running_job import RunningJob
@@ -64,7 +65,7 @@ async def _run_unmeasured(
     """Run a phase that is not measured. Failures end the job after a load, and cause a warning after a warm-up."""
     is_load = plan.phase == Phase.LOAD
     if is_load:
-        running.say(f"loading {plan.count:,} records first, unmeasured")
+        running.say(f"loading {counted(plan.count or 0, 'record')} first, unmeasured")
     start = None if is_load else running.start
     summary = await run_phase(plan, workload, driver, clock, stop=running.stop, observer=running.observer, start=start)
     if running.stop.reason:

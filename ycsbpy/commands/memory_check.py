@@ -27,16 +27,20 @@ def check_memory(job: Job, choice: DriverChoice | None) -> None:
     loaded = config.optional_integer("insertcount") or max(
         1, config.integer("recordcount") - config.integer("insertstart")
     )
+    kept = loaded if choice is not None and choice.driver_class is MemoryDriver else 0
+    if job.command == "load":  # which can end early, or be meant to be stopped
+        kept = 0 if settings.max_seconds or settings.target else settings.shard.share(kept)
+    _check_kept(job, kept, 0)  # drawing records of very many fields, to learn their size, takes seconds
     record = job.workload.load_bytes() // loaded
     in_flight = min(
         max(1, settings.shard.share(settings.threadcount)) * settings.batch, settings.operations or math.inf
     )
     if lack := lack_of_memory("the records in flight", int(in_flight) * record * COPIES_IN_FLIGHT):
         raise clash(config, lack, "threadcount", "batch.size", "fieldlength", "fieldcount")
-    if choice is None or choice.driver_class is not MemoryDriver:
-        return
-    if job.command == "load":  # which can end early, or be meant to be stopped
-        loaded = 0 if settings.max_seconds or settings.target else settings.shard.share(loaded)
-    size = loaded * (record + _PER_RECORD + _PER_FIELD * config.integer("fieldcount"))
-    if lack := lack_of_memory(f"{loaded:,} records in the database {job.database}", size):
-        raise config.error("recordcount", lack)
+    _check_kept(job, kept, record)
+
+
+def _check_kept(job: Job, records: int, record_bytes: int) -> None:
+    size = records * (record_bytes + _PER_RECORD + _PER_FIELD * job.config.integer("fieldcount"))
+    if lack := lack_of_memory(f"{records:,} records in the database {job.database}", size):
+        raise job.config.error("recordcount", lack)

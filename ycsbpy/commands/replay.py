@@ -7,6 +7,8 @@ import time
 from contextlib import closing, contextmanager
 from dataclasses import replace
 from functools import partial
+from itertools import chain, islice
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.commands.job import Job
@@ -21,8 +23,8 @@ from ycsbpy.runner.phases import run_phase
 from ycsbpy.runner.recorded_times import RecordedTimes
 from ycsbpy.runner.run_problems import client_is_limit
 from ycsbpy.wording import counted, seconds
-from ycsbpy.workload.trace import TraceWorkload
-from ycsbpy.workload.trace_formats.reader import TraceReader
+from ycsbpy.workload.trace import ReplayWorkload
+from ycsbpy.workload.trace_formats.reader import TraceReader, TraceStream
 from ycsbpy.workload.trace_store import TraceStore
 
 if TYPE_CHECKING:
@@ -43,6 +45,8 @@ _FASTEST = 300_000
 _SLOWEST = 0.001
 _SPARE = 10_000
 """Operations that are read beyond those that a run needs, because times may be out of order."""
+_SAMPLE = 50_000
+"""Operations that are checked first if a file is read during the run."""
 _FEW_WAITS, _WAITING_SHARE = 100, 0.1
 _SAY_EVERY_S = 2.0
 
@@ -70,10 +74,15 @@ def replay_job(
     speed_used = None if _other_rate(config) else speed or 1.0
     has_tikv = tikv_settings(database, config) is not None if driver is None else driver.needs_tikv
     can_expire = has_tikv and config.text("tikv.type") == "raw" and config.text("tikv.apiversion") != "V1"
-    with closing(TraceStore()) as store:
+    with closing(TraceStore()) as store, closing(TraceStream(file, config.text("table"))) as stream:
         with closing(TraceReader(file, config.text("table"))) as reader:
-            store.fill(_needed_part(reader, limits, speed_used, say))
-        _check_size(reader.name, store, config)
+            needed = _needed_part(reader, limits, speed_used, say)
+            first = next(needed)
+            is_timed, is_file = speed_used and first.at is not None, str(file) != "-" and Path(file).is_file()
+            can_stream = is_limited and is_file and not is_timed and not preload
+            store.fill(islice(chain([first], needed), _SAMPLE if can_stream else None))
+            streams = next(needed, None) is not None
+        _check_size(store, config)
         times = _times(reader, store, speed_used)
         if times is not None:
             config = config.with_value("target", f"{times.rate:.9f}", reader.name)
@@ -82,12 +91,16 @@ def replay_job(
         if not is_limited:
             config = config.with_value("operationcount", str(store.count), reader.name)
         length = "" if times is None else f", which take {seconds(store.count / times.rate)}"
-        say(f"{reader.name}: {reader.format.name}; read {counted(store.count, 'operation')}{length}")
-        workload = TraceWorkload(store, config, with_ttls=can_expire and OpKind.INSERT in store.kinds_with_ttl)
-        workload.warnings = tuple(f"{reader.name}: {line}" for line in _warnings(reader, store, config, can_expire))
+        rest = "; the rest is read during the run" * streams
+        say(f"{reader.name}: {reader.format.name}; read {counted(store.count, 'operation')}{length}{rest}")
+        with_ttls = can_expire and (streams or OpKind.INSERT in store.kinds_with_ttl)
+        workload = ReplayWorkload(store, config, with_ttls=with_ttls, stream=stream if streams else None)
+        warnings = _warnings(reader, store, config, can_expire=can_expire, is_sorted=not streams)
+        workload.warnings = tuple(f"{reader.name}: {line}" for line in warnings)
         records = workload.plan_preload(keep_misses=keep_misses) if preload else 0
         job = Job.of("run", database, config, driver=driver, workload=workload)
-        yield replace(job, preload=records, measure=partial(_measure, times, _why_missing(store, preload=preload)))
+        measure = partial(_measure, times, stream, _why_missing(store, preload=preload))
+        yield replace(job, preload=records, measure=measure)
 
 
 def _other_rate(config: Config) -> str:
@@ -97,6 +110,8 @@ def _other_rate(config: Config) -> str:
 def _check(config: Config, speed: float | None, *, is_misused: bool) -> None:
     if config.text("dataintegrity") != "false":
         raise config.error("dataintegrity", "replay cannot check values; write false")
+    if config.integer("batch.size") > 1:
+        raise config.error("batch.size", "replay sends each operation by itself; write 1")
     if speed is not None and not 1e-9 <= speed <= 1e12:
         raise UsageError(f"--speed: {speed:g} is not from 1e-09 to 1e+12; --target 0 runs as fast as possible")
     if speed is not None and (other := _other_rate(config)):
@@ -106,9 +121,7 @@ def _check(config: Config, speed: float | None, *, is_misused: bool) -> None:
     WorkloadSettings.from_config(config)  # checks the size of the records that a preload writes
 
 
-def _check_size(name: str, store: TraceStore, config: Config) -> None:
-    if not store.count:
-        raise UsageError(f"{name}: contains no operations")
+def _check_size(store: TraceStore, config: Config) -> None:
     in_flight = min(store.largest * config.integer("threadcount"), store.size)
     if lack := lack_of_memory("the values that so many clients send", in_flight * COPIES_IN_FLIGHT):
         raise config.error("threadcount", lack)
@@ -162,9 +175,11 @@ def _times(reader: TraceReader, store: TraceStore, speed: float | None) -> Recor
     return times
 
 
-def _warnings(reader: TraceReader, store: TraceStore, config: Config, can_expire: bool) -> Iterator[str]:
+def _warnings(
+    reader: TraceReader, store: TraceStore, config: Config, *, can_expire: bool, is_sorted: bool
+) -> Iterator[str]:
     yield from reader.format.warnings()
-    if line := reader.first_unordered:
+    if is_sorted and (line := reader.first_unordered):
         yield f"times go back, first in line {line}; operations are sorted, but those on one key keep their order"
     if store.kinds_with_ttl & {OpKind.UPDATE, OpKind.READ_MODIFY_WRITE}:
         yield "the ttl of updates is ignored; only inserts can have one"
@@ -182,7 +197,13 @@ def _why_missing(store: TraceStore, *, preload: bool) -> str:
 
 
 async def _measure(
-    times: RecordedTimes | None, why_missing: str, plan: PhasePlan, workload: TraceWorkload, *rest: Any, **watchers: Any
+    times: RecordedTimes | None,
+    stream: TraceStream,
+    why_missing: str,
+    plan: PhasePlan,
+    workload: ReplayWorkload,
+    *rest: Any,
+    **watchers: Any,
 ) -> Summary:
     workload.key_order.waits = 0
     summary = await run_phase(replace(plan, recorded=times), workload, *rest, **watchers)
@@ -195,6 +216,9 @@ async def _measure(
             problems[problems.index(missed)] = replace(missed, text=f"{missed.text.partition(';')[0]}; {waited}")
         elif waits >= _FEW_WAITS:
             problems.append(Problem("Popular keys", f"{waited}, so fewer were in flight than there are clients"))
+    if stream.error:
+        text = f"{stream.error}; the replay went back to the first line there"
+        problems.append(Problem("Trace damaged", text, UsageError.exit_code))
     if ended.not_found:
         problems.append(
             Problem("Records not found", f"{ended.not_found:,} of {ended.done:,} operations; {why_missing}")

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, NoReturn
 
 from ycsbpy.config import Rank
 from ycsbpy.config.masking import MASK
+from ycsbpy.config.settings import PROPORTIONS
 from ycsbpy.config.values import printable
 from ycsbpy.errors import ClusterError
 from ycsbpy.formats import Format
@@ -172,12 +173,28 @@ def completed(config: Config, text: str) -> Config:
     if is_explicit(config, "recordcount"):
         wanted, stored = config.integer("recordcount"), int(values.pop("recordcount"))
         if wanted > description.all_records:
-            advice += ", and absentreadfraction makes reads miss"
-            _contradicts(config, "recordcount", f"has {description.all_records} records; {advice}")
+            config = _with_misses(config, description.all_records, advice)
         if wanted < stored and config.rank("recordcount") < Rank.OPTION:
             part = f"only the first {wanted:,} of {stored:,} records of the table {table} are used"
             config = config.with_warning(f"{part} ({config.origin('recordcount')}: recordcount)")
+    if config.as_go_ycsb and values["dataintegrity"] == "false":  # its scripts may write other sizes than they loaded
+        for name in ("fieldlength", "fieldlengthdistribution"):
+            if is_explicit(config, name) and (loaded := values.pop(name)) != config.everything()[name]:
+                config = config.with_warning(f"the table {table} was loaded with {name}={printable(loaded)}")
     return description.taken(config, values, advice)
+
+
+def _with_misses(config: Config, records: int, advice: str) -> Config:
+    """go-ycsb's scripts get misses by a ``recordcount`` above that of the load. For others, that is a mistake."""
+    wanted = config.integer("recordcount")
+    values = {"recordcount": str(records), "absentreadfraction": f"{1 - records / wanted:.6g}"}
+    flags = " ".join(f"-p {name}={text}" for name, text in values.items())
+    is_plain = not any(config.value(name) for name in (*PROPORTIONS[1:], "insertstart", "insertcount"))
+    if not (config.as_go_ycsb and is_plain):
+        _contradicts(config, "recordcount", f"has {records} records; {advice}; for reads that miss, write {flags}")
+    for name, text in values.items():
+        config = config.with_value(name, text, config.origin("recordcount"))
+    return config.with_warning(f"the table has only {records:,} of {wanted:,} records, so reads miss as with {flags}")
 
 
 def _contradicts(config: Config, name: str, fact: str) -> NoReturn:

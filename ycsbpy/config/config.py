@@ -96,6 +96,8 @@ class Config:
     """Warnings about values without effect and, if unknown properties are allowed, about those."""
     unknown: Mapping[str, str] = dataclasses.field(default_factory=dict, repr=False)
     """The unknown properties that were allowed, as they were written."""
+    as_go_ycsb: bool = False
+    """Whether the program was started under go-ycsb's name."""
 
     def value(self, name: str) -> Value | None:
         """The value of a property; None if it is unset."""
@@ -240,7 +242,7 @@ def load_config(
         *_written_as_arguments(arguments or {}),
         *_written_as_flags(flags or {}),
     ]
-    config = _build(written, notes, lenient=lenient, extra=extra)
+    config = dataclasses.replace(_build(written, notes, lenient=lenient, extra=extra), as_go_ycsb=as_go_ycsb)
     return _with_note_on_shipped(_with_implied_records(config))
 
 

@@ -51,8 +51,6 @@ class OutputSettings:
     """The file for the log of acknowledged writes."""
     width: int | None = None
     """The terminal's width, if tables are shown on a terminal."""
-    counts_misses: bool = False
-    """Whether go-ycsb's lines count reads that found nothing like other reads, because misses are intended."""
 
     @classmethod
     def from_config(cls, config: Config) -> OutputSettings:
@@ -68,7 +66,6 @@ class OutputSettings:
             style=style,
             exporter=exporter,
             as_go_ycsb=(config.value("outputprofile") or config.text("profile")) == "go-ycsb",
-            counts_misses=config.number("absentreadfraction") > 0,
             percentiles=_percentiles(config, _EXPORTED if exporter != "none" else _SHOWN),
             tables_file=tables_file,
             raw=raw,

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from ycsbpy.config.values import Latency
 from ycsbpy.measure.summary import INTENDED, LatencyStats
 from ycsbpy.measure.windows import added
-from ycsbpy.ops import TOTAL, OpKind, Outcome
+from ycsbpy.ops import OpKind, Outcome
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from ycsbpy._native.recording import LatencyCounts
     from ycsbpy.measure.summary import Series
 
-__all__ = ["Row", "as_go_ycsb_names", "cells", "columns", "go_ycsb_name", "java_name", "rows", "styled", "with_misses"]
+__all__ = ["Row", "as_go_ycsb_names", "cells", "columns", "go_ycsb_name", "java_name", "rows", "styled"]
 
 _NAME_WIDTH = 6
 _GO_OUTCOMES = {Outcome.NOT_FOUND: "_NOT_FOUND", Outcome.FAILED: "_ERROR", Outcome.UNKNOWN: "_ERROR"}
@@ -67,15 +67,11 @@ def as_go_ycsb_names(series: Mapping[str, Series]) -> dict[str, Series]:
     return added({go_ycsb_name(name): part} for name, part in series.items())
 
 
-def with_misses(series: Mapping[str, Series]) -> dict[str, Series]:
-    """Count reads that found nothing as go-ycsb does: among the other reads, and in the total."""
-    misses = {f"{kind.name}-{Outcome.NOT_FOUND.name}": (kind.name, TOTAL) for kind in (OpKind.READ, OpKind.BATCH_READ)}
-    return added(dict.fromkeys(misses.get(name, (name,)), part) for name, part in series.items())
-
-
 def go_ycsb_name(name: str) -> str:
-    """Return go-ycsb's name of a series, for example ``READ_ERROR`` for ``READ-FAILED``."""
+    """Return go-ycsb's name of a series, for example ``READ_ERROR`` for ``READ-FAILED``. Intended misses are
+    ordinary reads there."""
     kind, _, outcome = name.partition("-")
+    kind = OpKind.READ.name if kind == "READ_ABSENT" else kind
     return kind + _GO_OUTCOMES[Outcome[outcome]] if outcome else kind
 
 

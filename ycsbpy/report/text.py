@@ -11,7 +11,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.outputs import OutputSettings
 from ycsbpy.config.values import Latency
 from ycsbpy.measure.summary import LatencyStats, with_inner
-from ycsbpy.report.styles import as_go_ycsb_names, rows, styled, with_misses
+from ycsbpy.report.styles import as_go_ycsb_names, rows, styled
 from ycsbpy.wording import go_duration
 
 if TYPE_CHECKING:
@@ -61,7 +61,7 @@ def _table(
     settings: OutputSettings,
 ) -> list[str]:
     if settings.as_go_ycsb:
-        series = as_go_ycsb_names(with_misses(series) if settings.counts_misses else series)
+        series = as_go_ycsb_names(series)
         if show is Latency.BOTH:  # go-ycsb has one row for each operation, and scripts add them up
             show = Latency.OP
     ranks = settings.percentiles

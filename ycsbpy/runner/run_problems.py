@@ -43,6 +43,10 @@ FOUND_IN_FIGURES = (
 MISSING_SHARE = 0.01
 """If a larger share of reads finds no record, the run did not measure what the user intended."""
 
+_ON_PURPOSE = {
+    "READ": "; -p absentreadfraction=SHARE asks for misses",
+    "UPDATE": "; -p blindupdates=true writes without a load",
+}
 _INSERTS = (OpKind.INSERT.name, OpKind.BATCH_INSERT.name)
 
 _ABSENT = {
@@ -90,11 +94,13 @@ def missing_records(plan: PhasePlan, by_kind: Mapping[str, Accounting]) -> Probl
     asking = sum((ended for kind, ended in by_kind.items() if kind not in _INSERTS), Accounting())
     if not plan.finds_all or asking.not_found <= MISSING_SHARE * asking.done:
         return None
+    missed = {kind.removeprefix("BATCH_") for kind, ended in by_kind.items() if ended.not_found}
+    on_purpose = _ON_PURPOSE.get(missed.pop(), "") if len(missed) == 1 else ""
     return Problem(
         "Records not found",
         f"{asking.not_found:,} of {asking.done:,} operations found no record: perhaps nothing was loaded into this "
         "table, its load was interrupted (load --resume continues it), recordcount is too large, or it was loaded with "
-        "another insertorder, keyprefix or profile",
+        f"another insertorder, keyprefix or profile{on_purpose}",
         RunError.exit_code,
     )
 

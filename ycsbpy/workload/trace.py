@@ -3,25 +3,32 @@
 from __future__ import annotations
 
 import random
+import weakref
+from contextlib import closing
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from ycsbpy.config import make_config
 from ycsbpy.drivers.rowcodec import field_names
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.ops import Operation, OpKind, Outcome, Phase, Result
 from ycsbpy.workload.base import Workload
 from ycsbpy.workload.key_order import KeyOrder
 from ycsbpy.workload.trace_formats.own import line_of
+from ycsbpy.workload.trace_formats.reader import TraceReader
 from ycsbpy.workload.trace_formats.request import unpacked
+from ycsbpy.workload.trace_store import TraceStore
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable, Iterator, Mapping
+    from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
+    from pathlib import Path
 
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import DriverBase
-    from ycsbpy.workload.trace_store import Rows, TraceStore
+    from ycsbpy.workload.trace_formats.reader import TraceStream
+    from ycsbpy.workload.trace_store import Rows
 
-__all__ = ["TraceWorkload", "traced"]
+__all__ = ["ReplayWorkload", "TraceWorkload", "traced"]
 
 _MOST_SKIPPED = 100_000_000
 _MOST_SKIPPED_BYTES = 10**12
@@ -63,18 +70,20 @@ def traced(
             say(f"{number:,} of {first:,} earlier operations drawn …")
 
 
-class TraceWorkload(Workload):
+class ReplayWorkload(Workload):
     """Repeats the operations of a trace. After the last one, it begins again. Where the trace has only the size of a
-    value, the first field gets so many random bytes."""
+    value, the first field gets so many random bytes. With a ``stream``, the store has only the beginning."""
 
     key_order: KeyOrder
 
-    def __init__(self, store: TraceStore, config: Config, *, with_ttls: bool = False) -> None:
+    def __init__(
+        self, store: TraceStore, config: Config, *, with_ttls: bool = False, stream: TraceStream | None = None
+    ) -> None:
         self.table = config.text("table")
         self.key_order = KeyOrder()
         self._store, self._operations, self._count = store, store.operations(), store.count
         self._fields, self._field_length = field_names(config), config.integer("fieldlength")
-        self._with_ttls = with_ttls
+        self._with_ttls, self._stream = with_ttls, stream
         self._noise = random.Random(0).randbytes(_NOISE_BYTES + max(store.largest, self._field_length))  # noqa: S311
         self._needed: Rows | list[tuple[bytes, int | None]] = []
         self._load_bytes = 0
@@ -88,11 +97,17 @@ class TraceWorkload(Workload):
     def load_bytes(self) -> int:
         return self._load_bytes
 
+    def operation_names(self, phase: Phase) -> Sequence[str]:
+        if phase is Phase.LOAD:
+            return [OpKind.INSERT.name]
+        return self.kind_names if self._stream else [OpKind(kind).name for kind in sorted(self._store.kinds)]
+
     def draw(self, phase: Phase, number: int) -> Operation:
         if phase is Phase.LOAD:
             key, size = self._needed[number]
             return Operation(number, OpKind.INSERT, key, values=self._values(number, size))
-        kind, key, size, ttl, details = self._operations[number % self._count]
+        row = self._stream.request(number)[1:] if self._stream else self._operations[number % self._count]
+        kind, key, size, ttl, details = row
         fields, values, length = (None, None, 1) if details is None else unpacked(details)
         if values is None and kind in _WRITES:
             values = self._values(number, size)
@@ -118,4 +133,30 @@ class TraceWorkload(Workload):
 
     def _value(self, number: int, size: int) -> bytes:
         start = number * _STRIDE % _NOISE_BYTES
+        while start + size > len(self._noise):  # a stream can have larger values than its beginning
+            self._noise += self._noise[:_NOISE_BYTES]
         return self._noise[start : start + size]
+
+
+class TraceWorkload(ReplayWorkload):
+    """The operations of a file, for ``ycsbpy.run``. Only ``ycsbpy.replay`` also keeps their times and TTLs."""
+
+    def __init__(self, path: Path, table: str) -> None:
+        """Raises ``UsageError`` if the file cannot be read or is not a trace."""
+        store = TraceStore()
+        weakref.finalize(self, store.close)
+        with closing(TraceReader(path, table)) as reader:
+            store.fill(reader)
+        super().__init__(store, make_config({"table": table}))
+
+    def __len__(self) -> int:
+        return self._count
+
+    def draw(self, phase: Phase, number: int) -> Operation:
+        return super().draw(Phase.RUN, number)  # a load repeats the trace, too
+
+    @property
+    def times(self) -> list[float]:
+        """When each operation was due, in seconds; empty if the trace does not say it."""
+        times = self._store.times()
+        return [] if times[0] is None else [times[place] for place in range(self._count)]

@@ -35,6 +35,7 @@ class TraceStore:
         self.query("CREATE TABLE trace (at REAL, kind, key, size, ttl, details)")
         self.count = self.size = self.largest = self.misses = 0
         """The operations, the bytes of all values and of the largest, and the reads recorded as misses."""
+        self.kinds: set[int] = set()
         self.kinds_with_ttl: set[int] = set()
 
     def fill(self, requests: Iterable[Request]) -> None:
@@ -43,14 +44,14 @@ class TraceStore:
             self._database.executemany("INSERT INTO trace VALUES (?, ?, ?, ?, ?, ?)", requests)
         except sqlite3.OperationalError as error:
             raise _no_room(error) from None
-        [(*figures, kinds)] = self.query(
+        [(*figures, kinds, with_ttl)] = self.query(
             "SELECT count(), sum(bytes), max(bytes), sum(size = 0 AND kind = ?1), "
-            "group_concat(DISTINCT CASE WHEN ttl > 0 THEN kind END) "
+            "group_concat(DISTINCT kind), group_concat(DISTINCT CASE WHEN ttl > 0 THEN kind END) "
             "FROM (SELECT *, ifnull(size, 0) + ifnull(length(details), 0) AS bytes FROM trace)",
             OpKind.READ,
         )
         self.count, self.size, self.largest, self.misses = (figure or 0 for figure in figures)
-        self.kinds_with_ttl = set(map(int, kinds.split(","))) if kinds else set()
+        self.kinds, self.kinds_with_ttl = ({*map(int, one.split(","))} if one else set() for one in (kinds, with_ttl))
 
     def sort(self) -> None:
         """Sort by time. An operation is never due before one on its key that stands above it."""

@@ -14,9 +14,11 @@ from ycsbpy.cli.app import app
 
 @pytest.fixture
 def ycsbpy(cluster, tmp_path):
-    def ycsbpy(line, text=""):
-        result = CliRunner().invoke(app, [*line.split(), "--pd", cluster.pd_address, "--table", tmp_path.name], text)
-        assert result.exit_code == 0, result.output
+    def ycsbpy(line, text="", *, name="ycsbpy", exit_code=0):
+        result = CliRunner().invoke(
+            app, [*line.split(), "--pd", cluster.pd_address, "--table", tmp_path.name], text, prog_name=name
+        )
+        assert result.exit_code == exit_code, result.output
         return result.output
 
     return ycsbpy
@@ -55,3 +57,15 @@ def test_a_script_finds_errors_through_a_link_named_go_ycsb(ycsbpy, cluster, tmp
         "UPDATE",
         "UPDATE_ERROR",
     ]
+
+
+def test_scripts_that_miss_records_on_purpose(ycsbpy):
+    mix = "run -p recordcount=40 -p operationcount=60 --threads 8 -p readproportion={} -p updateproportion={}"
+    assert "-p blindupdates=true" in ycsbpy(mix.format(0, 1), exit_code=1)
+    ycsbpy("load -p recordcount=10", name="go-ycsb")
+    assert "write -p recordcount=10 -p absentreadfraction=0.75" in ycsbpy(mix.format(1, 0), exit_code=2)
+    ycsbpy(mix.format(1, 1), name="go-ycsb", exit_code=2)
+    output = ycsbpy(mix.format(1, 0) + " -p fieldlength=7", name="go-ycsb")
+    assert [line.split(", ")[1] for line in output.splitlines() if "OPS:" in line] == ["Count: 60"] * 2
+    assert "only 10 of 40 records" in output
+    assert "was loaded with fieldlength=100" in output

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from itertools import chain
+from contextlib import closing
+from itertools import chain, islice
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.input_files import MIB, file_name, numbered_lines
@@ -12,12 +13,12 @@ from ycsbpy.workload.trace_formats.cache_csv import csv_format
 from ycsbpy.workload.trace_formats.own import OwnFormat
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Generator, Iterator
     from os import PathLike
 
     from ycsbpy.workload.trace_formats.request import LineFormat, Request
 
-__all__ = ["TraceReader"]
+__all__ = ["TraceReader", "TraceStream"]
 
 _LONGEST_LINE = 65 * MIB  # the largest record, with its names
 _LONGEST_PREAMBLE = MIB
@@ -55,6 +56,8 @@ class TraceReader:
                     self.first_unordered = self.first_unordered or number
             last = requests[0]
             yield from requests
+        if last is None:
+            raise UsageError(f"{self.name}: contains no operations")
 
     def close(self) -> None:
         """Close the file, also if it was not read to its end."""
@@ -80,3 +83,35 @@ class TraceReader:
                 other = first[:1]
         self.close()
         raise UsageError(f"{self.name}:{other[0][0]}: {_EXPECTED}" if other else f"{self.name}: contains no operations")
+
+
+class TraceStream:
+    """The operations of a file, read while they are replayed. After the last one, it begins again. A wrong line counts
+    as the end, so that the run keeps its figures; ``error`` then says what was wrong."""
+
+    def __init__(self, path: str | PathLike[str], table: str) -> None:
+        self._path, self._table = path, table
+        self._requests, self._next = self._repeated(), 0
+        self.error = ""
+
+    def request(self, number: int) -> Request:
+        """The operation at a place. This is quick if the places rise."""
+        if number < self._next:
+            self.close()
+            self._requests, self._next = self._repeated(), 0
+        skipped, self._next = number - self._next, number + 1
+        return next(islice(self._requests, skipped, None))
+
+    def close(self) -> None:
+        """Close the file."""
+        self._requests.close()
+
+    def _repeated(self) -> Generator[Request, None, None]:
+        while True:
+            with closing(TraceReader(self._path, self._table)) as reader:
+                requests = iter(reader)
+                yield next(requests)  # without one, there is nothing to repeat
+                try:
+                    yield from requests
+                except UsageError as error:
+                    self.error = str(error)
