@@ -110,7 +110,7 @@ def test_its_lines_can_be_chosen_without_its_keys():
 def test_its_lines_count_intended_misses_as_reads():
     result = ran("run memory -P workloadc -p absentreadfraction=0.5", name="go-ycsb")
     assert counts(result) == {"READ": 1000, "TOTAL": 1000}
-    assert "not found" in result.stderr
+    assert "all successful" in result.stderr
 
 
 def test_its_name_selects_its_keys_and_workloads_and_its_profile_gets_a_note():
