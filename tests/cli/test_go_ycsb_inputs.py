@@ -37,6 +37,7 @@ def counts(result):
         ("load memory -P file", "recordcount=7 operationcount=0 readproportion=0 updateproportion=0"),
         ("load basic -P=file", "RecordCount=7 dataintegrity=OFF"),
         ("load memory -p=workload=core -p=recordcount=7", ""),
+        ("load memory -P file", "recordcount=7 fieldlengthhistogram= hdrhistogram.percentiles= exportfile="),
         ("load memory -p insertcount=7 -p insertstart=100", ""),
         ("run memory -P workloada,file", "operationcount=7"),
         ("run memory -P -", "recordcount=3 operationcount=7"),
@@ -105,6 +106,11 @@ def test_its_lines_can_be_chosen_without_its_keys():
     result = ran(f"{line} -p outputprofile=go-ycsb")
     assert counts(result) == counts(ran(line, name="go-ycsb")) == {"READ": 5, "TOTAL": 5}
     assert '"profile"="ycsb"' in result.stdout
+
+
+def test_a_note_with_a_masked_word_is_printed_once():
+    result = ran("load memory -P file", "recordcount=1 minio.secret-key=endpointed minio.endpointed=1")
+    assert result.stderr.count("for another database") == 2
 
 
 def test_its_lines_count_intended_misses_as_reads():

@@ -36,13 +36,15 @@ _OFF_AT_ZERO = {
     "tikv.batchsize": "1",  # client-go then sends each request by itself
 }
 _UNSET_AT_ZERO = ("minscanlength", "maxscanlength")
+_UNSET_IF_EMPTY = ("fieldlengthhistogram", "hdrhistogram.percentiles")
 
 
 def means_default(entry: Property, text: str) -> bool:
     """Whether the text stands for no value. An empty address or name does not: a load would go to another place."""
     if text.strip() == "0" and entry.name in _UNSET_AT_ZERO:
         return True
-    return bool(entry.tools) and not text.strip() and entry.kind not in (Kind.TEXT, Kind.PATH, Kind.LIST)
+    is_name = entry.kind in (Kind.TEXT, Kind.PATH, Kind.LIST) and entry.name not in _UNSET_IF_EMPTY
+    return bool(entry.tools) and not text.strip() and not is_name
 
 
 def meant_text(name: str, text: str) -> str:
