@@ -6,7 +6,6 @@ traffic and compaction debt are reported without, because they say that the rate
 
 from __future__ import annotations
 
-import math
 from statistics import fmean, median
 from typing import TYPE_CHECKING
 
@@ -15,6 +14,7 @@ from ycsbpy.diagnosis.metrics import POOLS, READS, SLOW_SYNC_S
 from ycsbpy.drivers.tikv.tikv_errors import WRITE_CONFLICT
 from ycsbpy.measure.diagnosis import Finding
 from ycsbpy.ops import TOTAL
+from ycsbpy.runner.client_estimate import needed
 from ycsbpy.runner.python_delays import PYTHON_DELAYS
 from ycsbpy.runner.run_problems import client_is_limit
 from ycsbpy.wording import counted, duration, per_second, seconds
@@ -73,7 +73,9 @@ def few_clients(run: Figures) -> Finding | None:
     if not successful or (has_queues and summary.clients > len(run.served)):
         return None
     most = summary.clients * summary.batch * 1e9 / run.service_ns
-    enough = math.ceil(summary.clients * (max(2, 1.5 * summary.target / most) if summary.target else 4))
+    enough = 4 * summary.clients
+    if summary.target:
+        enough = max(needed(summary.target / summary.batch, run.service_ns), summary.clients + 1)
     evidence = (
         f"at {duration(run.service_ns)} an operation, {counted(summary.clients, 'client')} cannot do more than "
         f"{per_second(most)} a second"
