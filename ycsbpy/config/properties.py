@@ -178,7 +178,7 @@ _RECORD_PROPERTIES = (
         _RECORDS,
         _BOTH,
         minimum=1,
-        maximum=1_000_000,
+        maximum=100_000,
     ),
     Property(
         "fieldnameprefix",
