@@ -67,6 +67,7 @@ nav:
       - formats.md
       - upgrading.md
   - How it works:
+      - performance.md
       - design.md
       - drawing.md
       - minicluster.md

@@ -272,7 +272,7 @@ def _read(path: Path) -> bytes:
         (["--backend", "minicluster", "--pd.port", "{port}"], 4, "the port is in use"),
         (["--backend", "minicluster", "--kv.port", "{port}"], 4, "the port is in use"),
         (["--backend", "minicluster", "--data-dir", "/proc/nothing"], 4, "cannot write in /proc/nothing"),
-        (["--backend", "minicluster", "--kv.config", "{}/nothing"], 2, "cannot read"),
+        (["--backend", "minicluster", "--kv.config", "{}/nothing"], 2, "cannot be read"),
         (["--backend", "minicluster", "-T", "../x"], 2, "a tag has 1 to 64 letters"),
         (["--region-split-size", "many"], 2, "expected a size such as 16MB"),
     ],

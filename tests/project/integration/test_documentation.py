@@ -40,6 +40,7 @@ BEFORE = {"zsh": "autoload -U compinit; compinit -u\n"}
 
 INSTEAD = {
     "10.0.1.5:2379": "{pd}",
+    "drop --table usertable": "drop --pd {pd} --table dropped",
     "recordcount=1000000000": "recordcount=2000",
     "maxexecutiontime=120": "maxexecutiontime=2",
     "--duration 2m": "--duration 2s",
