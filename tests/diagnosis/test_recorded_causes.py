@@ -10,7 +10,9 @@ from ycsbpy.diagnosis.conclusion import diagnose
 from ycsbpy.diagnosis.keys import KeySamples
 from ycsbpy.measure.diagnosis import IN_STORES
 from ycsbpy.measure.store_facts import differences
+from ycsbpy.report.compare_documents import compare_documents
 from ycsbpy.report.document import from_json, to_json
+from ycsbpy.report.measured import NamedDocument
 from ycsbpy.report.page.run_report import run_report
 from ycsbpy.report.screen import Result, as_text
 
@@ -70,15 +72,27 @@ def test_a_missing_metric_is_named():
     assert (diagnosis.findings, diagnosis.gap) == ((), "no raft_engine_sync_log_duration_seconds from 3 stores")
 
 
-def test_the_time_details_of_answers_are_preferred():
-    count = phase("txn-light").series["UPDATE"].count
-    ms = {"ns": 8, "store_ns": 7, "latch_ns": 1, "commit_ns": 4, "sync_ns": 3, "apply_ns": 1}
-    times = {f"kv_prewrite.{name}": value * 10**6 * count for name, value in ms.items()}
-    times |= {"kv_prewrite.count": count, "kv_prewrite.detailed": count, "timestamps_ns": 10**6 * count}
-    summary = replace(phase("txn-light"), times={"UPDATE": times})
-    _, update = diagnose(summary, summary.diagnosis.stores).breakdowns
-    expected = {"timestamps": 1, "latch": 1, "sync": 3, "replication": 1, "apply": 1, "store_rest": 1, "rest": 3}
-    assert {name: round(ns / 1e6) for name, ns in update.parts_ns.items()} == {"client": 0, **expected}
+def with_answers(name, operation, kind, **ms):
+    """The parts in ms if each operation was one request with these time details."""
+    count = phase(name).series[operation].count
+    times = {f"{kind}.{part}": value * 10**6 * count for part, value in ms.items()}
+    times |= {f"{kind}.count": count, f"{kind}.detailed": count, "timestamps_ns": 10**6 * count}
+    summary = replace(phase(name), times={operation: times})
+    (found,) = (each for each in diagnose(summary, summary.diagnosis.stores).breakdowns if each.operation == operation)
+    return {part: round(ns / 1e6) for part, ns in found.parts_ns.items() if ns > 5e5}
+
+
+@pytest.mark.parametrize("sample_is_slower", [1, 3])
+def test_the_time_details_of_a_write_count_each_stage_once(sample_is_slower):
+    ms = {"detailed": 9, "store": 8, "latch": 1, "scheduler": 6, "commit": 4, "sync": 3, "apply": 1}
+    details = {f"{name}_ns": value * sample_is_slower for name, value in ms.items()}
+    expected = dict.fromkeys(("timestamps", "latch", "scheduler", "replication", "apply", "store_rest"), 1)
+    assert with_answers("txn-light", "UPDATE", "kv_prewrite", ns=9, **details) == expected | {"sync": 3, "rest": 2}
+
+
+def test_the_metrics_tell_the_queue_of_merged_gets():
+    parts = with_answers("cpu-bound", "READ", "raw_get", ns=47, store_ns=24, grpc_ns=8, read_queue_ns=2)
+    assert parts == {"timestamps": 1, "read_queue": 13, "read": 1, "grpc": 8, "store_rest": 2, "rest": 23}
 
 
 def test_the_terminal_ends_with_the_cause():
@@ -112,3 +126,13 @@ def test_what_differs_between_two_clusters():
         ("label zone", "unset", "a on 1, unset on 2"),
     ]
     assert differences(old, [replace(store, cores=0, config={}) for store in old]) == differences(old, []) == []
+
+
+def test_a_comparison_names_what_differs():
+    old = phase("light")
+    stores = tuple(replace(store, cores=8) for store in old.diagnosis.stores)
+    new = replace(old, started_wall_ns=1, diagnosis=replace(old.diagnosis, stores=stores))
+    sides = ([NamedDocument(name, replace(recorded("light"), phases=(run,)))] for name, run in (("a", old), ("b", new)))
+    assert [line for line in compare_documents(*sides).warnings if "clusters" in line] == [
+        "the clusters differ in cores: 2 → 8"
+    ]

@@ -23,7 +23,7 @@ def counts(*pairs):
     return made
 
 
-def rules(parts=None, every=None, first=None, *, shares=(1, 1, 1), slower=1, debts=(), **more):
+def rules(parts=None, every=None, first=None, *, shares=(1, 1, 1), slower=1, debts=(), operations=0, **more):
     """``parts`` are in ms. ``every`` and ``first`` are figures per second of all stores and of the first one."""
     parts = {"read": 0.2, "rest": 0.3, **(parts or {})}
     leaders, keys, is_whole = more.pop("leaders", (9, 9, 9)), more.pop("keys", None), more.pop("is_whole", True)
@@ -40,7 +40,7 @@ def rules(parts=None, every=None, first=None, *, shares=(1, 1, 1), slower=1, deb
     done, series = Accounting(count, count), {"READ": Series(counts((0.3, 1), (service, count - 1)))}
     summary = Summary("run", 0, SECONDS * 10**9, 0, 1000, RATE, done, {"READ": done}, series, attempts=Attempts(count))
     summary = replace(summary, windows=[Window(0, summary.elapsed_ns, {}, served)], **more)
-    breakdown = Breakdown("READ", count, {name: ms * MS for name, ms in parts.items()})
+    breakdown = Breakdown("READ", operations or count, {name: ms * MS for name, ms in parts.items()})
     return [finding.rule for finding in findings(Figures(summary, [breakdown], stores, keys, is_whole))]
 
 
@@ -54,10 +54,13 @@ def timer(name, rate, ms):
 
 QUEUED = {"parts": {"read_queue": 9}, "first": {"cpu.read": 3.9}, "shares": (18, 1, 1), "slower": 10}
 MISSES = {"cache_misses": 2900, "cache_hits": 100, "cpu.read": 0.6}
+LOAD = {"phase": "load", "clients": 1, "target": None, "elapsed_ns": 500 * MS}
 CASES = {
     "healthy": ({}, []),
     "clients without a target": ({"clients": 5, "target": None}, ["few_clients"]),
     "clients behind their target": ({"clients": 5, "parts": {"client": 900}}, ["few_clients"]),
+    "a small load": ({**LOAD, "operations": 1000}, []),
+    "a larger load": ({**LOAD, "operations": 1001}, ["few_clients"]),
     "clients that keep up": ({"clients": 5}, []),
     "clients in a queue": ({"clients": 90, "target": None, "parts": {"rest": 10}}, []),
     "client's CPU": ({"client_load": ClientLoad(1, 0.97, 0), "clients": 5, "target": None}, ["client_cpu"]),

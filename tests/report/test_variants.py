@@ -49,6 +49,12 @@ def test_settings_that_change_together_are_one_variable() -> None:
     assert max(map(len, str(result(*(point(1e6, table=name * 90) for name in "ab"))).splitlines())) <= 80
 
 
+def test_the_rows_for_pandas_have_numbers(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("ycsbpy.measure.notebook.frame", lambda rows, _: rows)
+    rows = result(point(100, threadcount="8"), point(150, threadcount="32")).to_pandas()
+    assert [(row["threadcount"], row["rate"]) for row in rows] == [(8, 100), (32, 150)]
+
+
 def test_the_frame_has_numbers() -> None:
     pytest.importorskip("pandas")
     runs = result(point(100, threadcount="8"), point(100, threadcount="8"), point(150, threadcount="32"))

@@ -69,7 +69,7 @@ def _breakdown(
     left = service - sum(waits.values())
     requests = []
     for kind, from_metrics in stages.items():
-        parts = _scaled(_from_answers(kind, sums) or from_metrics, sums.get(f"{kind}.count", 0))
+        parts = _scaled(_from_answers(kind, sums, from_metrics) or from_metrics, sums.get(f"{kind}.count", 0))
         seen = sums.get(f"{kind}.ns")
         if sum(parts.values()) > _TOLERANCE * (seen or left):
             parts = {}
@@ -79,7 +79,7 @@ def _breakdown(
     return Breakdown(name, count, {part: round(parts[part] / count) for part in PARTS if parts.get(part, 0) >= count})
 
 
-def _from_answers(kind: str, sums: Mapping[str, float]) -> Parts:
+def _from_answers(kind: str, sums: Mapping[str, float], from_metrics: Parts) -> Parts:
     """The stages of a mean request according to the time details of its answers; empty without them."""
     answers = sums.get(f"{kind}.detailed")
     if not answers:
@@ -89,7 +89,17 @@ def _from_answers(kind: str, sums: Mapping[str, float]) -> Parts:
     parts["sync"] = min(parts["sync"], commit or parts["sync"])  # the leader syncs while the followers do
     parts["replication"] = commit - parts["sync"]
     parts["read"] -= parts["block_read"]
-    return _scaled(_filled(parts, sums.get(f"{kind}.store_ns", 0), "store_rest"), 1 / answers)
+    # The scheduler's clock runs until the write is applied.
+    parts["scheduler"] -= commit + sum(parts[stage] for stage in ("throttle", "raft_queue", "apply_queue", "apply"))
+    # The answers are a sample, which a single slow one can make longer than the mean request.
+    sampled_ns = sums.get(f"{kind}.detailed_ns", 0)
+    weight = max(answers, sums[f"{kind}.count"] * sampled_ns / (sums.get(f"{kind}.ns") or 1))
+    parts = _scaled(_filled(parts, sums.get(f"{kind}.store_ns", 0), "store_rest"), 1 / weight)
+    # If the read pool has a queue, TiKV merges gets, and their answers tell neither the waiting nor the reading.
+    untold = {stage: from_metrics.get(stage, 0) - parts.get(stage, 0) for stage in ("read_queue", "read")}
+    untold["read"] -= parts.get("block_read", 0)
+    unexplained = parts.pop("store_rest", 0)
+    return added([parts, _filled(untold, unexplained, "store_rest")])
 
 
 def _from_metrics(kind: str, stores: Sequence[Store], used: Collection[str]) -> Parts:

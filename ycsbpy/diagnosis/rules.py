@@ -31,6 +31,8 @@ NOTABLE = 0.25
 """A cause must explain this share of the time of one kind of operation."""
 FULL = 0.8
 """Queues grow quickly in front of threads and cores that are busier than this."""
+_SMALL_LOAD = 1000
+"""The records of YCSB's workload files. Nobody needs more clients to load these."""
 _MS = 1_000_000
 _MIB = 1 << 20
 _QUEUES = ("read_queue", "scheduler", "raft_queue", "apply_queue", "grpc")
@@ -64,6 +66,13 @@ def _follows_from(finding: Finding, other: Finding, run: Figures) -> bool:
 def few_clients(run: Figures) -> Finding | None:
     """All clients wait for answers, although these do not queue in the cluster."""
     summary, waited = run.summary, run.time_in("client")
+    if (
+        summary.phase == "load"
+        and not summary.target
+        and not summary.stopped_by
+        and run.operations * summary.batch <= _SMALL_LOAD
+    ):
+        return None
     if run.in_flight < FULL * summary.clients or (summary.target and waited.ns < run.service_ns):
         return None
     successful = [summary.series[name].service for name in summary.by_kind if name in summary.series]

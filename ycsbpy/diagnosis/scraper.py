@@ -211,9 +211,10 @@ class Scraper:
         source.read_config()
         self._begun.wait()
         pause = place * _STAGGER_S * min(1.0, len(self._sources) / 10)
+        size = 0  # the second scrape comes early, because a busy store may answer the last one of a short run too late
         while not self._ended.wait(pause):
             source.scrape()
-            pause = pause_s(len(self._sources), source.size)
+            pause, size = pause_s(len(self._sources), size), source.size
         source.scrape()
         source.read_config()
 

@@ -56,8 +56,8 @@ class Result:
         yield ""
         yield _operations(self.summary.glances(service=self.show is Latency.OP, over_time=True), width)
         yield ""
-        yield _pairs([*details(self.summary, self.show), *self.notes])
         yield from map(Text, stage_lines(self.summary, service=self.show is Latency.OP))
+        yield _pairs([*details(self.summary, self.show), *self.notes])
         if why := why_lines(self.summary):
             yield ""
             yield _pairs(why)

@@ -122,6 +122,15 @@ def test_a_pd_is_asked_who_it_is(cluster: MiniCluster) -> None:
     assert info == PdInfo(cluster.cluster_id, cluster.pd_address, info.version)
 
 
+def test_the_version_of_a_real_pd_comes_over_http(monkeypatch: pytest.MonkeyPatch) -> None:
+    pages = {"/version": {"version": "v8.5.0", "build_time": "", "hash": "", "branch": ""}}
+    answer = pdpb.GetMembersResponse(header={"cluster_id": 1}, leader={"client_urls": [f"http://{CLOSED}"]})
+    with grpc_server(answer) as address:
+        assert probe_pd([address], 5.0).version == ""  # this server speaks only gRPC
+        monkeypatch.setattr("ycsbpy.observe.pd_http.PdHttp.get", lambda _, path: pages[path])
+        assert probe_pd([address], 5.0).version == "v8.5.0"
+
+
 def test_no_pd_answers() -> None:
     with listener() as silent, listener(lambda connection: connection.sendall(b"SSH-2.0-x\r\n")) as other:
         for endpoints, text in [
