@@ -81,7 +81,7 @@ def _sizes() -> None:
     diagnosis = replace(diagnosis, rate=plain.phases[0].throughput, stores=stores, keys=keys.key_map())
     with TemporaryDirectory() as folder:
         for name, write in (("HTML", write_page), ("JSON", write_document)):
-            sizes = []
+            sizes: list[float] = []
             for document in (plain, replace(plain, phases=(replace(plain.phases[0], diagnosis=diagnosis),))):
                 write(document, str(file := Path(folder) / f"{name}{len(sizes)}"))
                 sizes.append(file.stat().st_size / 1e6)

@@ -26,6 +26,7 @@ from typing import TYPE_CHECKING
 
 from harness import machine
 
+sys.path.append(str(Path(__file__).resolve().parents[1] / "tests"))
 sys.path.append(str(Path(__file__).resolve().parents[1] / "tests" / "support"))
 sys.path.append(str(Path(__file__).resolve().parents[1] / "tests" / "minicluster"))
 

@@ -15,7 +15,7 @@ from ycsbpy.config.masking import is_secret, masked, masked_arguments, safe_text
 from ycsbpy.config.properties import PROPERTIES
 from ycsbpy.config.property_class import Property
 from ycsbpy.config.values import Kind
-from ycsbpy.errors import PropertyError
+from ycsbpy.errors import PropertyError, UsageError
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -126,3 +126,10 @@ def test_what_is_made_of_a_private_report_is_private(tmp_path, monkeypatch):
     for line in ("report 1.json -o a", "merge 0.json 1.json -o b", "compare 0.json 1.json --report c"):
         CliRunner().invoke(app, line)
         assert (tmp_path / line[-1]).stat().st_mode & 0o077 == 0, line
+
+
+@pytest.mark.parametrize("between", [" ", ":"])
+def test_a_secret_without_its_equals_sign_is_not_repeated(between):
+    with pytest.raises(UsageError) as caught:
+        load_config(overrides=[f"db.password{between}hunter22"])
+    assert str(caught.value) == f'-p "db.password{between}***": write name=value'

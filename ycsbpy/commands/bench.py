@@ -75,7 +75,7 @@ async def perform_async(
         with_metrics(running.observer, job, say) as running.observer,
         cluster_for(job.config, tikv, say, may_start=job.settings.shard.is_whole and not job.existing_data) as cluster,
         driver_for(running, choice, cluster) as driver,
-        guarded(running, cluster),
+        guarded(running, cluster, driver),
         watched(running, cluster, has_client=start is not None) as files,
     ):
         is_new = job.driver is None and (cluster.fresh or not driver.keeps_data)

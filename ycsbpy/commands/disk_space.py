@@ -7,7 +7,6 @@ import asyncio
 from contextlib import asynccontextmanager, closing, suppress
 from typing import TYPE_CHECKING
 
-from ycsbpy.drivers.tikv.pd_directory import Disk, PdDirectory
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.problems import Problem
 from ycsbpy.measure.progress import Observers, Silent
@@ -22,6 +21,7 @@ if TYPE_CHECKING:
     from ycsbpy.commands.guard import Guard
     from ycsbpy.commands.running_job import RunningJob
     from ycsbpy.config import TikvSettings
+    from ycsbpy.drivers.tikv.pd_directory import Disk, PdDirectory
     from ycsbpy.measure.progress import Progress
 
 __all__ = ["DiskWatch", "disks_watched"]
@@ -78,7 +78,7 @@ async def disks_watched(running: RunningJob, guard: Guard, tikv: TikvSettings) -
     job = running.job
     size = round(job.workload.load_bytes() * (1 - job.config.number("value.compressibility")))
     watch = DiskWatch(size, is_forced=guard.is_forced)
-    with closing(PdDirectory(tikv)) as directory:
+    with closing(guard.directory()) as directory:
         try:
             disks = await asyncio.to_thread(directory.disks)
         except ClusterError as error:

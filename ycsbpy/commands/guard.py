@@ -14,6 +14,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from ycsbpy.commands.find_cluster import Cluster
+    from ycsbpy.drivers.base import DriverBase
+    from ycsbpy.drivers.tikv.pd_directory import PdDirectory
 
 __all__ = ["OWN_CLUSTERS", "Guard"]
 
@@ -30,6 +32,18 @@ class Guard:
 
     cluster: Cluster
     warn: Callable[[Problem], None]
+    driver: DriverBase | None = None
+    """An open driver, whose connection to PD the checks can share."""
+
+    def directory(self) -> PdDirectory:
+        """Create a directory of the cluster. The caller must close it."""
+        from ycsbpy.drivers.tikv.pd_directory import PdDirectory
+        from ycsbpy.drivers.tikv.tikv_driver import TikvDriver
+
+        assert self.cluster.tikv is not None
+        if isinstance(self.driver, TikvDriver) and self.driver.settings == self.cluster.tikv:
+            return self.driver.directory()
+        return PdDirectory(self.cluster.tikv)
 
     @property
     def is_forced(self) -> bool:
@@ -63,7 +77,8 @@ class Guard:
         seconds = _OWN_S if may_mix or self.is_forced else _PATIENCE_S
         # The embedded stores of release 0.1 raised the safe point without any transaction, and playgrounds keep it.
         is_sign = not (self.cluster.is_embedded and self.is_own())
-        signs = await transaction_signs(tikv, f"{table}:".encode(errors="replace"), seconds, by_safe_point=is_sign)
+        near = f"{table}:".encode(errors="replace")
+        signs = await transaction_signs(tikv, near, seconds, by_safe_point=is_sign, directory=self.directory())
         if signs.found:
             cause = "splitting it at raw keys makes" if splits else "raw calls can make"
             danger = f"this cluster has transactional data ({signs.found}), and {cause} them unreadable"

@@ -8,9 +8,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.clock import SystemClock
 from ycsbpy.commands.guard import Guard
 from ycsbpy.commands.loaded_records import check_records
-from ycsbpy.errors import (
-    ClusterError,
-)
+from ycsbpy.errors import ClusterError
 from ycsbpy.runner.insert_position import first_free
 
 if TYPE_CHECKING:
@@ -26,9 +24,9 @@ __all__ = ["check_inserts_of_shard", "guarded", "prepare_table"]
 
 
 @asynccontextmanager
-async def guarded(running: RunningJob, cluster: Cluster) -> AsyncIterator[None]:
+async def guarded(running: RunningJob, cluster: Cluster, driver: Driver | SyncDriver) -> AsyncIterator[None]:
     """Refuse a job that would harm the cluster. While the block runs, stop a load before a disk is full."""
-    job, guard = running.job, Guard(cluster, running.report)
+    job, guard = running.job, Guard(cluster, running.report, driver)
     if job.writes:
         guard.check_writes()
     splits = job.command == "load" and job.settings.pre_split != 1

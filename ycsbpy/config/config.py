@@ -11,6 +11,7 @@ from __future__ import annotations
 import dataclasses
 import enum
 import os
+import re
 import stat
 from pathlib import Path
 from typing import TYPE_CHECKING, Self
@@ -343,7 +344,8 @@ def _written_as_options(overrides: Sequence[str]) -> Iterator[_Written]:
         name = name.strip()
         place = _place(override, "-p")
         if not equals or not name:
-            raise UsageError(f'{place} "{printable(override)}": write name=value')
+            shown = re.sub(r"(?s)([\s:]).+", rf"\1{MASK}", override) if is_secret(override) else override
+            raise UsageError(f'{place} "{printable(shown)}": write name=value')
         yield _Written(name, text, place, Rank.OPTION)
 
 

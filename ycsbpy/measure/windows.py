@@ -56,8 +56,8 @@ class WindowSeries:
 
 @dataclass(frozen=True, slots=True)
 class StoreWindow:
-    """What one store answered as the leader of Regions, in one window: the service times of its successful requests,
-    and the number of failed ones."""
+    """What one store answered as the leader of Regions, in one window: the service times of its successful and
+    abandoned requests, and the number of failed ones."""
 
     service: CoarseCounts
     failed: int = 0

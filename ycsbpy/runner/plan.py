@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import math
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
@@ -67,14 +66,6 @@ class PhasePlan:
     catch_up: str = "burst"
     recorded: RecordedTimes | None = None
     """When the operations of a replayed trace are due. ``target`` is then their average rate."""
-    absent_share: float = 0.0
-    """The share of reads that ask for an absent key on purpose."""
-
-    def intended_misses(self, reads: int) -> float:
-        """How many of these reads, or batches of reads, can miss a record on purpose: up to five standard deviations
-        more than the mean."""
-        share = 1 - (1 - self.absent_share) ** self.batch
-        return reads * share + 5 * math.sqrt(reads * share * (1 - share))
 
     @property
     def target_points(self) -> tuple[tuple[float, float], ...]:

@@ -229,7 +229,9 @@ def test_pd_dies(monkeypatch: pytest.MonkeyPatch, after: str, fails: str) -> Non
     assert statedir.homes() == []
 
 
-@pytest.mark.parametrize("records", [200_000, pytest.param(1_000_000, marks=pytest.mark.ondemand)])
+@pytest.mark.parametrize(
+    "records", [pytest.param(200_000, marks=pytest.mark.release), pytest.param(1_000_000, marks=pytest.mark.ondemand)]
+)
 def test_a_walk_of_many_records(records: int) -> None:
     """The walk of the documentation, with smaller Regions. The result is compared with what was observed during the
     walk."""

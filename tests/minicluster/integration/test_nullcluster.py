@@ -13,6 +13,7 @@ from processes import port_is_open, until
 
 import ycsbpy
 from ycsbpy._native.workload import encode_row
+from ycsbpy.commands import bench
 from ycsbpy.config import make_config
 from ycsbpy.config.settings import TikvSettings
 from ycsbpy.drivers.tikv.pd_client import PdClient
@@ -151,13 +152,20 @@ def test_a_run_says_how_busy_its_client_was(cluster: NullCluster) -> None:
     assert fast.client_load.cpu > slow.client_load.cpu
 
 
-def test_no_latency_is_shorter_than_what_the_store_says_it_took() -> None:
+def test_no_latency_is_shorter_than_what_the_store_says_it_took(monkeypatch: pytest.MonkeyPatch) -> None:
     """The client's latency includes the time in the store. So the n-th shortest latency is never shorter than the n-th
     shortest time in the store (within one bucket of the histogram)."""
     with NullCluster(fieldcount=2, fieldlength=4, delay_us=2_000, mean_us=500, rare_every=20, rare_us=5_000) as delayed:
         properties: dict[str, Any] = {"tikv.pd": delayed.endpoint, "tikv.driver": "native"}
         properties |= {"fieldcount": 2, "fieldlength": 4}
         assert delayed.times()["count"] == 0
+        run_phases = bench.run_phases
+
+        def without_earlier_calls(*arguments, **keywords):
+            delayed.times()  # those of the guard, and for the table's description
+            return run_phases(*arguments, **keywords)
+
+        monkeypatch.setattr(bench, "run_phases", without_earlier_calls)
         summary = ycsbpy.run("workloadc", properties=properties, operationcount=2_000, threadcount=32)
         took = delayed.times()
         assert delayed.times()["count"] == 0

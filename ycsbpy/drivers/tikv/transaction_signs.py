@@ -47,12 +47,17 @@ class Signs(NamedTuple):
 
 
 async def transaction_signs(
-    settings: TikvSettings, near: bytes, seconds: float, *, by_safe_point: bool = True
+    settings: TikvSettings,
+    near: bytes,
+    seconds: float,
+    *,
+    by_safe_point: bool = True,
+    directory: PdDirectory | None = None,
 ) -> Signs:
     """Search the cluster, and in any case the Region of the key ``near``. This only reads. If the store of a Region
-    that transactions can use does not answer, wait up to ``seconds`` for it."""
+    that transactions can use does not answer, wait up to ``seconds`` for it. The directory is closed at the end."""
     began = asyncio.get_running_loop().time()
-    directory = PdDirectory(settings)
+    directory = directory or PdDirectory(settings)
     calls = new_calls(settings, KeyCodec(), directory=directory)
     try:
         regions = await asyncio.to_thread(_sample, directory, near)

@@ -127,7 +127,7 @@ class BatchStream:
             self._has_responses.set()
 
     def _answer(self, request_id: int, name: str, body: bytes) -> None:
-        CALLS[name].add(self._began.pop(request_id, None) or perf_counter())  # a client may use an id twice
+        CALLS[name].add(self._began.pop(request_id, 0.0) or perf_counter())  # a client may use an id twice
         answer = TAGS[name] + encoding.varint(len(body)) + body
         self._answers.append(answer)
         self._ids.append(request_id)
