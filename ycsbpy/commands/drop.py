@@ -85,7 +85,8 @@ def drop(
         raise config.error("table", "has the descriptions of all tables; drop these tables instead")
     cluster = run_blocking(_found(config, tikv, say))
     Guard(cluster, lambda problem: say(f"warning: {problem}")).check_writes()
-    what = f'all keys that begin with "{printable(table)}:"' if all_keys else f"the table {printable(table)}"
+    takes_any = all_keys or Description.of(config).is_scenario
+    what = f'all keys that begin with "{printable(table)}:"' if takes_any else f"the table {printable(table)}"
     confirm(f"Delete {what} from the cluster at {cluster.facts['pd']}?")
     try:
         return run_blocking(_drop(cluster, say, all_keys=all_keys))
