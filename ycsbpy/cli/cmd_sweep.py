@@ -40,6 +40,7 @@ class _Printer(Silent):
 
     def __init__(self) -> None:
         self.line = live_line()
+        self._told: set[str] = set()
 
     def say(self, text: str) -> None:
         with suppress(OSError):  # a closed terminal must not cost the results
@@ -57,7 +58,9 @@ class _Printer(Silent):
             self.say(interval.glance().line(interval.end_ns / 1e9))
 
     def problem(self, problem: Problem) -> None:
-        self.say(f"  warning: {problem}")
+        if str(problem) not in self._told:  # the result names all variants that have it
+            self._told.add(str(problem))
+            self.say(f"  warning: {problem}")
 
 
 @click.command()

@@ -102,7 +102,8 @@ class Job:
         workload = make_workload(config, seed) if workload is None else workload
         names = workload.operation_names(Phase.LOAD if command == "load" else Phase.RUN)
         if not names:
-            raise UsageError(f"this workload has no {'load step' if command == 'load' else 'operation to run'}")
+            lacks = "load step; run it without a load" if command == "load" else "operation to run"
+            raise UsageError(f"this workload has no {lacks}")
         if command == "run":  # a load may share its file with a run
             objectives = for_operations(objectives, names)
         warnings = dict.fromkeys((*config.warnings, *settings.warnings, *workload.warnings))

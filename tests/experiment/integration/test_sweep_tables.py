@@ -8,8 +8,10 @@ import sys
 from pathlib import Path
 
 import pytest
+from click.testing import CliRunner
 
 import ycsbpy
+from ycsbpy.cli.app import app
 from ycsbpy.commands.existing_table import is_empty
 from ycsbpy.experiment.library import sweep
 
@@ -33,6 +35,13 @@ def test_only_own_tables_grow_and_are_dropped(cluster, tmp_path) -> None:
     tables, records = tables_of(result)
     assert (result.exit_code, records, len(set(tables))) == (0, {"30"}, 2)
     assert [table for table in (a, d, e, *tables) if exists(cluster, table)] == ["swept"]
+
+
+def test_a_warning_of_all_runs_is_shown_once(cluster, tmp_path) -> None:
+    flags = ["-P", "workloadc", "--pd", cluster.endpoints[0], "-p", "recordcount=5", "-p", "operationcount=5"]
+    assert CliRunner().invoke(app, ["load", *flags, "--table", "transactional", "-p", "tikv.type=txn"]).exit_code == 0
+    flags += ["--table", "warned", "--vary", "threadcount=1,2", "--out", str(tmp_path)]
+    assert CliRunner().invoke(app, ["sweep", *flags]).stderr.count("warning: Mixed data") == 1
 
 
 @pytest.mark.long
