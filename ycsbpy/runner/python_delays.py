@@ -51,7 +51,7 @@ class DelayWatch:
         self.load: ClientLoad | None = None
         self._begun = begun
         self._blocked_ns: Counter[str] = Counter()
-        self._stalled_ns = self._elapsed_ns = 0
+        self._stalled_ns = self._elapsed_ns = self._asleep_ns = 0
         self._over = threading.Event()
 
     def __enter__(self) -> Self:
@@ -63,6 +63,7 @@ class DelayWatch:
 
     def __exit__(self, *_: object) -> None:
         self._elapsed_ns, cpu, waited = (now - then for now, then in zip(_thread_times(), self._before, strict=True))
+        self._asleep_ns = self._elapsed_ns - cpu - waited
         self._answers_waited_ns += _answers_waited_ns(self._driver)
         if self._driver.needs_tikv:  # otherwise the database itself may be what keeps the thread busy
             self.load = ClientLoad.of([(self._elapsed_ns, cpu, waited)])
@@ -78,7 +79,9 @@ class DelayWatch:
     def _blocked(self) -> Problem | None:
         """The problem if users' code has held up the thread."""
         elapsed, blocked = self._elapsed_ns, self._blocked_ns.total()
-        often = blocked >= max(_LEAST_NS, _BLOCKED_SHARE * elapsed)
+        # A database in this thread keeps it busy all the time, so even the lightest code has a notable share of it.
+        harmful = blocked if self._driver.needs_tikv else min(blocked, self._asleep_ns)
+        often = harmful >= max(_LEAST_NS, _BLOCKED_SHARE * elapsed)
         if not often and self._stalled_ns < max(_LEAST_NS, _STALLED_SHARE * elapsed):
             return None
         return Problem(

@@ -119,6 +119,16 @@ def test_blocking_code_is_the_first_problem(blocks):
     assert bool(re.search(r"test_scenario_commands.py:\d+.*--workers", problems[0].text)) == blocks
 
 
+def test_light_code_is_no_problem_for_a_database_in_the_same_thread():
+    scenario = Scenario("s")
+
+    @scenario.operation
+    async def compute(db, draw):
+        sum(range(2000))
+
+    assert ycsbpy.run(scenario, database="memory", duration="500ms").problems == ()
+
+
 @pytest.mark.long
 def test_workers_get_a_file_that_they_cannot_read(cluster, tmp_path):
     pytest.importorskip("distributed")
