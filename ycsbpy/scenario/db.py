@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.drivers.access import Access, Calls, Pair
 
-__all__ = ["Db", "MissingAwaitError", "Table", "check_calls", "database_failure"]
+__all__ = ["Db", "MissingAwaitError", "Table", "check_calls", "committed", "database_failure"]
 
 Answer = TypeVar("Answer")
 
@@ -141,7 +141,7 @@ class Db:
             raise UsageError("this is a transaction already")
         if not table.is_raw:
             locks = table.pessimistic if pessimistic is None else pessimistic
-            return self._begun(_committed(table, work, arguments, locks), 1)
+            return self._begun(committed(table, work, arguments, locks), 1)
         if not table.has_transactions:
             raise UsageError("db.transaction needs transactional data; write Scenario(…, transactions=True)")
         return self._begun(work(self, *arguments), 0)
@@ -183,9 +183,10 @@ def database_failure(db: Db) -> Result | None:
     return db._failure.result._replace(outcome=Outcome.UNKNOWN) if db._writes else db._failure.result
 
 
-async def _committed(
+async def committed(
     table: Table, work: Callable[..., Awaitable[Answer]], arguments: tuple[object, ...], pessimistic: bool
 ) -> Answer:
+    """Do the work in a transaction, again after conflicts. Raises ``AccessError`` if a call or the commit fails."""
     began, conflicts = time.monotonic(), 0
     while True:
         transaction = table.access.begin(pessimistic=pessimistic)

@@ -6,10 +6,11 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from ycsbpy._native.workload import DrawSource
+from ycsbpy.drivers.access import AccessError
 from ycsbpy.drivers.base import Driver
 from ycsbpy.errors import NotSupportedError, UsageError, did_you_mean
 from ycsbpy.ops import Outcome, Phase, Result
-from ycsbpy.scenario.db import Db, MissingAwaitError, Table, check_calls, database_failure
+from ycsbpy.scenario.db import Db, MissingAwaitError, Table, check_calls, committed, database_failure
 from ycsbpy.scenario.script import file_of, located, place_of
 
 if TYPE_CHECKING:
@@ -60,26 +61,34 @@ def performer(
     step: Step, function: Function, table: Table, seed: int, phase: Phase
 ) -> Callable[[Operation], Awaitable[Result]]:
     """Return what does one operation of a step. ``function`` is that of ``with_parameters``."""
-    access, draw, is_transaction = table.access, DrawSource(seed, phase).draw, bool(step.transaction)
-    pessimistic = None if step.transaction is True else step.transaction == "pessimistic"
+    access, draw = table.access, DrawSource(seed, phase).draw
+    pessimistic = table.pessimistic if step.transaction is True else step.transaction == "pessimistic"
 
-    def attempt(db: Db, number: int) -> Awaitable[object]:
-        return function(db, draw(number))
+    def raised(error: BaseException) -> Result:
+        return Result(Outcome.FAILED, error=f"raised_{type(error).__name__}", detail=exception_text(step, error))
 
     async def perform(operation: Operation) -> Result:
         db = Db(table, access)
         try:
-            if is_transaction:
-                await db.transaction(attempt, operation.number, pessimistic=pessimistic)
-            else:
-                await function(db, draw(operation.number))
+            await function(db, draw(operation.number))
             check_calls(db)
         except (Exception, SystemExit) as error:  # noqa: BLE001  it is counted, and the run continues
-            name = f"raised_{type(error).__name__}"
-            return database_failure(db) or Result(Outcome.FAILED, error=name, detail=exception_text(step, error))
+            return database_failure(db) or raised(error)
         return _DONE
 
-    return perform
+    def attempt(db: Db, number: int) -> Awaitable[object]:
+        return function(db, draw(number))
+
+    async def transact(operation: Operation) -> Result:
+        try:
+            await committed(table, attempt, (operation.number,), pessimistic)
+        except AccessError as error:
+            return error.result
+        except (Exception, SystemExit) as error:  # noqa: BLE001  as above
+            return raised(error)
+        return _DONE
+
+    return transact if step.transaction and not table.is_raw else perform
 
 
 def exception_text(step: Step, error: BaseException) -> str:
