@@ -67,5 +67,6 @@ def test_a_store_that_stands_still_is_named_and_the_others_stay_fast() -> None:
     assert recovery.first_error_ns == pytest.approx(fault_ns, abs=SECOND)
     rates = [(window.start_ns - fault_ns, window.glance().rate) for window in phase.windows]
     enough = 0.95 * recovery.rate_before
-    back_ns = min(at for (at, rate), (_, after) in pairwise(rates) if at > SECOND and min(rate, after) >= enough)
+    dip_ns = min((at for at, rate in rates if -SECOND < at < STOPPED_S * SECOND and rate < enough), default=-SECOND)
+    back_ns = min(at for (at, rate), (_, after) in pairwise(rates) if at > dip_ns and min(rate, after) >= enough)
     assert recovery.back_ns == pytest.approx(back_ns, abs=SECOND)
