@@ -64,7 +64,8 @@ def test_raw_calls_lose_or_make_money(cluster: MiniCluster) -> None:
 @pytest.mark.parametrize(
     ("client", "unrest", "changes"),
     [
-        (["python"], "killed", 6),
+        (["native"], "killed", 6),
+        pytest.param(["native", *PESSIMISTIC], "killed", CHANGES, marks=pytest.mark.long),
         *(
             pytest.param(client, unrest, CHANGES, marks=pytest.mark.long)
             for client in (["python"], ["python", *PESSIMISTIC], ["tikv-client", *TWO_PHASES])
