@@ -18,6 +18,7 @@ import sys
 from pathlib import Path
 from typing import NamedTuple
 
+from bar_chart import bar_chart
 from contestants import go_ycsb, ycsbpy
 from harness import machine
 
@@ -26,6 +27,7 @@ from ycsbpy.minicluster import NullCluster
 SCENARIO = str(Path(__file__).resolve().with_name("python_workloads.py"))
 SINGLE_US = 10
 GROWTH_MIB = 5
+GO_YCSB = "go-ycsb: read"
 
 
 class Case(NamedTuple):
@@ -64,6 +66,7 @@ def main() -> int:
     parser.add_argument("--rounds", type=int, default=3, help="commands for each row (default: 3)")
     parser.add_argument("--stores", type=int, default=1, help="with more, transactions span Regions (default: 1)")
     parser.add_argument("--memory", action="store_true", help="also compare the memory of a short and a long run")
+    parser.add_argument("--chart", type=Path, metavar="FILE", help="draw the medians, as SVG")
     options, binary = parser.parse_args(), os.environ.get("YCSBPY_GO_YCSB", "")
     os.environ["PYTHONPATH"] = str(Path(SCENARIO).parent)
     runs: list[list[float]] = [[] for _ in CASES]
@@ -87,12 +90,15 @@ def main() -> int:
     print("| case | CPU us each | min … max | limit | x built-in |\n| --- | --: | --: | --: | --: |")
     built_in, missed = statistics.median(runs[0]), []
     single = min(SINGLE_US, 10 * built_in, statistics.median(theirs) / 8 if theirs else SINGLE_US)
-    rows = [*zip(CASES, runs, strict=True), *[(Case("go-ycsb: read", "", {}, 0), theirs)] * bool(theirs)]
+    rows = [*zip(CASES, runs, strict=True), *[(Case(GO_YCSB, "", {}, 0), theirs)] * bool(theirs)]
     for case, times in rows:
         median, limit = statistics.median(times), single if case.limit_us == SINGLE_US else case.limit_us
         spread, shown_limit = f"{min(times):.1f} … {max(times):.1f}", f"{limit:.1f}" if limit else ""
         print(f"| {case.label} | {median:.1f} | {spread} | {shown_limit} | {median / built_in:.1f} |")
         missed += [case.label] * (0 < limit < median)
+    if options.chart:
+        medians = {case.label: statistics.median(times) for case, times in rows}
+        options.chart.write_text(bar_chart("Client CPU per operation: 64 clients, null stores", medians, GO_YCSB))
     if memory:
         print(f"\nmemory: {memory[0]:.1f} MiB for 200,000 operations, {memory[1]:.1f} MiB for 2,000,000")
         missed += ["memory"] * (memory[1] - memory[0] > GROWTH_MIB)

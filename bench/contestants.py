@@ -73,6 +73,7 @@ def ycsbpy(driver: str, phase: str, properties: dict[str, object], *, confirmed:
 def go_ycsb(binary: str, phase: str, properties: dict[str, object]) -> Result:
     """Run one command of go-ycsb, with its defaults except for the given properties."""
     command, workload = PHASES[phase]
+    properties = {"debug.pprof": "127.0.0.1:0", **properties}  # by default, its profiler listens on all interfaces
     arguments = [part for name, value in properties.items() for part in ("-p", f"{name}={value}")]
     before = resource.getrusage(resource.RUSAGE_CHILDREN)
     done = subprocess.run(
