@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 import pytest
+from levels import seeds
 from placementkit import FAITHFUL, GIB, Simulation
 
 from ycsbpy.minicluster.model import StoreState
@@ -18,7 +19,7 @@ if TYPE_CHECKING:
     from ycsbpy.proto import pdpb_pb2 as pdpb
 
 
-@pytest.mark.parametrize("seed", [0, *(pytest.param(seed, marks=pytest.mark.long) for seed in range(1, 6))])
+@pytest.mark.parametrize("seed", seeds(ci=3, release=6))
 def test_a_cluster_grows_shrinks_and_loses_stores(seed: int) -> None:
     """Each command is checked: a majority is running, no store has two replicas, and the leader is not removed
     (placementkit)."""

@@ -8,6 +8,7 @@ import random
 from typing import TYPE_CHECKING
 
 import pytest
+from levels import seeds
 from snapshots import History, Record, violations
 from storekit import StoreKit, run
 from txnclient import ConflictError, Died, Network, Transaction
@@ -107,7 +108,7 @@ def history_of(client: type[Client], seed: int) -> History:
     return history
 
 
-@pytest.mark.parametrize("seed", [0, *(pytest.param(seed, marks=pytest.mark.long) for seed in range(1, 30))])
+@pytest.mark.parametrize("seed", seeds(ci=10, release=30))
 def test_every_transaction_reads_one_snapshot(seed: int) -> None:
     history = history_of(Client, seed)
     assert violations(history.records) == []

@@ -1,7 +1,8 @@
 """Compiles the native test programs with sanitizers and runs them.
 
 They need the compiler that built the package (``$CXX`` or ``c++``) and the libraries of its sanitizers. If these are
-not installed, the tests are skipped. The test of the engine's timing (``clock``) then runs without sanitizers.
+not installed, the tests are skipped. Each variant of the whole engine compiles for minutes. ``.ci/sanitized`` already
+tests one with the memory sanitizers and poll(2), so those variants are left to a release.
 """
 
 from __future__ import annotations
@@ -30,19 +31,19 @@ USES_OPENSSL = "#include <openssl/ssl.h>\nint main() { return SSL_CTX_new(TLS_cl
 @pytest.mark.parametrize(
     ("name", "flags"),
     [
-        pytest.param("native_engine", MEMORY, id="engine-memory"),
+        pytest.param("native_engine", MEMORY, id="engine-memory", marks=pytest.mark.release),
         pytest.param("native_engine", THREADS, id="engine-threads"),
-        pytest.param("native_engine", POLL, id="engine-poll"),
+        pytest.param("native_engine", POLL, id="engine-poll", marks=pytest.mark.release),
         pytest.param("native_generators", MEMORY, id="generators-memory"),
         pytest.param("native_recording", MEMORY, id="recording-memory"),
         pytest.param("native_recording", THREADS, id="recording-threads"),
         pytest.param("native_http2", MEMORY, id="http2-memory"),
         pytest.param("native_kvproto", MEMORY, id="kvproto-memory"),
-        pytest.param("native_regions", MEMORY, id="regions-memory"),
+        pytest.param("native_regions", (*MEMORY, "-O1"), id="regions-memory"),
         pytest.param("native_regions", THREADS, id="regions-threads"),
-        pytest.param("native_clock", MEMORY, id="clock-memory"),
+        pytest.param("native_clock", MEMORY, id="clock-memory", marks=pytest.mark.release),
         pytest.param("native_clock", PLAIN, id="clock"),
-        pytest.param("native_clock", POLL, id="clock-poll"),
+        pytest.param("native_clock", POLL, id="clock-poll", marks=pytest.mark.release),
         pytest.param("native_tls", (*MEMORY, TLS), id="tls-memory"),
         pytest.param("native_counter", MEMORY, id="counter-memory"),
         pytest.param("native_counter", THREADS, id="counter-threads"),
@@ -51,8 +52,6 @@ USES_OPENSSL = "#include <openssl/ssl.h>\nint main() { return SSL_CTX_new(TLS_cl
     ],
 )
 def test_native(name: str, flags: tuple[str, ...]) -> None:
-    if flags == PLAIN and not unusable(*MEMORY):
-        pytest.skip("it runs with sanitizers")
     if reason := unusable(*(flag for flag in flags if flag != TLS)):
         pytest.skip(f"{' '.join(flags)} does not work here: {reason}")
     libraries = OPENSSL if TLS in flags else ()

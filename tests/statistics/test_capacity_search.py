@@ -126,7 +126,7 @@ def test_an_interruption_after_a_first_rate_that_is_much_too_high() -> None:
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("limit", [2, 20])
+@pytest.mark.parametrize("limit", [2, pytest.param(20, marks=pytest.mark.release)])
 def test_finds_the_exact_capacity_of_a_queue(limit: int) -> None:
     """Ten searches with other seeds and first rates: each is right within 3 % and takes at most 3 minutes."""
     for seed in range(10):

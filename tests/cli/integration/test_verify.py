@@ -77,6 +77,7 @@ def test_it_is_told_in_a_table_too(cluster: MiniCluster) -> None:
 
 
 @pytest.mark.long
+@pytest.mark.release  # test_walk.py does the same with fewer records
 def test_two_stores_more_take_their_share_while_the_workload_goes_on(cluster: MiniCluster) -> None:
     """No record is lost, and all replicas of a Region are equal."""
     summaries = []

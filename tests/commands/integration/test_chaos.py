@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("seed", [1, 2])
+@pytest.mark.parametrize("seed", [1, pytest.param(2, marks=pytest.mark.release)])
 @pytest.mark.parametrize("more", [[], ["--transactions"]])
 def test_all_answers_are_consistent_while_stores_fail(seed: int, more: list[str], tmp_path: Path) -> None:
     report = tmp_path / "report.json"

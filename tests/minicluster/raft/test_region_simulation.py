@@ -9,13 +9,14 @@ import asyncio
 from typing import Any
 
 import pytest
+from levels import seeds
 from raft.regionworld import run
 from raft.simchecks import Violation
 
 from ycsbpy.minicluster.store.multiraft import MultiRaft
 
 
-@pytest.mark.parametrize("seed", [0, *(pytest.param(seed, marks=pytest.mark.long) for seed in range(1, 30))])
+@pytest.mark.parametrize("seed", seeds(ci=8, release=30))
 def test_many_seeds(seed: int) -> None:
     run(seed)
 

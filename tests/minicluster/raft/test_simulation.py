@@ -8,6 +8,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 import pytest
+from levels import seeds
 from raft.planted import PLANTED
 from raft.simchecks import Violation
 from raft.simulation import World, run
@@ -23,7 +24,7 @@ SEEDS = 5
 """In each group, which takes less than a second."""
 
 
-@pytest.mark.parametrize("group", [0, *(pytest.param(group, marks=pytest.mark.long) for group in range(1, 60))])
+@pytest.mark.parametrize("group", seeds(ci=15, release=60))
 def test_many_seeds(group: int) -> None:
     for seed in range(group * SEEDS, (group + 1) * SEEDS):
         run(seed)
@@ -39,13 +40,13 @@ def test_ten_thousand_seeds(thousand: int) -> None:
 @pytest.mark.long
 @pytest.mark.parametrize("bug", PLANTED, ids=lambda bug: bug.__name__)
 def test_planted_bugs_are_found(bug: type[Raft]) -> None:
-    seeds, worlds = PLANTED[bug]
-    for seed in range(seeds):
+    most, worlds = PLANTED[bug]
+    for seed in range(most):
         try:
             run(seed, raft_type=bug, adjust=worlds)
         except Violation:
             return
-    pytest.fail(f"not found within {seeds} seeds: {bug.__doc__}")
+    pytest.fail(f"not found within {most} seeds: {bug.__doc__}")
 
 
 @pytest.mark.long

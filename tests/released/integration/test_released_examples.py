@@ -3,6 +3,7 @@
 import os
 import subprocess
 import sys
+from pathlib import Path
 
 import pytest
 from releases import RELEASES, unpacked
@@ -10,6 +11,8 @@ from releases import RELEASES, unpacked
 from ycsbpy.processes.child import python_environment
 
 pytestmark = [pytest.mark.long, pytest.mark.parametrize("release", RELEASES)]
+
+TODAY = {path.read_bytes() for path in (Path(__file__).parents[3] / "examples").glob("*.py")}
 
 
 def python(folder, *arguments):
@@ -25,6 +28,8 @@ def test_programs(release, tmp_path):
     programs = sorted(unpacked(release, "examples", tmp_path).glob("examples/*.py"))
     assert len(programs) >= 5
     for path in programs:
+        if path.read_bytes() in TODAY:  # test_examples.py runs it
+            continue
         if path.stem == "grow_a_cluster":
             assert "\nbalanced\n10000 records are there" in python(tmp_path, path, "minicluster")
         else:
