@@ -76,9 +76,8 @@ NOT_RUN = {
         "it installs from the network; .ci/run runs this line as it is",
     "python3 -m venv .venv && .venv/bin/python -m pip install -e '.[test]' && .venv/bin/python -m pytest":
         "it would run the tests that run it; .ci/run runs this line as it is",
-    ".venv/bin/ycsbpy walk --more-records 100000 --region-split-size 4MB --report walk.html":
+    "ycsbpy walk --more-records 100000 --region-split-size 4MB --report walk.html":
         "a minute by itself; tests/commands/integration/test_walk.py walks with fewer records",
-    "ycsbpy walk --more-records 100000 --region-split-size 4MB --report walk.html": "the same",
     "ycsbpy playground                                     # three stores, until Ctrl-C":
         "it does not end; tests/cluster/integration/test_playground.py ends it by Ctrl-C",
     "ycsbpy chaos --backend minicluster                # one minute on the embedded cluster":
