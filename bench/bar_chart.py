@@ -11,14 +11,14 @@ if TYPE_CHECKING:
 __all__ = ["bar_chart"]
 
 _WIDTH, _LEFT, _RIGHT, _TOP, _ROW = 720, 260, 70, 44, 28
+_TEXT = 'font-family="sans-serif" font-size="14" fill="#1c1e26"'
 
 
 def bar_chart(title: str, times_us: Mapping[str, float], other: str) -> str:
     """An SVG picture with one bar for each time. The bar of ``other`` is grey."""
     scale, height = (_WIDTH - _LEFT - _RIGHT) / max(times_us.values()), _TOP + _ROW * len(times_us) + 10
     parts = [
-        f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {_WIDTH} {height}" font-family="sans-serif" '
-        'font-size="14" fill="#1c1e26">',
+        f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {_WIDTH} {height}" {_TEXT}>',
         '<rect width="100%" height="100%" rx="6" fill="#fff"/>',
         f'<text x="12" y="26" font-weight="bold">{escape(title)}</text>',
     ]
