@@ -91,7 +91,9 @@ def _limit(named: NamedDocument) -> tuple[str, str]:
         return capacity.objective, ""
     if run.client_load is not None and run.client_load.is_limit:
         return "This client", ""
-    return "The target rate" if run.target and not named.missed_target else "unknown", ""
+    if run.target and not named.missed_target:
+        return "The target rate", ""
+    return "too short to tell" if run.diagnosis and run.diagnosis.is_short else "unknown", ""
 
 
 @dataclass(frozen=True)

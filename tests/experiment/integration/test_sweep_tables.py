@@ -37,6 +37,11 @@ def test_only_own_tables_grow_and_are_dropped(cluster, tmp_path) -> None:
     assert [table for table in (a, d, e, *tables) if exists(cluster, table)] == ["swept"]
 
 
+def test_a_run_of_few_operations_says_why_it_has_no_cause(cluster) -> None:
+    given = {"properties": {"tikv.pd": cluster.endpoints[0]}, "table": "brief", "recordcount": 5, "operationcount": 5}
+    assert sweep("workloadc", vary={"threadcount": [1]}, **given).points[0].limit == "too short to tell"
+
+
 def test_a_warning_of_all_runs_is_shown_once(cluster, tmp_path) -> None:
     flags = ["-P", "workloadc", "--pd", cluster.endpoints[0], "-p", "recordcount=5", "-p", "operationcount=5"]
     assert CliRunner().invoke(app, ["load", *flags, "--table", "transactional", "-p", "tikv.type=txn"]).exit_code == 0
