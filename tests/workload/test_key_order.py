@@ -59,10 +59,12 @@ class Blocking(MemoryTables, SyncDriver):
     name = "blocking"
     from_config = open = close = None
     pair = threading.Barrier(2, timeout=60)
+    lock = threading.Lock()  # the first insert makes the table
 
     def insert(self, *arguments):
         self.pair.wait()
-        return super().insert(*arguments)
+        with self.lock:
+            return super().insert(*arguments)
 
 
 @pytest.mark.parametrize("driver", [SlowInserts, Blocking])
