@@ -24,12 +24,12 @@ from harness import machine
 from recordings import files, recorded
 from status_ports import status_ports
 
-from ycsbpy.commands.bench import perform
-from ycsbpy.commands.job import Job
 from ycsbpy.config import make_config
 from ycsbpy.diagnosis.keys import KeySamples
 from ycsbpy.diagnosis.phases import run_diagnosed
 from ycsbpy.diagnosis.scraper import Scraper, pause_s
+from ycsbpy.jobs.bench import perform
+from ycsbpy.jobs.job import Job
 from ycsbpy.measure.store_facts import StorePoint
 from ycsbpy.minicluster import NullCluster
 from ycsbpy.report.document import write_document

@@ -21,11 +21,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, TypeAlias
 
-from ycsbpy.commands.bench import perform, perform_async
 from ycsbpy.commands.compare_reports import compare
-from ycsbpy.commands.conclusion import baseline_of, concluded, with_reports
-from ycsbpy.commands.event_loop import run_blocking
-from ycsbpy.commands.existing_table import job_for, resumed_job
 from ycsbpy.commands.find_capacity import capacity_job, capacity_search
 from ycsbpy.commands.replay import replay_job
 from ycsbpy.commands.verify_data import Verification
@@ -34,6 +30,10 @@ from ycsbpy.config import Config, Placed
 from ycsbpy.drivers.base import Driver, SyncDriver
 from ycsbpy.drivers.registry import DATABASE_TIKV, driver_properties
 from ycsbpy.errors import Interrupted, UsageError
+from ycsbpy.jobs.bench import perform, perform_async
+from ycsbpy.jobs.conclusion import baseline_of, concluded, with_reports
+from ycsbpy.jobs.event_loop import run_blocking
+from ycsbpy.jobs.existing_table import job_for, resumed_job
 from ycsbpy.measure.problems import Problem
 from ycsbpy.measure.summary import Accounting, Summary
 from ycsbpy.runner.stop import StopSignal
@@ -45,10 +45,10 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
     from typing import Any
 
-    from ycsbpy.commands.baseline import Baseline
     from ycsbpy.commands.drop import Dropped
-    from ycsbpy.commands.job import Job, Perform
     from ycsbpy.config import Command
+    from ycsbpy.jobs.baseline import Baseline
+    from ycsbpy.jobs.job import Job, Perform
     from ycsbpy.report.document import Document
     from ycsbpy.report.sources import Sources
 

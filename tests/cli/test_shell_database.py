@@ -24,9 +24,9 @@ if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Iterator, Mapping, Sequence
     from types import FrameType
 
-    from ycsbpy.commands.job import Say
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import Driver
+    from ycsbpy.jobs.job import Say
 
 
 class Hanging(MemoryDriver):

@@ -10,14 +10,14 @@ from typing import TYPE_CHECKING, NoReturn
 import pytest
 import reportkit
 
-from ycsbpy.commands import existing_table
-from ycsbpy.commands.existing_table import with_advice
-from ycsbpy.commands.job import Job
-from ycsbpy.commands.table_description import completed, description_of
 from ycsbpy.config import load_config, make_config
 from ycsbpy.drivers.memory import MemoryDriver, MemoryTables
 from ycsbpy.errors import ClusterError, NoClusterError
+from ycsbpy.jobs import existing_table
+from ycsbpy.jobs.existing_table import with_advice
+from ycsbpy.jobs.job import Job
 from ycsbpy.ops import Outcome, Result
+from ycsbpy.tables.description import completed, description_of
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator

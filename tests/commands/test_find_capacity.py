@@ -12,9 +12,9 @@ import pytest
 from phasekit import OK, SECOND, Numbered, Scripted
 
 from ycsbpy.commands.find_capacity import RateSearch, capacity_search, check_objectives
-from ycsbpy.commands.job import Job
 from ycsbpy.config import make_config
 from ycsbpy.errors import UsageError
+from ycsbpy.jobs.job import Job
 from ycsbpy.measure.capacity import Capacity, Limit
 from ycsbpy.measure.objectives import Objective
 from ycsbpy.measure.progress import Silent

@@ -7,9 +7,9 @@ import pytest
 from blocking import BlockingMemoryDriver
 
 import ycsbpy
-from ycsbpy.commands import connection
-from ycsbpy.commands.job import Job
 from ycsbpy.drivers.memory import MemoryTables
+from ycsbpy.jobs import connection
+from ycsbpy.jobs.job import Job
 from ycsbpy.report.details import details
 
 

@@ -8,14 +8,14 @@ import pytest
 from click.testing import CliRunner
 
 import ycsbpy.cluster.locate as locating
-import ycsbpy.commands.bench
+import ycsbpy.jobs.bench
 import ycsbpy.minicluster
 from ycsbpy.cli.app import app
 from ycsbpy.cluster.locate import Kind, Located
-from ycsbpy.commands.plans import phase_plans
+from ycsbpy.jobs.plans import phase_plans
 
 if TYPE_CHECKING:
-    from ycsbpy.commands.job import Job
+    from ycsbpy.jobs.job import Job
     from ycsbpy.report.document import Document
 
 
@@ -52,7 +52,7 @@ def test_it_reads_every_record_also_with_the_properties_of_a_shorter_run(
         jobs.append(job)
         raise KeyboardInterrupt
 
-    monkeypatch.setattr(ycsbpy.commands.bench, "perform", performed)
+    monkeypatch.setattr(ycsbpy.jobs.bench, "perform", performed)
     properties = [word for text in limit for word in ("-p", text)]
     CliRunner().invoke(app, ["verify", "data", "memory", "-P", "workloada", *properties])
     (job,) = jobs

@@ -13,8 +13,6 @@ from phasekit import SECOND, Numbered
 
 from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.clock import SystemClock
-from ycsbpy.commands.bench import perform_async
-from ycsbpy.commands.job import Job
 from ycsbpy.config import make_config
 from ycsbpy.config.shard import Shard
 from ycsbpy.drivers.memory import MemoryDriver, MemoryTables
@@ -24,6 +22,8 @@ from ycsbpy.fleet.member import Member
 from ycsbpy.fleet.search_phases import SearchPhases
 from ycsbpy.fleet.task import _packed
 from ycsbpy.fleet.workers import _config_for, _hosts, _offset_ns, _Run, check_for_workers
+from ycsbpy.jobs.bench import perform_async
+from ycsbpy.jobs.job import Job
 from ycsbpy.measure.objectives import Objective
 from ycsbpy.measure.sinks import Sinks
 from ycsbpy.measure.summary import TOTAL, Interval, Series

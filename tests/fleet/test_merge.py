@@ -16,12 +16,12 @@ from phasekit import SECOND
 import ycsbpy
 from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.cli.app import app
-from ycsbpy.commands.bench import perform
-from ycsbpy.commands.job import Job
 from ycsbpy.config import make_config
 from ycsbpy.drivers.memory import MemoryDriver, MemoryTables
 from ycsbpy.errors import UsageError
 from ycsbpy.fleet.merge import merge_documents
+from ycsbpy.jobs.bench import perform
+from ycsbpy.jobs.job import Job
 from ycsbpy.measure.problems import Problem
 from ycsbpy.measure.summary import Accounting, Series, Summary
 from ycsbpy.report.document import Document, from_json, to_json, write_document

@@ -5,9 +5,9 @@ from __future__ import annotations
 import pytest
 from phasekit import MS, OK, SECOND, Numbered, go
 
-from ycsbpy.commands.job import Job
 from ycsbpy.config import Command, make_config
 from ycsbpy.errors import PropertyError, UsageError
+from ycsbpy.jobs.job import Job
 from ycsbpy.measure.objectives import Objective, for_operations, objectives_of
 from ycsbpy.measure.progress import Progress, Silent
 from ycsbpy.ops import OpKind, Outcome, Phase, Result

@@ -8,11 +8,11 @@ from typing import TYPE_CHECKING, Self
 
 from pdhelp import pd_get, transfer_leader
 
-from ycsbpy.commands.pre_split import split_and_scatter
 from ycsbpy.config import TikvSettings, make_config
 from ycsbpy.drivers.tikv.keyspace import KeyCodec
 from ycsbpy.drivers.tikv.pd_directory import PdDirectory
 from ycsbpy.errors import ClusterError
+from ycsbpy.tables.pre_split import split_and_scatter
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -11,9 +11,9 @@ from ycsbpy import make_config, read_document, write_document
 from ycsbpy.cli.app import app
 from ycsbpy.cluster import statedir
 from ycsbpy.cluster.marker import read_marker
-from ycsbpy.commands.strict_checks import expecting
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.formats import Format
+from ycsbpy.jobs.strict_checks import expecting
 
 FIRST, SECOND = (RELEASED / release / "report.json" for release in RELEASES[:2])
 

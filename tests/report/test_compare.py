@@ -15,8 +15,8 @@ from phasekit import MS, OK, SECOND, go
 
 from ycsbpy.cli.app import app
 from ycsbpy.commands import compare_reports
-from ycsbpy.commands.baseline import Baseline
 from ycsbpy.errors import ObjectiveMissed
+from ycsbpy.jobs.baseline import Baseline
 from ycsbpy.measure.capacity import Capacity, Limit
 from ycsbpy.measure.objectives import Objective
 from ycsbpy.measure.problems import Problem

@@ -19,8 +19,8 @@ import reportkit
 
 from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.cli.printers import ForPeople, ForPrograms, Printer, printer_for
-from ycsbpy.commands.job import Job
 from ycsbpy.config import make_config
+from ycsbpy.jobs.job import Job
 from ycsbpy.measure.problems import Problem
 from ycsbpy.measure.summary import (
     Accounting,

@@ -11,12 +11,12 @@ from typing import TYPE_CHECKING, Any
 import pytest
 from phasekit import MS, OK, SECOND, Scripted, go, taking
 
-from ycsbpy.commands.bench import perform, perform_async
-from ycsbpy.commands.job import Job
 from ycsbpy.config import RunSettings, make_config
 from ycsbpy.config.shard import Shard, start_time_ns
 from ycsbpy.drivers.memory import MemoryDriver, MemoryTables
 from ycsbpy.errors import ClusterError, UsageError
+from ycsbpy.jobs.bench import perform, perform_async
+from ycsbpy.jobs.job import Job
 from ycsbpy.ops import Phase, Result
 from ycsbpy.runner.common_start import PAUSE_NS, CommonStart
 from ycsbpy.runner.phases import run_phase

@@ -8,11 +8,11 @@ import pytest
 from hypothesis import given, seed, settings
 from hypothesis import strategies as st
 
-from ycsbpy.commands.bench import perform
 from ycsbpy.commands.replay import replay_job
 from ycsbpy.config import make_config
 from ycsbpy.drivers.base import SyncDriver
 from ycsbpy.drivers.memory import MemoryDriver, MemoryTables
+from ycsbpy.jobs.bench import perform
 from ycsbpy.ops import Operation, OpKind
 from ycsbpy.workload.key_order import KeyOrder
 

@@ -10,10 +10,10 @@ import pytest
 from hypothesis import given, seed, settings
 from hypothesis import strategies as st
 
-from ycsbpy.commands.bench import perform
 from ycsbpy.commands.replay import replay_job
 from ycsbpy.config import make_config
 from ycsbpy.errors import UsageError
+from ycsbpy.jobs.bench import perform
 from ycsbpy.ops import Operation, OpKind, Phase
 from ycsbpy.workload.trace_formats.own import line_of
 

@@ -13,8 +13,8 @@ from ycsbpy.commands.find_capacity import capacity_job, capacity_search
 
 if TYPE_CHECKING:
     from ycsbpy.cli.options import BenchArguments
-    from ycsbpy.commands.baseline import Baseline
-    from ycsbpy.commands.job import Perform
+    from ycsbpy.jobs.baseline import Baseline
+    from ycsbpy.jobs.job import Perform
 
 _ONLY_FOR_RUNS = {"target", "stages", "catchup", "interval", "slo_abort", "shard", "start_at", "exporter", "hlog",
                   "hgrm"}  # fmt: skip

@@ -18,13 +18,13 @@ from ycsbpy.cli.options import FILE, BenchArguments, playground_options, report_
 from ycsbpy.cli.time_flags import TimeRange
 from ycsbpy.cluster.playground import Playground
 from ycsbpy.cluster.topology import Spec
-from ycsbpy.commands.bench import perform, verdict
 from ycsbpy.commands.chaos import REPLICATED, Fault, disturbed, planned_faults, together, with_proofs
 from ycsbpy.commands.chaos_scenario import require_checks, with_own_proofs
-from ycsbpy.commands.job import Job
 from ycsbpy.commands.verify_economy import count_money
 from ycsbpy.drivers.tikv.keyspace import KeyCodec
 from ycsbpy.errors import ClusterError, UsageError
+from ycsbpy.jobs.bench import perform, verdict
+from ycsbpy.jobs.job import Job
 from ycsbpy.observe.pd_http import PdHttp
 from ycsbpy.observe.verification import verify_replication
 from ycsbpy.ops import Phase

@@ -16,10 +16,10 @@ from ycsbpy.cli.options import (
     set_help,
     without_options,
 )
-from ycsbpy.commands.connection import driver_of
-from ycsbpy.commands.job import Job
 from ycsbpy.config.stages import mean_rate
 from ycsbpy.errors import NotSupportedError, UsageError
+from ycsbpy.jobs.connection import driver_of
+from ycsbpy.jobs.job import Job
 from ycsbpy.report.document import check_writable, write_whole
 from ycsbpy.wording import per_second, seconds
 from ycsbpy.workload.boundaries import region_boundaries, suggested_regions

@@ -22,19 +22,19 @@ from ycsbpy.cli.options import (
 from ycsbpy.cli.output import output_may_be_lost
 from ycsbpy.cli.printers import printer_for
 from ycsbpy.cli.signals import end_at_once, saving_first, stopped_by_sigterm
-from ycsbpy.commands.bench import perform, verdict
-from ycsbpy.commands.conclusion import baseline_of, concluded, with_reports
-from ycsbpy.commands.existing_table import job_for, resumed_job
-from ycsbpy.commands.running_job import not_written
+from ycsbpy.jobs.bench import perform, verdict
+from ycsbpy.jobs.conclusion import baseline_of, concluded, with_reports
+from ycsbpy.jobs.existing_table import job_for, resumed_job
+from ycsbpy.jobs.running_job import not_written
 from ycsbpy.report.live import live_line
 from ycsbpy.runner.stop import StopSignal
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from ycsbpy.commands.baseline import Baseline
-    from ycsbpy.commands.job import Job, Perform
     from ycsbpy.config import Command
+    from ycsbpy.jobs.baseline import Baseline
+    from ycsbpy.jobs.job import Job, Perform
     from ycsbpy.report.document import Document
 
 

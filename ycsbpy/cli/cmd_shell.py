@@ -13,10 +13,10 @@ from ycsbpy.cli.options import BenchArguments, record_options
 from ycsbpy.cli.shell.database import Database
 from ycsbpy.cli.shell.prompt import prompt_lines
 from ycsbpy.cli.shell.shell import Shell
-from ycsbpy.commands.existing_table import described
 from ycsbpy.config.input_files import MIB, numbered_lines
 from ycsbpy.drivers.rowcodec import field_names
 from ycsbpy.errors import Interrupted, YcsbpyError
+from ycsbpy.jobs.existing_table import described
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator

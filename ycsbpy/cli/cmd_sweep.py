@@ -14,10 +14,10 @@ from ycsbpy.cli.options import FILE, bench_options, pre_split_option, without_op
 from ycsbpy.cli.signals import end_at_once
 from ycsbpy.cli.time_flags import TimeRange
 from ycsbpy.cli.variables import SharedOption
-from ycsbpy.commands.event_loop import run_and_close, stopped_by_signals
 from ycsbpy.experiment.folder import Folder
 from ycsbpy.experiment.plan import RELOADS, Options, Plan, parse_vary
 from ycsbpy.experiment.sweeping import perform_sweep
+from ycsbpy.jobs.event_loop import run_and_close, stopped_by_signals
 from ycsbpy.measure.progress import Silent
 from ycsbpy.report.live import live_line
 from ycsbpy.report.sweep_state import CSV_FILE, PAGE_FILE

@@ -9,12 +9,12 @@ import click
 
 from ycsbpy.cli.cmd_load_run import report
 from ycsbpy.cli.options import MEASURING, BenchArguments, bench_options, without_options
-from ycsbpy.commands.job import Job
-from ycsbpy.commands.plans import phase_plans
 from ycsbpy.commands.replay import replay_job
 from ycsbpy.config.properties import MAX_COUNT
 from ycsbpy.drivers.memory import MemoryDriver
 from ycsbpy.errors import NotSupportedError, UsageError
+from ycsbpy.jobs.job import Job
+from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.ops import Phase
 from ycsbpy.runner.pacing import due_times
 from ycsbpy.workload.trace import traced

@@ -32,11 +32,11 @@ from ycsbpy.wording import counted
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from ycsbpy.commands.job import Job, Perform
     from ycsbpy.commands.verify_data import Verification
     from ycsbpy.config import Config
     from ycsbpy.config.tls import TlsFiles
     from ycsbpy.history.calls import Call
+    from ycsbpy.jobs.job import Job, Perform
     from ycsbpy.observe.health import Verdict
     from ycsbpy.observe.pd_http import PdHttp
     from ycsbpy.observe.snapshot import Snapshot
@@ -181,9 +181,9 @@ def check_logs(config: Config, arguments: BenchArguments, logs: Sequence[str]) -
 
 
 def _verified(config: Config, arguments: BenchArguments, logs: Sequence[str], how: Perform | None = None) -> str:
-    from ycsbpy.commands.bench import perform
-    from ycsbpy.commands.conclusion import concluded, with_reports
     from ycsbpy.commands.verify_data import verify_data
+    from ycsbpy.jobs.bench import perform
+    from ycsbpy.jobs.conclusion import concluded, with_reports
 
     say = partial(click.echo, err=True)
 
@@ -227,8 +227,8 @@ def economy(arguments: BenchArguments) -> None:
     The exit code is 3 if the total has changed. With the operations of all runs in -p operationcount=N, you also get
     YCSB+T's anomaly score: the missing or added money per operation. This command never starts a cluster.
     """
-    from ycsbpy.commands.existing_table import described
     from ycsbpy.commands.verify_economy import count_money
+    from ycsbpy.jobs.existing_table import described
 
     config = described(arguments.database, arguments.config())
     line = asyncio.run(count_money(arguments.database, config, lambda line: click.echo(line, err=True)))

@@ -22,7 +22,7 @@ from ycsbpy.report.why import why_lines
 from ycsbpy.wording import per_second
 
 if TYPE_CHECKING:
-    from ycsbpy.commands.job import Job
+    from ycsbpy.jobs.job import Job
     from ycsbpy.measure.problems import Problem
     from ycsbpy.measure.progress import Progress
     from ycsbpy.measure.summary import Interval

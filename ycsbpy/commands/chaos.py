@@ -18,8 +18,8 @@ from dataclasses import replace
 from itertools import cycle
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ycsbpy.commands.bench import perform_async
 from ycsbpy.errors import ClusterError, RunError, UsageError, YcsbpyError
+from ycsbpy.jobs.bench import perform_async
 from ycsbpy.measure.events import ClusterEvent
 from ycsbpy.measure.problems import Problem
 from ycsbpy.measure.recovery import COMPLETE
@@ -35,8 +35,8 @@ if TYPE_CHECKING:
 
     from ycsbpy.cluster.playground import Playground
     from ycsbpy.cluster.topology import Instance
-    from ycsbpy.commands.job import Job, Say
     from ycsbpy.drivers.tikv.keyspace import KeyCodec
+    from ycsbpy.jobs.job import Job, Say
     from ycsbpy.observe.snapshot import RegionFacts
     from ycsbpy.report.document import Document
 

@@ -6,9 +6,9 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from ycsbpy.commands.chaos import with_proofs
-from ycsbpy.commands.job import Job
 from ycsbpy.commands.verify_data import check_table
 from ycsbpy.errors import RunError, UsageError
+from ycsbpy.jobs.job import Job
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -8,7 +8,8 @@ from dataclasses import fields
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.errors import UsageError
-from ycsbpy.report.compare_documents import Comparison, FailOn, compare_documents
+from ycsbpy.report.compare_documents import Comparison, compare_documents
+from ycsbpy.report.compared_runs import conditions_of, distinct, old_runs
 from ycsbpy.report.comparison_text import comparison_json, comparison_lines, comparison_markdown
 from ycsbpy.report.files import check_writable, write_whole
 from ycsbpy.report.junit import comparison_junit
@@ -18,10 +19,9 @@ from ycsbpy.report.sources import check_not_read, read_reports
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ycsbpy.report.measured import NamedDocument
     from ycsbpy.report.sources import Sources
 
-__all__ = ["ComparisonResult", "compare", "conditions_of", "old_runs"]
+__all__ = ["ComparisonResult", "compare"]
 
 
 class ComparisonResult(Comparison):
@@ -66,7 +66,7 @@ def compare(
         check_not_read(file, (each.name for each in (*ours, *theirs)))
     if not ours or not theirs:
         raise UsageError("a comparison needs an old run and a new one")
-    ours, theirs = old_runs(ours, theirs, last), _distinct(theirs)
+    ours, theirs = old_runs(ours, theirs, last), distinct(theirs)
     found = compare_documents(ours, theirs, conditions, fail_inconclusive=fail_inconclusive)
     private = any(each.document.is_private for each in (*ours, *theirs))
     if json_file:
@@ -76,27 +76,3 @@ def compare(
     if junit_file:
         write_whole(os.fspath(junit_file), [comparison_junit(found)], private=private)
     return ComparisonResult(*(getattr(found, each.name) for each in fields(found)))
-
-
-def conditions_of(fail_on: str | Sequence[str]) -> tuple[FailOn, ...]:
-    """Parse one condition or several. Raises ``UsageError``."""
-    return tuple(map(FailOn.parse, [fail_on] if isinstance(fail_on, str) else fail_on))
-
-
-def old_runs(
-    old: Sequence[NamedDocument], new: Sequence[NamedDocument] = (), last: int | None = None
-) -> list[NamedDocument]:
-    """The old runs that count, in the order of their dates. Their folder may also hold the new runs, and nights
-    without a result."""
-    known = {_identity(each) for each in new}
-    runs = [each for each in _distinct(old) if _identity(each) not in known and each.has_figures] or _distinct(old)
-    return sorted(runs, key=lambda each: each.started_s)[-(last or 0) :]
-
-
-def _distinct(runs: Sequence[NamedDocument]) -> list[NamedDocument]:
-    """A run that is named twice would look like two runs that agree perfectly."""
-    return list({_identity(each): each for each in runs}.values())
-
-
-def _identity(run: NamedDocument) -> str:
-    return os.path.realpath(run.name)

@@ -12,11 +12,6 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
-from ycsbpy.commands.event_loop import run_blocking
-from ycsbpy.commands.find_cluster import cluster_for
-from ycsbpy.commands.guard import Guard
-from ycsbpy.commands.load_progress import is_progress, progress_prefix
-from ycsbpy.commands.table_description import NOTES, Description, text_of
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.registry import checked_driver
 from ycsbpy.drivers.rowcodec import RowCodec
@@ -24,14 +19,19 @@ from ycsbpy.drivers.tikv.data_kind import other_kind
 from ycsbpy.drivers.tikv.deletion import Keys, keys_of
 from ycsbpy.drivers.tikv.region_calls import CallFailed
 from ycsbpy.errors import ClusterError, NotSupportedError, PropertyError
+from ycsbpy.jobs.event_loop import run_blocking
+from ycsbpy.jobs.find_cluster import cluster_for
+from ycsbpy.jobs.guard import Guard
+from ycsbpy.tables.description import NOTES, Description, text_of
+from ycsbpy.tables.load_progress import is_progress, progress_prefix
 from ycsbpy.wording import counted
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from ycsbpy.commands.find_cluster import Cluster
-    from ycsbpy.commands.job import Say
     from ycsbpy.config import Config, TikvSettings
+    from ycsbpy.jobs.find_cluster import Cluster
+    from ycsbpy.jobs.job import Say
     from ycsbpy.ops import Row
 
 __all__ = ["Dropped", "drop"]

@@ -12,13 +12,13 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.commands.bench import perform_async
-from ycsbpy.commands.existing_table import described
-from ycsbpy.commands.job import Job
 from ycsbpy.config.stages import MAX_RATE
 from ycsbpy.config.values import AllowedErrors
 from ycsbpy.drivers.base import SyncDriver
 from ycsbpy.errors import Interrupted, ObjectiveMissed, RunError, UsageError
+from ycsbpy.jobs.bench import perform_async
+from ycsbpy.jobs.existing_table import described
+from ycsbpy.jobs.job import Job
 from ycsbpy.measure.capacity import Capacity, CapacityPoint, Limit
 from ycsbpy.measure.histogram import percentiles
 from ycsbpy.measure.objectives import Late
@@ -38,9 +38,9 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Coroutine, Iterable, Iterator, Mapping, Sequence
 
     from ycsbpy.clock import Clock
-    from ycsbpy.commands.job import Perform, Say
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import Driver, DriverBase
+    from ycsbpy.jobs.job import Perform, Say
     from ycsbpy.measure.objectives import Objective
     from ycsbpy.measure.progress import Observer, Progress
     from ycsbpy.measure.summary import Series, Summary

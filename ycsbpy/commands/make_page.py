@@ -19,7 +19,7 @@ from ycsbpy.report.variants import Point, grouped
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ycsbpy.commands.job import Say
+    from ycsbpy.jobs.job import Say
 
 __all__ = ["make_page", "write_result"]
 

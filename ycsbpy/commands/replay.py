@@ -11,12 +11,12 @@ from itertools import chain, islice
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.commands.job import Job
 from ycsbpy.config.memory_limit import COPIES_IN_FLIGHT, lack_of_memory
 from ycsbpy.config.settings import RunSettings, WorkloadSettings
 from ycsbpy.config.stages import MAX_RATE, mean_rate
 from ycsbpy.drivers.registry import tikv_settings
 from ycsbpy.errors import UsageError
+from ycsbpy.jobs.job import Job
 from ycsbpy.measure.problems import TARGET_MISSED, Problem, worst_first
 from ycsbpy.ops import OpKind
 from ycsbpy.runner.phases import run_phase
@@ -31,9 +31,9 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
     from os import PathLike
 
-    from ycsbpy.commands.job import Say
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import DriverBase
+    from ycsbpy.jobs.job import Say
     from ycsbpy.measure.summary import Summary
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.workload.trace_formats.request import Request

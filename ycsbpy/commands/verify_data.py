@@ -5,15 +5,15 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
-from ycsbpy.commands.connection import connected, settings_of
-from ycsbpy.commands.event_loop import run_blocking
-from ycsbpy.commands.existing_table import described
-from ycsbpy.commands.job import Job, Say
-from ycsbpy.commands.loaded_records import OTHER_KEYS, UNFINISHED, check_finished
-from ycsbpy.commands.strict_checks import Finding, expecting, strict_result
 from ycsbpy.config.settings import WorkloadSettings
 from ycsbpy.drivers.base import Driver
 from ycsbpy.errors import ClusterError, DataIntegrityError, Interrupted, UsageError, YcsbpyError
+from ycsbpy.jobs.connection import connected, settings_of
+from ycsbpy.jobs.event_loop import run_blocking
+from ycsbpy.jobs.existing_table import described
+from ycsbpy.jobs.job import Job, Say
+from ycsbpy.jobs.strict_checks import Finding, expecting, strict_result
+from ycsbpy.tables.loaded_records import OTHER_KEYS, UNFINISHED, check_finished
 from ycsbpy.wording import counted
 from ycsbpy.workload.registry import CLOSED_ECONOMY, CORE_NAMES, ConfigWithWorkload, make_workload
 

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ycsbpy.commands.connection import connected
 from ycsbpy.config import Rank
 from ycsbpy.drivers.base import Driver
 from ycsbpy.errors import ClusterError, DataIntegrityError, NotSupportedError, UsageError
+from ycsbpy.jobs.connection import connected
 from ycsbpy.ops import Outcome
 from ycsbpy.workload.closed_economy import BALANCE, balance_of
 from ycsbpy.workload.registry import CLOSED_ECONOMY

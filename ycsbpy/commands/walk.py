@@ -24,13 +24,13 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.cluster.playground import Playground
 from ycsbpy.cluster.topology import Spec
-from ycsbpy.commands.bench import perform, verdict
-from ycsbpy.commands.job import Job
 from ycsbpy.commands.verify_data import READ_EVERY_RECORD, count_records
 from ycsbpy.config import load_config
 from ycsbpy.deprecated import keep_old_names
 from ycsbpy.errors import ClusterError, YcsbpyError
 from ycsbpy.formats import Format
+from ycsbpy.jobs.bench import perform, verdict
+from ycsbpy.jobs.job import Job
 from ycsbpy.measure.summary import TOTAL, LatencyStats
 from ycsbpy.observe.pd_http import PdHttp
 from ycsbpy.observe.snapshot import take_snapshot

@@ -4,19 +4,19 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ycsbpy.commands.connection import driver_of
-from ycsbpy.commands.find_cluster import cluster_for
-from ycsbpy.commands.guard import Guard
 from ycsbpy.errors import ClusterError
+from ycsbpy.jobs.connection import driver_of
+from ycsbpy.jobs.find_cluster import cluster_for
+from ycsbpy.jobs.guard import Guard
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
     from contextlib import AsyncExitStack
 
-    from ycsbpy.commands.find_cluster import Cluster
-    from ycsbpy.commands.job import Say
     from ycsbpy.config import Config
     from ycsbpy.experiment.plan import Case
+    from ycsbpy.jobs.find_cluster import Cluster
+    from ycsbpy.jobs.job import Say
 
 __all__ = ["Clusters"]
 

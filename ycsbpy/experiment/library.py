@@ -9,11 +9,11 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.commands.event_loop import run_blocking
 from ycsbpy.config import Placed
 from ycsbpy.drivers.registry import DATABASE_TIKV, driver_properties
 from ycsbpy.experiment.plan import Options, Plan, parse_vary
 from ycsbpy.experiment.sweeping import perform_sweep
+from ycsbpy.jobs.event_loop import run_blocking
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.scenario.config import configured
 from ycsbpy.scenario.definition import Scenario

@@ -12,15 +12,15 @@ from dataclasses import dataclass
 from itertools import product
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ycsbpy.commands.connection import driver_of
 from ycsbpy.commands.find_capacity import capacity_search, search_job
-from ycsbpy.commands.job import Job
-from ycsbpy.commands.plans import phase_plans
 from ycsbpy.config import Config, Placed
 from ycsbpy.config.masking import MASK, masked, remember
 from ycsbpy.config.shipped_workloads import shipped_workload
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
+from ycsbpy.jobs.connection import driver_of
+from ycsbpy.jobs.job import Job
+from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.report.variants import WORKLOAD, name_of
 from ycsbpy.scenario.definition import Scenario
 from ycsbpy.wording import counted, seconds

@@ -8,8 +8,6 @@ from contextlib import AsyncExitStack, suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ycsbpy.commands.bench import perform_async
-from ycsbpy.commands.connection import driver_of
 from ycsbpy.commands.find_capacity import capacity_search
 from ycsbpy.commands.make_page import write_result
 from ycsbpy.errors import ClusterError, ObjectiveMissed, RunError, UsageError, YcsbpyError
@@ -17,6 +15,8 @@ from ycsbpy.experiment.before import run_before
 from ycsbpy.experiment.clusters import Clusters
 from ycsbpy.experiment.folder import Folder, locked
 from ycsbpy.experiment.tables import Tables
+from ycsbpy.jobs.bench import perform_async
+from ycsbpy.jobs.connection import driver_of
 from ycsbpy.measure.problems import Problem
 from ycsbpy.report.capacity_curve import answer
 from ycsbpy.report.document import write_document
@@ -29,8 +29,8 @@ from ycsbpy.wording import seconds
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from ycsbpy.commands.job import Job, Perform, Say
     from ycsbpy.experiment.plan import Case, Plan, Run
+    from ycsbpy.jobs.job import Job, Perform, Say
     from ycsbpy.measure.progress import Observer
     from ycsbpy.report.document import Document
 

@@ -6,24 +6,24 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING
 
-from ycsbpy.commands.bench import verdict
 from ycsbpy.commands.drop import drop
-from ycsbpy.commands.existing_table import is_empty, resumed_job, stored_description
-from ycsbpy.commands.job import Job
-from ycsbpy.commands.table_description import Description, is_explicit
 from ycsbpy.config.property_class import Section
 from ycsbpy.config.values import printable
 from ycsbpy.experiment.plan import checksum
+from ycsbpy.jobs.bench import verdict
+from ycsbpy.jobs.existing_table import is_empty, resumed_job, stored_description
+from ycsbpy.jobs.job import Job
 from ycsbpy.ops import Phase
 from ycsbpy.report.sweep_state import OwnTable
+from ycsbpy.tables.description import Description, is_explicit
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
 
-    from ycsbpy.commands.job import Say
     from ycsbpy.config import Config
     from ycsbpy.experiment.folder import Folder
     from ycsbpy.experiment.plan import Case, Plan
+    from ycsbpy.jobs.job import Say
     from ycsbpy.report.document import Document
 
 __all__ = ["Tables"]

@@ -5,16 +5,16 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.commands.job import Job
 from ycsbpy.config.config import Rank, Setting
 from ycsbpy.errors import Interrupted
 from ycsbpy.fleet.live import Live
+from ycsbpy.jobs.job import Job
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Coroutine
 
     from ycsbpy.clock import Clock
-    from ycsbpy.commands.job import Say
+    from ycsbpy.jobs.job import Say
     from ycsbpy.measure.progress import Observer
     from ycsbpy.measure.sinks import Sinks
     from ycsbpy.measure.summary import Summary

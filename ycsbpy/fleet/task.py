@@ -21,9 +21,9 @@ from typing import TYPE_CHECKING, Any
 
 import uvloop
 
-from ycsbpy.commands.bench import perform_async
-from ycsbpy.commands.job import Job
 from ycsbpy.errors import YcsbpyError
+from ycsbpy.jobs.bench import perform_async
+from ycsbpy.jobs.job import Job
 from ycsbpy.measure.histogram import decode, encode
 from ycsbpy.measure.progress import Progress
 from ycsbpy.measure.summary import TOTAL, Series

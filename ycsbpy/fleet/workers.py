@@ -26,11 +26,6 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.clock import NS_PER_SECOND, SystemClock
-from ycsbpy.commands.find_cluster import cluster_for
-from ycsbpy.commands.job import Job
-from ycsbpy.commands.plans import phase_plans
-from ycsbpy.commands.running_job import not_written
-from ycsbpy.commands.watchers import shown_by_playground, with_metrics
 from ycsbpy.config.config import Rank, Setting
 from ycsbpy.config.property_class import Section
 from ycsbpy.config.shard import MAX_SHARDS, Shard
@@ -41,6 +36,11 @@ from ycsbpy.fleet.member import Member
 from ycsbpy.fleet.merge import merge_shards
 from ycsbpy.fleet.search_phases import SearchPhases
 from ycsbpy.fleet.task import TOPIC, Order, deliver, facts, ignore_interrupts, run_shard
+from ycsbpy.jobs.find_cluster import cluster_for
+from ycsbpy.jobs.job import Job
+from ycsbpy.jobs.plans import phase_plans
+from ycsbpy.jobs.running_job import not_written
+from ycsbpy.jobs.watchers import shown_by_playground, with_metrics
 from ycsbpy.measure.problems import Problem
 from ycsbpy.measure.progress import Observers, Silent
 from ycsbpy.report.document import environment, from_json
@@ -55,8 +55,8 @@ from ycsbpy.workload.registry import CORE_NAMES
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable
 
-    from ycsbpy.commands.job import Perform, Say
     from ycsbpy.config import Config
+    from ycsbpy.jobs.job import Perform, Say
     from ycsbpy.measure.progress import Observer
     from ycsbpy.report.document import Document
     from ycsbpy.report.recording import Recording

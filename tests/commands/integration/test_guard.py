@@ -10,10 +10,6 @@ from click.testing import CliRunner
 
 import ycsbpy
 from ycsbpy.cli.app import app
-from ycsbpy.commands import disk_space
-from ycsbpy.commands.existing_table import is_empty
-from ycsbpy.commands.find_cluster import Cluster
-from ycsbpy.commands.guard import OWN_CLUSTERS, Guard
 from ycsbpy.config import TikvSettings
 from ycsbpy.drivers.tikv import transaction_signs as signs
 from ycsbpy.drivers.tikv.keyspace import memcomparable
@@ -23,6 +19,10 @@ from ycsbpy.drivers.tikv.region_calls import CallFailed
 from ycsbpy.drivers.tikv.tikv_errors import UNREACHABLE_PD
 from ycsbpy.drivers.tikv.tikv_python import TikvPythonDriver
 from ycsbpy.errors import ClusterError, UsageError
+from ycsbpy.jobs import disk_space
+from ycsbpy.jobs.existing_table import is_empty
+from ycsbpy.jobs.find_cluster import Cluster
+from ycsbpy.jobs.guard import OWN_CLUSTERS, Guard
 from ycsbpy.measure.progress import Progress
 from ycsbpy.minicluster import MiniCluster
 from ycsbpy.proto import pdpb_pb2 as pdpb

@@ -10,9 +10,9 @@ from typing import TYPE_CHECKING
 import pytest
 from faultkit import stopped
 
-from ycsbpy.commands.bench import perform
-from ycsbpy.commands.job import Job
 from ycsbpy.config import make_config
+from ycsbpy.jobs.bench import perform
+from ycsbpy.jobs.job import Job
 from ycsbpy.minicluster import MiniCluster
 
 if TYPE_CHECKING:

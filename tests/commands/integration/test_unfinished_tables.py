@@ -5,10 +5,10 @@ import json
 import pytest
 
 import ycsbpy
-from ycsbpy.commands.existing_table import _ask
-from ycsbpy.commands.load_progress import Part
-from ycsbpy.commands.table_description import description_of, write_stored
 from ycsbpy.errors import DataIntegrityError, NotSupportedError, PropertyError, RunError, UsageError
+from ycsbpy.jobs.existing_table import _ask
+from ycsbpy.tables.description import description_of, write_stored
+from ycsbpy.tables.load_progress import Part
 
 SHAPE = {"recordcount": 240, "fieldcount": 2, "dataintegrity": True}
 

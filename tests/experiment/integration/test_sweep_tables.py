@@ -12,8 +12,8 @@ from click.testing import CliRunner
 
 import ycsbpy
 from ycsbpy.cli.app import app
-from ycsbpy.commands.existing_table import is_empty
 from ycsbpy.experiment.library import sweep
+from ycsbpy.jobs.existing_table import is_empty
 
 
 def tables_of(result):

@@ -17,9 +17,9 @@ import pytest
 from hdrh.histogram import HdrHistogram
 from processes import until
 
-from ycsbpy.commands.bench import perform
-from ycsbpy.commands.job import Job
 from ycsbpy.config import make_config
+from ycsbpy.jobs.bench import perform
+from ycsbpy.jobs.job import Job
 from ycsbpy.measure.progress import Silent
 from ycsbpy.minicluster import NullCluster
 from ycsbpy.processes import reaper

@@ -13,11 +13,11 @@ from processes import port_is_open, until
 
 import ycsbpy
 from ycsbpy._native.workload import encode_row
-from ycsbpy.commands import bench
 from ycsbpy.config import make_config
 from ycsbpy.config.settings import TikvSettings
 from ycsbpy.drivers.tikv.pd_client import PdClient
 from ycsbpy.drivers.tikv.pd_directory import PdDirectory
+from ycsbpy.jobs import bench
 from ycsbpy.minicluster import NullCluster
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 from ycsbpy.proto import tikvpb_pb2 as tikvpb

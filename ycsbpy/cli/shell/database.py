@@ -16,17 +16,17 @@ from typing import TYPE_CHECKING, Self
 
 import uvloop
 
-from ycsbpy.commands.connection import connected
 from ycsbpy.drivers.base import SyncDriver
+from ycsbpy.jobs.connection import connected
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterator
     from typing import Any
 
-    from ycsbpy.commands.guard import Guard
-    from ycsbpy.commands.job import Say
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import Driver
+    from ycsbpy.jobs.guard import Guard
+    from ycsbpy.jobs.job import Say
     from ycsbpy.ops import Result
 
 __all__ = ["Database"]

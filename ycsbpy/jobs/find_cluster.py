@@ -15,9 +15,9 @@ from ycsbpy.errors import (
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
 
-    from ycsbpy.commands.job import Say
     from ycsbpy.config import Config
     from ycsbpy.config.settings import TikvSettings
+    from ycsbpy.jobs.job import Say
 
 __all__ = ["Cluster", "cluster_for"]
 

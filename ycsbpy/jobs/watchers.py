@@ -18,9 +18,9 @@ from ycsbpy.runner.phases import run_phase
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Iterator
 
-    from ycsbpy.commands.find_cluster import Cluster
-    from ycsbpy.commands.job import Job, Say
-    from ycsbpy.commands.running_job import RunningJob
+    from ycsbpy.jobs.find_cluster import Cluster
+    from ycsbpy.jobs.job import Job, Say
+    from ycsbpy.jobs.running_job import RunningJob
 
 __all__ = ["shown_by_playground", "watched", "with_metrics"]
 

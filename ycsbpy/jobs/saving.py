@@ -5,8 +5,8 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ycsbpy.commands.running_job import not_written
 from ycsbpy.errors import RunError
+from ycsbpy.jobs.running_job import not_written
 from ycsbpy.report.document import write_document
 from ycsbpy.report.files import SavedElsewhereError, write_somewhere
 from ycsbpy.report.page.run_report import write_page
@@ -14,7 +14,7 @@ from ycsbpy.report.page.run_report import write_page
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from ycsbpy.commands.job import Job
+    from ycsbpy.jobs.job import Job
     from ycsbpy.report.document import Document
 
 __all__ = ["saved", "saved_reports"]

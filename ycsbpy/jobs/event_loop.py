@@ -14,7 +14,7 @@ import uvloop
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Coroutine, Iterator
 
-    from ycsbpy.commands.job import Say
+    from ycsbpy.jobs.job import Say
     from ycsbpy.runner.stop import StopSignal
 
 __all__ = ["run_and_close", "run_blocking", "stopped_by_signals"]

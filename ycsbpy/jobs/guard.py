@@ -13,9 +13,9 @@ from ycsbpy.measure.problems import Problem
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from ycsbpy.commands.find_cluster import Cluster
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.drivers.tikv.pd_directory import PdDirectory
+    from ycsbpy.jobs.find_cluster import Cluster
 
 __all__ = ["OWN_CLUSTERS", "Guard"]
 

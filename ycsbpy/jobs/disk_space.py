@@ -18,10 +18,10 @@ from ycsbpy.wording import counted
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Sequence
 
-    from ycsbpy.commands.guard import Guard
-    from ycsbpy.commands.running_job import RunningJob
     from ycsbpy.config import TikvSettings
     from ycsbpy.drivers.tikv.pd_directory import Disk, PdDirectory
+    from ycsbpy.jobs.guard import Guard
+    from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.measure.progress import Progress
 
 __all__ = ["DiskWatch", "disks_watched"]

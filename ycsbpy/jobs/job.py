@@ -9,11 +9,11 @@ from datetime import UTC, datetime
 from operator import attrgetter
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.commands.journal import Journal
 from ycsbpy.config.outputs import OutputSettings
 from ycsbpy.config.settings import Command, RunSettings, WorkloadSettings
 from ycsbpy.errors import UsageError
 from ycsbpy.history.recorder import check_history_settings
+from ycsbpy.jobs.journal import Journal
 from ycsbpy.measure.objectives import Objective, for_operations, objectives_of
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.report.document import Document, environment
@@ -23,9 +23,9 @@ from ycsbpy.workload.registry import make_workload
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
-    from ycsbpy.commands.baseline import Baseline
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import DriverBase
+    from ycsbpy.jobs.baseline import Baseline
     from ycsbpy.measure.events import ClusterEvent
     from ycsbpy.measure.problems import Problem
     from ycsbpy.measure.summary import Summary

@@ -8,21 +8,21 @@ from contextlib import closing
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import SystemClock
-from ycsbpy.commands.load_progress import ProgressKeeper
-from ycsbpy.commands.plans import phase_plans
-from ycsbpy.commands.running_job import not_written
-from ycsbpy.commands.strict_checks import save_log
 from ycsbpy.drivers.base import Driver, SyncDriver
 from ycsbpy.errors import (
     ClusterError,
 )
+from ycsbpy.jobs.plans import phase_plans
+from ycsbpy.jobs.running_job import not_written
+from ycsbpy.jobs.strict_checks import save_log
 from ycsbpy.measure.progress import Observers
 from ycsbpy.ops import Phase
 from ycsbpy.runner.phases import run_phase
+from ycsbpy.tables.load_progress import ProgressKeeper
 from ycsbpy.wording import counted
 
 if TYPE_CHECKING:
-    from ycsbpy.commands.running_job import RunningJob
+    from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.measure.summary import Summary
     from ycsbpy.report.recording import Recording
     from ycsbpy.runner.plan import PhasePlan

@@ -6,7 +6,6 @@ import asyncio
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from ycsbpy.commands.load_progress import Part, first_missing, stored_parts
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.base import Driver
 from ycsbpy.errors import ClusterError, DataIntegrityError, NotSupportedError, RunError
@@ -14,12 +13,13 @@ from ycsbpy.measure.problems import Problem
 from ycsbpy.ops import OpKind, Outcome, Phase
 from ycsbpy.runner.insert_position import exist
 from ycsbpy.runner.run_problems import MISSING_SHARE
+from ycsbpy.tables.load_progress import Part, first_missing, stored_parts
 from ycsbpy.workload.registry import make_workload
 
 if TYPE_CHECKING:
-    from ycsbpy.commands.running_job import RunningJob
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import SyncDriver
+    from ycsbpy.tables.work import Report, Work
     from ycsbpy.workload.base import Workload
 
 __all__ = ["OTHER_KEYS", "UNFINISHED", "check_finished", "check_records", "has_no_keys", "missing_share"]
@@ -49,9 +49,8 @@ async def has_no_keys(driver: Driver, table: str) -> bool:
     return found.outcome is Outcome.OK and not found.rows
 
 
-async def check_records(running: RunningJob, driver: Driver | SyncDriver) -> None:
+async def check_records(job: Work, report: Report, driver: Driver | SyncDriver) -> None:
     """Raises ``RunError`` if the load is unfinished, or has written other keys: a run would call that wrong data."""
-    job = running.job
     if not job.follows_properties or not job.config.integer("recordcount") or job.config.value("insertcount") == 0:
         return
     wanted = Part.of(job.config)
@@ -61,17 +60,16 @@ async def check_records(running: RunningJob, driver: Driver | SyncDriver) -> Non
             if driver.needs_tikv and isinstance(driver, Driver):
                 stored = {} if job.config.boolean("ignoremanifest") else await stored_parts(driver, job.config)
                 if parts := [part for part in stored.values() if part is not None]:
-                    await _check_load(running, driver, parts, records)
+                    await _check_load(job, report, driver, parts, records)
                 elif job.workload.needs_load and not job.config.boolean("ignoremanifest"):
-                    await _check_never_loaded(running, driver)
+                    await _check_never_loaded(job, report, driver)
                 else:
-                    await _check_profile(running, driver, records)
+                    await _check_profile(job, report, driver, records)
             if job.finds_all and OpKind.SCAN.name in job.workload.operation_names(Phase.RUN):
-                await _check_scans(running, driver, records)
+                await _check_scans(job, report, driver, records)
 
 
-async def _check_load(running: RunningJob, driver: Driver, parts: list[Part], records: range) -> None:
-    job = running.job
+async def _check_load(job: Work, report: Report, driver: Driver, parts: list[Part], records: range) -> None:
     rest = range(first_missing(parts, records.start), records.stop)
     share = await missing_share(driver, job.workload, rest) if rest else 0
     if share == 0:  # an earlier load may have written them
@@ -79,7 +77,7 @@ async def _check_load(running: RunningJob, driver: Driver, parts: list[Part], re
     text = _unfinished(job.workload.table, rest)
     is_checked = job.workload.checks or job.workload.strict_data is not None
     matters = is_checked or (share or 1) * len(rest) > MISSING_SHARE * len(records)
-    _tell(running, Problem(UNFINISHED, text), is_fatal=matters and (job.finds_all or share is None))
+    _tell(job, report, Problem(UNFINISHED, text), is_fatal=matters and (job.finds_all or share is None))
 
 
 async def check_finished(driver: Driver, config: Config) -> None:
@@ -98,41 +96,40 @@ def _unfinished(table: str, rest: range) -> str:
     )
 
 
-async def _check_never_loaded(running: RunningJob, driver: Driver) -> None:
+async def _check_never_loaded(job: Work, report: Report, driver: Driver) -> None:
     """The run would take each absent key for an answer, and look fast."""
-    table = running.job.workload.table
+    table = job.workload.table
     is_empty = await has_no_keys(driver, table)
     text = f"the table {printable(table)} {'is empty' if is_empty else 'has keys, but no load is known'}"
-    _tell(running, Problem("Not loaded", f"{text}; load it first, or write --ignore-manifest"), is_fatal=is_empty)
+    _tell(job, report, Problem("Not loaded", f"{text}; load it first, or write --ignore-manifest"), is_fatal=is_empty)
 
 
-async def _check_profile(running: RunningJob, driver: Driver, records: range) -> None:
+async def _check_profile(job: Work, report: Report, driver: Driver, records: range) -> None:
     """go-ycsb hashes the numbers of records differently, and describes no table."""
-    job, first = running.job, records[:3]
+    first = records[:3]
     if job.has_own_workload or await missing_share(driver, job.workload, first[1:] or first) != 1:
         return  # record 0 has the same key in both
     profile, tool = ("ycsb", "YCSB") if job.config.text("profile") == "go-ycsb" else ("go-ycsb", "go-ycsb")
     other = make_workload(job.config.with_value("profile", profile, ""), job.seed)
     if await missing_share(driver, other, first) == 0:
         text = f"the table {printable(other.table)} was loaded with the keys of {tool}; write -p profile={profile}"
-        _tell(running, Problem(OTHER_KEYS, text), is_fatal=job.finds_all)
+        _tell(job, report, Problem(OTHER_KEYS, text), is_fatal=job.finds_all)
 
 
-def _tell(running: RunningJob, problem: Problem, *, is_fatal: bool) -> None:
+def _tell(job: Work, report: Report, problem: Problem, *, is_fatal: bool) -> None:
     """A verification goes on, and counts what is missing. So does a run that reads nothing."""
-    job = running.job
     reads = set(job.workload.operation_names(Phase.RUN)) - {OpKind.INSERT.name, OpKind.BATCH_INSERT.name}
     if is_fatal and reads and not job.existing_data:
         raise RunError(problem.text)
-    running.report(problem)
+    report(problem)
 
 
-async def _check_scans(running: RunningJob, driver: Driver | SyncDriver, records: range) -> None:
+async def _check_scans(job: Work, report: Report, driver: Driver | SyncDriver, records: range) -> None:
     """A scan succeeds with any later record, also with one that the run has inserted. So it does not notice this."""
-    share = await missing_share(driver, running.job.workload, records)
+    share = await missing_share(driver, job.workload, records)
     if share is not None and share > 1 / _SAMPLE:
         text = (
             f"{share:.0%} of a sample of the {len(records):,} records are missing, so scans read other ones: perhaps "
             "nothing was loaded into this table, or recordcount is too large"
         )
-        running.report(Problem("Records not found", text, RunError.exit_code))
+        report(Problem("Records not found", text, RunError.exit_code))

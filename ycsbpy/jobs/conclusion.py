@@ -5,18 +5,18 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ycsbpy.commands.baseline import Baseline
-from ycsbpy.commands.existing_table import with_advice
-from ycsbpy.commands.journal import Journal
-from ycsbpy.commands.saving import saved, saved_reports
 from ycsbpy.errors import UsageError
+from ycsbpy.jobs.baseline import Baseline
+from ycsbpy.jobs.existing_table import with_advice
+from ycsbpy.jobs.journal import Journal
+from ycsbpy.jobs.saving import saved, saved_reports
 from ycsbpy.report.document import check_writable
 from ycsbpy.report.junit import write_junit
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ycsbpy.commands.job import Job
+    from ycsbpy.jobs.job import Job
     from ycsbpy.report.document import Document
     from ycsbpy.report.sources import Sources
 

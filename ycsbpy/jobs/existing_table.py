@@ -6,15 +6,15 @@ from contextlib import AsyncExitStack
 from dataclasses import replace
 from typing import TYPE_CHECKING, TypeVar
 
-from ycsbpy.commands.connection import connected, settings_of
-from ycsbpy.commands.event_loop import run_blocking
-from ycsbpy.commands.job import Job
-from ycsbpy.commands.loaded_records import has_no_keys
-from ycsbpy.commands.resume import rest_of_load
-from ycsbpy.commands.table_description import Description, completed, read_stored
 from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.registry import DATABASE_TIKV, driver_class
 from ycsbpy.errors import ClusterError, DriverError, NoClusterError, NotSupportedError
+from ycsbpy.jobs.connection import connected, settings_of
+from ycsbpy.jobs.event_loop import run_blocking
+from ycsbpy.jobs.job import Job
+from ycsbpy.tables.description import Description, completed, read_stored
+from ycsbpy.tables.loaded_records import has_no_keys
+from ycsbpy.tables.resume import rest_of_load
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable

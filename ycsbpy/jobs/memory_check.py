@@ -10,8 +10,8 @@ from ycsbpy.config.settings import clash
 from ycsbpy.drivers.memory import MemoryDriver
 
 if TYPE_CHECKING:
-    from ycsbpy.commands.job import Job
     from ycsbpy.drivers.registry import DriverChoice
+    from ycsbpy.jobs.job import Job
 
 __all__ = ["check_memory"]
 

@@ -11,24 +11,24 @@ from typing import TYPE_CHECKING
 
 import uvloop
 
-from ycsbpy.commands.connection import chosen_for, driver_for
-from ycsbpy.commands.event_loop import run_and_close, stopped_by_signals
-from ycsbpy.commands.find_cluster import cluster_for
-from ycsbpy.commands.job_phases import run_phases
-from ycsbpy.commands.memory_check import check_memory
-from ycsbpy.commands.prepare_table import check_inserts_of_shard, guarded, prepare_table
-from ycsbpy.commands.running_job import RunningJob
-from ycsbpy.commands.watchers import watched, with_metrics
+from ycsbpy.jobs.connection import chosen_for, driver_for
+from ycsbpy.jobs.event_loop import run_and_close, stopped_by_signals
+from ycsbpy.jobs.find_cluster import cluster_for
+from ycsbpy.jobs.job_phases import run_phases
+from ycsbpy.jobs.memory_check import check_memory
+from ycsbpy.jobs.prepare_table import check_inserts_of_shard, guarded, prepare_table
+from ycsbpy.jobs.running_job import RunningJob
+from ycsbpy.jobs.watchers import watched, with_metrics
 from ycsbpy.measure.progress import Observer, Observers, Silent
 from ycsbpy.report.recording import check_outputs
 from ycsbpy.runner.common_start import CommonStart, start_text
 from ycsbpy.runner.stop import StopSignal
 
 if TYPE_CHECKING:
-    from ycsbpy.commands.job import Job, Perform, Say
     from ycsbpy.errors import (
         YcsbpyError,
     )
+    from ycsbpy.jobs.job import Job, Perform, Say
     from ycsbpy.report.document import Document
 
 __all__ = ["perform", "perform_async", "verdict"]

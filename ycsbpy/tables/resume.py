@@ -7,12 +7,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ycsbpy.commands.load_progress import Part, first_missing, stored_parts
-from ycsbpy.commands.loaded_records import has_no_keys, missing_share
-from ycsbpy.commands.table_description import Description, is_explicit, read_stored
 from ycsbpy.config.shard import Shard
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
+from ycsbpy.tables.description import Description, is_explicit, read_stored
+from ycsbpy.tables.load_progress import Part, first_missing, stored_parts
+from ycsbpy.tables.loaded_records import has_no_keys, missing_share
 from ycsbpy.workload.registry import make_workload
 
 if TYPE_CHECKING:

@@ -15,7 +15,7 @@ from ycsbpy.observe.events import with_recovery
 from ycsbpy.runner.stop import LOW_DISK
 
 if TYPE_CHECKING:
-    from ycsbpy.commands.job import Job, Say
+    from ycsbpy.jobs.job import Job, Say
     from ycsbpy.measure.events import ClusterEvent
     from ycsbpy.measure.progress import Observer
     from ycsbpy.measure.summary import Summary

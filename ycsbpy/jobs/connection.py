@@ -8,22 +8,22 @@ from concurrent.futures import Future
 from contextlib import asynccontextmanager
 from typing import TYPE_CHECKING
 
-from ycsbpy.commands.find_cluster import Cluster, cluster_for
-from ycsbpy.commands.guard import Guard
 from ycsbpy.config.settings import TikvSettings
 from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver
 from ycsbpy.drivers.registry import DriverChoice, checked_driver, create_driver, driver_class, not_native
 from ycsbpy.errors import (
     DriverError,
 )
+from ycsbpy.jobs.find_cluster import Cluster, cluster_for
+from ycsbpy.jobs.guard import Guard
 from ycsbpy.runner.blocking import to_its_end
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable
 
-    from ycsbpy.commands.job import Job, Say
-    from ycsbpy.commands.running_job import RunningJob
     from ycsbpy.config import Config
+    from ycsbpy.jobs.job import Job, Say
+    from ycsbpy.jobs.running_job import RunningJob
 
 __all__ = ["chosen_for", "connected", "driver_for", "driver_of", "settings_of"]
 

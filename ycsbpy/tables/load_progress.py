@@ -15,7 +15,11 @@ from dataclasses import replace
 from hashlib import blake2b
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.commands.table_description import (
+from ycsbpy.config.settings import RunSettings
+from ycsbpy.config.values import printable
+from ycsbpy.formats import Format
+from ycsbpy.measure.progress import Silent
+from ycsbpy.tables.description import (
     NOTES,
     Description,
     answered,
@@ -24,10 +28,6 @@ from ycsbpy.commands.table_description import (
     text_of,
     write_stored,
 )
-from ycsbpy.config.settings import RunSettings
-from ycsbpy.config.values import printable
-from ycsbpy.formats import Format
-from ycsbpy.measure.progress import Silent
 
 if TYPE_CHECKING:
     from collections.abc import Iterable

@@ -5,10 +5,10 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
-from ycsbpy.commands.compare_reports import conditions_of, old_runs
 from ycsbpy.errors import ObjectiveMissed, UsageError
 from ycsbpy.measure.problems import Problem
 from ycsbpy.report.compare_documents import FailOn, NamedDocument, compare_documents, condition_problems
+from ycsbpy.report.compared_runs import conditions_of, old_runs
 from ycsbpy.report.comparison_text import comparison_lines
 from ycsbpy.report.sources import read_reports
 

@@ -12,7 +12,7 @@ from ycsbpy.runner.pacing import due_times
 from ycsbpy.runner.plan import PhasePlan, Retries
 
 if TYPE_CHECKING:
-    from ycsbpy.commands.job import Job
+    from ycsbpy.jobs.job import Job
 
 __all__ = ["phase_plans"]
 

@@ -6,18 +6,18 @@ from contextlib import asynccontextmanager
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import SystemClock
-from ycsbpy.commands.guard import Guard
-from ycsbpy.commands.loaded_records import check_records
 from ycsbpy.errors import ClusterError
+from ycsbpy.jobs.guard import Guard
 from ycsbpy.runner.insert_position import first_free
+from ycsbpy.tables.loaded_records import check_records
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
 
-    from ycsbpy.commands.find_cluster import Cluster
-    from ycsbpy.commands.job import Job
-    from ycsbpy.commands.running_job import RunningJob
     from ycsbpy.drivers.base import Driver, SyncDriver
+    from ycsbpy.jobs.find_cluster import Cluster
+    from ycsbpy.jobs.job import Job
+    from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.workload.base import Workload
 
 __all__ = ["check_inserts_of_shard", "guarded", "prepare_table"]
@@ -34,7 +34,7 @@ async def guarded(running: RunningJob, cluster: Cluster, driver: Driver | SyncDr
     if cluster.tikv is None or running.stop.reason or not (job.command == "load" or cluster.fresh or job.preload):
         yield
         return
-    from ycsbpy.commands.disk_space import disks_watched
+    from ycsbpy.jobs.disk_space import disks_watched
 
     async with disks_watched(running, guard, cluster.tikv):
         yield
@@ -46,9 +46,9 @@ async def prepare_table(running: RunningJob, driver: Driver | SyncDriver, *, is_
     if job.existing_data and is_new:
         raise ClusterError(f"{driver.name} keeps no data between commands, so there is nothing to verify")
     if job.command == "run" and not is_new:
-        await check_records(running, driver)
+        await check_records(job, running.report, driver)
     if job.command == "load" and job.settings.pre_split != 1:
-        from ycsbpy.commands.pre_split import pre_split
+        from ycsbpy.tables.pre_split import pre_split
 
         running.say(await pre_split(job.workload, driver, job.settings.pre_split))
     return job.workload if is_new else await _insert_after_existing(running, driver)

@@ -1,0 +1,43 @@
+"""What this package needs to know about the job that uses a table."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Protocol
+
+from ycsbpy.measure.problems import Problem
+
+if TYPE_CHECKING:
+    from ycsbpy.config import Command, Config
+    from ycsbpy.config.settings import RunSettings
+    from ycsbpy.workload.base import Workload
+
+__all__ = ["Report", "Work"]
+
+Report = Callable[[Problem], None]
+"""Shows a problem now, and keeps it for the report."""
+
+
+class Work(Protocol):
+    """The members of ``Job`` with these names."""
+
+    @property
+    def command(self) -> Command: ...
+    @property
+    def config(self) -> Config: ...
+    @property
+    def settings(self) -> RunSettings: ...
+    @property
+    def workload(self) -> Workload: ...
+    @property
+    def seed(self) -> int: ...
+    @property
+    def existing_data(self) -> bool: ...
+    @property
+    def has_own_workload(self) -> bool: ...
+    @property
+    def follows_properties(self) -> bool: ...
+    @property
+    def finds_all(self) -> bool: ...
+    @property
+    def writes(self) -> bool: ...
