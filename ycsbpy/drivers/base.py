@@ -46,6 +46,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config, Property
     from ycsbpy.drivers.access import Access
+    from ycsbpy.drivers.catalog import Catalog
     from ycsbpy.ops import Operation, Row
 
 __all__ = ["Driver", "DriverBase", "SyncDriver", "modified"]
@@ -78,6 +79,11 @@ class DriverBase(ABC):
     def describe(self) -> Mapping[str, str]:
         """Facts for the report, available after ``open``: versions of client and server, addresses, connections."""
         return {}
+
+    def catalog(self) -> Catalog | None:
+        """The tables of the database, while the driver is open. Without them, tables have no description, and there is
+        no ``--resume`` and no ``drop``. A ``Driver`` that ``needs_tikv`` gets TiKV's without this method."""
+        return None
 
     @property
     def modifies_in_two_calls(self) -> bool:
