@@ -35,6 +35,7 @@ OURS = (
     "TIKV_SERVER",
     "TIUP",
     "GO_YCSB",
+    "NEED_SERVERS",
     "HDRHISTOGRAM_JAR",
     "SOAK_SECONDS",
     "DEBUG",

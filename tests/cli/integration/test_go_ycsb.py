@@ -3,37 +3,26 @@ program."""
 
 from __future__ import annotations
 
-import os
-import re
-import subprocess
-from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
+from go_ycsb import go_ycsb as run_go_ycsb
+from go_ycsb import needs_go_ycsb
 
 import ycsbpy
 
 if TYPE_CHECKING:
     from ycsbpy.minicluster import MiniCluster
 
-GO_YCSB = os.environ.get("YCSBPY_GO_YCSB", "")
-WORKLOADS = Path(__file__).parents[3] / "workloads"
 RECORDS = 2_000
 
-pytestmark = pytest.mark.skipif(not GO_YCSB, reason="YCSBPY_GO_YCSB does not name go-ycsb")
+pytestmark = needs_go_ycsb
 
 
 def go_ycsb(command: str, cluster: MiniCluster, workload: str, **properties: object) -> dict[str, int]:
     """Run go-ycsb and return the number of operations of each series."""
     values = {"tikv.pd": cluster.pd_address, "recordcount": RECORDS, "operationcount": RECORDS, "threadcount": 8}
-    given = [word for name, value in (values | properties).items() for word in ("-p", f"{name}={value}")]
-    done = subprocess.run(
-        [GO_YCSB, command, "tikv", "-P", str(WORKLOADS / workload), *given],
-        capture_output=True, text=True, check=True, timeout=120,
-    )  # fmt: skip
-    found = re.findall(r"^(\w+)\s+- .*?Count: (\d+)", done.stdout.partition("Run finished")[2], re.MULTILINE)
-    assert found, done.stdout
-    return {series: int(count) for series, count in found}
+    return run_go_ycsb(command, "tikv", workload, values | properties)
 
 
 def test_what_go_ycsb_loads_is_read_here(cluster: MiniCluster) -> None:

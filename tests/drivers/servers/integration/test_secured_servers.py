@@ -1,0 +1,26 @@
+"""Passwords and TLS."""
+
+import pytest
+from serverkit import invoke
+from servers import PASSWORD
+
+pytestmark = pytest.mark.long
+
+
+def test_a_load_and_a_run_work_and_show_no_password(secured, table, tmp_path):
+    invoke(secured, "load -P workloada --threads 4", table=table, recordcount=20)
+    result = invoke(secured, f"run -P workloada -v --json {tmp_path}/report.json", table=table, operationcount=20)
+    assert PASSWORD not in result.output + (tmp_path / "report.json").read_text()
+
+
+def test_a_wrong_password_is_one_line(secured, table):
+    if not secured.password_property:
+        pytest.skip("it has no password")
+    result = invoke(secured, "load", 4, table=table, recordcount=1, **{secured.password_property: "mistaken"})
+    assert "mistaken" not in result.output
+    assert result.stderr.splitlines()[-1].lower().startswith("error: ")
+
+
+def test_a_certificate_of_another_authority_is_refused(secured, table):
+    other = {secured.ca_property: secured.pem("other-ca"), **secured.impatient}
+    assert "certificate" in invoke(secured, "load", 4, table=table, recordcount=1, **other).stderr

@@ -1,0 +1,79 @@
+"""A server that is dead or frozen gives no success, no call waits for it for long, and work goes on when it is back."""
+
+import re
+import signal
+
+import pytest
+from processes import until
+from serverkit import invoke, session_on, started
+
+from ycsbpy.ops import OpKind, Outcome
+from ycsbpy.report.document import read_document
+
+pytestmark = pytest.mark.long
+ROW = {"field0": b"old", "field1": b"kept"}
+KEYS = [b"user%d" % number for number in range(12)]
+
+
+def all_are_read(session, table):
+    reads = session.at_once([(OpKind.READ, table, key, None) for key in KEYS])
+    return {read.outcome for read in reads} == {Outcome.OK}
+
+
+def test_a_write_without_an_answer_is_unknown(server, table):
+    with session_on(server, table, threadcount=4, fieldcount=2, **server.impatient) as session:
+        assert until(lambda: all(session.insert(table, key, ROW).outcome is Outcome.OK for key in KEYS))
+        with server.frozen():
+            writes = session.at_once([(OpKind.INSERT, table, key, {**ROW, "field0": b"new"}) for key in KEYS])
+            assert session.read(table, KEYS[0]).outcome is Outcome.FAILED
+        assert Outcome.UNKNOWN in {write.outcome for write in writes}
+        assert until(lambda: all_are_read(session, table))
+        for key, write in zip(KEYS, writes, strict=True):
+            assert write.outcome in (Outcome.UNKNOWN, Outcome.FAILED)
+            if write.outcome is Outcome.FAILED:
+                assert session.read(table, key).row == ROW
+
+
+def test_a_write_that_cannot_be_sent_has_failed(server, table):
+    with session_on(server, table, fieldcount=2, **server.impatient) as session:
+        assert until(lambda: all(session.insert(table, key, ROW).outcome is Outcome.OK for key in KEYS))
+        with server.killed():
+            assert session.read(table, KEYS[0]).outcome is Outcome.FAILED
+            assert until(lambda: session.delete(table, b"other").outcome is Outcome.FAILED)
+        assert until(lambda: all_are_read(session, table))
+
+
+def successes(run):
+    """Wait for the next interval report, and return the operations that have succeeded so far."""
+    return int(line_of(run, r"^TOTAL .*?Count: (\d+)")[1])
+
+
+def line_of(run, pattern):
+    seen = []
+    for line in run.stdout:
+        if found := re.search(pattern, line):
+            return found
+        seen.append(line)
+    raise AssertionError("".join(seen))
+
+
+@pytest.mark.parametrize("fault", ["killed", "frozen"])
+def test_a_run_counts_what_fails_and_goes_on(server, table, fault, tmp_path):
+    invoke(server, "load -P workloada", table=table, recordcount=100, dataintegrity=True, threadcount=8)
+    command = f"run -P workloada --threads 4 --target 200 --duration 2m --json {tmp_path}/report.json"
+    with started(server, command, table=table, dataintegrity=True, **server.impatient) as run:
+        successes(run)
+        with getattr(server, fault)():
+            line_of(run, r"^\w+-(FAILED|UNKNOWN) ")
+            successes(run)
+            before = successes(run)
+            assert successes(run) == before
+        while successes(run) < before + 50:
+            pass
+        run.send_signal(signal.SIGINT)
+        run.communicate()
+    accounting = read_document(str(tmp_path / "report.json")).phases[-1].accounting
+    assert accounting.failed + accounting.unknown > 0
+    assert accounting.not_found == 0
+    assert accounting.adds_up
+    assert "100 of 100 records are there" in invoke(server, "verify data", table=table).stdout

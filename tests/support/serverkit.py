@@ -1,0 +1,67 @@
+"""Runs ycsbpy's commands and drivers on a server of ``servers.py``."""
+
+from __future__ import annotations
+
+import contextlib
+import subprocess
+import sys
+from typing import TYPE_CHECKING
+
+from click.testing import CliRunner
+
+from ycsbpy.cli.app import app
+from ycsbpy.config import make_config
+from ycsbpy.drivers.registry import driver_class, driver_properties
+from ycsbpy.processes.child import python_environment
+from ycsbpy.testing.driver_contract import Session
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping
+
+    from click.testing import Result
+    from servers import Server
+
+    from ycsbpy.drivers.base import Driver
+
+
+def flags(properties: Mapping[str, object]) -> list[str]:
+    return [word for name, value in properties.items() for word in ("-p", f"{name}={value}")]
+
+
+def arguments(server: Server, command: str, properties: Mapping[str, object]) -> list[str]:
+    """``command`` is a command with its flags, such as ``load --resume``."""
+    return [*command.split(), server.database, *flags({**server.properties, **properties})]
+
+
+def invoke(server: Server, command: str, exit_code: int = 0, /, **properties: object) -> Result:
+    """Run a command in this process, and check its exit code."""
+    result = CliRunner().invoke(app, arguments(server, command, properties), catch_exceptions=False)
+    assert result.exit_code == exit_code, result.output
+    return result
+
+
+@contextlib.contextmanager
+def started(server: Server, command: str, /, **properties: object) -> Iterator[subprocess.Popen[str]]:
+    """Run a command in another process, which is killed at the end of the block. It reports five times a second."""
+    words = [sys.executable, "-P", "-m", "ycsbpy", *arguments(server, command, properties), "--interval", "0.2"]
+    with subprocess.Popen(
+        words, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, env=python_environment(), text=True
+    ) as process:
+        try:
+            yield process
+        finally:
+            process.kill()
+
+
+def driver_for(server: Server, /, **properties: object) -> Driver:
+    """The server's driver, not open."""
+    config = make_config({**server.properties, **properties}, extra=driver_properties(server.database))
+    return driver_class(server.database).from_config(config)
+
+
+@contextlib.contextmanager
+def session_on(server: Server, name: str, /, **properties: object) -> Iterator[Session]:
+    """The server's open driver. The table of that name exists."""
+    with Session(driver_for(server, table=name, **properties)) as session:
+        session.finish(session.driver.catalog().create(name))
+        yield session

@@ -1,0 +1,351 @@
+"""Real database servers on loopback, which tests and benchmarks start, kill, freeze and start again.
+
+To add a database, write a subclass of ``Server`` and list it in ``SERVERS``. The tests in ``tests/drivers/servers``
+then run on it. ``.ci/install-servers`` installs the programs.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import importlib.util
+import os
+import shutil
+import signal
+import subprocess
+from abc import ABC, abstractmethod
+from typing import TYPE_CHECKING, ClassVar, Self
+
+import psutil
+import pytest
+from processes import port_is_open, reserved_port, until
+
+from ycsbpy.processes.child import ProcessSupervisor, log_tail
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from pathlib import Path
+
+    from ycsbpy.processes.child import Child
+
+PASSWORD = "p@ss:w/rd 1"
+"""The password of secured servers. Its characters need care in a URL."""
+UP_S = 120.0
+
+
+class Server(ABC):
+    """A context manager. With ``certificates``, a folder of ``make_certificates``, the server is secured: it demands
+    TLS, and ``PASSWORD`` if it has passwords."""
+
+    name: ClassVar[str]
+    """The name in the ids of tests."""
+    database: ClassVar[str]
+    """The DB argument of ycsbpy and go-ycsb."""
+    programs: ClassVar[tuple[str, ...]]
+    libraries: ClassVar[tuple[str, ...]]
+    """The modules that the driver imports."""
+    impatient: ClassVar[dict[str, str]]
+    """Properties that limit each call to one second."""
+    password_property: ClassVar[str] = ""
+    ca_property: ClassVar[str] = ""
+    """The property with the file of the authority that signed the server's certificate."""
+    scans: ClassVar[bool] = True
+
+    def __init__(self, certificates: Path | None = None) -> None:
+        self.certificates = certificates
+        self._exits = contextlib.ExitStack()
+        self._children: list[Child] = []
+
+    @classmethod
+    def missing(cls) -> str:
+        """Why the server cannot be used on this machine; an empty string if it can."""
+        for program in cls.programs:
+            if shutil.which(program) is None:
+                return f"{program} is not in PATH; .ci/install-servers installs it"
+        for library in cls.libraries:
+            if importlib.util.find_spec(library) is None:
+                return f"the library {library} is not installed"
+        return ""
+
+    @classmethod
+    def require(cls) -> None:
+        """Skip the test if the server cannot be used. With ``YCSBPY_NEED_SERVERS``, fail instead."""
+        if reason := cls.missing():
+            if os.environ.get("YCSBPY_NEED_SERVERS"):
+                pytest.fail(reason)
+            pytest.skip(reason)
+
+    @property
+    @abstractmethod
+    def properties(self) -> dict[str, str]:
+        """What ycsbpy needs to reach the server; without ``certificates``, go-ycsb too."""
+
+    def properties_at(self, port: int) -> dict[str, str]:
+        """The properties for a server of this kind at another port."""
+        return {name: text.replace(str(self.port), str(port)) for name, text in self.properties.items()}
+
+    def prepare(self) -> None:  # noqa: B027  optional
+        """Create files in ``folder`` and reserve more ports, before the first start."""
+
+    @abstractmethod
+    def commands(self) -> list[list[object]]:
+        """The command of each process. Acknowledged writes must survive when the processes are killed."""
+
+    def is_ready(self) -> bool:
+        return port_is_open(self.address)
+
+    def set_up(self) -> None:  # noqa: B027  optional
+        """Create users and databases, after the first start."""
+
+    def __enter__(self) -> Self:
+        try:
+            self._supervisor = self._exits.enter_context(ProcessSupervisor())
+            self._exits.callback(self.kill)
+            self.folder = self._supervisor.folder(f"ycsbpy-{self.name}-")
+            self.port = self.reserve_port()
+            self.address = f"127.0.0.1:{self.port}"
+            self.prepare()
+            self.start()
+            self.set_up()
+        except BaseException:
+            self._exits.close()
+            raise
+        return self
+
+    def __exit__(self, *_exc: object) -> None:
+        self._exits.close()
+
+    def reserve_port(self) -> int:
+        return self._exits.enter_context(reserved_port())
+
+    def pem(self, name: str) -> str:
+        return f"{self.certificates}/{name}.pem"
+
+    def start(self) -> None:
+        """Start the server, or start it again with its files and ports after ``kill``."""
+        log = self.folder / "output.log"
+        for command in self.commands():
+            words = [str(word) for word in command]
+            self._children.append(self._supervisor.start(self.name, words, log, stop_signal=signal.SIGKILL, group=True))
+        until(lambda: self._has_ended() or self.is_ready(), UP_S)
+        assert self.is_ready(), f"{self.name} has not started:\n{log_tail(log, 30)}"
+
+    def _has_ended(self) -> bool:
+        return not all(_is_alive(child.pid) for child in self._children)
+
+    def processes(self) -> list[psutil.Process]:
+        """The server's processes, with those that they have started."""
+        found = []
+        for child in self._children:
+            with contextlib.suppress(psutil.NoSuchProcess):
+                process = psutil.Process(child.pid)
+                found += [process, *process.children(recursive=True)]
+        return found
+
+    def _signal(self, number: int) -> None:
+        for process in self.processes():
+            with contextlib.suppress(psutil.NoSuchProcess):
+                process.send_signal(number)
+
+    def kill(self) -> None:
+        """Kill all processes of the server. Its files remain."""
+        self._signal(signal.SIGSTOP)  # so that it starts no more processes
+        pids = [process.pid for process in self.processes()]
+        self._signal(signal.SIGKILL)
+        for child in self._children:
+            child.stop(0.0)
+            self._supervisor.ended(child)
+        self._children = []
+        assert until(lambda: not any(map(_is_alive, pids)))
+
+    @contextlib.contextmanager
+    def killed(self) -> Iterator[None]:
+        """The server is dead while the block runs."""
+        self.kill()
+        try:
+            yield
+        finally:
+            self.start()
+
+    @contextlib.contextmanager
+    def frozen(self) -> Iterator[None]:
+        """The server answers nothing while the block runs. Its connections stay open."""
+        self._signal(signal.SIGSTOP)
+        try:
+            yield
+        finally:
+            self._signal(signal.SIGCONT)
+
+
+def _is_alive(pid: int) -> bool:
+    try:
+        return psutil.Process(pid).status() != psutil.STATUS_ZOMBIE
+    except psutil.NoSuchProcess:
+        return False
+
+
+def output_of(*command: object) -> str:
+    """Run a client program, and return its output. It may fail."""
+    words = [str(word) for word in command]
+    return subprocess.run(words, capture_output=True, text=True, check=False, timeout=UP_S).stdout
+
+
+class Redis(Server):
+    name = database = "redis"
+    programs = ("redis-server", "redis-cli")
+    libraries = ("hiredis",)
+    impatient: ClassVar = {"redis.read_timeout": "1s", "redis.dial_timeout": "1s"}
+    password_property = "redis.password"
+    ca_property = "redis.tls_ca"
+    scans = False
+
+    @property
+    def properties(self) -> dict[str, str]:
+        properties = {"redis.addr": self.address}
+        if self.certificates:
+            properties |= {"redis.password": PASSWORD, "redis.tls_ca": self.pem("ca")}
+            properties |= {"redis.tls_cert": self.pem("client"), "redis.tls_key": self.pem("client-key")}
+        return properties
+
+    def prepare(self) -> None:
+        self.ports = [self.port]
+
+    def commands(self) -> list[list[object]]:
+        return [self.command(port) for port in self.ports]
+
+    def command(self, port: int) -> list[object]:
+        folder = self.folder / str(port)
+        folder.mkdir(exist_ok=True)
+        command: list[object] = ["redis-server", "--bind", "127.0.0.1", "--dir", folder, "--save", ""]
+        command += ["--appendonly", "yes", "--appendfsync", "no"]
+        if not self.certificates:
+            return [*command, "--port", port]
+        command += ["--port", 0, "--tls-port", port, "--requirepass", PASSWORD, "--tls-ca-cert-file", self.pem("ca")]
+        return [*command, "--tls-cert-file", self.pem("server"), "--tls-key-file", self.pem("server-key")]
+
+    def cli(self, *words: object, port: int = 0) -> str:
+        command: list[object] = ["redis-cli", "-h", "127.0.0.1", "-p", port or self.port]
+        if self.certificates:
+            command += ["-a", PASSWORD, "--tls", "--cacert", self.pem("ca")]
+            command += ["--cert", self.pem("client"), "--key", self.pem("client-key")]
+        return output_of(*command, *words).strip()
+
+    def is_ready(self) -> bool:
+        return all(port_is_open(f"127.0.0.1:{port}") and self.cli("ping", port=port) == "PONG" for port in self.ports)
+
+
+class RedisStrings(Redis):
+    name = "redis-strings"
+
+    @property
+    def properties(self) -> dict[str, str]:
+        return {**super().properties, "redis.datatype": "string"}
+
+
+class RedisCluster(Redis):
+    """Three masters without replicas."""
+
+    name = "redis-cluster"
+
+    @property
+    def properties(self) -> dict[str, str]:
+        return {**super().properties, "redis.mode": "cluster"}
+
+    def prepare(self) -> None:
+        self.ports = [self.port, self.reserve_port(), self.reserve_port()]
+        self._bus_ports = {port: self.reserve_port() for port in self.ports}
+        self._is_formed = False
+
+    def command(self, port: int) -> list[object]:
+        command = [*super().command(port), "--cluster-enabled", "yes", "--cluster-port", self._bus_ports[port]]
+        return [*command, "--tls-cluster", "yes"] if self.certificates else command
+
+    def is_ready(self) -> bool:
+        if not self._is_formed:
+            return super().is_ready()
+        return all("cluster_state:ok" in self.cli("cluster", "info", port=port) for port in self.ports)
+
+    def set_up(self) -> None:
+        output = self.cli("--cluster", "create", *(f"127.0.0.1:{port}" for port in self.ports), "--cluster-yes")
+        self._is_formed = True
+        assert until(self.is_ready, UP_S), output
+
+
+class Etcd(Server):
+    name = database = "etcd"
+    programs = ("etcd", "etcdctl")
+    libraries = ()
+    impatient: ClassVar = {"etcd.timeout": "1s"}
+    ca_property = "etcd.cacert_file"
+
+    @property
+    def url(self) -> str:
+        return f"https://{self.address}" if self.certificates else f"http://{self.address}"
+
+    @property
+    def properties(self) -> dict[str, str]:
+        properties = {"etcd.endpoints": self.url}
+        if self.certificates:
+            properties |= {"etcd.cacert_file": self.pem("ca")}
+            properties |= {"etcd.cert_file": self.pem("client"), "etcd.key_file": self.pem("client-key")}
+        return properties
+
+    def prepare(self) -> None:
+        self._peer = f"http://127.0.0.1:{self.reserve_port()}"
+
+    def commands(self) -> list[list[object]]:
+        command: list[object] = ["etcd", "--data-dir", self.folder / "data", "--logger", "zap"]
+        command += ["--listen-client-urls", self.url, "--advertise-client-urls", self.url]
+        command += ["--listen-peer-urls", self._peer, "--initial-advertise-peer-urls", self._peer]
+        command += ["--initial-cluster", f"default={self._peer}"]
+        if self.certificates:
+            command += ["--client-cert-auth", "--trusted-ca-file", self.pem("ca")]
+            command += ["--cert-file", self.pem("server"), "--key-file", self.pem("server-key")]
+        return [command]
+
+    def cli(self, *words: object) -> str:
+        command: list[object] = ["etcdctl", "--endpoints", self.url]
+        if self.certificates:
+            command += ["--cacert", self.pem("ca"), "--cert", self.pem("client"), "--key", self.pem("client-key")]
+        return output_of(*command, *words).strip()
+
+    def is_ready(self) -> bool:
+        return super().is_ready() and "revision" in self.cli("get", "any", "--write-out", "json")
+
+
+class MongoDB(Server):
+    name = database = "mongodb"
+    programs = ("mongod",)
+    libraries = ("pymongo",)
+    impatient: ClassVar = {"mongodb.timeout": "1s"}
+    password_property = "mongodb.password"
+    ca_property = "mongodb.tls_ca_file"
+
+    @property
+    def properties(self) -> dict[str, str]:
+        url = f"mongodb://{self.address}/ycsb?w=1&journal=true"
+        if not self.certificates:
+            return {"mongodb.url": url}
+        login = {"mongodb.username": "bench", "mongodb.password": PASSWORD}
+        return {"mongodb.url": f"{url}&tls=true", "mongodb.tls_ca_file": self.pem("ca"), **login}
+
+    def commands(self) -> list[list[object]]:
+        command: list[object] = ["mongod", "--bind_ip", "127.0.0.1", "--port", self.port, "--nounixsocket"]
+        command += ["--dbpath", self.folder, "--wiredTigerCacheSizeGB", 0.5]
+        command += ["--setParameter", "diagnosticDataCollectionEnabled=false"]
+        if self.certificates:
+            both = self.folder / "server.pem"
+            both.write_bytes(b"".join((self.certificates / f"server{end}.pem").read_bytes() for end in ("", "-key")))
+            command += ["--auth", "--tlsMode", "requireTLS", "--tlsCertificateKeyFile", both]
+            command += ["--tlsCAFile", self.pem("ca"), "--tlsAllowConnectionsWithoutCertificates"]
+        return [command]
+
+    def set_up(self) -> None:
+        if self.certificates:
+            import pymongo
+
+            with pymongo.MongoClient(self.address, tls=True, tlsCAFile=self.pem("ca")) as client:
+                client.admin.command("createUser", "bench", pwd=PASSWORD, roles=["root"])
+
+
+SERVERS: tuple[type[Server], ...] = ()
+"""The servers that the shared tests run on."""
