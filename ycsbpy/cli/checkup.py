@@ -153,9 +153,10 @@ def drivers(config: Config) -> list[Check]:
     """Check whether each driver can be imported and supports the user's own properties."""
     try:
         from ycsbpy.drivers.registry import DATABASE_TIKV, choose_driver, driver_names
+        from ycsbpy.drivers.servers.names import aliases
     except ImportError as error:  # a native module is missing
         return [Check("drivers", State.FAIL, " ".join(str(error).split()), needed=True)]
-    checks = [_driver(name, config) for name in driver_names() if name != DATABASE_TIKV]
+    checks = [_driver(name, config) for name in driver_names() if name not in (DATABASE_TIKV, *aliases())]
     try:
         choice = choose_driver(DATABASE_TIKV, config)
     except YcsbpyError as error:

@@ -131,8 +131,10 @@ def _values(ctx: click.Context, entry: Property, typed: str) -> list[CompletionI
 
 def _tikv_drivers(entry: Property) -> list[str]:
     from ycsbpy.drivers.registry import DATABASE_TIKV, driver_names
+    from ycsbpy.drivers.servers.names import SERVER_DRIVERS
 
-    return [*entry.choices, *(name for name in driver_names() if name not in {DATABASE_TIKV, "memory", *entry.choices})]
+    others = {DATABASE_TIKV, "memory", *SERVER_DRIVERS, *entry.choices}
+    return [*entry.choices, *(name for name in driver_names() if name not in others)]
 
 
 def _known_tables(ctx: click.Context) -> list[str]:

@@ -29,6 +29,7 @@ The rules for drivers, which ``ycsbpy.testing.driver_contract`` checks:
 10. A driver with ``batches`` has calls for several records at once (``batch.size``). They return one ``Result`` per
     record, in order, and the rules above apply to each. If the library has only one answer for the whole batch, a
     record is ``FAILED`` only if no record can have been written. If two rows have the same key, the later one wins.
+11. A driver declares in ``data_limits`` what it lacks or cannot hold. Rules 6 and 7 apply within these limits.
 """
 
 from __future__ import annotations
@@ -37,6 +38,7 @@ from abc import ABC, abstractmethod
 from typing import TYPE_CHECKING, ClassVar
 
 from ycsbpy.deprecated import keep_old_names
+from ycsbpy.drivers.data_limits import DataLimits
 from ycsbpy.errors import NotSupportedError
 from ycsbpy.ops import Outcome, Result
 
@@ -67,6 +69,9 @@ class DriverBase(ABC):
 
     batches: ClassVar[bool] = False
     """Whether the driver has calls for several records. Without them, ``batch.size`` is refused."""
+
+    data_limits: ClassVar[DataLimits] = DataLimits()
+    """What the driver lacks, or its database cannot hold."""
 
     properties: ClassVar[Sequence[Property]] = ()
     """Properties that only this driver reads. While it is used, they are checked like ycsbpy's own."""
@@ -111,6 +116,10 @@ class Driver(DriverBase):
     @abstractmethod
     async def open(self) -> None:
         """Connect."""
+
+    async def expect_clients(self, count: int) -> None:
+        """A phase with this many clients is about to begin. Connections that are made now are not measured. Raises the
+        errors of ``open``."""
 
     @abstractmethod
     async def close(self) -> None:

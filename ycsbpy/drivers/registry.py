@@ -1,7 +1,8 @@
 """Finds drivers by name, and selects the driver for a command.
 
 Drivers are entry points of the group ``ycsbpy.drivers``, and are imported when they are needed. The built-in drivers
-are also listed here, so that they work in a checkout that is not installed. Other packages cannot replace them.
+are also listed here, so that they work in a checkout that is not installed. Other packages cannot replace them,
+except for those of other databases (``servers/names.py``).
 ``tikv`` is the name of the database, not of a driver; ``tikv.driver`` selects the driver for it.
 """
 
@@ -15,6 +16,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from ycsbpy.config import PROPERTY_TABLE, TikvSettings
 from ycsbpy.deprecated import OLD_DRIVERS, current_driver
 from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver
+from ycsbpy.drivers.servers.names import SERVER_DRIVERS, missing_library
 from ycsbpy.errors import DriverError, NotSupportedError, UsageError, did_you_mean
 
 if TYPE_CHECKING:
@@ -64,7 +66,7 @@ class DriverChoice(NamedTuple):
 
 def driver_names() -> list[str]:
     """The possible values of the DB argument: ``tikv`` and the names of all drivers, sorted. Imports no driver."""
-    return sorted({DATABASE_TIKV, *_BUILT_IN, *_entry_points()})
+    return sorted({DATABASE_TIKV, *_BUILT_IN, *SERVER_DRIVERS, *_entry_points()})
 
 
 def driver_class(name: str) -> type[DriverBase]:
@@ -72,9 +74,12 @@ def driver_class(name: str) -> type[DriverBase]:
     imported."""
     name = current_driver(name)
     if name in _BUILT_IN:
-        module, _, attribute = _BUILT_IN[name].partition(":")
-        return _checked(name, "ycsbpy", lambda: getattr(importlib.import_module(module), attribute))
+        return _own(name, _BUILT_IN[name])
     entries = _entry_points().get(name, [])
+    if not entries and name in SERVER_DRIVERS:
+        if line := missing_library(name):
+            raise DriverError(line)
+        return _own(name, SERVER_DRIVERS[name].driver)
     if not entries and name == _BASIC:
         return driver_class("memory")
     if not entries:
@@ -204,6 +209,11 @@ def _entry_points() -> dict[str, list[importlib.metadata.EntryPoint]]:
         if entry.name not in (*_BUILT_IN, *OLD_DRIVERS, DATABASE_TIKV):
             entries.setdefault(entry.name, []).append(entry)
     return entries
+
+
+def _own(name: str, place: str) -> type[DriverBase]:
+    module, _, attribute = place.partition(":")
+    return _checked(name, "ycsbpy", lambda: getattr(importlib.import_module(module), attribute))
 
 
 def _home(entry: importlib.metadata.EntryPoint) -> str:

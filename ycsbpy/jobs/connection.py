@@ -14,6 +14,7 @@ from ycsbpy.drivers.registry import DriverChoice, checked_driver, create_driver,
 from ycsbpy.errors import (
     DriverError,
 )
+from ycsbpy.jobs.driver_limits import check_limits
 from ycsbpy.jobs.find_cluster import Cluster, cluster_for
 from ycsbpy.jobs.guard import Guard
 from ycsbpy.runner.blocking import to_its_end
@@ -69,6 +70,7 @@ async def connected(
 def driver_of(job: Job) -> tuple[DriverChoice, TikvSettings | None]:
     """Like ``checked_driver``, for a job. Raises ``PropertyError`` if the job needs another driver."""
     choice, tikv = checked_driver(job.database, job.config)
+    check_limits(job, choice.driver_class.data_limits)
     if job.workload.strict_data is not None:
         why = not_native(job.config, natively_drawn=job.natively_drawn)
         if why or choice.name != "native":
@@ -81,6 +83,7 @@ def chosen_for(job: Job) -> tuple[DriverChoice | None, TikvSettings | None]:
     """Like ``driver_of``, but there is no choice if the job has an open driver."""
     if job.driver is None:
         return driver_of(job)
+    check_limits(job, job.driver.data_limits)
     return None, (settings_of(job.driver) or TikvSettings.from_config(job.config)) if job.driver.needs_tikv else None
 
 

@@ -14,7 +14,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.drivers.base import SyncDriver
+from ycsbpy.drivers.base import Driver, SyncDriver
 from ycsbpy.errors import NotSupportedError
 from ycsbpy.measure.collector import Collector
 from ycsbpy.measure.problems import worst_first
@@ -35,7 +35,6 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from ycsbpy.clock import Clock
-    from ycsbpy.drivers.base import Driver
     from ycsbpy.measure.sinks import WindowSink
     from ycsbpy.measure.summary import LostStore
     from ycsbpy.measure.windows import StoreWindow
@@ -77,6 +76,8 @@ async def run_phase(
         elif workload.strict_data is not None:
             reason = f"strict needs the native engine, which does not run this phase (driver {driver.name})"
             raise NotSupportedError(f"dataintegrity: {reason}")
+        if isinstance(driver.unwrapped, Driver) and not driver.unwrapped.needs_tikv:
+            await stop.unless_requested(driver.unwrapped.expect_clients(plan.busy_clients))
         counting = engine or await _serving_engine(driver, workload, stop, plan.busy_clients)
         origin_ns, late_ns = await _beginning(start, plan, clock, stop, engine)
         in_engine = engine is not None

@@ -12,7 +12,7 @@ fixture ``driver``::
 
 Return a driver that is not open, for records with the fields in ``fields``. The suite opens and closes it. Each test
 uses its own tables with generated names. If your database needs existing tables, override ``table`` and ``neighbours``.
-Both forms of drivers are supported.
+Both forms of drivers are supported. The tests stay within the driver's ``data_limits``.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ import random
 import uuid
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from typing import Any, ClassVar, Self
+from typing import TYPE_CHECKING, Any, ClassVar, Self
 
 import pytest
 
@@ -30,6 +30,9 @@ from ycsbpy.drivers.base import Driver, SyncDriver
 from ycsbpy.drivers.memory import MemoryTables
 from ycsbpy.errors import ClusterError, DriverError
 from ycsbpy.ops import Operation, OpKind, Outcome, Result
+
+if TYPE_CHECKING:
+    from ycsbpy.drivers.data_limits import DataLimits
 
 __all__ = ["DriverContract", "Session"]
 
@@ -44,6 +47,8 @@ _VALUES = {
 
 
 _KEYS = (b"user1", b"a:b", b":", b"\0", b"\xff\xff", b"sp ace", bytes(range(1, 256)))
+_TEXT_KEYS = (b"user1", b"a:b", b"sp ace", b'it\'s \\ "%s" ?', "schlüssel€".encode())
+_LETTERS = b"abcXYZ019 '\"\\%?"
 LoopFactory = Callable[[], asyncio.AbstractEventLoop]
 
 
@@ -109,6 +114,26 @@ async def _gathered(calls: Sequence[Any]) -> list[Result]:
     return list(await asyncio.gather(*calls))
 
 
+def _is_text(data: bytes) -> bool:
+    return b"\0" not in data and data.decode(errors="ignore").encode() == data
+
+
+def _needs_scans(session: Session) -> None:
+    if not session.driver.data_limits.scans:
+        pytest.skip("this driver has no scans")
+
+
+def _first_key(session: Session) -> bytes:
+    """Where a scan of a whole table starts. Skips the test if the driver has no scans."""
+    _needs_scans(session)
+    return b"\0" if session.driver.data_limits.any_bytes else b"!"
+
+
+def _drawn_value(draw: random.Random, limits: DataLimits) -> bytes:
+    length = draw.randrange(30)
+    return draw.randbytes(length) if limits.any_bytes else bytes(draw.choices(_LETTERS, k=length))
+
+
 def _check_form(kind: OpKind, result: Result) -> None:
     assert isinstance(result, Result), f"{kind.name} answered {result!r}, which is no Result"
     assert isinstance(result.outcome, Outcome), f"{kind.name}: {result.outcome!r} is no Outcome"
@@ -164,14 +189,22 @@ class DriverContract:
 
     @pytest.mark.parametrize("value", _VALUES.values(), ids=_VALUES)
     def test_a_value_comes_back_as_it_was_written(self, session: Session, table: str, value: bytes) -> None:
-        record = {**self.record(), self.fields[1]: value}
+        record, limits = {**self.record(), self.fields[1]: value}, session.driver.data_limits
+        if limits.record_bytes is not None and sum(map(len, record.values())) > limits.record_bytes:
+            pytest.skip("this driver has no room for the value")
+        if not limits.any_bytes and not _is_text(value):
+            assert session.insert(table, b"key", record).outcome is Outcome.FAILED
+            return
         assert session.insert(table, b"key", record).outcome is Outcome.OK
         assert session.read(table, b"key").row == record
 
-    @pytest.mark.parametrize("key", _KEYS, ids=lambda key: repr(key)[:20])
+    @pytest.mark.parametrize("key", dict.fromkeys(_KEYS + _TEXT_KEYS), ids=lambda key: repr(key)[:20])
     def test_a_key_is_taken_as_it_is(self, session: Session, table: str, key: bytes) -> None:
+        limits = session.driver.data_limits
+        if (not limits.any_bytes and not _is_text(key)) or len(key) >= (limits.key_bytes or 2**20):
+            pytest.skip("this driver cannot hold the key")
         session.insert(table, key, self.record("right"))
-        session.insert(table, key + b"\0", self.record("longer"))
+        session.insert(table, key + (b"\0" if limits.any_bytes else b"0"), self.record("longer"))
         assert session.read(table, key).row == self.record("right")
 
     def test_fields_come_back_in_their_order(self, session: Session, table: str) -> None:
@@ -243,6 +276,7 @@ class DriverContract:
     # -- several records
 
     def test_a_scan_goes_in_key_order_from_its_start(self, session: Session, table: str) -> None:
+        _needs_scans(session)
         keys = [f"user{number}".encode() for number in (5, 1, 10, 3, 2, 30)]
         for key in keys:
             session.insert(table, key, self.record(key.decode()))
@@ -253,7 +287,7 @@ class DriverContract:
         assert session.scan(table, b"user5", 1).rows == expected[-1:]
 
     def test_a_scan_of_nothing_is_ok_and_empty(self, session: Session, table: str) -> None:
-        assert list(session.scan(table, b"a", 10).rows or []) == []
+        assert list(session.scan(table, _first_key(session), 10).rows or []) == []
         session.insert(table, b"user1", self.record())
         assert list(session.scan(table, b"user2", 10).rows or []) == []
         assert list(session.scan(table, b"user1", 0).rows or []) == []
@@ -263,23 +297,27 @@ class DriverContract:
         for key in (b"a", b"b"):
             session.insert(table, key, record)
         name = self.fields[2]
-        assert session.scan(table, b"a", 5, [name]).rows == [{name: record[name]}] * 2
+        assert session.scan(table, _first_key(session), 5, [name]).rows == [{name: record[name]}] * 2
 
     def test_a_scan_orders_keys_by_their_bytes(self, session: Session, table: str) -> None:
         keys = [b"\0", b"A", b"Z", b"a", b"a\0", b"ab", b"\x7f", b"\x80", b"\xff", b"\xff\xff"]
+        first = _first_key(session)
+        if not session.driver.data_limits.any_bytes:
+            keys = [b"0", b"A", b"Z", b"_", b"a", b"a-c", b"ab", b"~", "é".encode()]
         for key in random.Random(1).sample(keys, len(keys)):  # noqa: S311  the same order each time
             session.insert(table, key, {self.fields[0]: key})
-        result = session.scan(table, b"\0", 100)
+        result = session.scan(table, first, 100)
         assert result.rows == [{self.fields[0]: key} for key in keys]
         assert result.keys is None or list(result.keys) == keys
 
     def test_a_scan_stays_in_its_table(self, session: Session, table: str, neighbours: Sequence[str]) -> None:
+        first = _first_key(session)
         for other in neighbours:
             for key in (b"", b"\0", b"user5", b"\xff"):
                 session.insert(other, b"user" + key, self.record("other"))
-        assert list(session.scan(table, b"\0", 100).rows or []) == []
+        assert list(session.scan(table, first, 100).rows or []) == []
         session.insert(table, b"user5", self.record("own"))
-        assert session.scan(table, b"\0", 100).rows == [self.record("own")]
+        assert session.scan(table, first, 100).rows == [self.record("own")]
         assert list(session.scan(table, b"user6", 100).rows or []) == []
 
     def test_tables_do_not_mix(self, session: Session, table: str, neighbours: Sequence[str]) -> None:
@@ -291,6 +329,7 @@ class DriverContract:
             assert session.read(name, b"key").row == self.record(name)
 
     def test_a_long_scan_is_complete(self, session: Session, table: str) -> None:
+        _needs_scans(session)
         keys = [f"user{number:05}".encode() for number in range(1200)]
         rows = [Operation(0, OpKind.INSERT, key, values={self.fields[0]: key}) for key in keys]
         for start in range(0, len(rows), 100):
@@ -302,6 +341,11 @@ class DriverContract:
             assert {result.outcome for result in results} == {Outcome.OK}
         assert session.scan(table, keys[0], 5000).rows == [{self.fields[0]: key} for key in keys]
         assert session.scan(table, keys[100], 1000).rows == [{self.fields[0]: key} for key in keys[100:1100]]
+
+    def test_without_scans_a_scan_fails(self, session: Session, table: str) -> None:
+        session.insert(table, b"key", self.record())
+        expected = Outcome.OK if session.driver.data_limits.scans else Outcome.FAILED
+        assert session.scan(table, b"key", 1).outcome is expected
 
     # -- parallel calls
 
@@ -329,8 +373,10 @@ class DriverContract:
         """150 random calls return the same results as ``MemoryTables``."""
         reference, draw = MemoryTables(self.fields), random.Random(20)  # noqa: S311  the same calls each time
         for _ in range(150):
-            call = self._drawn_call(draw, table)
+            call = self._drawn_call(draw, table, session.driver.data_limits)
             kind, arguments = call[0], call[1:]
+            if kind is OpKind.SCAN and not session.driver.data_limits.scans:
+                continue
             answer = session.at_once([call])[0]
             if kind is OpKind.READ_MODIFY_WRITE:
                 expected = reference.read(*arguments[:3])
@@ -343,11 +389,11 @@ class DriverContract:
             rows = None if answer.rows is None else list(answer.rows)
             assert answer._replace(rows=rows) == expected, f"{kind.name} {arguments}"
 
-    def _drawn_call(self, draw: random.Random, table: str) -> tuple[Any, ...]:
+    def _drawn_call(self, draw: random.Random, table: str, limits: DataLimits) -> tuple[Any, ...]:
         key = b"k%d" % draw.randrange(20)
         some = draw.sample(self.fields, draw.randint(1, len(self.fields)))
         asked = draw.choice([None, some])
-        values = {name: draw.randbytes(draw.randrange(30)) for name in sorted(some, key=list(self.fields).index)}
+        values = {name: _drawn_value(draw, limits) for name in sorted(some, key=list(self.fields).index)}
         kind = OpKind(draw.randrange(OpKind.DELETE + 1))
         return {
             OpKind.READ: (kind, table, key, asked),
@@ -366,7 +412,7 @@ class DriverContract:
         reference, draw = MemoryTables(self.fields), random.Random(21)  # noqa: S311  the same calls each time
         for _ in range(60):
             kind = draw.choice([OpKind.READ, OpKind.UPDATE, OpKind.INSERT, OpKind.DELETE, OpKind.READ_MODIFY_WRITE])
-            rows = [self._drawn_row(draw, kind) for _ in range(draw.randint(1, 12))]
+            rows = [self._drawn_row(draw, kind, session.driver.data_limits) for _ in range(draw.randint(1, 12))]
             if kind is OpKind.READ_MODIFY_WRITE:  # all records are read before any is written
                 rows = list({row.key: row for row in rows}.values())
             method = getattr(session.driver, f"batch_{kind.name.lower()}")
@@ -379,9 +425,9 @@ class DriverContract:
                     expected = answer
                 assert answer == expected, f"{kind.name} {row.key!r}"
 
-    def _drawn_row(self, draw: random.Random, kind: OpKind) -> Operation:
+    def _drawn_row(self, draw: random.Random, kind: OpKind, limits: DataLimits) -> Operation:
         some = sorted(draw.sample(self.fields, draw.randint(1, len(self.fields))), key=list(self.fields).index)
-        values = {name: draw.randbytes(draw.randrange(30)) for name in some}
+        values = {name: _drawn_value(draw, limits) for name in some}
         return Operation(0, kind, b"k%d" % draw.randrange(15), fields=draw.choice([None, some]), values=values)
 
     @staticmethod

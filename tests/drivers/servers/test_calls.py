@@ -1,0 +1,133 @@
+"""The pool and the time limit, with connections that are plain objects. Real servers are in ``integration``."""
+
+import asyncio
+from types import SimpleNamespace
+
+import pytest
+
+from ycsbpy.drivers.servers.calls import READS, WRITES, Calls
+from ycsbpy.drivers.servers.connections import Connector, Pool, SharedConnection
+from ycsbpy.errors import ClusterError
+from ycsbpy.ops import Outcome, Result
+
+OK = Result(Outcome.OK)
+
+
+class Objects(Connector):
+    place = "the test's server"
+
+    def __init__(self):
+        self.made, self.room = [], 1000
+
+    async def connect(self):
+        await asyncio.sleep(0)
+        if sum(one.open for one in self.made) >= self.room:
+            raise OSError("no\nroom")
+        self.made.append(SimpleNamespace(open=True))
+        return self.made[-1]
+
+    def abort(self, connection):
+        connection.open = False
+
+    def is_open(self, connection):
+        return connection.open
+
+
+def refusal(error):
+    return Result(Outcome[error.args[0]], error="refused") if isinstance(error, KeyError) else None
+
+
+async def answer(connection):
+    await asyncio.sleep(0)
+    return OK
+
+
+async def hang(connection):
+    await asyncio.Event().wait()
+
+
+async def fail(connection, error):
+    raise error
+
+
+def test_calls_queue_in_their_order():
+    async def main():
+        calls, pool, order = Calls(60, refusal), Pool(Objects(), 2), []
+
+        async def work(connection, number):
+            order.append(number)
+            return await answer(connection)
+
+        assert await asyncio.gather(*(calls.run(pool, READS, work, number) for number in range(20))) == [OK] * 20
+        assert (order, len(pool.connector.made)) == (list(range(20)), 2)
+
+    asyncio.run(main())
+
+
+@pytest.mark.parametrize("kind", [Pool, SharedConnection])
+@pytest.mark.parametrize(
+    ("work", "if_lost", "outcome", "error", "connections"),
+    [
+        ((hang,), READS, Outcome.FAILED, "timeout", 2),
+        ((hang,), WRITES, Outcome.UNKNOWN, "timeout", 2),
+        ((fail, OSError()), READS, Outcome.FAILED, "connection_lost", 2),
+        ((fail, OSError()), WRITES, Outcome.UNKNOWN, "connection_lost", 2),
+        ((fail, KeyError("FAILED")), WRITES, Outcome.FAILED, "refused", 1),
+        ((fail, KeyError("UNKNOWN")), WRITES, Outcome.UNKNOWN, "refused", 1),
+        ((fail, KeyError("UNKNOWN")), READS, Outcome.FAILED, "refused", 1),
+    ],
+)
+def test_what_a_failure_means(kind, work, if_lost, outcome, error, connections):
+    async def main():
+        calls, pool = Calls(0.05, refusal), kind(Objects())
+        await pool.open()
+        result = await calls.run(pool, if_lost, *work)
+        assert (result.outcome, result.error, asyncio.current_task().cancelling()) == (outcome, error, 0)
+        calls.seconds = 60
+        assert await calls.run(pool, READS, answer) == OK
+        assert len(pool.connector.made) == connections
+
+    asyncio.run(main())
+
+
+@pytest.mark.parametrize("kind", [Pool, SharedConnection])
+def test_a_write_that_found_no_server_has_failed_and_a_later_one_waits_for_it(kind):
+    async def main():
+        pool = kind(Objects())
+        await pool.open()
+        pool.connector.made[0].open, pool.connector.room = False, 0
+        result = await Calls(0.2, refusal).run(pool, WRITES, answer)
+        assert (result.outcome, result.error) == (Outcome.FAILED, "no_connection")
+        asyncio.get_running_loop().call_later(0.02, setattr, pool.connector, "room", 1)
+        assert await Calls(60, refusal).run(pool, WRITES, answer) == OK
+
+    asyncio.run(main())
+
+
+def test_cancelled_calls_stay_cancelled_and_leave_their_places():
+    async def main():
+        calls, pool = Calls(60, refusal), Pool(Objects(), 1)
+        await pool.open()
+        tasks = [asyncio.create_task(calls.run(pool, WRITES, hang)) for _ in range(3)]
+        await asyncio.sleep(0)
+        for task in tasks:
+            task.cancel()
+            await asyncio.sleep(0)
+        await asyncio.wait(tasks)
+        assert all(task.cancelled() for task in tasks)
+        assert await calls.run(pool, READS, answer) == OK
+        assert sum(one.open for one in pool.connector.made) == 1
+
+    asyncio.run(main())
+
+
+def test_a_server_without_room_for_all_clients_is_one_line():
+    async def main():
+        pool = Pool(Objects())
+        pool.connector.room = 20
+        with pytest.raises(ClusterError, match=r"server: no room \(50 clients need a connection each, and 20 got one"):
+            await pool.fill(50)
+        pool.close()
+        assert not any(one.open for one in pool.connector.made)
+
+    asyncio.run(main())

@@ -1,0 +1,161 @@
+"""Makes calls on a server: each within a time limit, on a connection that works, and with an outcome that is true.
+
+=========================================================  ==========  ===========
+What happened                                              A read      A write
+=========================================================  ==========  ===========
+No connection within the time limit, so nothing was sent   ``FAILED``  ``FAILED``
+The server answered with an error                          ``FAILED``  as ``refusal`` says
+The connection was lost, or no answer came in time         ``FAILED``  ``UNKNOWN``
+=========================================================  ==========  ===========
+
+Nothing is sent twice. While the server is away, a call tries to connect until its time is over.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from time import monotonic
+from typing import TYPE_CHECKING, Any, TypeVar
+
+from ycsbpy.drivers.servers.connections import one_line
+from ycsbpy.errors import ClusterError, YcsbpyError
+from ycsbpy.ops import Outcome, Result
+
+if TYPE_CHECKING:
+    from collections.abc import Awaitable, Callable
+
+    from ycsbpy.drivers.servers.connections import Connections
+
+__all__ = ["READS", "WRITES", "Calls"]
+
+C = TypeVar("C")
+T = TypeVar("T")
+
+READS, WRITES = Outcome.FAILED, Outcome.UNKNOWN
+"""What a call does, as its outcome if the answer is lost."""
+
+_FIRST_PAUSE_S, _LONGEST_PAUSE_S = 0.01, 0.5
+
+
+class Calls:
+    """The calls of one driver, on one event loop.
+
+    ``refusal`` gets what the library has raised. If that leaves the connection usable, as an answer of the server does,
+    it returns the result of a write: ``FAILED``, or ``UNKNOWN`` if the server itself does not know. Otherwise it
+    returns ``None``.
+
+    All calls have the same limit, so they expire in the order in which they began. One timer for the oldest is enough.
+    """
+
+    def __init__(self, seconds: float, refusal: Callable[[Exception], Result | None]) -> None:
+        self.seconds = seconds
+        self._refusal = refusal
+        self._begun: dict[asyncio.Task[Any], float] = {}
+        self._timer: asyncio.TimerHandle | None = None
+        self._why_unconnected = ""
+
+    async def run(
+        self, connections: Connections[C], if_lost: Outcome, work: Callable[..., Awaitable[T]], *arguments: Any
+    ) -> T | Result:
+        """Return ``await work(connection, *arguments)``, or the ``Result`` of its failure. ``if_lost`` is ``READS`` or
+        ``WRITES``. ``work`` must not call ``run``."""
+        task = asyncio.current_task()
+        assert task is not None
+        self._begun[task] = monotonic()
+        if self._timer is None:
+            self._timer = task.get_loop().call_later(self.seconds, self._expire)
+        connection = connections.take_idle()
+        try:
+            if connection is None:
+                connection = await self._connection(connections)
+            answer = await work(connection, *arguments)
+        except asyncio.CancelledError:
+            if connection is not None:
+                connections.discard(connection)
+            if task in self._begun or task.uncancel():  # somebody else has cancelled it
+                raise
+            return self._too_late(if_lost, was_sent=connection is not None)
+        except Exception as error:
+            if connection is None:
+                raise
+            if task not in self._begun:  # the library has turned the cancellation into an error
+                task.uncancel()
+                connections.discard(connection)
+                return self._too_late(if_lost, was_sent=True)
+            return self._failure(connections, connection, error, if_lost)
+        else:
+            if task not in self._begun:  # the answer came at the last moment
+                task.uncancel()
+            connections.give_back(connection)
+            return answer
+        finally:
+            self._begun.pop(task, None)
+
+    async def ask(
+        self, connections: Connections[C], work: Callable[..., Awaitable[T]], *arguments: Any, seconds: float = 0.0
+    ) -> T:
+        """Like ``run``, for rare calls such as those of a ``Catalog``: it tries only once to connect, and raises
+        ``ClusterError`` for a failure. ``seconds`` is another time limit. ``work`` may raise ycsbpy's own errors."""
+        place, seconds = connections.connector.place, seconds or self.seconds
+        connection, is_usable = None, False
+        try:
+            async with asyncio.timeout(seconds):
+                connection = await connections.take()
+                answer = await work(connection, *arguments)
+            is_usable = True
+        except YcsbpyError:
+            is_usable = True
+            raise
+        except TimeoutError:
+            raise ClusterError(f"{place}: no answer within {seconds:g} s") from None
+        except Exception as error:
+            refusal = self._refusal(error)
+            is_usable = refusal is not None
+            raise ClusterError(f"{place}: {(refusal and refusal.detail) or one_line(error)}") from error
+        finally:
+            if connection is not None:
+                (connections.give_back if is_usable else connections.discard)(connection)
+        return answer
+
+    def close(self) -> None:
+        if self._timer is not None:
+            self._timer.cancel()
+            self._timer = None
+
+    async def _connection(self, connections: Connections[C]) -> C:
+        pause = _FIRST_PAUSE_S
+        while True:
+            try:
+                connection = await connections.take()
+            except ClusterError as error:
+                self._why_unconnected = str(error)
+                await asyncio.sleep(pause)
+                pause = min(2 * pause, _LONGEST_PAUSE_S)
+            else:
+                self._why_unconnected = ""
+                return connection
+
+    def _failure(self, connections: Connections[C], connection: C, error: Exception, if_lost: Outcome) -> Result:
+        refusal = self._refusal(error)
+        if refusal is None:
+            connections.discard(connection)
+            return Result(if_lost, error="connection_lost", detail=one_line(error))
+        connections.give_back(connection)
+        return refusal._replace(outcome=min(refusal.outcome, if_lost))
+
+    def _too_late(self, if_lost: Outcome, *, was_sent: bool) -> Result:
+        if was_sent:
+            return Result(if_lost, error="timeout", detail=f"no answer within {self.seconds:g} s")
+        detail = self._why_unconnected or f"no connection within {self.seconds:g} s"
+        return Result(Outcome.FAILED, error="no_connection", detail=detail)
+
+    def _expire(self) -> None:
+        self._timer = None
+        now = monotonic()
+        for task, begun in list(self._begun.items()):
+            left = begun + self.seconds - now
+            if left > 0:
+                self._timer = task.get_loop().call_later(max(left, 0.001), self._expire)
+                return
+            del self._begun[task]
+            task.cancel()

@@ -1,0 +1,229 @@
+"""The connections of a driver: a pool with one for each call, or one that all calls share. Both replace lost ones."""
+
+from __future__ import annotations
+
+import asyncio
+from abc import ABC, abstractmethod
+from collections import deque
+from typing import Generic, TypeVar
+
+from ycsbpy.config.masking import safe_text
+from ycsbpy.errors import ClusterError
+
+__all__ = ["Connections", "Connector", "Pool", "SharedConnection", "one_line"]
+
+C = TypeVar("C")
+
+_LEAST_POOL = 8
+"""The connections for calls outside of a phase, such as those of ``verify data``."""
+_OPENED_AT_ONCE = 16
+"""More would overflow the server's queue of new connections."""
+
+
+def one_line(error: BaseException) -> str:
+    """The message of a library's error, without secrets."""
+    return safe_text(" ".join(str(error).split())) or type(error).__name__
+
+
+class Connector(ABC, Generic[C]):
+    """Makes and ends the connections of one library to one database."""
+
+    place: str
+    """For messages, such as ``mysql at 127.0.0.1:3306``."""
+    seconds: float = 10.0
+    """The time limit of ``connect``."""
+
+    @abstractmethod
+    async def connect(self) -> C:
+        """Connect and log in. If this fails or is cancelled, it leaves nothing open."""
+
+    @abstractmethod
+    def abort(self, connection: C) -> None:
+        """Close a connection at once, without waiting for the server. It may be closed already."""
+
+    def is_open(self, connection: C) -> bool:
+        """False if the server has closed the connection. A call then takes a new one, and loses nothing."""
+        return True
+
+    def why_not(self, error: Exception) -> str:
+        """What the user is told if ``connect`` has raised this."""
+        return one_line(error)
+
+    async def connected(self) -> C:
+        """``connect`` within its time limit. Raises ``ClusterError``."""
+        try:
+            async with asyncio.timeout(self.seconds):
+                return await self.connect()
+        except TimeoutError:
+            raise ClusterError(f"cannot connect to {self.place}: no answer within {self.seconds:g} s") from None
+        except ClusterError:
+            raise
+        except Exception as error:
+            raise ClusterError(f"cannot connect to {self.place}: {self.why_not(error)}") from error
+
+
+class Connections(ABC, Generic[C]):
+    """Lends connections. Each one that was taken must be passed to ``give_back`` or to ``discard``."""
+
+    def __init__(self, connector: Connector[C]) -> None:
+        self.connector = connector
+
+    @abstractmethod
+    def take_idle(self) -> C | None:
+        """A connection, if that needs no waiting."""
+
+    @abstractmethod
+    async def take(self) -> C:
+        """Wait for a connection, or try once to make one. Raises ``ClusterError``."""
+
+    @abstractmethod
+    def give_back(self, connection: C) -> None:
+        """The call has its answer."""
+
+    @abstractmethod
+    def discard(self, connection: C) -> None:
+        """The call has no answer, so nobody knows what the connection will deliver next."""
+
+    @abstractmethod
+    def close(self) -> None:
+        """Close all connections."""
+
+    async def open(self) -> None:
+        """Make the first connection. Raises ``ClusterError``."""
+        self.give_back(await self.take())
+
+
+class Pool(Connections[C]):
+    """One connection for each call, made when it is needed. With ``size`` calls in flight, further ones queue."""
+
+    def __init__(self, connector: Connector[C], size: int = _LEAST_POOL) -> None:
+        super().__init__(connector)
+        self.size = size
+        self._idle: list[C] = []
+        self._all: dict[int, C] = {}
+        self._connecting = 0
+        self._waiting: deque[asyncio.Future[C | None]] = deque()
+        """Each gets a connection, or ``None`` and a place in ``_connecting``. So no later call can overtake it."""
+
+    def __len__(self) -> int:
+        return len(self._all)
+
+    async def fill(self, count: int) -> None:
+        """Allow ``count`` connections, and make them now, so that no operation waits for a login. Raises
+        ``ClusterError``."""
+        self.size = max(self.size, count)
+        while (missing := count - len(self._all) - self._connecting) > 0:
+            some = min(missing, _OPENED_AT_ONCE)
+            for error in await asyncio.gather(*(self._add() for _ in range(some)), return_exceptions=True):
+                if isinstance(error, ClusterError):
+                    raise ClusterError(f"{error} ({count:,} clients need a connection each, and {len(self):,} got one)")
+                if error is not None:
+                    raise error
+
+    async def _add(self) -> None:
+        self._connecting += 1
+        self.give_back(await self._connect())
+
+    def take_idle(self) -> C | None:
+        while self._idle:
+            connection = self._idle.pop()
+            if self.connector.is_open(connection):
+                return connection
+            self.discard(connection)
+        return None
+
+    async def take(self) -> C:
+        if (connection := self.take_idle()) is not None:
+            return connection
+        if len(self._all) + self._connecting < self.size:
+            self._connecting += 1
+        elif (connection := await self._wait()) is not None:
+            return connection
+        return await self._connect()
+
+    async def _wait(self) -> C | None:
+        turn: asyncio.Future[C | None] = asyncio.get_running_loop().create_future()
+        self._waiting.append(turn)
+        try:
+            return await turn
+        except asyncio.CancelledError:
+            if not turn.cancelled():  # its turn came at the same moment
+                if (connection := turn.result()) is not None:
+                    self.give_back(connection)
+                else:
+                    self._connecting -= 1
+                    self._offer_place()
+            raise
+
+    async def _connect(self) -> C:
+        """Make a connection on a place in ``_connecting``."""
+        try:
+            connection = await self.connector.connected()
+        except BaseException:
+            self._connecting -= 1
+            self._offer_place()
+            raise
+        self._connecting -= 1
+        self._all[id(connection)] = connection
+        return connection
+
+    def give_back(self, connection: C) -> None:
+        if not (self._waiting and self._hand_over(connection)):
+            self._idle.append(connection)
+
+    def discard(self, connection: C) -> None:
+        self.connector.abort(connection)
+        if self._all.pop(id(connection), None) is not None:
+            self._offer_place()
+
+    def _offer_place(self) -> None:
+        if self._hand_over(None):
+            self._connecting += 1
+
+    def _hand_over(self, connection: C | None) -> bool:
+        while self._waiting:
+            turn = self._waiting.popleft()
+            if not turn.done():
+                turn.set_result(connection)
+                return True
+        return False
+
+    def close(self) -> None:
+        self._idle.clear()
+        for connection in list(self._all.values()):
+            self.discard(connection)
+
+
+class SharedConnection(Connections[C]):
+    """One connection for all calls at the same time. If one call discards it, the others lose it too."""
+
+    def __init__(self, connector: Connector[C]) -> None:
+        super().__init__(connector)
+        self._current: C | None = None
+        self._connecting = asyncio.Lock()
+
+    def take_idle(self) -> C | None:
+        connection = self._current
+        if connection is None or self.connector.is_open(connection):
+            return connection
+        self.discard(connection)
+        return None
+
+    async def take(self) -> C:
+        async with self._connecting:
+            connection = self.take_idle()
+            if connection is None:
+                connection = self._current = await self.connector.connected()
+            return connection
+
+    def give_back(self, connection: C) -> None:
+        pass
+
+    def discard(self, connection: C) -> None:
+        if connection is self._current:
+            self._current = None
+            self.connector.abort(connection)
+
+    def close(self) -> None:
+        if self._current is not None:
+            self.discard(self._current)

@@ -1,0 +1,37 @@
+"""The names of the drivers for database servers, and the libraries that they need. This imports none of them."""
+
+from __future__ import annotations
+
+import importlib.util
+import shlex
+import sys
+from typing import NamedTuple
+
+__all__ = ["SERVER_DRIVERS", "ServerEntry", "aliases", "missing_library"]
+
+
+class ServerEntry(NamedTuple):
+    """A driver as ``module:class``, and the packages of its extra. Each is imported under the same name."""
+
+    driver: str
+    libraries: tuple[str, ...] = ()
+
+
+SERVER_DRIVERS: dict[str, ServerEntry] = {}
+"""By go-ycsb's names. A plugin of the same name comes first, because it may be older than our driver."""
+
+
+def aliases() -> list[str]:
+    """The names whose driver has an earlier name."""
+    first = {entry: name for name, entry in reversed(SERVER_DRIVERS.items())}
+    return [name for name, entry in SERVER_DRIVERS.items() if first[entry] != name]
+
+
+def missing_library(name: str) -> str:
+    """The line for the user if the driver of that name lacks a library; otherwise an empty string."""
+    missing = [library for library in SERVER_DRIVERS[name].libraries if importlib.util.find_spec(library) is None]
+    if not missing:
+        return ""
+    python = shlex.quote(sys.executable)
+    install = f"{python} -m pip install" if importlib.util.find_spec("pip") else f"uv pip install --python {python}"
+    return f"{name} needs {' and '.join(missing)}; install with: {install} {' '.join(missing)}"

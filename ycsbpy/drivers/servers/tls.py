@@ -1,0 +1,59 @@
+"""TLS for libraries that take Python's ``SSLContext``, from the properties that name the files."""
+
+from __future__ import annotations
+
+import ssl
+from pathlib import Path
+from typing import TYPE_CHECKING, Literal
+
+from ycsbpy.config.tls import file_problem
+
+if TYPE_CHECKING:
+    from ycsbpy.config import Config
+
+__all__ = ["tls_context", "tls_problem"]
+
+
+def tls_context(
+    config: Config, *, ca: str, cert: str = "", key: str = "", check: Literal["nothing", "issuer", "name"] = "name"
+) -> ssl.SSLContext:
+    """``ca``, ``cert`` and ``key`` are names of properties, which may be unset. Without a CA, the system's are trusted.
+    ``check`` says how much of the server's certificate must be right. Raises ``PropertyError``."""
+    names = {"ca": ca, "cert": cert, "key": key}
+    files = {role: Path(config.text(name)).expanduser() for role, name in names.items() if name and config.value(name)}
+    if ("cert" in files) != ("key" in files):
+        given, missing = (cert, key) if "cert" in files else (key, cert)
+        raise config.error(given, f"needs {missing} too")
+    first = "ca" if "ca" in files else "cert"
+    if files and (problem := file_problem(files[first], files.get("cert"), files.get("key"))):
+        role, reason = problem
+        raise config.error(names[first if role == "ca" else role], reason)
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname = check == "name"
+    if check == "nothing":
+        context.verify_mode = ssl.CERT_NONE
+    elif "ca" in files:
+        context.load_verify_locations(files["ca"])
+    else:
+        context.load_default_certs()
+    if "cert" in files:
+        try:
+            context.load_cert_chain(files["cert"], files["key"])
+        except ssl.SSLError as error:
+            raise config.error(cert, f"{files['cert']}: {_words(error)}") from None
+    return context
+
+
+def tls_problem(error: BaseException | None) -> str:
+    """Why a handshake has failed, if that is the cause of a library's error; otherwise an empty string."""
+    while error is not None and not isinstance(error, ssl.SSLError):
+        error = error.__cause__ or error.__context__
+    if error is None:
+        return ""
+    if isinstance(error, ssl.SSLCertVerificationError):
+        return f"its certificate is not accepted: {error.verify_message}"
+    return "it does not use TLS" if error.reason == "WRONG_VERSION_NUMBER" else f"TLS failed: {_words(error)}"
+
+
+def _words(error: ssl.SSLError) -> str:
+    return (error.reason or str(error)).lower().replace("_", " ")
