@@ -77,7 +77,6 @@ cdef class _Pending:
     cdef Shape shape
     cdef Transaction transaction
     cdef dict own  # what the transaction knows about the keys of a read
-    cdef object count  # of a scan
     cdef bint is_done
     cdef object value
     cdef object error
@@ -136,7 +135,7 @@ cdef class _Pending:
         if callback is not None:
             self._loop.call_soon(callback, self, context=self.context)
 
-    cdef object answer(self, contract):
+    cdef object answer(self):
         cdef Call* call = self.call
         cdef size_t row
         if self.shape == VALUE:
@@ -150,12 +149,7 @@ cdef class _Pending:
             return self.own
         if self.shape == NOTHING:
             return None
-        pairs = [(key_of(call, row), value_of(call, row)) for row in range(call.count)]
-        if not self.own:
-            return pairs
-        return contract.with_own_writes(
-            pairs, self.own, self.count, reverse=call.is_reverse, keys_only=call.is_keys_only
-        )
+        return [(key_of(call, row), value_of(call, row)) for row in range(call.count)]
 
 
 cdef _Pending ready(value):
@@ -252,7 +246,7 @@ cdef class Caller:
             pending.is_done = True
             pending.ended_ns = call.ended_ns
             pending.error = error
-            pending.value = pending.answer(self.contract) if error is None else None
+            pending.value = pending.answer() if error is None else None
         if pending.transaction is not None:
             pending.transaction.answered(call, error)
         self.queue.get().release(call)
@@ -331,7 +325,7 @@ cdef class Access:
         return self.send(self.read_many(CallKind.get, checked_keys(keys), {}))
 
     def scan(self, start, end, count, *, bint reverse=False, bint keys_only=False):
-        return self.send(self.read_range(start, end, count, reverse, keys_only, {}))
+        return self.send(self.read_range(start, end, count, reverse, keys_only))
 
     def put(self, key, value, *, ttl=None):
         return self.send(self.write_one(CallKind.write, key, value, ttl))
@@ -414,16 +408,13 @@ cdef class Access:
             self.add_key(pending.call, key)
         return pending
 
-    cdef _Pending read_range(self, start, end, count, bint reverse, bint keys_only, dict known):
+    cdef _Pending read_range(self, start, end, count, bint reverse, bint keys_only):
         check(start, "key")
         check(end, "key")
         if count < 1 or (end and start >= end):
             return ready([])
-        own = {key: value for key, value in known.items() if start <= key and (not end or key < end)}
-        cdef uint64_t limit = min(count + list(own.values()).count(None), 2**63)
+        cdef uint64_t limit = min(count, 2**63)
         cdef _Pending pending = self.make(CallKind.scan, PAIRS)
-        pending.own = own
-        pending.count = count
         pending.call.start = self.prefix + start
         pending.call.end = self.prefix + end if end else self.end
         pending.call.limit = limit
@@ -459,6 +450,7 @@ cdef class Transaction:
     cdef CallTransaction state
     cdef dict writes  # None: delete the key
     cdef dict locked  # None: the key is absent
+    cdef object own  # both together, as OwnWrites; None until a scan needs them
     cdef list waiting  # None: no call changes the state
     cdef object failure  # the transaction can only be rolled back
     cdef bint has_ended
@@ -487,8 +479,19 @@ cdef class Transaction:
         return self.send(self.access.read_many(self.reading(to_write), others, own))
 
     def scan(self, start, end, count, *, bint reverse=False, bint keys_only=False):
+        if not self.writes and not self.locked:
+            return self._scan_stored(start, end, count, reverse=reverse, keys_only=keys_only)
         self.check_open()
-        return self.send(self.access.read_range(start, end, count, reverse, keys_only, self.locked | self.writes))
+        check(start, "key")
+        check(end, "key")
+        if self.own is None:
+            self.own = self.access.caller.contract.OwnWrites()
+            self.own.update(self.locked | self.writes)
+        return self.own.scan(self._scan_stored, start, end, count, reverse=reverse, keys_only=keys_only)
+
+    def _scan_stored(self, start, end, count, *, bint reverse, bint keys_only):
+        self.check_open()
+        return self.send(self.access.read_range(start, end, count, reverse, keys_only))
 
     def put(self, key, value, *, ttl=None):
         check(key, "key")
@@ -496,12 +499,14 @@ cdef class Transaction:
         self.check_open()
         self.access.life(ttl)
         self.writes[key] = value
+        if self.own is not None:
+            self.own.update({key: value})
         return DONE
 
     def put_many(self, pairs, *, ttl=None):
         self.check_open()
         self.access.life(ttl)
-        self.writes.update(checked_pairs(pairs))
+        self.write(checked_pairs(pairs))
         return DONE
 
     def delete(self, key):
@@ -509,7 +514,7 @@ cdef class Transaction:
 
     def delete_many(self, keys):
         self.check_open()
-        self.writes.update(checked_keys(keys))
+        self.write(checked_keys(keys))
         return DONE
 
     def commit(self):
@@ -529,6 +534,11 @@ cdef class Transaction:
         if self.has_ended:
             raise self.access.caller.contract.refusal("ended")
         return 0
+
+    cdef write(self, dict values):
+        self.writes.update(values)
+        if self.own is not None:
+            self.own.update(values)
 
     cdef bint knows(self, key) except -1:
         return key in self.writes or key in self.locked
@@ -587,7 +597,10 @@ cdef class Transaction:
         self.failure = error
         if call.kind == CallKind.lock and error is None:  # otherwise the engine removes the locks of this call
             for row in range(call.count):
-                self.locked[key_of(call, row)] = value_of(call, row)
+                key = key_of(call, row)
+                self.locked[key] = value_of(call, row)
+                if self.own is not None:
+                    self.own.update({key: self.known(key)})
         waiting, self.waiting = self.waiting, None
         for pending in waiting:
             self.send(pending)

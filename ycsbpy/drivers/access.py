@@ -13,6 +13,7 @@ import time
 from abc import abstractmethod
 from typing import TYPE_CHECKING, Protocol, TypeVar
 
+from ycsbpy.drivers.own_writes import OwnWrites
 from ycsbpy.errors import NotSupportedError
 from ycsbpy.ops import Outcome, Result
 
@@ -25,10 +26,10 @@ __all__ = [
     "AccessError",
     "AutoCommit",
     "Calls",
+    "OwnWrites",
     "Pair",
     "Transaction",
     "refusal",
-    "with_own_writes",
 ]
 
 Pair = tuple[bytes, bytes]
@@ -190,12 +191,3 @@ class AutoCommit(Access):
         self, key: bytes, expected: bytes | None, value: bytes, *, ttl: int | None = None
     ) -> tuple[bool, bytes | None]:
         raise refusal("swap")
-
-
-def with_own_writes(
-    stored: Iterable[Pair], own: Mapping[bytes, bytes | None], count: int, *, reverse: bool, keys_only: bool
-) -> list[Pair]:
-    """The answer to a scan in a transaction. ``own`` has its writes in the range, with ``None`` for deletions. The scan
-    of the ``stored`` pairs must have asked for one more pair for each of these."""
-    found = sorted({**dict(stored), **own}.items(), reverse=reverse)
-    return [(key, b"" if keys_only else value) for key, value in found if value is not None][:count]

@@ -11,7 +11,7 @@ import time
 from itertools import islice, takewhile
 from typing import TYPE_CHECKING
 
-from ycsbpy.drivers.access import AccessError, AutoCommit, Transaction, refusal, with_own_writes
+from ycsbpy.drivers.access import AccessError, AutoCommit, OwnWrites, Transaction, refusal
 from ycsbpy.drivers.sorted_keys import SortedKeys
 from ycsbpy.ops import Outcome
 
@@ -32,8 +32,7 @@ class MemoryPairs:
         self._values: dict[bytes, tuple[bytes, float]] = {}
         """Each value, and when it expires."""
         self._order = SortedKeys()
-        self.snapshots: dict[object, dict[bytes, bytes | None]] = {}
-        """For each open transaction, the old values of the keys that have changed since it began."""
+        self.open: set[_Transaction] = set()
 
     def get(self, key: bytes) -> bytes | None:
         value, expires = self._values.get(_checked(key), _ABSENT)
@@ -42,12 +41,13 @@ class MemoryPairs:
     def scan(self, start: bytes, end: bytes, count: int, *, reverse: bool) -> list[Pair]:
         keys = self._order.before(end) if reverse else self._order.starting_at(start)
         inside = takewhile(lambda key: _within(key, start, end), keys)
-        return list(islice(((key, value) for key in inside if (value := self.get(key)) is not None), count))
+        pairs = ((key, value) for key in inside if (value := self.get(key)) is not None)
+        return list(islice(pairs, min(count, len(self._values))))
 
     def write(self, key: bytes, value: bytes | None, ttl: int | None = None) -> None:
         """``None`` deletes the key."""
-        for old in self.snapshots.values():
-            old.setdefault(key, self.get(key))
+        for transaction in self.open:
+            transaction.keep(key, self.get(key))
         if value is not None:
             if key not in self._values:
                 self._order.add(key)
@@ -89,14 +89,23 @@ class _Transaction(Transaction):
     def __init__(self, pairs: MemoryPairs, *, pessimistic: bool) -> None:
         self._pairs = pairs
         self._pessimistic = pessimistic
-        self._old = pairs.snapshots.setdefault(self, {})
         self._own: dict[bytes, bytes | None] = {}
         self._locked: set[bytes] = set()
+        self._changed: set[bytes] = set()
+        self._known = OwnWrites()
+        """Its writes, and the old values of the keys that others have changed since it began."""
+        pairs.open.add(self)
+
+    def keep(self, key: bytes, old: bytes | None) -> None:
+        """Somebody else is about to change a key."""
+        self._changed.add(key)
+        if key not in self._known.values:
+            self._known.update({key: old})
 
     async def get(self, key: bytes, *, to_write: bool = False) -> bytes | None:
         if to_write and self._pessimistic:
             self._locked.add(key)
-        return self._own.get(key, self._old.get(key, self._pairs.get(key)))
+        return self._known.values.get(key, self._pairs.get(key))
 
     async def get_many(self, keys: Iterable[bytes], *, to_write: bool = False) -> dict[bytes, bytes]:
         return {key: value for key in keys if (value := await self.get(key, to_write=to_write)) is not None}
@@ -104,9 +113,11 @@ class _Transaction(Transaction):
     async def scan(
         self, start: bytes, end: bytes, count: int, *, reverse: bool = False, keys_only: bool = False
     ) -> list[Pair]:
-        other = {key: value for key, value in (self._old | self._own).items() if _within(key, start, end)}
-        stored = self._pairs.scan(start, end, count + len(other), reverse=reverse)
-        return with_own_writes(stored, other, count, reverse=reverse, keys_only=keys_only)
+        return await self._known.scan(self._stored, start, end, count, reverse=reverse, keys_only=keys_only)
+
+    async def _stored(self, start: bytes, end: bytes, count: int, *, reverse: bool, keys_only: bool) -> list[Pair]:
+        pairs = self._pairs.scan(start, end, count, reverse=reverse)
+        return [(key, b"") for key, _ in pairs] if keys_only else pairs
 
     async def put(self, key: bytes, value: bytes, *, ttl: int | None = None) -> None:
         await self.put_many({key: value}, ttl=ttl)
@@ -114,23 +125,27 @@ class _Transaction(Transaction):
     async def put_many(self, pairs: Mapping[bytes, bytes], *, ttl: int | None = None) -> None:
         if ttl:
             raise refusal("ttl")
-        self._own |= {_checked(key): _checked(value) for key, value in pairs.items()}
+        self._write({_checked(key): _checked(value) for key, value in pairs.items()})
 
     async def delete(self, key: bytes) -> None:
         await self.delete_many([key])
 
     async def delete_many(self, keys: Iterable[bytes]) -> None:
-        self._own |= dict.fromkeys(map(_checked, keys))
+        self._write(dict.fromkeys(map(_checked, keys)))
+
+    def _write(self, values: Mapping[bytes, bytes | None]) -> None:
+        self._own.update(values)
+        self._known.update(values)
 
     async def commit(self) -> None:
         await self.rollback()
-        if not self._old.keys().isdisjoint((*self._own, *self._locked)):
+        if not self._changed.isdisjoint((*self._own, *self._locked)):
             raise AccessError(Outcome.FAILED, "write_conflict")
         for key, value in self._own.items():
             self._pairs.write(key, value)
 
     async def rollback(self) -> None:
-        self._pairs.snapshots.pop(self, None)
+        self._pairs.open.discard(self)
 
 
 def _within(key: bytes, start: bytes, end: bytes) -> bool:

@@ -1,4 +1,4 @@
-"""The order of keys in the memory driver."""
+"""The order of keys in the memory driver, and of the writes of a transaction."""
 
 from __future__ import annotations
 
@@ -61,6 +61,9 @@ class SortedKeys:
 
     def before(self, key: bytes) -> Iterator[bytes]:
         """The keys before ``key``, the last one first; all keys if it is empty."""
-        blocks = self._blocks[: bisect.bisect_left(self._last, key) + 1] if key else self._blocks
-        for block in reversed(blocks):
-            yield from reversed(block[: bisect.bisect_left(block, key)] if key else block)
+        at = bisect.bisect_left(self._last, key) if key else len(self._blocks)
+        for number in reversed(range(min(at + 1, len(self._blocks)))):
+            block = self._blocks[number]
+            end = bisect.bisect_left(block, key) if number == at else len(block)
+            for position in reversed(range(end)):
+                yield block[position]

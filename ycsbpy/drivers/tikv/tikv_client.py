@@ -336,8 +336,8 @@ class _Transaction:
         if not self._locks:
             return await self.get_many(keys)
         wanted = list(dict.fromkeys(keys))
-        found = dict(await self._answer(self._transaction.batch_get_for_update(wanted))) | self._written
-        return {key: value for key in wanted if (value := found.get(key)) is not None}
+        found = dict(await self._answer(self._transaction.batch_get_for_update(wanted)))
+        return {key: value for key in wanted if (value := self._written.get(key, found.get(key))) is not None}
 
     async def scan(self, start: bytes, end: bytes, count: int, *, reverse: bool, keys_only: bool) -> list[Pair]:
         if reverse:

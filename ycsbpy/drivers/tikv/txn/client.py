@@ -7,10 +7,9 @@ It fails with ``write_conflict`` if another transaction has changed one of these
 from __future__ import annotations
 
 import asyncio
-from collections import ChainMap
 from typing import TYPE_CHECKING
 
-from ycsbpy.drivers.access import with_own_writes
+from ycsbpy.drivers.own_writes import OwnWrites
 from ycsbpy.drivers.tikv.region_calls import CallFailed, RegionCalls
 from ycsbpy.drivers.tikv.tikv_errors import Proof
 from ycsbpy.drivers.tikv.txn.commit import Commit, CommitOptions
@@ -87,9 +86,9 @@ class Transaction:
         self._began = began
         self._snapshot = Snapshot(locks, start_ts, deadline)
         self._writes: dict[bytes, bytes | None] = {}
-        self._locked: dict[bytes, bytes | None] = {}
-        self._known = ChainMap(self._writes, self._locked)
-        """Values that replace those of the snapshot."""
+        self._own = OwnWrites()
+        self._known = self._own.values
+        """The writes, and the newest values of the locked keys."""
         self._held = PessimisticLocks(locks, start_ts, deadline, began) if is_pessimistic else None
 
     async def get(self, key: bytes) -> bytes | None:
@@ -109,7 +108,8 @@ class Transaction:
         value."""
         whole = self._codec.key(key)
         if self._held is not None and whole not in self._known:
-            self._locked[whole] = await self._held.lock(whole)
+            newest = await self._held.lock(whole)
+            self._own.update({whole: self._writes.get(whole, newest)})
         return await self.get(key)
 
     async def get_many_for_update(self, keys: Iterable[bytes]) -> dict[bytes, bytes]:
@@ -124,19 +124,22 @@ class Transaction:
     ) -> list[tuple[bytes, bytes]]:
         """Return up to ``count`` pairs from ``start`` (inclusive) to ``end`` (exclusive), in order, across Regions."""
         first, last = self._codec.key(start), self._codec.key(end)
-        own = {key: value for key, value in self._known.items() if first <= key < last}
-        deleted = sum(1 for value in own.values() if value is None)
-        stored = await self._snapshot.scan(first, last, count + deleted, reverse=reverse, keys_only=keys_only)
-        pairs = with_own_writes(stored, own, count, reverse=reverse, keys_only=keys_only)
+        if first >= last:
+            return []
+        pairs = await self._own.scan(self._snapshot.scan, first, last, count, reverse=reverse, keys_only=keys_only)
         return [(self._without_prefix(key), value) for key, value in pairs]
 
     def put(self, key: bytes, value: bytes) -> None:
         """Write a value when the transaction is committed."""
-        self._writes[self._codec.key(key)] = value
+        self._write({self._codec.key(key): value})
 
     def delete(self, key: bytes) -> None:
         """Delete a key when the transaction is committed. The key need not exist."""
-        self._writes[self._codec.key(key)] = None
+        self._write({self._codec.key(key): None})
+
+    def _write(self, values: dict[bytes, bytes | None]) -> None:
+        self._writes.update(values)
+        self._own.update(values)
 
     async def commit(self) -> None:
         """Write everything or nothing. If ``CallFailed`` has a failure that proves nothing, it is not known which."""

@@ -1,0 +1,134 @@
+"""What a transaction sees instead of the stored values, and scans that combine the two. All drivers share this."""
+
+from __future__ import annotations
+
+from bisect import bisect_left, bisect_right
+from heapq import merge
+from itertools import islice, takewhile
+from typing import TYPE_CHECKING, NamedTuple
+
+from ycsbpy.drivers.sorted_keys import SortedKeys
+
+if TYPE_CHECKING:
+    from collections.abc import Awaitable, Callable, Iterator, Mapping
+
+    Pairs = list[tuple[bytes, bytes]]
+
+__all__ = ["OwnWrites"]
+
+_MOST_SPARE = 64
+"""A scan's first request asks for one more pair for each deleted key in its range, up to this number."""
+
+
+class _Range(NamedTuple):
+    """``start <= key < end``, in a direction. ``None`` is the end of the table."""
+
+    start: bytes
+    end: bytes | None
+    reverse: bool
+
+    @property
+    def is_empty(self) -> bool:
+        return self.end is not None and self.start >= self.end
+
+    def keys_of(self, keys: SortedKeys) -> Iterator[bytes]:
+        if self.is_empty:
+            return iter(())
+        if self.reverse:
+            return takewhile(lambda key: key >= self.start, keys.before(self.end or b""))
+        return takewhile(lambda key: self.end is None or key < self.end, keys.starting_at(self.start))
+
+    def split_after(self, key: bytes) -> tuple[_Range, _Range]:
+        """The part that a scan has passed with this key, and the rest."""
+        if self.reverse:
+            return self._replace(start=key), self._replace(end=key)
+        return self._replace(end=key + b"\0"), self._replace(start=key + b"\0")
+
+
+class _Hidden:
+    """Ranges in which all stored keys are replaced. Without them, a transaction that empties a queue would read all
+    entries that it has deleted again for each next one."""
+
+    def __init__(self) -> None:
+        self._edges: list[bytes] = []  # the starts and ends in turn
+
+    def add(self, start: bytes, end: bytes) -> None:
+        first, last = bisect_left(self._edges, start), bisect_right(self._edges, end)
+        self._edges[first:last] = [edge for edge, place in ((start, first), (end, last)) if place % 2 == 0]
+
+    def skipped(self, keys: _Range) -> _Range:
+        """The range without a hidden beginning."""
+        if not keys.reverse:
+            if (place := bisect_right(self._edges, keys.start)) % 2:
+                return keys._replace(start=self._edges[place])
+        elif keys.end is not None and (place := bisect_left(self._edges, keys.end)) % 2:
+            return keys._replace(end=self._edges[place - 1])
+        return keys
+
+
+class OwnWrites:
+    """The values that replace those of a transaction's snapshot. The time of a scan does not depend on their number.
+
+    The keys are sorted at the first scan, so a transaction without scans has no cost for this.
+    """
+
+    def __init__(self) -> None:
+        self.values: dict[bytes, bytes | None] = {}
+        """``None`` is a deleted key. Only ``update`` may change this."""
+        self._order: tuple[SortedKeys, SortedKeys] | None = None  # the keys with values, and the deleted ones
+        self._hidden = _Hidden()
+
+    def update(self, values: Mapping[bytes, bytes | None]) -> None:
+        if self._order is not None:
+            present, deleted = self._order
+            for key, value in values.items():
+                if key in self.values:
+                    (deleted if self.values[key] is None else present).remove(key)
+                (deleted if value is None else present).add(key)
+        self.values.update(values)
+
+    async def scan(
+        self,
+        stored: Callable[..., Awaitable[Pairs]],
+        start: bytes,
+        end: bytes,
+        count: int,
+        *,
+        reverse: bool,
+        keys_only: bool,
+    ) -> Pairs:
+        """Like ``Calls.scan``. ``stored`` is the same call on the snapshot."""
+        if not self.values:
+            return await stored(start, end, count, reverse=reverse, keys_only=keys_only)
+        present, deleted = self._sorted()
+        found: Pairs = []
+        rest, most_spare = _Range(start, end or None, reverse), _MOST_SPARE
+        while len(found) < count:
+            asked, wanted = self._hidden.skipped(rest), count - len(found)
+            limit = wanted + len(list(islice(asked.keys_of(deleted), most_spare)))
+            page: Pairs = []
+            if not asked.is_empty:
+                page = await stored(asked.start, asked.end or b"", limit, reverse=reverse, keys_only=keys_only)
+                self._note_hidden(asked, page)
+            is_last = len(page) < limit
+            passed, rest = (rest, rest) if is_last else rest.split_after(page[-1][0])
+            own = ((key, b"" if keys_only else self.values[key] or b"") for key in passed.keys_of(present))
+            others = (pair for pair in page if pair[0] not in self.values)
+            found += islice(merge(own, others, reverse=reverse), min(wanted, len(page) + len(self.values)))
+            if is_last:
+                break
+            most_spare *= 2
+        return found
+
+    def _sorted(self) -> tuple[SortedKeys, SortedKeys]:
+        if self._order is None:
+            present = sorted(key for key, value in self.values.items() if value is not None)
+            deleted = sorted(key for key, value in self.values.items() if value is None)
+            self._order = SortedKeys(present), SortedKeys(deleted)
+        return self._order
+
+    def _note_hidden(self, asked: _Range, page: Pairs) -> None:
+        replaced = list(takewhile(self.values.__contains__, (key for key, _ in page)))
+        if any(self.values[key] is None for key in replaced):
+            passed, _ = asked.split_after(replaced[-1])
+            self._hidden.add(passed.start, passed.end or replaced[0] + b"\0")
