@@ -25,9 +25,11 @@ from ycsbpy.drivers.tikv.keyspace import KeyCodec
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.jobs.bench import perform, verdict
 from ycsbpy.jobs.job import Job
+from ycsbpy.jobs.job_files import playground_files
 from ycsbpy.observe.pd_http import PdHttp
 from ycsbpy.observe.verification import verify_replication
 from ycsbpy.ops import Phase
+from ycsbpy.report.distinct_files import check_files, named, report_files
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -79,6 +81,10 @@ def chaos(
     The exit code is 3 if data were lost or answers contradict each other, and 4 if the cluster does not recover.
     """
     spec = Spec(**{field.name: flags.pop(field.name) for field in fields(Spec) if field.name in flags})
+    check_files(
+        [*named("the scenario", scenario), *playground_files(spec)],
+        [*report_files(json_file, html_file), *named("the history", history)],
+    )
     seed = secrets.randbits(32) if seed is None else seed
     common = {
         "operationcount": "0",

@@ -18,15 +18,19 @@ from ycsbpy.cli.options import (
 )
 from ycsbpy.config.stages import mean_rate
 from ycsbpy.errors import NotSupportedError, UsageError
+from ycsbpy.jobs.conclusion import with_reports
 from ycsbpy.jobs.connection import driver_of
 from ycsbpy.jobs.job import Job
-from ycsbpy.report.document import check_writable, write_whole
+from ycsbpy.jobs.job_files import inputs_of
+from ycsbpy.report.distinct_files import check_distinct, check_files, report_files
+from ycsbpy.report.files import write_whole
 from ycsbpy.wording import per_second, seconds
 from ycsbpy.workload.boundaries import region_boundaries, suggested_regions
 from ycsbpy.workload.explain import EARLIER_REGION_MIB, HOT, REGION_MIB
 
 if TYPE_CHECKING:
     from ycsbpy.config import Command
+    from ycsbpy.jobs.baseline import Baseline
     from ycsbpy.workload.base import Workload
     from ycsbpy.workload.explain import Explanation
 
@@ -56,11 +60,16 @@ without_options(explain_command, *MEASURING, "arrivals")
 set_help(explain_command, json_file="Write these figures and all split keys as JSON.")
 
 
-def dry_run(command: Command, arguments: BenchArguments) -> None:
+def dry_run(
+    command: Command, arguments: BenchArguments, baseline: Baseline | None = None, junit_file: str = ""
+) -> None:
     """Show what a command would do and which driver it would use. Raises the same errors as the command itself."""
     job = _job(command, arguments)
     if isinstance(job, UsageError):
         raise job
+    with_reports(job, arguments.json_file, arguments.html_file, baseline, junit_file)
+    if baseline is not None:  # --json writes the explanation here, not a report
+        check_distinct(baseline.files, report_files(arguments.json_file))
     choice, tikv = driver_of(job)
     show({command: job}, arguments)
     pd = ",".join(tikv.pd) if tikv is not None else ""
@@ -73,11 +82,10 @@ def show(jobs: dict[Command, Job | UsageError], arguments: BenchArguments) -> No
 
     If no job is valid, raises the first job's ``UsageError``.
     """
-    if arguments.json_file:
-        check_writable(arguments.json_file)
     usable = [job for job in jobs.values() if isinstance(job, Job)]
     if not usable:
         raise next(job for job in jobs.values() if isinstance(job, UsageError))
+    check_files(inputs_of(usable[0].config), report_files(arguments.json_file))
     workload = usable[0].workload
     for warning in dict.fromkeys(line for job in usable for line in job.warnings):
         click.echo(f"warning: {warning}", err=True)

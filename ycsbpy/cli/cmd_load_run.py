@@ -109,16 +109,18 @@ def run(
     ycsbpy run -P workloadc -p maxexecutiontime=60 --json report.json
     """
     if dry_run:
-        _dry_run("run", arguments)
+        _dry_run("run", arguments, baseline, junit_file)
     else:
         job = job_for("run", arguments.database, arguments.config(), on_workers=how is not None)
         report(job, arguments, how, baseline, junit_file=junit_file)
 
 
-def _dry_run(command: Command, arguments: BenchArguments) -> None:
+def _dry_run(
+    command: Command, arguments: BenchArguments, baseline: Baseline | None = None, junit_file: str = ""
+) -> None:
     from ycsbpy.cli import cmd_explain
 
-    cmd_explain.dry_run(command, arguments)
+    cmd_explain.dry_run(command, arguments, baseline, junit_file)
 
 
 def report(

@@ -26,12 +26,13 @@ def merge(files: tuple[str, ...], output: str | None) -> None:
     """
     from ycsbpy.fleet.merge_files import merge_files
     from ycsbpy.report.details import notes
-    from ycsbpy.report.document import check_writable, write_document
+    from ycsbpy.report.distinct_files import check_files, named
+    from ycsbpy.report.document import write_document
     from ycsbpy.report.screen import Result, notices
 
+    check_files(named("the document", *files), named("the merged report", output))
     document = merge_files(files)
     if output:
-        check_writable(output)
         write_document(document, output)
     from rich.console import Console
 

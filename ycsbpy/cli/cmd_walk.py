@@ -21,7 +21,9 @@ from ycsbpy.commands.walk import Plan
 from ycsbpy.commands.walk import walk as go
 from ycsbpy.commands.walk_page import walk_report
 from ycsbpy.errors import Interrupted, of_exit_code
-from ycsbpy.report.files import check_writable, write_files
+from ycsbpy.jobs.job_files import playground_files
+from ycsbpy.report.distinct_files import check_files, report_files
+from ycsbpy.report.files import write_files
 
 if TYPE_CHECKING:
     from types import TracebackType
@@ -82,9 +84,7 @@ def walk(json_file: str | None, html_file: str | None, timeout: float, **flags: 
     """
     spec = Spec(**{field.name: flags.pop(field.name) for field in fields(Spec) if field.name in flags})
     plan = Plan(spec=spec, timeout_s=timeout, **flags)
-    for file in (json_file, html_file):
-        if file:
-            check_writable(file)
+    check_files(playground_files(spec), report_files(json_file, html_file))
     waiting = _Waiting()
 
     last: list[Step] = []

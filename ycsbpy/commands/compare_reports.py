@@ -11,10 +11,11 @@ from ycsbpy.errors import UsageError
 from ycsbpy.report.compare_documents import Comparison, compare_documents
 from ycsbpy.report.compared_runs import conditions_of, distinct, old_runs
 from ycsbpy.report.comparison_text import comparison_json, comparison_lines, comparison_markdown
-from ycsbpy.report.files import check_writable, write_whole
+from ycsbpy.report.distinct_files import check_files, named, report_files
+from ycsbpy.report.files import write_whole
 from ycsbpy.report.junit import comparison_junit
 from ycsbpy.report.page.comparison_report import comparison_report
-from ycsbpy.report.sources import check_not_read, read_reports
+from ycsbpy.report.sources import read_reports
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -61,9 +62,8 @@ def compare(
     """
     conditions = conditions_of(fail_on)
     ours, theirs = list(read_reports(old, "old")), list(read_reports(new, "new"))
-    for file in (os.fspath(each) for each in (json_file, html_file, junit_file) if each):
-        check_writable(file)
-        check_not_read(file, (each.name for each in (*ours, *theirs)))
+    documents = named("the document", *(each.name for each in (*ours, *theirs)))
+    check_files(documents, report_files(json_file, html_file, junit_file))
     if not ours or not theirs:
         raise UsageError("a comparison needs an old run and a new one")
     ours, theirs = old_runs(ours, theirs, last), distinct(theirs)

@@ -6,11 +6,12 @@ import os
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from ycsbpy.report.distinct_files import check_distinct, named
 from ycsbpy.report.document import read_document
 from ycsbpy.report.files import write_file
 from ycsbpy.report.page.run_report import write_page
 from ycsbpy.report.page.sweep_report import sweep_report
-from ycsbpy.report.sources import check_not_read, read_reports
+from ycsbpy.report.sources import read_reports
 from ycsbpy.report.sweep_result import SweepResult
 from ycsbpy.report.sweep_state import PAGE_FILE, STATE_FILE, SweepState
 from ycsbpy.report.unfinished import recovered
@@ -34,15 +35,15 @@ def make_page(names: Sequence[str], output: str, csv_file: str, say: Say) -> str
     if len(names) == 1 and folder is None and not csv_file:
         document = read_document(names[0])
         output = output or str(Path(names[0]).with_suffix(".html"))
-        check_not_read(output, names)
+        check_distinct(named("the document", *names), named("the page", output))
         write_page(document, output)
         return output
     if folder is not None and (folder / STATE_FILE).exists():
         result, output = SweepResult.read(folder, SweepState.read(folder)), output or str(folder / PAGE_FILE)
     else:
         result, output = _collected(names, say), output or str((folder or Path()) / "report.html")
-    for file in filter(None, (output, csv_file)):
-        check_not_read(file, (point.file for point in result.points))
+    documents = named("the document", *names, *(point.file for point in result.points), folder and folder / STATE_FILE)
+    check_distinct(documents, [*named("the page", output), *named("the CSV file", csv_file)])
     say(str(result))
     write_result(result, output, csv_file)
     return output
@@ -59,8 +60,8 @@ def write_result(result: SweepResult, page_file: str, csv_file: str) -> None:
 def _collected(names: Sequence[str], say: Say) -> SweepResult:
     points = {}
     reports = [name for name in names if Path(name).name != STATE_FILE] or names  # as in results/*.json
-    for number, named in enumerate(read_reports(reports), 1):
-        points[os.path.realpath(named.name)] = Point.of(named)
+    for number, report in enumerate(read_reports(reports), 1):
+        points[os.path.realpath(report.name)] = Point.of(report)
         if not number % _TOLD:
             say(f"read {number:,} reports …")
     return SweepResult(grouped(list(points.values())), is_sweep=False)

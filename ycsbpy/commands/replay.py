@@ -19,6 +19,7 @@ from ycsbpy.errors import UsageError
 from ycsbpy.jobs.job import Job
 from ycsbpy.measure.problems import TARGET_MISSED, Problem, worst_first
 from ycsbpy.ops import OpKind
+from ycsbpy.report.distinct_files import named
 from ycsbpy.runner.phases import run_phase
 from ycsbpy.runner.recorded_times import RecordedTimes
 from ycsbpy.runner.run_problems import client_is_limit
@@ -100,7 +101,7 @@ def replay_job(
         records = workload.plan_preload(keep_misses=keep_misses) if preload else 0
         job = Job.of("run", database, config, driver=driver, workload=workload)
         measure = partial(_measure, times, stream, _why_missing(store, preload=preload))
-        yield replace(job, preload=records, measure=measure)
+        yield replace(job, preload=records, measure=measure, inputs=tuple(named("the trace", file)))
 
 
 def _other_rate(config: Config) -> str:

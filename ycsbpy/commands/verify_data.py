@@ -13,6 +13,7 @@ from ycsbpy.jobs.event_loop import run_blocking
 from ycsbpy.jobs.existing_table import described
 from ycsbpy.jobs.job import Job, Say
 from ycsbpy.jobs.strict_checks import Finding, expecting, strict_result
+from ycsbpy.report.distinct_files import named
 from ycsbpy.tables.loaded_records import OTHER_KEYS, UNFINISHED, check_finished
 from ycsbpy.wording import counted
 from ycsbpy.workload.registry import CLOSED_ECONOMY, CORE_NAMES, ConfigWithWorkload, make_workload
@@ -81,7 +82,8 @@ def verify_data(
     workload, config = expecting(logs, _reading_all(config)) if logs else (None, _reading_all(config))
     count = WorkloadSettings.from_config(config).insertcount
     config = config.with_value("operationcount", str(count), "verify data")
-    job = replace(Job.of("run", database, config, driver=driver, workload=workload), existing_data=True)
+    job = Job.of("run", database, config, driver=driver, workload=workload)
+    job = replace(job, existing_data=True, inputs=tuple(named("the log of writes", *logs)))
     document, count = do(job), job.settings.shard.share(count)
     if workload is None or workload.strict_data is None:
         text = _data_line(document, count) if document.phases and not document.phases[-1].stopped_by else ""

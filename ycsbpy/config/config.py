@@ -99,6 +99,8 @@ class Config:
     """The unknown properties that were allowed, as they were written."""
     as_go_ycsb: bool = False
     """Whether the program was started under go-ycsb's name."""
+    files: tuple[str, ...] = dataclasses.field(default=(), compare=False, repr=False, kw_only=True)
+    """The files that it was read from."""
 
     def value(self, name: str) -> Value | None:
         """The value of a property; None if it is unset."""
@@ -243,7 +245,9 @@ def load_config(
         *_written_as_arguments(arguments or {}),
         *_written_as_flags(flags or {}),
     ]
-    config = dataclasses.replace(_build(written, notes, lenient=lenient, extra=extra), as_go_ycsb=as_go_ycsb)
+    paths = [user_file, *(path for path, _ in _found_files(files))]
+    config = _build(written, notes, lenient=lenient, extra=extra)
+    config = dataclasses.replace(config, as_go_ycsb=as_go_ycsb, files=tuple(str(path) for path in paths if path))
     return _with_note_on_shipped(_with_implied_records(config))
 
 
@@ -281,12 +285,15 @@ def _written_by_name(*, as_go_ycsb: bool) -> Iterator[_Written]:
 
 
 def _written_in_files(files: Sequence[str], notes: list[str], *, as_go_ycsb: bool = False) -> Iterator[_Written]:
-    for name in (name for argument in files for name in _file_names(os.fspath(argument))):
-        path, shown_name = _find_file(name)
+    for path, shown_name in _found_files(files):
         yield from _written_in(path, shown_name, Rank.FILE, notes)
         if as_go_ycsb and shown_name.startswith(_SHIPPED):
             for known, text in go_ycsb.WORKLOAD_VALUES.get(path.name, {}).items():
                 yield _Written(known, text, f"go-ycsb's {path.name}", Rank.FILE)
+
+
+def _found_files(files: Sequence[str]) -> Iterator[tuple[Path, str]]:
+    return (_find_file(name) for argument in files for name in _file_names(os.fspath(argument)))
 
 
 def _file_names(argument: str) -> list[str]:

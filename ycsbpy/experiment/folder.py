@@ -11,6 +11,8 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
 from ycsbpy.experiment.plan import Run
+from ycsbpy.jobs.job_files import inputs_of, measurement_files
+from ycsbpy.report.distinct_files import check_distinct, named
 from ycsbpy.report.files import check_writable
 from ycsbpy.report.sweep_state import CSV_FILE, PAGE_FILE, STATE_FILE, PlannedVariant, SweepState
 
@@ -27,8 +29,9 @@ class Folder:
     """The state of a sweep, and the runs that are ``left``. Nothing is written before ``save``."""
 
     def __init__(self, path: Path, plan: Plan) -> None:
-        """Raises ``UsageError`` if the folder has results of other settings."""
+        """Raises ``UsageError`` if the folder has results of other settings, or if one file would replace another."""
         self.path = path
+        _check_files(path, plan)
         with _usable(path):
             files = {file.name for file in path.iterdir()} if path.exists() else set()
         self.state = state = SweepState.read(path) if STATE_FILE in files else SweepState(secrets.randbits(32))
@@ -52,6 +55,14 @@ class Folder:
     def save(self) -> None:
         """Write the state. Raises ``RunError``."""
         self.state.write(self.path)
+
+
+def _check_files(path: Path, plan: Plan) -> None:
+    inputs = list(dict.fromkeys(file for case in plan.cases for file in inputs_of(case.config)))
+    names = (STATE_FILE, CSV_FILE, PAGE_FILE, *(run.file for run in plan.runs))
+    own = named("a result of the sweep", *(path / name for name in names))
+    for measurements in dict.fromkeys(tuple(measurement_files(case.job)) for case in plan.cases):
+        check_distinct(inputs, [*own, *measurements])
 
 
 @contextmanager

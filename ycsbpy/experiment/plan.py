@@ -7,6 +7,7 @@ import hashlib
 import math
 import os
 import re
+from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import product
@@ -20,6 +21,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
 from ycsbpy.jobs.connection import driver_of
 from ycsbpy.jobs.job import Job
+from ycsbpy.jobs.job_files import measurement_files
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.report.variants import WORKLOAD, name_of
 from ycsbpy.scenario.definition import Scenario
@@ -158,6 +160,9 @@ class Plan:
         yield f"{counted(len(self.cases), 'variant')}, {counted(self.options.repeat, 'run')}{kind} for each, in turns"
         for name in self.cases[0].shown:
             yield f"  {name}: {', '.join(dict.fromkeys(case.shown[name] for case in self.cases))}"
+        writers = Counter(file for case in self.cases for file in measurement_files(case.job))
+        if shared := dict.fromkeys(file.role for file, count in writers.items() if count * self.options.repeat > 1):
+            yield f"warning: each run replaces {' and '.join(shared)} of the one before; its own report has its figures"
         if len(left) < total:
             yield f"{total - len(left)} of {counted(total, 'run')} are in the folder already; another --out starts anew"
         times = [run.case.seconds for run in left]

@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
+import os
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.errors import ObjectiveMissed, UsageError
 from ycsbpy.measure.problems import Problem
 from ycsbpy.report.compare_documents import FailOn, NamedDocument, compare_documents, condition_problems
-from ycsbpy.report.compared_runs import conditions_of, old_runs
+from ycsbpy.report.compared_runs import conditions_of, name_for_failed, old_runs
 from ycsbpy.report.comparison_text import comparison_lines
-from ycsbpy.report.sources import read_reports
+from ycsbpy.report.distinct_files import NamedFile, is_same_file, named
+from ycsbpy.report.sources import folders_in, read_reports
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -28,16 +30,21 @@ class Baseline:
     old: tuple[NamedDocument, ...]
     conditions: tuple[FailOn, ...] = ()
     fail_inconclusive: bool = False
+    files: tuple[NamedFile, ...] = ()
+    """All reports that were read, also those that do not count."""
+    folders: tuple[str, ...] = ()
 
     @classmethod
     def read(cls, paths: Sources, fail_on: str | Sequence[str], *, fail_inconclusive: bool = False) -> Baseline:
         """Read the earlier reports. Raises ``UsageError`` if they have no results to compare with, or if a condition in
         ``fail_on`` is invalid."""
-        old, conditions = old_runs(list(read_reports(paths, "baseline"))), conditions_of(fail_on)
+        reports = list(read_reports(paths, "baseline"))
+        old, conditions = old_runs(reports), conditions_of(fail_on)
         compare_documents(
             old, old[-1:], conditions, fail_inconclusive=fail_inconclusive
         )  # find mistakes before the run
-        return cls(tuple(old), conditions, fail_inconclusive)
+        files = named("the baseline", *(report.name for report in reports))
+        return cls(tuple(old), conditions, fail_inconclusive, tuple(files), folders_in(paths))
 
     def compare(self, document: Document) -> tuple[Document, list[str]]:
         """Return the document with a problem for each forbidden change, and the comparison as text."""
@@ -51,3 +58,18 @@ class Baseline:
         else:
             problems, lines = condition_problems(comparison, self.conditions), comparison_lines(comparison)
         return replace(document, problems=(*document.problems, *problems)), lines
+
+    def kept_from(self, document: Document, json_file: str) -> tuple[Document, str]:
+        """Return the document and the file to save it in. A run that has failed must not replace its baseline or join
+        its folder, or the next one would pass. It gets another name, and a warning that tells it."""
+        if not document.exit_code or not json_file or not self._includes(json_file):
+            return document, json_file
+        beside = name_for_failed(json_file)
+        kept = Problem("Baseline kept", f"this run has failed, so it is saved as {beside} instead of {json_file}")
+        return replace(document, problems=(*document.problems, kept)), beside
+
+    def _includes(self, path: str) -> bool:
+        if any(is_same_file(file.path, path) for file in self.files):
+            return True
+        written = os.path.realpath(os.path.expanduser(path))  # noqa: PTH111  it raises nothing
+        return os.path.dirname(written) in map(os.path.realpath, self.folders)  # noqa: PTH120

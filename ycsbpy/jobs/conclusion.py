@@ -8,9 +8,11 @@ from typing import TYPE_CHECKING
 from ycsbpy.errors import UsageError
 from ycsbpy.jobs.baseline import Baseline
 from ycsbpy.jobs.existing_table import with_advice
+from ycsbpy.jobs.job_files import inputs_of, measurement_files
 from ycsbpy.jobs.journal import Journal
 from ycsbpy.jobs.saving import saved, saved_reports
-from ycsbpy.report.document import check_writable
+from ycsbpy.report.distinct_files import check_distinct, report_files
+from ycsbpy.report.files import check_writable
 from ycsbpy.report.junit import write_junit
 
 if TYPE_CHECKING:
@@ -37,9 +39,14 @@ def baseline_of(reports: Sources | None, fail_on: str | Sequence[str], *, fail_i
 def with_reports(
     job: Job, json_file: str = "", html_file: str = "", baseline: Baseline | None = None, junit_file: str = ""
 ) -> Job:
-    """Return the job with what ``concluded`` has to do. Raises ``UsageError`` if a file cannot be written."""
-    for file in filter(None, (json_file, html_file, junit_file)):
-        check_writable(file)
+    """Return the job with what ``concluded`` has to do. Raises ``UsageError`` if a file cannot be written, or
+    would replace another file of the job. Only the JSON report may replace its baseline."""
+    reports, measurements = report_files(json_file, html_file, junit_file), measurement_files(job)
+    check_distinct([*inputs_of(job.config), *job.inputs], [*reports, *measurements])
+    if baseline is not None:
+        check_distinct(baseline.files, [*report_files(None, html_file, junit_file), *measurements])
+    for report in reports:
+        check_writable(report.path)
     job = replace(job, journal=Journal(json_file or html_file))
     return replace(job, json_file=json_file, html_file=html_file, junit_file=junit_file, baseline=baseline)
 
@@ -51,5 +58,7 @@ def concluded(job: Job, document: Document) -> tuple[Document, list[str]]:
     comparison: list[str] = []
     if job.baseline is not None:
         document, comparison = job.baseline.compare(document)
+        document, json_file = job.baseline.kept_from(document, job.json_file)
+        job = replace(job, json_file=json_file)
     document = saved_reports(job, document)
     return saved(document, job.junit_file, write_junit) if job.junit_file else document, comparison

@@ -29,6 +29,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.events import ClusterEvent
     from ycsbpy.measure.problems import Problem
     from ycsbpy.measure.summary import Summary
+    from ycsbpy.report.distinct_files import NamedFile
     from ycsbpy.workload.base import Workload
 
 __all__ = ["Job", "Perform", "Say"]
@@ -77,6 +78,8 @@ class Job:
     """Whether the workload was passed as an object, so that the configuration may not describe it."""
     preload: int | None = None
     """How many records a run loads first, unmeasured. By default it loads all, and only into a new database."""
+    inputs: tuple[NamedFile, ...] = ()
+    """Files that it reads beside those of its configuration, such as a trace."""
 
     @classmethod
     def of(

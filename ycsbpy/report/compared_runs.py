@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import os
+import re
+from itertools import chain, count
 from typing import TYPE_CHECKING
 
 from ycsbpy.report.comparison_rows import FailOn
@@ -12,7 +14,9 @@ if TYPE_CHECKING:
 
     from ycsbpy.report.measured import NamedDocument
 
-__all__ = ["conditions_of", "distinct", "old_runs"]
+__all__ = ["conditions_of", "distinct", "name_for_failed", "old_runs"]
+
+_FAILED = re.compile(r"\.failed(-[0-9]+)?\.json$")
 
 
 def conditions_of(fail_on: str | Sequence[str]) -> tuple[FailOn, ...]:
@@ -24,10 +28,18 @@ def old_runs(
     old: Sequence[NamedDocument], new: Sequence[NamedDocument] = (), last: int | None = None
 ) -> list[NamedDocument]:
     """The old runs that count, in the order of their dates. Their folder may also hold the new runs, and nights
-    without a result."""
+    without a result, and runs that have failed their gate."""
     known = {_identity(each) for each in new}
     runs = [each for each in distinct(old) if _identity(each) not in known and each.has_figures] or distinct(old)
+    runs = [each for each in runs if not _FAILED.search(each.name)] or runs
     return sorted(runs, key=lambda each: each.started_s)[-(last or 0) :]
+
+
+def name_for_failed(path: str) -> str:
+    """A free name beside a baseline, for a run that ``old_runs`` must leave out: ``old.failed.json``."""
+    stem = path.removesuffix(".gz").removesuffix(".json")
+    names = chain([f"{stem}.failed.json"], (f"{stem}.failed-{number}.json" for number in count(2)))
+    return next(name for name in names if not os.path.lexists(os.path.expanduser(name)))  # noqa: PTH111
 
 
 def distinct(runs: Sequence[NamedDocument]) -> list[NamedDocument]:

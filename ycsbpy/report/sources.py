@@ -15,9 +15,9 @@ from ycsbpy.report.document import Document, read_document
 from ycsbpy.report.measured import NamedDocument
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
+    from collections.abc import Iterator
 
-__all__ = ["Source", "Sources", "check_not_read", "read_reports"]
+__all__ = ["Source", "Sources", "folders_in", "read_reports"]
 
 Source = str | os.PathLike[str] | Document | Summary
 Sources = Source | Sequence[Source]
@@ -28,7 +28,7 @@ _OURS = re.compile(rb'"tool":\s*"ycsbpy"')
 def read_reports(sources: Sources, name: str = "run") -> Iterator[NamedDocument]:
     """Read reports one by one. A folder stands for the reports in it; other JSON files there are left out. Results in
     memory are called ``name``. Raises ``UsageError``."""
-    items = sources if isinstance(sources, Sequence) and not isinstance(sources, str) else [sources]
+    items = _listed(sources)
     for number, source in enumerate(items, 1):
         own = f"{name} {number}" if len(items) > 1 else name
         if isinstance(source, Summary):
@@ -43,10 +43,14 @@ def read_reports(sources: Sources, name: str = "run") -> Iterator[NamedDocument]
             yield NamedDocument(os.fspath(source), read_document(os.fspath(source)))
 
 
-def check_not_read(output: str, inputs: Iterable[str]) -> None:
-    """Raise ``UsageError`` if a file that is to be written is one of the reports."""
-    if os.path.realpath(output) in map(os.path.realpath, inputs):
-        raise UsageError(f"{printable(output)}: this would replace the document; write another name")
+def folders_in(sources: Sources) -> tuple[str, ...]:
+    """The sources that are folders."""
+    paths = [os.fspath(source) for source in _listed(sources) if isinstance(source, str | os.PathLike)]
+    return tuple(filter(os.path.isdir, paths))
+
+
+def _listed(sources: Sources) -> Sequence[Source]:
+    return sources if isinstance(sources, Sequence) and not isinstance(sources, str) else [sources]
 
 
 def _in_folder(folder: Path) -> Iterator[NamedDocument]:

@@ -72,7 +72,11 @@ def configured(files: Sequence[str | Scenario], *more: Any, extra: Sequence[Prop
     config = _with_defaults(load_config(others, *more, extra=extra, **options), scenario, extra)
     _check(config, scenario)
     settings = {**config.settings, "workload": Setting(f"scenario {scenario.name}", scenario.name, Rank.FILE)}
-    return ScenarioConfig(config.properties, settings, (*config.warnings, *_warnings(config, scenario)), source=source)
+    warnings = (*config.warnings, *_warnings(config, scenario))
+    read = (*config.files, source.path) if isinstance(source, Script) else config.files
+    return ScenarioConfig(
+        config.properties, settings, warnings, as_go_ycsb=config.as_go_ycsb, files=read, source=source
+    )
 
 
 def _properties(scenario: Scenario, checksum: str | None) -> list[Property]:

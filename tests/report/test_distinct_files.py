@@ -1,0 +1,163 @@
+"""No output replaces an input or another output, and a run that fails its gate leaves its baseline alone."""
+
+import json
+import os
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+from click.testing import CliRunner
+
+import ycsbpy
+from ycsbpy._native.workload import StrictData
+from ycsbpy.cli.app import app
+from ycsbpy.errors import UsageError
+from ycsbpy.report.distinct_files import check_distinct, named
+
+SCENARIO = """
+import ycsbpy
+s = ycsbpy.Scenario("s")
+@s.operation()
+async def call(db, draw): ...
+@s.check()
+async def holds(db): ...
+"""
+
+
+@pytest.fixture(scope="module")
+def originals(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("originals")
+    for name in ("w", "own", "READ.hgrm", "x-Intended-READ-MODIFY-WRITE.hdr", "READ_ERROR-percentiles.txt"):
+        (folder / name).write_text("recordcount=10\noperationcount=20\n")
+    (folder / "t.csv").write_text("key,op,size\na,SET,10\n")
+    (folder / "hist.txt").write_text("BlockSize\t8\n0\t1\n")
+    (folder / "s.py").write_text(SCENARIO)
+    (folder / "helpers.py").write_text("SIZE = 1\n")
+    (folder / "kv.toml").write_text("[storage]\n")
+    for shard in range(2):
+        ycsbpy.load(database="memory", recordcount=4, seed=1, shard=f"{shard}/2", save=folder / f"{shard}.json")
+    ycsbpy.run(folder / "w", database="memory", save=folder / "b.json")
+    return folder
+
+
+@pytest.fixture
+def folder(originals, tmp_path, monkeypatch):
+    folder = shutil.copytree(originals, tmp_path / "work")
+    monkeypatch.chdir(folder)
+    monkeypatch.setenv("HOME", str(folder))
+    Path("soft").symlink_to("w")
+    Path("hard").hardlink_to("w")
+    Path("dangling").symlink_to("new")
+    Path("here").symlink_to(".")
+    return folder
+
+
+def contents(folder):
+    return {path.name: path.read_bytes() for path in folder.iterdir() if path.is_file()}
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        *(f"run memory -P w --json {name}" for name in ("w", "./w", "soft", "hard", "here/w", "no/../w", "~/w")),
+        *(f"run memory -P w {flag} w" for flag in ("--report", "--junit", "--hlog", "--history", "--dry-run --json")),
+        "load memory -P w -p dataintegrity=strict --log w",
+        "run memory -P own,soft -p exportfile=w",
+        "run memory -P w -p measurementtype=raw -p measurement.raw.output_file=w",
+        "run memory -P READ.hgrm --hgrm ./",
+        "run memory -P READ_ERROR-percentiles.txt -p histogram.percentiles.export=true",
+        "run memory -P x-Intended-READ-MODIFY-WRITE.hdr -p hdrhistogram.fileoutput=true -p hdrhistogram.output.path=x-",
+        "--config own run memory -P w --json own",
+        "run memory -P w -p fieldlengthdistribution=histogram --json hist.txt",
+        "run memory -P s.py --json s.py",
+        "run memory -P s.py --json helpers.py",
+        "run memory -P w --json new --junit new",
+        "run memory -P w --json new --report dangling",
+        "run memory -P w --json new --hlog here/new",
+        "run memory -P w --json UPDATE.hgrm --hgrm ./",
+        "run memory -P w --baseline b.json --junit b.json",
+        "run memory -P w --baseline b.json --hlog b.json",
+        "run memory -P w --baseline b.json --json b.json --dry-run",
+        "capacity memory -P w --slo p99<1s --json w",
+        "explain -P w --json w",
+        "replay t.csv memory --json t.csv",
+        "merge 0.json 1.json -o here/1.json",
+        "compare 0.json 1.json --json new --junit new",
+        "report 0.json 1.json -o new --csv new",
+        "report . --csv b.json",
+        "sweep memory -P w --repeat 2 -p exportfile=w",
+        "sweep memory -P w --repeat 2 --out out -p exportfile=out/sweep.json",
+        "walk --json new --report new",
+        "walk --kv.config kv.toml --json kv.toml",
+        "chaos --json new --history new",
+        "chaos s.py --report s.py",
+    ],
+)
+def test_a_command_is_refused_before_it_changes_a_file(folder, line):
+    before = contents(folder)
+    done = CliRunner().invoke(app, line)
+    assert done.exit_code == 2, done.output
+    assert " would replace " in done.stderr.splitlines()[-1]
+    assert contents(folder) == before
+
+
+def test_the_library_refuses_too(folder):
+    driver = ycsbpy.MemoryDriver()
+    StrictData(writer=1, first_record=0, origin_ns=0).save_log(b"acks", began_ns=1, ended_ns=2)
+    before = contents(folder)
+    for call in (
+        lambda: ycsbpy.load("w", driver=driver, save="soft"),
+        lambda: ycsbpy.run("w", driver=driver, save="new", junit=folder / "new"),
+        lambda: ycsbpy.replay("t.csv", driver=driver, save=folder / "t.csv"),
+        lambda: ycsbpy.verify_data("w", driver=driver, dataintegrity="strict", logs="acks", save="acks"),
+        lambda: ycsbpy.compare("0.json", "1.json", json_file="new", html_file="dangling"),
+    ):
+        with pytest.raises(UsageError, match="would replace"):
+            call()
+    assert contents(folder) == before
+
+
+def test_the_message_names_both_files(folder):
+    with pytest.raises(UsageError) as caught:
+        check_distinct(named("the trace", "w"), named("the page", "soft"))
+    assert str(caught.value) == "soft: this would replace the trace (w); write another name"
+
+
+def test_outputs_can_share_what_has_no_content(folder):
+    assert CliRunner().invoke(app, f"run memory -P w --json {os.devnull} --junit {os.devnull}").exit_code == 0
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("line", ["replay - memory --json t.csv < t.csv", "run memory -P w --json t.csv >> t.csv"])
+def test_redirected_streams_are_files_too(folder, line):
+    before = contents(folder)
+    done = subprocess.run(["sh", "-c", f'"$0" -m ycsbpy {line}', sys.executable], capture_output=True, check=False)
+    assert (done.returncode, contents(folder)) == (2, before)
+
+
+def test_a_sweep_says_that_its_runs_share_a_file(folder):
+    done = CliRunner().invoke(app, "sweep memory -P w --repeat 2 -p exportfile=figures --dry-run")
+    assert "warning: each run replaces the final figures of the one before" in done.stdout
+
+
+@pytest.mark.parametrize(("baseline", "saved"), [("b.json", "here/b"), ("nights", "nights/tonight")])
+def test_a_run_that_fails_its_gate_is_saved_beside_the_baseline(folder, baseline, saved):
+    Path("nights").mkdir()
+    shutil.copy("b.json", "nights")
+    earlier = Path("b.json").read_bytes()
+    gate = {"database": "memory", "baseline": baseline, "fail_on": "rate -10%", "fail_inconclusive": True}
+    for ending in ("failed", "failed-2"):
+        summary = ycsbpy.run("w", **gate, target=100, save=f"{saved}.json")
+        assert summary.problems[0].exit_code == 5
+        assert any(f"saved as {saved}.{ending}.json" in problem.text for problem in summary.problems)
+        assert json.loads(Path(f"{saved}.{ending}.json").read_text())["exit_code"] == 5
+    assert Path("b.json").read_bytes() == earlier
+    assert not Path("nights/tonight.json").exists()
+    assert str(ycsbpy.compare("nights", "b.json")) == str(ycsbpy.compare("nights/b.json", "b.json"))
+
+
+def test_a_run_that_passes_replaces_its_baseline(folder):
+    assert CliRunner().invoke(app, "run memory -P w --baseline b.json --json b.json -p label=new").exit_code == 0
+    assert json.loads(Path("b.json").read_text())["config"]["label"] == "new"

@@ -1,0 +1,69 @@
+"""Lists the files that a job reads and writes, so that they can be checked together before it starts."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ycsbpy.config.property_class import Section
+from ycsbpy.config.values import Kind
+from ycsbpy.measure.summary import INTENDED
+from ycsbpy.ops import TOTAL, Outcome
+from ycsbpy.report.distinct_files import NamedFile, named
+from ycsbpy.report.styles import go_ycsb_name, java_name
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from ycsbpy.cluster.topology import Spec
+    from ycsbpy.config import Config
+    from ycsbpy.jobs.job import Job
+
+__all__ = ["inputs_of", "measurement_files", "playground_files"]
+
+
+def inputs_of(config: Config) -> list[NamedFile]:
+    """The files that a configuration was made of, and those that its properties name, also those of a driver."""
+    files = named("the file of the settings", *config.files)
+    for name, entry in config.properties.items():
+        if entry.kind is Kind.PATH and entry.section is not Section.MEASUREMENT and _is_used(config, name):
+            files += named(f"the file of {name}", config.text(name))
+    return files
+
+
+def _is_used(config: Config, name: str) -> bool:
+    if name == "fieldlengthhistogram" and not config.was_set(name):
+        return config.text("fieldlengthdistribution") == "histogram"
+    return bool(config.value(name))
+
+
+def playground_files(spec: Spec) -> list[NamedFile]:
+    """The files that a command's own playground is started with."""
+    programs = named("a program", spec.pd_binpath, spec.kv_binpath, spec.tiup)
+    return [*named("a server's configuration", spec.pd_config, spec.kv_config), *programs]
+
+
+def measurement_files(job: Job) -> list[NamedFile]:
+    """The files that the properties of a job ask for. A prefix stands for all files that it can lead to."""
+    outputs = job.outputs
+    files = [
+        *named("the final figures", outputs.tables_file),
+        *named("the raw lines", outputs.raw_file),
+        *named("the interval log", outputs.hlog),
+        *named("the history", outputs.history),
+        *named("the log of writes", outputs.write_log),
+    ]
+    for role, prefix, suffix in (
+        ("a percentile file", outputs.percentile_files, "-percentiles.txt"),
+        ("a latency spectrum", outputs.hgrm, ".hgrm"),
+        ("an interval log", outputs.logs, ".hdr"),
+    ):
+        if prefix is not None:
+            files += named(role, *(f"{prefix}{name}{suffix}" for name in _series_names(job.workload.kind_names)))
+    return files
+
+
+def _series_names(kinds: Sequence[str]) -> list[str]:
+    ours = [TOTAL, *kinds]
+    ours += [f"{kind}-{outcome.name}" for kind in kinds for outcome in Outcome if outcome is not Outcome.OK]
+    names = {*ours, *map(java_name, ours), *map(go_ycsb_name, ours)}
+    return sorted({*names, *(INTENDED + name for name in names)})

@@ -1,0 +1,119 @@
+"""Checks all files of a command together, so that no output replaces an input or another output.
+
+Files are compared by what they are, not by their names, so links and other spellings of a path make no difference.
+Pipes, terminals and ``/dev/null`` have no content to lose, and any number of outputs can share them.
+"""
+
+from __future__ import annotations
+
+import os
+import stat
+from contextlib import suppress
+from typing import TYPE_CHECKING, NamedTuple
+
+from ycsbpy.config.values import printable
+from ycsbpy.errors import UsageError
+from ycsbpy.report.files import check_writable, is_stream
+
+if TYPE_CHECKING:
+    from collections.abc import Hashable, Iterable
+
+__all__ = ["NamedFile", "check_distinct", "check_files", "is_same_file", "named", "report_files"]
+
+FileName = str | os.PathLike[str] | None
+
+_STREAMS = {"standard output": 1, "standard error": 2}
+
+
+class NamedFile(NamedTuple):
+    """A file, and what messages call it, such as ``the trace``. As an input, ``-`` is standard input."""
+
+    role: str
+    path: str
+
+
+def named(role: str, *paths: FileName) -> list[NamedFile]:
+    """The files with this role. Empty names are left out."""
+    return [NamedFile(role, os.fspath(path)) for path in paths if path]
+
+
+def report_files(json_file: FileName, html_file: FileName = None, junit_file: FileName = None) -> list[NamedFile]:
+    """The files for the result of a command."""
+    return [*named("the JSON report", json_file), *named("the page", html_file), *named("the JUnit file", junit_file)]
+
+
+def check_files(inputs: Iterable[NamedFile], outputs: Iterable[NamedFile]) -> None:
+    """Like ``check_distinct``, and check that each output can be written."""
+    outputs = list(outputs)
+    check_distinct(inputs, outputs)
+    for output in outputs:
+        check_writable(output.path)
+
+
+def check_distinct(inputs: Iterable[NamedFile], outputs: Iterable[NamedFile]) -> None:
+    """Raise ``UsageError`` if an output is an input, another output, or the file that gets what the command prints."""
+    read = {_existing(0 if file.path == "-" else _as_read(file.path)): file for file in inputs}
+    printed = {_existing(descriptor): name for name, descriptor in _STREAMS.items()}
+    written: dict[Hashable, NamedFile] = {}
+    for output in outputs:
+        identity, name = _identity(output.path), printable(output.path)
+        if identity is None:
+            continue
+        if identity in read:
+            raise UsageError(f"{name}: this would replace {_described(read[identity], output)}; write another name")
+        if _is_python_file(output.path):
+            raise UsageError(f"{name}: this would replace Python code; write another name")
+        other = written.setdefault(identity, output)
+        if other is not output:
+            raise UsageError(f"{name}: {output.role} would replace {_described(other, output)}; write another name")
+        if identity in printed and not is_stream(output.path):
+            raise UsageError(f"{name}: {output.role} would replace {printed[identity]}; write another name")
+
+
+def is_same_file(read: str, written: str) -> bool:
+    """Whether writing the second file would replace the first one."""
+    identity = _existing(_as_read(read))
+    return identity is not None and identity == _identity(written)
+
+
+def _described(file: NamedFile, output: NamedFile) -> str:
+    if file.path in (output.path, "-"):
+        return file.role
+    return f"{file.role} ({printable(file.path)})"
+
+
+def _as_read(path: str) -> str:
+    return path if os.path.exists(path) else _expanded(path)  # noqa: PTH110  it raises nothing
+
+
+def _expanded(path: str) -> str:
+    with suppress(ValueError):
+        return os.path.expanduser(path)  # noqa: PTH111  it leaves the name of an unknown user as it is
+    return path
+
+
+def _existing(file: str | int) -> Hashable | None:
+    """What identifies a regular file; ``None`` for anything else."""
+    with suppress(OSError, ValueError):
+        found = os.stat(file)  # noqa: PTH116  it also takes descriptors
+        if stat.S_ISREG(found.st_mode):
+            return found.st_dev, found.st_ino
+    return None
+
+
+def _identity(path: str) -> Hashable | None:
+    """Like ``_existing``, but also for a file that is still to be created, perhaps through a link."""
+    path = _expanded(path)
+    with suppress(OSError, ValueError):
+        if not os.path.exists(path):  # noqa: PTH110
+            path = os.path.realpath(path)  # writers do that too, which also resolves missing/../name
+        if os.path.exists(path):  # noqa: PTH110
+            return _existing(path)
+        return path
+    return None
+
+
+def _is_python_file(path: str) -> bool:
+    """Scenarios, workloads and drivers can import any module, also while they run."""
+    real = os.path.realpath(_expanded(path))
+    return real.endswith(".py") and _existing(real) is not None
