@@ -43,6 +43,17 @@ def test_a_long_run_keeps_few_points_and_exact_sums():
     assert (store.count("sync"), {point.sync_ns for point in store.points}) == (10_000, {1_000_000})
 
 
+@pytest.mark.parametrize("first_step_s", [1, 9])
+@pytest.mark.parametrize(("seconds", "rate"), [(10, 0), (20, 7), (25, 7), (60, 7)])
+def test_counters_of_rocksdb_move_every_ten_seconds(first_step_s, seconds, rate):
+    """The first step has the many misses of the load before the run."""
+    growth = Growth()
+    for at_s in range(0, seconds + 1, 5):
+        steps = len(range(first_step_s, at_s + 1, 10))
+        growth.add(at_s, {"cpu": 1 + at_s, "cache_misses": 90_000 * min(steps, 1) + 70 * steps})
+    assert growth.of(Store(1, ""), 0).rate("cache_misses") == pytest.approx(rate)
+
+
 def test_many_stores_are_scraped_less_often():
     assert [round(pause_s(stores, 1_800_000)) for stores in (3, 20, 100)] == [5, 10, 33]
 

@@ -83,6 +83,9 @@ _NAMES = {
     "tikv_engine_pending_compaction_bytes": "debt",
 }
 _GAUGES = ("cores", "started", "debt", "block_read_us")
+_PUBLISHED_S = 10.0
+_OF_ROCKSDB = ("cache_hits", "cache_misses", "stall_us")
+"""TiKV adds to these counters only once in ``_PUBLISHED_S``."""
 _BY_TYPE = {
     "block_cache_data_hit": "cache_hits",
     "block_cache_data_miss": "cache_misses",
@@ -156,6 +159,29 @@ class _Total(NamedTuple):
     debt: float
 
 
+class _RocksdbGrowth:
+    """The growth of RocksDB's counters. Each step is what happened in the ten seconds before it. So those in the first
+    ten seconds are left out: they may belong to a load or a warm-up."""
+
+    def __init__(self) -> None:
+        self._grown: dict[str, float] = defaultdict(float)
+        self._steps = 0
+        self._seconds = 0.0
+
+    def add(self, grown: Mapping[str, float], begin_s: float, seconds: float) -> None:
+        """Add the growth between two scrapes, the earlier of which was ``begin_s`` after the first one."""
+        if begin_s >= _PUBLISHED_S:
+            self._seconds += seconds
+            self._steps += bool(grown)
+            for name, value in grown.items():
+                self._grown[name] += value
+
+    def in_seconds(self, seconds: float) -> dict[str, float]:
+        """The growth in this time. A step can be 0, and several can be between two scrapes, so not all are seen."""
+        covered_s = max(self._steps * _PUBLISHED_S, self._seconds - _PUBLISHED_S)
+        return {name: value * seconds / covered_s for name, value in self._grown.items()}
+
+
 class Growth:
     """Adds up by how much the figures of one store grow from scrape to scrape, in constant memory."""
 
@@ -165,6 +191,7 @@ class Growth:
     def __init__(self, most_points: int = 240) -> None:
         self._last: Mapping[str, float] = {}
         self._grown: dict[str, float] = defaultdict(float)
+        self._rocksdb = _RocksdbGrowth()
         self._seconds = 0.0
         self._totals: Thinned[_Total] = Thinned(most_points)
 
@@ -176,10 +203,15 @@ class Growth:
         last, self._last = self._last, scraped
         restarted = scraped.get("started") != last.get("started") or scraped.get("cpu", 0) < last.get("cpu", 0)
         if last and scraped and not restarted:
-            self._seconds += at_s - self._totals[-1].at_s
-            for name, value in scraped.items():
-                if name not in _GAUGES and value > last.get(name, 0.0):
-                    self._grown[name] += value - last.get(name, 0.0)
+            seconds = at_s - self._totals[-1].at_s
+            grown = {
+                name: value - last.get(name, 0.0) for name, value in scraped.items() if value > last.get(name, 0.0)
+            }
+            self._rocksdb.add({name: grown.pop(name) for name in _OF_ROCKSDB if name in grown}, self._seconds, seconds)
+            self._seconds += seconds
+            for name, value in grown.items():
+                if name not in _GAUGES:
+                    self._grown[name] += value
         figures = self._figures()
         cpu, syncs, sync_s = (figures.get(name, 0.0) for name in ("cpu", "sync.count", "sync.sum"))
         self._totals.add(_Total(at_s, self._seconds, cpu, syncs, sync_s, scraped.get("debt", 0.0)))
@@ -190,6 +222,7 @@ class Growth:
         if not self._seconds:
             return store
         figures = self._figures() | {
+            **self._rocksdb.in_seconds(self._seconds),
             "block_read_us": self._last.get("block_read_us", 0.0),
             "first_debt": self._totals[0].debt,
         }

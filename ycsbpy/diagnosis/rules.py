@@ -408,8 +408,8 @@ def _slowness(run: Figures, store: int) -> float:
 
 
 def _share_of_disk(run: Figures, stores: Sequence[Store]) -> float:
-    """The share of the time of reading that is spent on missed blocks. RocksDB's mean for a block covers the store's
-    whole life, so the time in which the readers had no CPU counts too, unless they waited for one."""
+    """The share of the time of reading that is spent on missed blocks. RocksDB's mean for a block covers up to a
+    minute, so the time in which the readers had no CPU counts too, unless they waited for one."""
     working = waiting = 0.0
     for store in stores:
         work, reads = (sum(store.rate(f"{kind}.work.{end}") for kind in READS) for end in ("sum", "count"))
