@@ -91,6 +91,8 @@ BAD = [
      "keys would have 8197 bytes, but the limit is 8192: the table's name, keyprefix and zeropadding together"),
     (f"keyprefix={'ü' * 5000}", "keyprefix",
      "keys would have 10029 bytes, but the limit is 8192: the table's name, keyprefix and zeropadding together"),
+    ("tikv.type=txn maxkeylength=7270", "maxkeylength", "with the table's name, keys would exceed 7279 bytes"),
+    ("tikv.apiversion=V2 maxkeylength=8179", "maxkeylength", "with the table's name, keys would exceed 8188 bytes"),
     ("fieldcount=10 fieldlength=1000000000", "fieldlength",
      ("records would have up to 10000000000 bytes; the limit is 67108864: "
      "fieldlength=1000000000 (-p), fieldcount=10 (-p)")),

@@ -522,15 +522,21 @@ def _check_strict(config: Config) -> None:
         raise clash(config, "strict checks do not support deletes", "dataintegrity", "deleteproportion")
 
 
+def _most_key_bytes(config: Config) -> int:
+    """TiKV's limit includes the prefix of a keyspace, and for transactions, 9 bytes for each 8 and an end."""
+    most = MAX_KEY_BYTES // 9 * 8 - 1 if config.text("tikv.type") == "txn" else MAX_KEY_BYTES
+    return most - 4 if config.text("tikv.apiversion") == "V2" else most
+
+
 def _check_key_length(config: Config) -> None:
     parts = {
         "table": len(config.text("table").encode()) + 1,  # and a colon
         "keyprefix": len(config.text("keyprefix").encode()),
         "zeropadding": max(config.integer("zeropadding"), _DIGITS),
     }
-    if sum(parts.values()) > MAX_KEY_BYTES:
+    if sum(parts.values()) > _most_key_bytes(config):
         longest = max(parts, key=lambda name: parts[name])
-        reason = f"keys would have {sum(parts.values())} bytes, but the limit is {MAX_KEY_BYTES}"
+        reason = f"keys would have {sum(parts.values())} bytes, but the limit is {_most_key_bytes(config)}"
         raise config.error(longest, f"{reason}: the table's name, keyprefix and zeropadding together")
 
 
@@ -540,8 +546,8 @@ def _min_key_length(config: Config) -> int:
     least, most = config.integer(name), config.integer("maxkeylength")
     if least > most:
         raise clash(config, "minkeylength is greater than maxkeylength", "minkeylength", "maxkeylength")
-    if len(config.text("table").encode()) + 1 + most > MAX_KEY_BYTES:
-        raise config.error("maxkeylength", f"with the table's name, keys would exceed {MAX_KEY_BYTES} bytes")
+    if len(config.text("table").encode()) + 1 + most > _most_key_bytes(config):
+        raise config.error("maxkeylength", f"with the table's name, keys would exceed {_most_key_bytes(config)} bytes")
     last = max(0, config.integer("recordcount") - 1)
     digits = len(str(last)) if config.text("insertorder") == "ordered" else _DIGITS
     needed = len(config.text("keyprefix").encode()) + max(digits, config.integer("zeropadding"))

@@ -281,9 +281,10 @@ class TransactionCalls:
     async def _write(self, rule: Rule, names: Callable[[Any], Sequence[bytes]], request: Any) -> Message:
         keys = []
         for name in names(request):
-            if len(name) > MAX_KEY_BYTES:
-                raise StorageError(f"max key size exceeded, size: {len(name)}, limit: {MAX_KEY_BYTES}")
-            keys.append(encode_key(name))
+            key = encode_key(name)
+            if len(key) > MAX_KEY_BYTES:
+                raise StorageError(f"max key size exceeded, size: {len(key)}, limit: {MAX_KEY_BYTES}")
+            keys.append(key)
         return await self._execute(rule, request, keys)
 
     async def _execute(self, rule: Rule, request: Any, keys: Sequence[bytes]) -> Message:
