@@ -56,6 +56,10 @@ cdef inline string_view view(data) noexcept:
     return string_view(PyBytes_AS_STRING(data), PyBytes_GET_SIZE(data))
 
 
+cdef inline bint is_awaited(Call* call) noexcept:
+    return call.kind != CallKind.roll_back and call.kind != CallKind.renew
+
+
 cdef inline object key_of(Call* call, size_t row):
     cdef string* key = &call.room[row].key
     return PyBytes_FromStringAndSize(key.data() + call.prefix_size, key.size() - call.prefix_size)
@@ -169,6 +173,8 @@ cdef class Caller:
     cdef vector[Call*] unsent
     cdef vector[Call*] ended
     cdef list running  # by the numbers of their calls
+    cdef set holders  # the transactions that have pessimistic locks
+    cdef object renewal  # the timer for their heartbeats
     cdef object loop
     cdef object contract
     cdef object problem  # why it is closed
@@ -180,6 +186,7 @@ cdef class Caller:
     def __cinit__(self, loop, contract, int64_t timeout_ns):
         self.queue = make_shared[CallQueue]()
         self.running = []
+        self.holders = set()
         self.loop = loop
         self.contract = contract
         self.timeout_ns = timeout_ns
@@ -198,6 +205,8 @@ cdef class Caller:
             return
         self.problem = problem
         self.loop.remove_reader(self.queue.get().ended.fd())
+        if self.renewal is not None:
+            self.renewal.cancel()
         for pending in self.take_ended():
             pending.end(None)
         for pending in self.running:
@@ -231,6 +240,20 @@ cdef class Caller:
         finally:
             self.flush()
 
+    cdef hold(self, Transaction transaction):
+        """Renew the locks of a transaction until it ends."""
+        self.holders.add(transaction)
+        if self.renewal is None and self.problem is None:
+            self.renewal = self.loop.call_later(self.contract.RENEWAL_S, self._renew_locks)
+
+    def _renew_locks(self):
+        cdef Transaction transaction
+        holders, self.holders, self.renewal = self.holders, set(), None
+        for transaction in holders:
+            if not transaction.has_failed():
+                transaction.renew_locks()
+                self.hold(transaction)
+
     cdef list take_ended(self):
         self.queue.get().ended.take(self.ended)
         return [self.complete(self.ended[place]) for place in range(self.ended.size())]
@@ -238,7 +261,7 @@ cdef class Caller:
     cdef _Pending complete(self, Call* call):
         cdef _Pending pending = self.running[call.number]
         self.running[call.number] = None
-        self.in_flight -= call.kind != CallKind.roll_back
+        self.in_flight -= is_awaited(call)
         error = None
         if call.outcome != 0:
             error = self.contract.AccessError(call.outcome, call.error.decode(), call.detail.decode("utf-8", "replace"))
@@ -259,7 +282,7 @@ cdef class Caller:
         while <size_t> len(self.running) <= call.number:
             self.running.append(None)
         self.running[call.number] = pending
-        self.in_flight += call.kind != CallKind.roll_back
+        self.in_flight += is_awaited(call)
         self.unsent.push_back(call)
         if not self.will_flush:
             self.will_flush = True
@@ -519,7 +542,7 @@ cdef class Transaction:
 
     def commit(self):
         self.check_open()
-        if not self.writes and self.failure is None:
+        if not self.writes and not self.locked and self.waiting is None and self.failure is None:
             return self.rollback()
         self.has_ended = True
         return self.send(self.access.make(CallKind.write, NOTHING))
@@ -553,6 +576,11 @@ cdef class Transaction:
         if self.state.is_pessimistic:
             self.send(self.access.make(CallKind.roll_back, NOTHING))
 
+    cdef renew_locks(self):
+        cdef _Pending pending = self.access.make(CallKind.renew, NOTHING)
+        pending.call.transaction = self.state
+        self.access.caller.send(pending)
+
     cdef _Pending send(self, _Pending pending):
         cdef Caller caller = self.access.caller
         cdef Call* call = pending.call
@@ -561,6 +589,8 @@ cdef class Transaction:
         if self.waiting is not None:
             self.waiting.append(pending)
             return pending
+        if self.locked and call.kind in (CallKind.roll_back, CallKind.write):
+            caller.holders.discard(self)
         if call.kind == CallKind.roll_back:
             if not self.locked:
                 return caller.refuse(pending, None)
@@ -571,6 +601,8 @@ cdef class Transaction:
             return caller.refuse(pending, self.failure)
         elif call.kind == CallKind.write:
             self.add_rows(call, self.writes)
+            if call.count == 0:
+                return caller.refuse(pending, None)
         elif (call.kind == CallKind.lock or self.state.start_ts == 0) and caller.problem is None:
             pending.transaction = self
             self.waiting = []
@@ -596,6 +628,7 @@ cdef class Transaction:
         self.state = call.transaction
         self.failure = error
         if call.kind == CallKind.lock and error is None:  # otherwise the engine removes the locks of this call
+            self.access.caller.hold(self)
             for row in range(call.count):
                 key = key_of(call, row)
                 self.locked[key] = value_of(call, row)

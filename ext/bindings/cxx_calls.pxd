@@ -19,6 +19,7 @@ cdef extern from "engine/calls.hpp" namespace "ycsbpy::engine" nogil:
         swap
         lock
         roll_back
+        renew
 
     cdef enum class Change(uint8_t):
         put

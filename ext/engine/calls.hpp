@@ -23,6 +23,7 @@ enum class CallKind : std::uint8_t {
     swap,       ///< put the one row if its key has the expected value; the row gets the value before
     lock,       ///< lock and read the rows, in a pessimistic transaction
     roll_back,  ///< remove the pessimistic locks of the rows, in the background
+    renew,      ///< let the pessimistic locks of the transaction last longer, in the background
 };
 
 /// The values are those of kvrpcpb.Op.

@@ -3,7 +3,11 @@
 //
 // Keys are locked in order, one Region after the other, so one call cannot cause a deadlock. Several calls can, if they
 // lock keys out of order. Such a transaction gives up when the store has let it wait in vain, so no deadlock lasts,
-// also if no store detects it. Locks live longer than the time limit of their transaction, and need no heartbeat.
+// also if no store detects it.
+//
+// Locks last 20 seconds, unless Python renews them. Stores keep them only in memory, and lose them with their
+// leadership. So all locked keys are prewritten, also those that are not written: this fails if a lock was lost and
+// another transaction has used the key.
 #pragma once
 
 #include <algorithm>
@@ -51,11 +55,10 @@ class PessimisticLocks {
         Transaction& txn = *client.transaction;
         txn.locking =
             rows_that_fit(*client.batch, client.rows, {}, region, [](std::uint32_t) { return std::size_t{0}; });
-        const auto life_ms = static_cast<std::uint64_t>(client.deadline_ns - client.start_ns) / 1'000'000 + kSpareMs;
         const kvproto::Locking locking{call.transaction.primary,
                                        txn.start_ts,
                                        txn.for_update_ts,
-                                       life_ms,
+                                       life_ms(client.sent_ns - client.start_ns),
                                        call.transaction.last_locked.empty() && call.count == 1,
                                        call.kind == CallKind::lock};
         kvproto::commands::kv_lock(out, region.context(), locking, txn.locking,
@@ -90,10 +93,24 @@ class PessimisticLocks {
         self().new_helper(end, std::move(keys));
     }
 
+    /// Send a heartbeat in the background. The primary's lock decides how long all locks last.
+    void renew_locks(const CallTransaction& given, std::int64_t now) {
+        Transaction beat;
+        beat.start_ts = given.start_ts;
+        beat.renewal_ms = life_ms(now - given.began_ns);
+        self().new_helper(beat, {given.primary});
+    }
+
   private:
-    static constexpr std::uint64_t kSpareMs = 3000;
+    static constexpr std::int64_t kLifeNs = 20'000'000'000;
+    static constexpr std::int64_t kSpareNs = 3'000'000'000;  ///< beyond a time limit that is shorter than that
 
     [[nodiscard]] Worker& self() noexcept { return static_cast<Worker&>(*this); }
+
+    /// The time to live of a lock, which counts from the start of its transaction.
+    [[nodiscard]] std::uint64_t life_ms(std::int64_t age_ns) noexcept {
+        return static_cast<std::uint64_t>(age_ns + std::min(kLifeNs, self()._plan.timeout_ns + kSpareNs)) / 1'000'000;
+    }
 
     void lock_rest(Client& client, std::uint32_t index, std::int64_t now) {
         if (!client.rows.empty()) {

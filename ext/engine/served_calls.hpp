@@ -128,6 +128,10 @@ class ServedCalls {
             self().unlock(call);
             return give_back(call, Outcome::ok);
         }
+        if (call.kind == CallKind::renew) {
+            self().renew_locks(call.transaction, now);
+            return give_back(call, Outcome::ok);
+        }
         const bool is_transactional = self()._plan.transactions.are_on;
         const bool is_read = call.kind == CallKind::get || call.kind == CallKind::scan;
         const std::uint32_t index = free_client(call.count > 1 || (is_transactional && !is_read));

@@ -27,12 +27,13 @@ struct Transaction {
     std::uint64_t commit_ts = 0;
     std::uint64_t for_update_ts = 0;  ///< of the latest pessimistic lock; 0: there is none
     std::uint64_t latest_ts = 0;      ///< taken before the prewrite, with `txn.timestamps=2`
+    std::uint64_t renewal_ms = 0;     ///< not 0: the helper only gives the primary's lock this time to live
     std::string seen_locks;           ///< `resolved_locks` and `committed_locks`, encoded as fields of a Context
     std::vector<std::uint32_t> rows;  ///< for a batch: the rows to write, one for each key
     std::size_t primary = 0;          ///< place of the primary in `rows`
     std::size_t locking = 0;          ///< number of keys in the current request for pessimistic locks
     std::vector<std::string> keys;    ///< the keys to commit, or to roll back
-    std::vector<std::string> others;  ///< keys in other Regions, to commit after `keys`, which have the primary
+    std::vector<std::string> others;  ///< keys for other requests, to commit after `keys`, which have the primary
     std::uint32_t repeats = 0;        ///< how often the whole transaction was repeated
     bool has_locks = false;           ///< a prewrite has succeeded
     bool is_plain = false;            ///< a store has refused one-phase commit and async commit
@@ -113,8 +114,11 @@ class TransactionWriter {
         }
     }
 
-    /// Write a commit, or a rollback.
+    /// Write a commit, a rollback or a heartbeat.
     static void write_end(const Transaction& txn, http2::Buffer& out, std::string_view context) {
+        if (txn.renewal_ms != 0) {
+            return kvproto::commands::kv_heart_beat(out, context, txn.keys.front(), txn.start_ts, txn.renewal_ms);
+        }
         if (txn.commit_ts == 0 && txn.for_update_ts != 0) {
             return kvproto::commands::kv_unlock(out, context, txn.start_ts, txn.for_update_ts, txn.keys);
         }

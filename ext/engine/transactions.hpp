@@ -111,14 +111,15 @@ class Transactions {
         }
     }
 
-    /// One request can only commit the keys in one Region. The others are committed by helpers, after the primary.
+    /// One request can only commit the keys in one Region, and not too many. The others are committed by helpers,
+    /// after the primary.
     void cut_commit(const Client& client, const tikv::CachedRegion& region) {
         if (client.stage != Stage::commit) {
             return;
         }
         Transaction& txn = *client.transaction;
-        const auto first =
-            std::ranges::partition_point(txn.keys, [&](const auto& key) { return region.contains(key); });
+        const auto first = std::partition_point(txn.keys.begin(), end_of_request(txn.keys.begin(), txn.keys.end()),
+                                                [&](const auto& key) { return region.contains(key); });
         const auto place = std::ranges::lower_bound(txn.others, txn.keys.front());
         txn.others.insert(place, std::make_move_iterator(first), std::make_move_iterator(txn.keys.end()));
         txn.keys.erase(first, txn.keys.end());
@@ -243,6 +244,7 @@ class Transactions {
         helper.start_ts = txn.start_ts;
         helper.commit_ts = txn.commit_ts;
         helper.for_update_ts = txn.for_update_ts;
+        helper.renewal_ms = txn.renewal_ms;
         helper.keys = std::move(keys);
         helper.is_helper = true;
         self()._operations.add(index);
@@ -250,7 +252,7 @@ class Transactions {
         self().issue(index);
     }
 
-    [[nodiscard]] bool has_helpers() const noexcept { return _helpers != 0; }
+    [[nodiscard]] std::uint64_t helpers() const noexcept { return _helpers; }
 
     // ---- the control plane
 
@@ -359,10 +361,25 @@ class Transactions {
         return true;
     }
 
-    void end_others(Transaction& txn) {
-        if (!txn.others.empty()) {
-            new_helper(txn, std::exchange(txn.others, {}));
+    using KeyPlace = std::vector<std::string>::iterator;
+
+    /// Where the keys end that fit in one commit or rollback. Its log entry has each key several times, and the
+    /// values of up to 255 bytes.
+    [[nodiscard]] static KeyPlace end_of_request(KeyPlace first, KeyPlace last) noexcept {
+        std::size_t bytes = 0;
+        for (std::size_t count = 0; first != last && count < kPartRows && bytes < kPartBytes; ++count) {
+            bytes += (first++)->size();
         }
+        return first;
+    }
+
+    void end_others(Transaction& txn) {
+        for (KeyPlace first = txn.others.begin(); first != txn.others.end();) {
+            const KeyPlace last = end_of_request(first, txn.others.end());
+            new_helper(txn, {std::make_move_iterator(first), std::make_move_iterator(last)});
+            first = last;
+        }
+        txn.others.clear();
     }
 
     /// End the operation of a transaction that was committed. Only rows that did not exist were not written.
@@ -450,6 +467,10 @@ class Transactions {
         if (error.kind == kvproto::KeyErrorKind::abort) {
             const tikv::Meaning meaning = tikv::store_error(error.body);
             name = meaning.verdict.proof == tikv::Proof::request_refused ? meaning.name : name;
+            if (error.body.find("PessimisticLockNotFound") != std::string_view::npos) {
+                name = "lock_lost";
+                detail = "a store has lost a lock of the transaction, and another one has used the key";
+            }
         }
         self()._attempts.add(name);
         if (client.stage == Stage::commit) {

@@ -123,9 +123,7 @@ class Worker : private BatchParts<Worker>,
         while (_running != 0 || (_plan.calls != nullptr && !_told_stop)) {
             pass();
         }
-        for (const std::int64_t until = loop::now_ns() + kLastNs; has_helpers() && loop::now_ns() < until;) {
-            pass();
-        }
+        wait_for_helpers();
         _links.close();
         _timestamps.close();
         const loop::ThreadTimes after = loop::thread_times();
@@ -218,7 +216,7 @@ class Worker : private BatchParts<Worker>,
 
     static constexpr std::uint64_t kInbox = ~std::uint64_t{0};
     static constexpr std::uint64_t kCalls = kInbox - 1;
-    static constexpr std::int64_t kLastNs = 2'000'000'000;  ///< time for the last commits in the background
+    static constexpr std::int64_t kLastNs = 2'000'000'000;  ///< time for the next commit in the background
     static constexpr std::uint64_t kMostDropped = 10'000;   ///< late operations that a client drops at a time
 
     struct Timer {
@@ -251,6 +249,17 @@ class Worker : private BatchParts<Worker>,
         check_responses(now);
         flush_all(now);
         return_calls();
+    }
+
+    /// Wait for the last commits in the background, as long as they make progress.
+    void wait_for_helpers() {
+        for (std::int64_t until = loop::now_ns() + kLastNs; helpers() != 0 && loop::now_ns() < until;) {
+            const std::uint64_t before = helpers();
+            pass();
+            if (helpers() < before) {
+                until = loop::now_ns() + kLastNs;
+            }
+        }
     }
 
     /// Send all queued requests.

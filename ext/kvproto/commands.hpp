@@ -37,6 +37,7 @@ enum class Command : std::uint32_t {
     raw_batch_scan = 21,
     kv_lock = 23,
     kv_unlock = 24,
+    kv_heart_beat = 26,
     raw_coprocessor = 34,
     empty = 255,
     raw_swap = 256,  ///< not in the oneof; see `swap.hpp`

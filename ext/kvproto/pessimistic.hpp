@@ -65,6 +65,15 @@ inline void kv_unlock(http2::Buffer& batch, std::string_view context, std::uint6
     }
 }
 
+/// Let the lock of a transaction's primary key last until `lock_ttl_ms` after its start.
+inline void kv_heart_beat(http2::Buffer& batch, std::string_view context, std::string_view primary,
+                          std::uint64_t start_ts, std::uint64_t lock_ttl_ms) {
+    const std::size_t size = bytes_field_size(1, context.size()) + bytes_field_size(2, primary.size()) +
+                             number_field_size(3, start_ts) + number_field_size(4, lock_ttl_ms);
+    char* const out = write_bytes_field(open(batch, Command::kv_heart_beat, size), 1, context);
+    write_number_field(write_number_field(write_bytes_field(out, 2, primary), 3, start_ts), 4, lock_ttl_ms);
+}
+
 }  // namespace commands
 
 /// Set `value` and `exists` of each `row_at(i)` from a PessimisticLockResponse. Returns false unless it has both for

@@ -131,6 +131,7 @@ _METHODS = {
         kvrpcpb.PessimisticRollbackResponse,
         _prepared("PessimisticRollback", _nothing),
     ),
+    "TxnHeartBeat": (kvrpcpb.TxnHeartBeatRequest, kvrpcpb.TxnHeartBeatResponse, _prepared("TxnHeartBeat", _nothing)),
     "Commit": (kvrpcpb.CommitRequest, kvrpcpb.CommitResponse, _prepared("Commit", _nothing)),
     "BatchRollback": (
         kvrpcpb.BatchRollbackRequest,

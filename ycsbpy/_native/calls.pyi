@@ -23,7 +23,7 @@ class Caller:
 
     @property
     def in_flight(self) -> int:
-        """The number of calls that have not ended, without rollbacks."""
+        """The number of calls that have not ended, without rollbacks and heartbeats."""
 
     @property
     def waited_ns(self) -> int:

@@ -35,8 +35,11 @@ __all__ = [
 Pair = tuple[bytes, bytes]
 Answer = TypeVar("Answer")
 
-CONFLICTS = frozenset({"write_conflict", "deadlock"})
+CONFLICTS = frozenset({"write_conflict", "deadlock", "lock_lost"})
 """The errors of a transaction that has lost against another one."""
+
+RENEWAL_S = 10.0
+"""The time between two heartbeats of a transaction with pessimistic locks, which last twice as long."""
 
 _REFUSALS = {
     "begin": "transactions need tikv.type=txn",
@@ -102,7 +105,8 @@ class Transaction(Calls, Protocol):
     """Reads the data as of its first call, and its own writes. It must be committed or rolled back.
 
     An optimistic transaction has a conflict if another one has changed a key that it writes. A pessimistic one waits
-    for others instead, so only what it has read with ``to_write`` is certain to be unchanged.
+    for others instead, so only what it has read with ``to_write`` is certain to be unchanged. Locks can get lost; then
+    the commit has a conflict, also if nothing is written.
     """
 
     @abstractmethod

@@ -8,7 +8,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.drivers.tikv.tikv_errors import WRITE_CONFLICT
+from ycsbpy.drivers.access import CONFLICTS
 from ycsbpy.errors import DataIntegrityError, Interrupted, RunError
 from ycsbpy.measure.problems import TARGET_MISSED, Problem, worst_first
 from ycsbpy.measure.summary import TOTAL, Accounting
@@ -133,7 +133,7 @@ def _most_frequent(errors: Sequence[ErrorCount]) -> str:
     names = [count.error for count in errors if count.error != INTERRUPTED]
     if not names:
         return ""
-    advice = " (set txn.retries to repeat such transactions)" if names[0] == WRITE_CONFLICT else ""
+    advice = " (set txn.retries to repeat such transactions)" if names[0] in CONFLICTS else ""
     return f"; the most frequent error: {names[0]}{advice}"
 
 

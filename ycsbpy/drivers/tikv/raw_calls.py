@@ -106,7 +106,7 @@ class RawCalls(RegionCalls):
             call = Call("RawBatchPut", kvrpcpb.RawBatchPutResponse, request, write=True, last=group[-1])
             await self.run(call, group[0], deadline)
 
-        await self.by_region(values, put)
+        await self.by_region(values, put, size=lambda key: len(key) + len(values[key]))
 
     async def delete_many(self, keys: Iterable[bytes], deadline: float, *, atomic: bool = False) -> None:
         """Delete all keys. If this fails, some may have been deleted."""

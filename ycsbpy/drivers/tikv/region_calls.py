@@ -58,6 +58,9 @@ _WRITE_S = 4.0
 _SILENT = Failure("store_silent", Proof.NOTHING, "the store did not answer, and another one leads by now")
 _GROUP = 512
 """The maximum number of keys in one request."""
+_GROUP_BYTES = 2**20
+"""The maximum size of a request with several keys. A write is one log entry, for which TiKV allows 8 MiB. That of a
+transaction has each key several times."""
 
 
 class CallFailed(Exception):  # noqa: N818  it describes the outcome and need not be an error
@@ -125,6 +128,8 @@ class RegionCalls:
     ) -> None:
         """``connections`` is the number of connections to each store. Calls use them in turn."""
         self.codec = codec
+        self.answers = 0
+        """The number of calls that were answered."""
         self._directory = directory
         self._credentials = credentials
         self._starts: list[bytes] = []
@@ -156,11 +161,12 @@ class RegionCalls:
         keys: Iterable[bytes],
         call: Callable[[Sequence[bytes]], Awaitable[None]],
         *,
-        size: Callable[[bytes], int] = lambda _: 1,
-        limit: int = _GROUP,
+        size: Callable[[bytes], int] = len,
+        enough: int = _GROUP_BYTES,
     ) -> None:
-        """Run a call for groups of sorted keys in parallel. A group ends when the sizes of its keys reach the limit. If
-        its keys are in several Regions, it is split."""
+        """Run a call for groups of sorted keys in parallel. ``size`` gives the bytes of a key with its value. A group
+        ends when it has ``enough`` bytes, or before it gets too large. If its keys are in several Regions, it is split.
+        """
 
         async def call_group(group: Sequence[bytes]) -> None:
             try:
@@ -176,13 +182,14 @@ class RegionCalls:
                     raise ended
 
         groups: list[list[bytes]] = []
-        left = 0
+        filled = 0
         for key in sorted(set(keys)):
-            if left <= 0:
+            more = size(key)
+            if not groups or len(groups[-1]) == _GROUP or filled >= enough or filled + more > _GROUP_BYTES:
                 groups.append([])
-                left = limit
+                filled = 0
             groups[-1].append(key)
-            left -= size(key)
+            filled += more
         await all_of(*groups)
 
     async def run(self, call: Call[Answer], key: bytes, deadline: float) -> Answer:
@@ -229,6 +236,7 @@ class RegionCalls:
                 outcome = Failure("timeout", Proof.ATTEMPT_DEAD)
             if not isinstance(outcome, Failure):
                 assert region is not None
+                self.answers += 1
                 return outcome, region
             failures.append(outcome)
             final = outcome.proof is Proof.REQUEST_REFUSED or outcome.name in ("timeout", "store_error")

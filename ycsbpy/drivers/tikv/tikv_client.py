@@ -52,6 +52,7 @@ from ycsbpy.drivers.tikv.raw_calls import CallFailed, RawCalls
 from ycsbpy.drivers.tikv.region_calls import MOST_SCANNED
 from ycsbpy.drivers.tikv.tikv_driver import TikvDriver
 from ycsbpy.drivers.tikv.tikv_errors import (
+    LOCK_LOST,
     LOST_ATTEMPT,
     UNREACHABLE_PD,
     WRITE_CONFLICT,
@@ -93,6 +94,7 @@ _TEXTS: Sequence[tuple[re.Pattern[str], Callable[[re.Match[str]], Failure]]] = t
             r"\blocked: Some\(|^Failed to resolve lock",
             lambda match: Failure("locked", Proof.ATTEMPT_DEAD, match.string),
         ),
+        (r"\bPessimisticLockNotFound\b", lambda _: LOCK_LOST),
         (
             r'\b(retryable|abort): "[^"]|\btxn_lock_not_found: Some\(',
             lambda match: Failure("txn_aborted", Proof.ATTEMPT_DEAD, match.string),
@@ -115,7 +117,7 @@ _TEXTS: Sequence[tuple[re.Pattern[str], Callable[[re.Match[str]], Failure]]] = t
 )  # fmt: skip
 """The client's error texts. An error that is not listed proves nothing."""
 
-_NOT_COMMITTED = frozenset({WRITE_CONFLICT, "locked", "txn_aborted"})
+_NOT_COMMITTED = frozenset({WRITE_CONFLICT, LOCK_LOST.name, "locked", "txn_aborted"})
 """Errors which prove that a transaction was not committed, also if earlier attempts were lost."""
 
 

@@ -30,6 +30,7 @@ if TYPE_CHECKING:
 __all__ = [
     "CONNECT_FAILED",
     "GRPC_STATUSES",
+    "LOCK_LOST",
     "LOST_ATTEMPT",
     "REGION_ERRORS",
     "UNREACHABLE_PD",
@@ -72,6 +73,11 @@ UNREACHABLE_PD = Failure("pd_unreachable", Proof.ATTEMPT_DEAD)
 
 WRITE_CONFLICT = "write_conflict"
 """The name of the failure of a transaction that began before another one changed the same record."""
+
+LOCK_LOST = Failure(
+    "lock_lost", Proof.ATTEMPT_DEAD, "a store has lost a lock of the transaction, and another one has used the key"
+)
+"""TiKV keeps pessimistic locks only in the memory of the leader."""
 
 REGION_ERRORS: Mapping[str, Proof] = {
     # Checked before the request is proposed. The last three of the first group are checked again when the entry is
@@ -177,6 +183,8 @@ def key_failure(error: kvrpcpb.KeyError) -> Failure:
     if error.HasField("conflict"):
         detail = text or "another transaction has changed the same record"
         return Failure(WRITE_CONFLICT, Proof.ATTEMPT_DEAD, detail)
+    if "PessimisticLockNotFound" in error.abort:
+        return LOCK_LOST
     if text or error.HasField("txn_lock_not_found"):
         detail = text or "another client has rolled back the transaction"
         return Failure("txn_aborted", Proof.ATTEMPT_DEAD, detail)

@@ -512,7 +512,7 @@ def _locked(lock: commandpb.StoredLock, *, ttl: int | None = None) -> Transactio
 
 
 def _lock_lost(key: bytes) -> TransactionError:
-    return _abort("the pessimistic lock of the transaction is gone", key)
+    return _abort("PessimisticLockNotFound: the pessimistic lock of the transaction is gone", key)
 
 
 def _abort(text: str, key: bytes) -> TransactionError:

@@ -166,7 +166,7 @@ def test_the_requests_of_a_pessimistic_transaction(is_async):
             (1, False),
             (1, False),
         ]
-        assert all(one.lock_ttl > 20_000 for one in locks)
+        assert all(20_000 <= one.lock_ttl < 40_000 for one in locks)
         assert {(one.primary_lock, one.start_version) for one in locks + prewrites} == {(b"t:b", start)}
         assert [one.mutations[0].op for one in prewrites] == [kvrpcpb.Put, kvrpcpb.Lock, kvrpcpb.Del]
         assert {(one.for_update_ts, one.min_commit_ts, *one.pessimistic_actions) for one in prewrites} == {

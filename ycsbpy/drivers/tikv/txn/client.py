@@ -78,7 +78,7 @@ class Transaction:
     ) -> None:
         self.start_ts = start_ts
         self.commit_ts = 0
-        """Set by ``commit`` if the transaction has written anything."""
+        """Set by ``commit`` if the transaction has written or locked anything."""
         self._locks = locks
         self._codec = locks.regions.codec
         self._options = options
@@ -143,10 +143,9 @@ class Transaction:
 
     async def commit(self) -> None:
         """Write everything or nothing. If ``CallFailed`` has a failure that proves nothing, it is not known which."""
-        if not self._writes:
-            self.rollback()
-            return
         held = self._held
+        if not self._writes and not (held and held.keys):
+            return
         if held is not None:
             await self._lock_writes(held)
         commit = Commit(
@@ -158,11 +157,16 @@ class Transaction:
             began=self._began,
             for_update_ts=held.for_update_ts if held else 0,
             primary=held.primary if held else b"",
+            locked=held.keys if held else (),
         )
-        self.commit_ts = await commit.run()
+        try:
+            self.commit_ts = await commit.run()
+        finally:
+            if held is not None:
+                held.stop_renewing()
 
     async def _lock_writes(self, held: PessimisticLocks) -> None:
-        """Lock the keys that were not read before, and release those that are not written."""
+        """Lock the keys that were not read before."""
         try:
             for key in sorted(self._writes.keys() - held.keys):
                 await held.lock(key)
@@ -170,12 +174,11 @@ class Transaction:
             self.rollback()
             nothing_sent = [failure._replace(proof=Proof.ATTEMPT_DEAD) for failure in error.failures]
             raise CallFailed(nothing_sent) from None
-        held.release(held.keys - self._writes.keys() - {held.primary})
 
     def rollback(self) -> None:
         """Write nothing. Pessimistic locks are removed in the background."""
         if self._held is not None:
-            self._held.release(self._held.keys)
+            self._held.release()
 
     def _without_prefix(self, key: bytes) -> bytes:
         return key.removeprefix(self._codec.prefix)

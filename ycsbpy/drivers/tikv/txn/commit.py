@@ -20,16 +20,16 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.drivers.tikv.lock_questions import LockState
 from ycsbpy.drivers.tikv.region_calls import Call, CallFailed, KeysSplitError
 from ycsbpy.drivers.tikv.tikv_errors import LOST_ATTEMPT, WRITE_CONFLICT, Failure, Proof, key_failure
-from ycsbpy.drivers.tikv.txn.locks import Pauses
+from ycsbpy.drivers.tikv.txn.locks import Pauses, background_deadline
 from ycsbpy.drivers.tikv.txn.timestamps import after_ms
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping, Sequence
+    from collections.abc import Collection, Iterable, Mapping, Sequence
 
     from ycsbpy.drivers.tikv.txn.locks import Locks
 
-__all__ = ["Commit", "CommitOptions", "lock_ttl_ms", "wait_for_locks"]
+__all__ = ["Commit", "CommitOptions", "wait_for_locks"]
 
 _BATCH_BYTES = 16 * 1024
 """A request has no more keys after this number of bytes, as in TiKV's Go client."""
@@ -79,8 +79,8 @@ async def wait_for_locks(
 
 class Commit:
     """The commit of one transaction. ``writes`` has a value for each key, or ``None`` for a deletion. With
-    ``for_update_ts``, all keys have pessimistic locks. Then ``primary`` must be the key that was locked first, even if
-    it is not written."""
+    ``for_update_ts``, all keys have pessimistic locks. Then ``primary`` must be the key that was locked first, and
+    ``locked`` has the keys that may not be written. They are prewritten too, which shows whether a lock was lost."""
 
     def __init__(
         self,
@@ -93,13 +93,14 @@ class Commit:
         began: float,
         for_update_ts: int = 0,
         primary: bytes = b"",
+        locked: Iterable[bytes] = (),
     ) -> None:
         self._locks = locks
         self._regions = locks.regions
         self._start_ts = start_ts
         self._writes = writes
         self._primary = primary or min(writes)
-        self._keys = sorted({*writes, self._primary})
+        self._keys = sorted({*writes, *locked})
         self._deadline = deadline
         self._began = began
         self._for_update_ts = for_update_ts
@@ -119,7 +120,7 @@ class Commit:
         try:
             if self._takes_latest_ts:
                 self._latest_ts = await self._locks.timestamps.next(self._deadline)
-            await self._regions.by_region(self._keys, self._prewrite, size=self._bytes, limit=_BATCH_BYTES)
+            await self._regions.by_region(self._keys, self._prewrite, size=self._bytes, enough=_BATCH_BYTES)
         except CallFailed as error:
             may_be_committed = self._is_async or self._one_pc
             return await self._failed(error, is_open=may_be_committed and any(c.may_have_run for c in self._prewrites))
@@ -193,7 +194,7 @@ class Commit:
             while True:
                 commit_ts = await self._locks.timestamps.next(self._deadline)
                 try:
-                    answer = await self._commit(self._with_primary, commit_ts, calls)
+                    answer = await self._commit(self._with_primary, commit_ts, calls, self._deadline)
                 except KeysSplitError:
                     self._with_primary = [self._primary]
                     continue
@@ -204,20 +205,22 @@ class Commit:
                 raise CallFailed([key_failure(answer.error)])
         except CallFailed as error:
             return await self._failed(error, is_open=any(call.may_have_run for call in calls))
-        self._commit_in_background([key for key in self._keys if key not in self._with_primary], commit_ts)
+        self._commit_in_background({*self._keys} - {*self._with_primary}, commit_ts)
         return commit_ts
 
-    async def _commit(self, keys: Sequence[bytes], commit_ts: int, calls: list[Call[Any]]) -> kvrpcpb.CommitResponse:
+    async def _commit(
+        self, keys: Sequence[bytes], commit_ts: int, calls: list[Call[Any]], deadline: float
+    ) -> kvrpcpb.CommitResponse:
         def request() -> kvrpcpb.CommitRequest:
             return kvrpcpb.CommitRequest(start_version=self._start_ts, keys=keys, commit_version=commit_ts)
 
         call = Call("KvCommit", kvrpcpb.CommitResponse, request, last=keys[-1])
         calls.append(call)
-        return await self._regions.run(call, keys[0], self._deadline)
+        return await self._regions.run(call, keys[0], deadline)
 
-    def _commit_in_background(self, keys: Sequence[bytes], commit_ts: int) -> None:
+    def _commit_in_background(self, keys: Collection[bytes], commit_ts: int) -> None:
         async def commit(group: Sequence[bytes]) -> None:
-            await self._commit(group, commit_ts, [])
+            await self._commit(group, commit_ts, [], max(self._deadline, background_deadline()))
 
         if keys:
             self._locks.in_background(self._regions.by_region(keys, commit))

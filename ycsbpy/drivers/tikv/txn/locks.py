@@ -25,14 +25,14 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.tikv.region_calls import RegionCalls
     from ycsbpy.drivers.tikv.txn.timestamps import Timestamps
 
-__all__ = ["Locks", "Pauses", "check_key_error"]
+__all__ = ["Locks", "Pauses", "background_deadline", "check_key_error"]
 
 _KEPT = 2048
 """The number of transactions whose end is remembered."""
 _LARGE = 16
 """The locks of a transaction with this number of keys are removed from a whole Region at once."""
 _LAST_S = 2.0
-"""How long ``close`` waits until the locks of the last transactions are removed."""
+"""How long ``close`` waits for the next answer while the locks of the last transactions are removed."""
 _BACKGROUND_S = 20.0
 
 
@@ -80,11 +80,13 @@ class Locks:
         self._background: set[asyncio.Task[None]] = set()
 
     async def close(self) -> None:
-        """Finish what runs in the background, within a short time."""
-        if self._background:
-            _, late = await asyncio.wait(self._background, timeout=_LAST_S)
-            for task in late:
-                task.cancel()
+        """Finish what runs in the background, as long as it makes progress."""
+        answers = None
+        while self._background and answers != self.regions.answers:
+            answers = self.regions.answers
+            await asyncio.wait(self._background, timeout=_LAST_S)
+        for task in self._background:
+            task.cancel()
 
     def in_background(self, call: Coroutine[Any, Any, None]) -> None:
         """Run a call whose failure does no harm, because the next client that meets the locks will repeat it."""
@@ -107,7 +109,7 @@ class Locks:
         if is_write:
             await self._remove(lock, fate, deadline)
             return LockAnswer(LockState.REMOVED)
-        self.in_background(self._remove(lock, fate, _background_deadline()))
+        self.in_background(self._remove(lock, fate, background_deadline()))
         return LockAnswer(LockState.COMMITTED if 0 < fate.commit_ts <= start_ts else LockState.IGNORED)
 
     async def settle(self, start_ts: int, primary: bytes, keys: Iterable[bytes], deadline: float) -> int:
@@ -115,7 +117,7 @@ class Locks:
         it never will be. Return its commit timestamp, or 0. Its locks are removed in the background."""
         fate = await self._state_of_primary(primary, start_ts, 0, MAX_TS, deadline, must_end=True)
         if fate.commit_ts:
-            self.in_background(self.end(start_ts, fate.commit_ts, keys, _background_deadline()))
+            self.in_background(self.end(start_ts, fate.commit_ts, keys, background_deadline()))
         else:
             self.roll_back(start_ts, keys)
         return fate.commit_ts
@@ -128,7 +130,7 @@ class Locks:
                 return kvrpcpb.BatchRollbackRequest(start_version=start_ts, keys=group)
 
             call = Call("KvBatchRollback", kvrpcpb.BatchRollbackResponse, request, last=group[-1])
-            await self.regions.run(call, group[0], _background_deadline())
+            await self.regions.run(call, group[0], background_deadline())
 
         self.in_background(self.regions.by_region(keys, roll_back))
 
@@ -270,5 +272,6 @@ class Locks:
             raise CallFailed([key_failure(answer.errors[0])])
 
 
-def _background_deadline() -> float:
+def background_deadline() -> float:
+    """The deadline of a call in the background that begins now."""
     return asyncio.get_running_loop().time() + _BACKGROUND_S
