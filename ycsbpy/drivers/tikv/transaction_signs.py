@@ -2,16 +2,21 @@
 
 A small cluster is searched completely. Of a large one, the search takes the Regions around the places where the keys
 change their prefix. Transactional data that fill Regions of their own show in their bounds.
+
+Two things are no data, although transactions have made them. A table that was dropped leaves its bounds until PD merges
+the Regions, so a bound inside a table counts only if one of its Regions has a key. And ycsbpy's own notes leave
+versions, also if their command was refused.
 """
 
 from __future__ import annotations
 
 import asyncio
+import re
 from contextlib import suppress
 from os.path import commonprefix
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.drivers.tikv.keyspace import KeyCodec, from_memcomparable
+from ycsbpy.drivers.tikv.keyspace import KeyCodec, from_memcomparable, memcomparable
 from ycsbpy.drivers.tikv.pd_client import UnimplementedError
 from ycsbpy.drivers.tikv.pd_directory import PdDirectory
 from ycsbpy.drivers.tikv.region_calls import Call, CallFailed
@@ -35,6 +40,10 @@ _ALWAYS = 8
 """So many Regions are asked also after the time is over, because this machine may be busy."""
 _KEYSPACE_BYTES = 4
 _TIMESTAMP_BYTES = 8
+_NOTES = (memcomparable(b"ycsbpy.tables:"), memcomparable(b"ycsbpy.tables;"))
+_OF_TIDB = re.compile(rb"m.{8}[\xf7-\xff]|t[\x7f\x80]", re.DOTALL)
+"""TiDB's metadata, such as ``mDB:1`` in an encoded form, and its tables."""
+_OF_A_TABLE = re.compile(rb"[^\0-\x1f:]+:")
 
 Bounds = tuple[bytes, bytes]
 
@@ -61,9 +70,11 @@ async def transaction_signs(
     calls = new_calls(settings, KeyCodec(), directory=directory)
     try:
         regions = await asyncio.to_thread(_sample, directory, near)
-        if bound := next((bound for region in regions for bound in region if _is_split_by_transactions(bound)), None):
+        if bound := next((bound for region in regions for bound in region if _is_sign(bound)), None):
             return Signs(f"a Region begins at the encoded key {_shown(bound)}")
-        signs = await _scan_all(calls, sorted(regions, key=_order)[:_SCANS], began + _SEARCH_S, began + seconds)
+        regions.sort(key=_order)
+        asked = [region for place, region in enumerate(regions) if place < _SCANS or _must_answer(region)]
+        signs = await _scan_all(calls, asked, began + _SEARCH_S, began + seconds)
         with suppress(UnimplementedError):
             if by_safe_point and not signs.found and (safe_point := await asyncio.to_thread(directory.gc_safe_point)):
                 return Signs(f"its GC safe point is {safe_point}")
@@ -92,8 +103,8 @@ def _sample(directory: PdDirectory, near: bytes) -> list[Bounds]:
 
 
 def _order(region: Bounds) -> tuple[bool, int]:
-    """First the Regions that transactions can use, then those with the widest range of keys."""
-    return not _is_usable(region), len(commonprefix(region))  # noqa: RUF071  these are no paths
+    """First the Regions that must answer, then those with the widest range of keys."""
+    return not _must_answer(region), len(commonprefix(region))  # noqa: RUF071  these are no paths
 
 
 async def _scan_all(calls: RegionCalls, regions: list[Bounds], soon: float, latest: float) -> Signs:
@@ -101,14 +112,17 @@ async def _scan_all(calls: RegionCalls, regions: list[Bounds], soon: float, late
 
     async def scan(place: int, region: Bounds) -> Signs:
         async with slots:
-            deadline = latest if _is_usable(region) else soon
+            deadline = latest if _must_answer(region) else soon
             if place < _ALWAYS:
                 deadline = max(deadline, loop.time() + 3 * _SEARCH_S)
             try:
-                key = await _first_version(calls, region[0], deadline) if loop.time() < deadline else None
+                if loop.time() < deadline:
+                    key = await _first_version(calls, region, deadline)
+                    return Signs("" if key is None else f"the column family write has the key {_shown(key)}")
+                unknown = "not all Regions were read in time"
             except CallFailed as error:
-                return Signs(unknown=f"a Region cannot be read ({error.failures[0].name})" * _is_usable(region))
-        return Signs("" if key is None else f"the column family write has the key {_shown(key)}")
+                unknown = f"a Region cannot be read ({error.failures[0].name})"
+        return Signs(unknown=unknown) if _must_answer(region) else Signs()
 
     scans, unknown = [asyncio.create_task(scan(*each)) for each in enumerate(regions)], ""
     try:
@@ -123,7 +137,18 @@ async def _scan_all(calls: RegionCalls, regions: list[Bounds], soon: float, late
         await asyncio.gather(*scans, return_exceptions=True)
 
 
-async def _first_version(calls: RegionCalls, start: bytes, deadline: float) -> bytes | None:
+async def _first_version(calls: RegionCalls, region: Bounds, deadline: float) -> bytes | None:
+    """The first version in a Region that is not of a note."""
+    (start, end), (notes, behind_notes) = region, _NOTES
+    key = await _first_commit(calls, start, deadline)
+    if key is None or not notes <= key < behind_notes:
+        return key
+    if end and end <= behind_notes:
+        return None
+    return await _first_commit(calls, behind_notes, deadline)
+
+
+async def _first_commit(calls: RegionCalls, start: bytes, deadline: float) -> bytes | None:
     """The first key in the column family of commits. A store ends the scan at the end of the Region."""
 
     def request() -> kvrpcpb.RawScanRequest:
@@ -143,9 +168,16 @@ def _decoded(key: bytes) -> bytes | None:
         return None
 
 
-def _is_usable(region: Bounds) -> bool:
-    """Whether clients with transactions can decode the bounds."""
-    return all(not bound or _decoded(bound) is not None for bound in region)
+def _must_answer(region: Bounds) -> bool:
+    """Whether clients with transactions can decode the bounds of a Region, or have made one of them."""
+    is_usable = all(not bound or _decoded(bound) is not None for bound in region)
+    return is_usable or any(map(_is_split_by_transactions, region))
+
+
+def _is_sign(bound: bytes) -> bool:
+    """Whether a bound is a sign also between empty Regions: no dropped table can have left it."""
+    key = _decoded(bound) or b""
+    return _is_split_by_transactions(bound) and (_OF_TIDB.match(key) is not None or _OF_A_TABLE.match(key) is None)
 
 
 def _is_split_by_transactions(bound: bytes) -> bool:
