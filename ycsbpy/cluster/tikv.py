@@ -36,6 +36,7 @@ __all__ = [
     "pd_config",
     "read_toml",
     "shown_size",
+    "size_in_bytes",
     "tikv_command",
     "tikv_config",
     "write_toml",
@@ -43,7 +44,7 @@ __all__ = [
 
 KIB, MIB, GIB = 1 << 10, 1 << 20, 1 << 30
 UNITS = {"": 1, "B": 1} | {
-    letter + more: size for letter, size in (("K", KIB), ("M", MIB), ("G", GIB)) for more in ("", "B", "IB")
+    letter + more: KIB**power for power, letter in enumerate("KMGTP", 1) for more in ("", "B", "IB")
 }
 SMALLEST_REGION = 4 * KIB
 
@@ -80,16 +81,20 @@ class Place:
         return f"{self.host}:{self.other_port}" if self.other_port else ""
 
 
-def parse_size(text: str) -> int:
-    """Parse a size in TiKV's format into bytes: ``16MB`` and ``16MiB`` are both 16 · 2^20.
-
-    Raises ``UsageError`` if the text is invalid or the size is too small for a Region.
-    """
+def size_in_bytes(text: str) -> int | None:
+    """Parse a size in TiKV's format: ``16MB`` and ``16MiB`` are both 16 · 2^20. Return ``None`` if it is invalid."""
     match = re.fullmatch(r"\s*(\d+(?:\.\d+)?)\s*([A-Za-z]*)\s*", text)
     unit = UNITS.get(match[2].upper()) if match else None
     if match is None or unit is None:
+        return None
+    return int(float(match[1]) * unit)
+
+
+def parse_size(text: str) -> int:
+    """Parse the size of a Region. Raises ``UsageError`` if the text is invalid or the size is too small."""
+    size = size_in_bytes(text)
+    if size is None:
         raise UsageError(f"expected a size such as 16MB, not {text[:40]!r}")
-    size = int(float(match[1]) * unit)
     if size < SMALLEST_REGION:
         raise UsageError(f"the smallest Region size is {shown_size(SMALLEST_REGION)}, not {text.strip()}")
     return size

@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config.tls import TlsFiles
 
-__all__ = ["Scraper", "flattened", "pause_s", "status_address", "store_of"]
+__all__ = ["Scraper", "flattened", "pause_s", "settings_of_store", "status_address", "store_of"]
 
 TIMEOUT_S = 5.0
 LAST_WAIT_S = 0.5
@@ -83,6 +83,13 @@ def flattened(config: Mapping[str, Any], prefix: str = "") -> dict[str, str]:
     return flat
 
 
+def settings_of_store(address: str, advertised: str, tls: TlsFiles | None, seconds: float) -> dict[str, str]:
+    """Ask one store for its settings, by their dotted names. They are empty if its status port does not answer."""
+    source = _Source(Store(0, address), status_address(address, advertised), tls and ssl_context(tls), 0)
+    source.timeout_s = seconds
+    return source.read_config()
+
+
 def _machine() -> dict[str, float]:
     """The time of all cores of this machine, and how much of it they were busy. A store knows only its own part."""
     try:
@@ -99,6 +106,7 @@ class _Source:
     def __init__(self, store: Store, address: str, context: ssl.SSLContext | None, most_points: int) -> None:
         self.store = store
         self.size = 0
+        self.timeout_s = TIMEOUT_S
         self.asked_s: float | None = None
         """Since when an answer is due."""
         self._address = address
@@ -108,10 +116,11 @@ class _Source:
         self._lock = threading.Lock()
         self._problem = f"{address}: no answer in time"
 
-    def read_config(self) -> None:
+    def read_config(self) -> dict[str, str]:
         if not self._config:
             with suppress(OSError, HTTPException, ValueError, AttributeError, RecursionError):
                 self._config = flattened(json.loads(b"".join(self._get("/config"))))
+        return self._config
 
     def scrape(self) -> None:
         began_s = time.time()
@@ -136,9 +145,9 @@ class _Source:
         """The body of an answer, in pieces. No proxy is used, and no redirection is followed."""
         if not self._address:
             raise ValueError("no address")
-        connection = HTTPConnection(self._address, timeout=TIMEOUT_S)
+        connection = HTTPConnection(self._address, timeout=self.timeout_s)
         if self._context is not None:
-            connection = HTTPSConnection(self._address, timeout=TIMEOUT_S, context=self._context)
+            connection = HTTPSConnection(self._address, timeout=self.timeout_s, context=self._context)
         self.asked_s, self.size = self.asked_s or time.monotonic(), 0
         with closing(connection):
             connection.request("GET", path)

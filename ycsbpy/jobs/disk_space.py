@@ -1,5 +1,4 @@
-"""Keeps a load from filling the disks of the stores. TiKV refuses transactions when a disk is almost full, but still
-accepts raw writes."""
+"""Keeps a load from filling the disks of the stores, and refuses writes that full stores would refuse one by one."""
 
 from __future__ import annotations
 
@@ -8,6 +7,7 @@ from contextlib import asynccontextmanager, closing, suppress
 from typing import TYPE_CHECKING
 
 from ycsbpy.errors import ClusterError
+from ycsbpy.jobs.disk_reserve import NO_RESERVE, SHARE, Reserve, reserve_of, reserves_of
 from ycsbpy.measure.problems import Problem
 from ycsbpy.measure.progress import Observers, Silent
 from ycsbpy.observe.pd_http import PdHttp, answer_or
@@ -16,7 +16,7 @@ from ycsbpy.runner.stop import LOW_DISK
 from ycsbpy.wording import counted
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator, Sequence
+    from collections.abc import AsyncIterator, Mapping, Sequence
 
     from ycsbpy.config import TikvSettings
     from ycsbpy.drivers.tikv.pd_directory import Disk, PdDirectory
@@ -24,26 +24,30 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.measure.progress import Progress
 
-__all__ = ["DiskWatch", "disks_watched"]
+__all__ = ["DiskWatch", "check_room_to_write", "disks_watched"]
 
 POLL_S = 1.0
-_RESERVE = 0.05
-"""The share of a disk that stays free. TiKV calls a disk with less almost full."""
 _SMALL = 0.1
-"""A load that needs less than this share of the free space may use half of it, also on a disk that is almost full."""
+"""A load that needs less than this share of the usable space may use half of it, also on a disk that is almost full."""
 _AHEAD_S = 12
 """PD's figures are up to ten seconds old."""
 _COPIES = 2
 """A store first writes each record to its Raft log."""
 _STORES_A_POLL = 20
 _USUAL_REPLICAS = 3
+_MAKE_ROOM = "add space, or restart the stores with a smaller storage.reserve-space"
 
 
 class DiskWatch(Silent):
-    """Tells when a load of ``size`` bytes (0 if unknown) has to stop. It observes the load's progress."""
+    """Tells when a load of ``size`` bytes (0 if unknown) has to stop. It observes the load's progress. ``reserves``
+    are those of the stores by their ids; a store that joins later is taken to have the largest one."""
 
-    def __init__(self, size: int, *, is_forced: bool = False) -> None:
-        self._size = size
+    def __init__(
+        self, size: int, reserves: Mapping[int, Reserve] | None = None, *, is_txn: bool = False, is_forced: bool = False
+    ) -> None:
+        self.size = size
+        self._reserves = reserves or {}
+        self._is_txn = is_txn
         self._is_forced = is_forced
         self._floors: dict[int, float] = {}
         self._last: dict[int, int] = {}
@@ -52,24 +56,66 @@ class DiskWatch(Silent):
 
     def progress(self, progress: Progress) -> None:
         if progress.planned and progress.elapsed_ns:
-            self._bytes_a_second = self._size * progress.ended / progress.planned / (progress.elapsed_ns / 1e9)
+            self._bytes_a_second = self.size * progress.ended / progress.planned / (progress.elapsed_ns / 1e9)
             self.has_rate.set()
 
     def almost_full(self, disks: Sequence[Disk]) -> str:
-        """Describe a store that would use its reserve before its next reports; an empty string if there is none."""
+        """Describe a store that would fall below its floor before its next reports, if there is one."""
         for disk in disks:
-            floor = self._floors.setdefault(disk.store, self._floor(disk))
             fall = self._last.get(disk.store, 0) - disk.available  # also by other programs
             self._last[disk.store] = disk.available
             copies = _COPIES * disk.sharers
             ahead = max(self._bytes_a_second * _AHEAD_S * copies, 2 * fall)
-            if disk.available - min(ahead, self._size * copies or ahead) <= floor:
-                return f"store {disk.store} has only {_size(disk.available)} of {_size(disk.capacity)} free"
+            ahead = min(ahead, self.size * copies or ahead)
+            if disk.available - ahead <= self.floor(disk):
+                line = f"{_free(disk)}, and {self.must_stay_free(disk)}"
+                if disk.available > self.floor(disk):
+                    line += f"; with its Raft log, the load could write {_size(ahead)} there before PD's next figures"
+                return line
         return ""
 
+    def floor(self, disk: Disk) -> float:
+        """The space that the load leaves free on a disk. It is fixed when the disk is first seen."""
+        return self._floors.setdefault(disk.store, self._floor(disk))
+
+    def must_stay_free(self, disk: Disk) -> str:
+        """The floor and its reason."""
+        floor, reserve = self.floor(disk), self._reserve(disk)
+        if floor == reserve.size:
+            reason = f"TiKV's reserve: {reserve.origin}"
+        elif floor == disk.capacity * SHARE:
+            reason = "5 % of the capacity"
+        else:
+            reason = "this load may use half of the space that was left for it"
+        return f"{_size(floor)} must stay free ({reason})"
+
+    def _reserve(self, disk: Disk) -> Reserve:
+        return self._reserves.get(disk.store) or max(self._reserves.values(), default=NO_RESERVE)
+
     def _floor(self, disk: Disk) -> float:
-        reserve, is_small = disk.capacity * _RESERVE, self._size * disk.sharers < disk.available * _SMALL
-        return min(reserve, disk.available / 2) if self._is_forced or is_small else reserve
+        reserve = self._reserve(disk)
+        usual, limit = max(reserve.size, disk.capacity * SHARE), reserve.size
+        if self._is_forced or disk.available <= reserve.size:  # otherwise the transactions of others must go on
+            limit = reserve.limit(is_txn=self._is_txn)
+        if self._is_forced and disk.available <= limit:
+            limit = 0
+        room = disk.available - limit
+        if self._is_forced or self.size * disk.sharers < room * _SMALL:
+            return min(usual, limit + room / 2)
+        return usual
+
+
+async def check_room_to_write(guard: Guard, tikv: TikvSettings) -> None:
+    """Refuse a run that writes if most stores refuse its writes. With fewer, the others take over as leaders."""
+    if guard.cluster.is_embedded:
+        return
+    with closing(guard.directory()) as directory:
+        disks: list[Disk] = await asyncio.to_thread(answer_or, directory.disks, [])
+    low = [disk for disk in disks if disk.available <= reserve_of(disk).size]
+    if len(low) > len(disks) / 2:
+        full = _refusing(low, await asyncio.to_thread(reserves_of, low, tikv.tls_files), tikv)
+        if len(full) > len(disks) / 2:
+            guard.refuse(full[0], _MAKE_ROOM)
 
 
 @asynccontextmanager
@@ -77,15 +123,18 @@ async def disks_watched(running: RunningJob, guard: Guard, tikv: TikvSettings) -
     """Refuse a load that cannot fit. While the block runs, stop it before a store is full."""
     job = running.job
     size = round(job.workload.load_bytes() * (1 - job.config.number("value.compressibility")))
-    watch = DiskWatch(size, is_forced=guard.is_forced)
     with closing(guard.directory()) as directory:
         try:
             disks = await asyncio.to_thread(directory.disks)
         except ClusterError as error:
+            disks = []
             running.warn(f"the free space of the stores is unknown: {error}")
-        else:
-            if danger := await asyncio.to_thread(_too_large, size, disks, tikv) or watch.almost_full(disks):
-                guard.refuse(danger, "load fewer records, or add space")
+        reserves = {} if guard.cluster.is_embedded else await asyncio.to_thread(reserves_of, disks, tikv.tls_files)
+        watch = DiskWatch(size, reserves, is_txn=tikv.type == "txn", is_forced=guard.is_forced)
+        if full := _refusing(disks, reserves, tikv):
+            guard.refuse(full[0], _MAKE_ROOM)
+        elif danger := await asyncio.to_thread(_too_large, watch, disks, tikv) or watch.almost_full(disks):
+            guard.refuse(danger, "load fewer records, or add space")
         running.observer = Observers(running.observer, watch)
         watching = asyncio.create_task(_watch(running, directory, watch))
         try:
@@ -94,8 +143,22 @@ async def disks_watched(running: RunningJob, guard: Guard, tikv: TikvSettings) -
             watching.cancel()
 
 
-def _too_large(size: int, disks: Sequence[Disk], tikv: TikvSettings) -> str:
-    free = [disk.available // disk.sharers for disk in disks]
+def _refusing(disks: Sequence[Disk], reserves: Mapping[int, Reserve], tikv: TikvSettings) -> list[str]:
+    """Describe each store that refuses the writes of a job already."""
+    lines, is_txn = [], tikv.type == "txn"
+    for disk in disks:
+        reserve = reserves.get(disk.store, NO_RESERVE)
+        if reserve.size and disk.available <= reserve.limit(is_txn=is_txn):
+            refused = "transactions below its" if is_txn else "all writes below half of its"
+            lines.append(
+                f"{_free(disk)}, and TiKV refuses {refused} reserve of {_size(reserve.size)} ({reserve.origin})"
+            )
+    return lines
+
+
+def _too_large(watch: DiskWatch, disks: Sequence[Disk], tikv: TikvSettings) -> str:
+    size = watch.size
+    free = [max(0, disk.available - watch.floor(disk)) // disk.sharers for disk in disks]
     if all(size <= each for each in free):
         return ""
     wanted = answer_or(lambda: wanted_voters(PdHttp(tikv.pd, tls=tikv.tls_files)), 0)
@@ -104,7 +167,9 @@ def _too_large(size: int, disks: Sequence[Disk], tikv: TikvSettings) -> str:
     if size * replicas <= room:
         return ""
     needed = f"about {_size(size * replicas)} ({counted(replicas, 'replica')} of {_size(size)})"
-    return f"this load needs {needed}, but the stores have only {_size(room)} of free disk space for it"
+    fullest = disks[free.index(min(free))]
+    example = f"{_free(fullest)}, and {watch.must_stay_free(fullest)}"
+    return f"this load needs {needed}, but the stores have only {_size(room)} for it: {example}"
 
 
 async def _watch(running: RunningJob, directory: PdDirectory, watch: DiskWatch) -> None:
@@ -118,10 +183,12 @@ async def _watch(running: RunningJob, directory: PdDirectory, watch: DiskWatch) 
             break
         await asyncio.sleep(POLL_S * max(1, len(disks) / _STORES_A_POLL))
     if not running.stop.reason and not running.ran:
-        running.report(
-            Problem("Disk almost full", f"{danger}, which this load could fill within seconds", ClusterError.exit_code)
-        )
+        running.report(Problem("Disk almost full", danger, ClusterError.exit_code))
         running.stop.request(LOW_DISK)
+
+
+def _free(disk: Disk) -> str:
+    return f"store {disk.store} has {_size(disk.available)} of {_size(disk.capacity)} free"
 
 
 def _size(count: float) -> str:

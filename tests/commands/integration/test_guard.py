@@ -20,6 +20,7 @@ from ycsbpy.drivers.tikv.tikv_errors import UNREACHABLE_PD
 from ycsbpy.drivers.tikv.tikv_python import TikvPythonDriver
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.jobs import disk_space
+from ycsbpy.jobs.disk_reserve import Reserve, reserve_of
 from ycsbpy.jobs.existing_table import is_empty
 from ycsbpy.jobs.find_cluster import Cluster
 from ycsbpy.jobs.guard import OWN_CLUSTERS, Guard
@@ -29,7 +30,7 @@ from ycsbpy.proto import pdpb_pb2 as pdpb
 
 OF_A_NEW_CLUSTER = [bytes.fromhex("7800000000000000FB"), bytes.fromhex("7800000100000000FB")]
 FOUND = "has transactional data (the column family write has the key"
-MIB = 1 << 20
+MIB, GIB = 1 << 20, 1 << 30
 
 
 @pytest.fixture(scope="module")
@@ -134,8 +135,39 @@ def test_the_other_signs_and_a_new_cluster():
         with pytest.raises(UsageError, match="GC safe point is 7"):
             load(pd)
         load(pd, presplit=2, **txn)
-        with pytest.raises(UsageError, match="a Region begins at the encoded key 'zapp:user"):
+        with pytest.raises(UsageError, match="the column family write has the key 'zapp:user"):
             load(pd)
+
+
+@pytest.mark.parametrize(
+    ("key", "is_sign"),
+    [
+        (b"usertable:user42", False),
+        (b"members:user42", False),
+        (b"t1:\0\0\0\1", False),
+        (b"t\x80\0\0\0\0\0\0:", True),  # TiDB's table 58
+        (b"t\x80::::::::_r", True),
+        (b"m" + memcomparable(b"DB:1") + b"\0\0\0\0\0\0\0h", True),
+        (b"m" + memcomparable(b"Diff:123456"), True),
+        (b"orders/42", True),
+    ],
+)
+def test_only_bounds_that_a_dropped_table_can_leave_are_no_sign(key, is_sign):
+    assert signs._is_sign(memcomparable(key)) == is_sign
+
+
+def test_data_behind_many_empty_regions_and_notes_are_found(monkeypatch):
+    bounds = [memcomparable(b"a:user%02d" % number) for number in range(12)]
+    monkeypatch.setattr(signs, "_SCANS", 2)
+    with MiniCluster(stores=1, split_keys=bounds, store_flags=["--keep-versions=9000"]) as cluster:
+        pd, txn = cluster.pd_address, "shell -p tikv.type=txn --table"
+        assert command(pd, f"{txn} ycsbpy.tables -c", "insert a:user-1 field0=x").exit_code == 0
+        assert load(pd).accounting.ok == 10
+        assert command(pd, f"{txn} zapp -c", "insert k field0=x").exit_code == 0
+        assert "has the key 'zapp:k'" in command(pd, "load -P workloada").stderr
+        assert command(pd, f"{txn} a -c", "insert user05x field0=x").exit_code == 0
+        ycsbpy.drop(properties={"tikv.pd": pd, "tikv.type": "txn", "table": "zapp"}, all_keys=True)
+        assert "has the key 'a:user05x'" in command(pd, "load -P workloada").stderr
 
 
 @pytest.mark.parametrize("key", [b"app1", b"orders:1", b"t\x80", b"users:1", b"v", b"zzz"])
@@ -182,23 +214,56 @@ def test_a_load_that_cannot_fit_is_refused(cluster):
 
 @pytest.mark.parametrize(("free", "fits"), [((9, 9, 9), False), ((8, 8, 8, 8), True), ((1, 1, 999), False)])
 def test_replicas_need_distinct_stores(cluster, free, fits):
-    disks = [Disk(store, 1000, size) for store, size in enumerate(free)]
-    assert fits != bool(disk_space._too_large(10, disks, TikvSettings.from_config(config_of(cluster.pd_address))))
+    disks = [Disk(store, 1000, 50 + size) for store, size in enumerate(free)]
+    tikv = TikvSettings.from_config(config_of(cluster.pd_address))
+    assert fits != bool(disk_space._too_large(disk_space.DiskWatch(10), disks, tikv))
 
 
 def test_stores_on_one_disk_fill_it_together(cluster):
     own, shared = ([Disk(store, 400 * MIB, 400 * MIB, sharers) for store in range(3)] for sharers in (1, 3))
     tikv = TikvSettings.from_config(config_of(cluster.pd_address))
-    assert [bool(disk_space._too_large(200 * MIB, disks, tikv)) for disks in (own, shared)] == [False, True]
+    large = disk_space.DiskWatch(200 * MIB)
+    assert [bool(disk_space._too_large(large, disks, tikv)) for disks in (own, shared)] == [False, True]
     watch = disk_space.DiskWatch(100 * MIB)
     watch.progress(Progress(ycsbpy.Phase.LOAD, 10, 100, 10**9, None, 0, None))
-    assert [bool(watch.almost_full(disks)) for disks in (own, shared)] == [False, True]
+    assert not watch.almost_full(own)
+    assert watch.almost_full(shared) == (
+        "store 0 has 400.0 MiB of 400.0 MiB free, and 20.0 MiB must stay free (5 % of the capacity); "
+        "with its Raft log, the load could write 600.0 MiB there before PD's next figures"
+    )
 
 
 def test_a_small_load_runs_on_a_large_disk_that_is_almost_full():
     disks = [Disk(1, 1_000_000 * MIB, 20_000 * MIB)]
     assert not disk_space.DiskWatch(MIB).almost_full(disks)
-    assert disk_space.DiskWatch(10_000 * MIB).almost_full(disks) == "store 1 has only 19.5 GiB of 976.6 GiB free"
+    assert disk_space.DiskWatch(10_000 * MIB).almost_full(disks) == (
+        "store 1 has 19.5 GiB of 976.6 GiB free, and 48.8 GiB must stay free (5 % of the capacity)"
+    )
+
+
+@pytest.mark.parametrize(
+    ("capacity", "setting", "reserve"),
+    [(6, "5GiB", 5), (200, "5GiB", 10), (200, "0KiB", 0), (6, "", 5), (200, "", 10), (4096, "1TiB", 1024)],
+)
+def test_the_reserve_is_that_of_tikv(capacity, setting, reserve):
+    assert reserve_of(Disk(1, capacity * GIB, 0), setting).size == reserve * GIB
+
+
+@pytest.mark.parametrize(
+    ("free", "size", "options", "floor"),
+    [
+        (20, 10, {}, 8),
+        (9, 0.01, {}, 8),  # a small load does not make the store refuse the transactions of others
+        (6, 0.01, {}, 5),  # it refuses them already, but drop must remain possible
+        (6, 1, {}, 8),
+        (10, 5, {"is_forced": True}, 7),
+        (10, 5, {"is_forced": True, "is_txn": True}, 8),
+        (2, 5, {"is_forced": True}, 1),
+    ],
+)
+def test_what_a_load_leaves_free_with_a_reserve_of_8(free, size, options, floor):
+    watch = disk_space.DiskWatch(int(size * GIB), {1: Reserve(8 * GIB)}, **options)
+    assert watch.floor(Disk(1, 100 * GIB, free * GIB)) == floor * GIB
 
 
 def test_a_load_stops_before_a_store_is_full_and_continues_later(cluster, monkeypatch):
@@ -209,7 +274,7 @@ def test_a_load_stops_before_a_store_is_full_and_continues_later(cluster, monkey
         patch.setattr(disk_space.DiskWatch, "progress", lambda _, now: now.ended and free.append(40 * MIB))
         result = command(pd, "load -p recordcount=600 --target 10 --table filling")
     assert result.exit_code == 4, result.output
-    assert "Disk almost full: store 1 has only 40.0 MiB" in result.stderr
+    assert "Disk almost full: store 1 has 40.0 MiB" in result.stderr
     assert "--resume" in result.stderr
     table = {"tikv.pd": pd, "table": "filling", "threadcount": 32}
     assert 0 < ycsbpy.load(properties=table, resume=True).accounting.ok < 600

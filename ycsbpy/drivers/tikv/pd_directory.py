@@ -60,6 +60,8 @@ class Disk(NamedTuple):
     capacity: int
     available: int
     sharers: int = 1
+    address: str = ""
+    status_address: str = ""
 
 
 class PdDirectory:
@@ -157,7 +159,7 @@ class PdDirectory:
         for store in self.stores():
             stats = self._call("GetStore", pdpb.GetStoreRequest(store_id=store.id), pdpb.GetStoreResponse).stats
             if stats.capacity and not store.state:
-                disks.append(Disk(store.id, stats.capacity, stats.available))
+                disks.append(Disk(store.id, stats.capacity, stats.available, 1, store.address, store.status_address))
                 if store.address.startswith(_LOCAL) and stats.available + stats.used_size != stats.capacity:
                     local[store.id] = stats.capacity
         sharers = Counter(local.values())
@@ -191,6 +193,20 @@ class PdDirectory:
         with ThreadPoolExecutor(_PROBES) as pool:
             reachable = list(pool.map(_takes_connections, (store.address for store in stores)))
         return [(store.id, store.address) for store, reached in zip(stores, reachable, strict=True) if not reached]
+
+    def replaceable_leader(self, key: bytes, *, must_be_gone: bool) -> int:
+        """The store that leads the Region of a key, if enough other voters accept connections to elect another one;
+        otherwise 0. With ``must_be_gone``, the leader itself must accept none."""
+        region = self.region(key)
+        if region is None:
+            return 0
+        _, _, _, _, _, peers, leading_peer, addresses = region
+        leader = next(store for peer, store, _ in peers if peer == leading_peer)
+        voters = {store for _, store, role in peers if role != metapb.Learner}
+        alive = {store for store, address in addresses if _takes_connections(address.decode())}
+        if len(voters & alive - {leader}) <= len(voters) // 2 or (must_be_gone and leader in alive):
+            return 0
+        return leader
 
     def address(self, store_id: int) -> str:
         """The address of a store; empty if it was removed or PD does not know it."""
@@ -257,7 +273,8 @@ class PdDirectory:
             if self._codec.is_txn and not self._codec.api_version:
                 reason = "this cluster has Regions that were split at raw keys, so transactions are impossible"
                 raise PropertyError("tikv.type", f"{reason}; write raw or use another cluster") from None
-            raise ClusterError(f"Region {region.id} begins or ends at a key that is not encoded: {error}") from None
+            reason = f"Region {region.id} begins or ends at a key that is not encoded ({error})"
+            raise ClusterError(f"{reason}; if the cluster has API V1, write -p tikv.apiversion=V1") from None
         return (
             region.id,
             start,
