@@ -57,8 +57,8 @@ async def connected(
     async with cluster_for(config, tikv, say, may_start=may_start) as cluster:
         driver = create_driver(choice.driver_class, cluster.config, cluster.tikv)
         try:
-            await _open(driver)
-            guard = Guard(cluster, lambda problem: say(f"warning: {problem}"))
+            await _open(driver, say)
+            guard = Guard(cluster, lambda problem: say(f"warning: {problem}"), say=say)
             if guarded:
                 await guard.check_raw_keys(config.text("table"))
             on_open(guard)
@@ -102,7 +102,7 @@ async def driver_for(
     driver, own = _make_driver(running.job, choice, cluster, running.say)
     try:
         if own:
-            await running.stop.unless_requested(_open(driver))
+            await running.stop.unless_requested(_open(driver, running.say))
         if not running.stop.reason:
             running.driver = {"name": driver.name} | {name: str(fact) for name, fact in driver.describe().items()}
         yield driver
@@ -124,7 +124,9 @@ def _make_driver(job: Job, choice: DriverChoice | None, cluster: Cluster, say: S
     return created, True
 
 
-async def _open(driver: Driver | SyncDriver) -> None:
+async def _open(driver: Driver | SyncDriver, say: Say) -> None:
+    if reports_waits_to := getattr(driver, "reports_waits_to", None):
+        reports_waits_to(say)
     if isinstance(driver, SyncDriver):
         await to_its_end(driver.open)
     else:

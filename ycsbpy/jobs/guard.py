@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+import asyncio
 import os
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from ycsbpy.config import Rank
@@ -23,7 +24,8 @@ OWN_CLUSTERS = "YCSBPY_OWN_CLUSTERS"
 """An environment variable with addresses of PD, whose clusters count as playgrounds of the user."""
 
 _PATIENCE_S, _OWN_S = 10.0, 1.0
-"""How long the guard waits for a store, and how long if it would only warn."""
+"""How long the guard waits for a store at least, and how long if it would only warn."""
+_QUIET_S = 3.0
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,6 +36,7 @@ class Guard:
     warn: Callable[[Problem], None]
     driver: DriverBase | None = None
     """An open driver, whose connection to PD the checks can share."""
+    say: Callable[[str], None] = field(default=lambda _: None)
 
     def directory(self) -> PdDirectory:
         """Create a directory of the cluster. The caller must close it."""
@@ -74,11 +77,16 @@ class Guard:
         from ycsbpy.drivers.tikv.transaction_signs import transaction_signs
 
         may_mix = self.is_own() and not splits
-        seconds = _OWN_S if may_mix or self.is_forced else _PATIENCE_S
+        seconds = _OWN_S if may_mix or self.is_forced else max(_PATIENCE_S, tikv.timeout_seconds)  # for elections
         # The embedded stores of release 0.1 raised the safe point without any transaction, and playgrounds keep it.
         is_sign = not (self.cluster.is_embedded and self.is_own())
         near = f"{table}:".encode(errors="replace")
-        signs = await transaction_signs(tikv, near, seconds, by_safe_point=is_sign, directory=self.directory())
+        waiting = f"waiting up to {seconds:g} s for Regions that may have transactional data …"
+        note = asyncio.get_running_loop().call_later(_QUIET_S, self.say, waiting)
+        try:
+            signs = await transaction_signs(tikv, near, seconds, by_safe_point=is_sign, directory=self.directory())
+        finally:
+            note.cancel()
         if signs.found:
             cause = "splitting it at raw keys makes" if splits else "raw calls can make"
             danger = f"this cluster has transactional data ({signs.found}), and {cause} them unreadable"
@@ -89,6 +97,26 @@ class Guard:
         elif signs.unknown and not may_mix:
             danger = f"cannot tell whether this cluster has transactional data, which raw calls harm: {signs.unknown}"
             self.refuse(danger, "try again when it is healthy", ClusterError)
+
+    async def check_ttl(self, table: str, *, by_workload: bool) -> None:
+        """Refuse writes with a time to live, by ``tikv.ttl`` or by the workload, if each of them would fail."""
+        tikv = self.cluster.tikv
+        if tikv is None or tikv.type == "txn" or tikv.apiversion == "V2" or not (tikv.ttl or by_workload):
+            return
+        from ycsbpy.drivers.tikv.keyspace import KeyCodec
+        from ycsbpy.drivers.tikv.storage_api import refuses_ttl
+        from ycsbpy.drivers.tikv.tikv_python import new_calls
+
+        calls = new_calls(tikv, KeyCodec(), directory=self.directory())
+        try:
+            if await refuses_ttl(calls, f"{table}:".encode(errors="replace"), _PATIENCE_S):
+                writer = "this workload writes" if by_workload else f"tikv.ttl={tikv.ttl} writes"
+                raise UsageError(
+                    f"{writer} with a time to live, which this cluster does not have; it needs a new cluster with "
+                    "storage.enable-ttl = true, or with API V2"
+                )
+        finally:
+            await calls.close()
 
     def is_own(self) -> bool:
         """Whether the cluster is a playground of this user, or was started for this command."""

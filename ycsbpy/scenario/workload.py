@@ -25,6 +25,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.ops import Result
     from ycsbpy.scenario.definition import Scenario
+    from ycsbpy.scenario.rehearsal import Rehearsed
     from ycsbpy.scenario.script import Script
 
 __all__ = ["ScenarioWorkload"]
@@ -103,13 +104,20 @@ class ScenarioWorkload(Workload):
         return range(self._first, self._first + count if count else self.config.integer("recordcount"))
 
     def load_keys(self) -> Sequence[bytes]:
-        return list({key for written in self._sample(_SAMPLE_FOR_KEYS) for key in written})
+        return list({key for operation in self._sample(_SAMPLE_FOR_KEYS) for key in operation.written})
 
     def load_bytes(self) -> int:
-        sample = self._sample(_SAMPLE_FOR_SIZE) if self.script else []  # see _stand_in
-        pairs = {key: value for written in sample for key, value in written.items()}
+        sample = self._small_sample
+        pairs = {key: value for operation in sample for key, value in operation.written.items()}
         size = sum(len(self.table) + 1 + len(key) + len(value) for key, value in pairs.items())
         return size * len(self.records) // max(1, len(sample))
+
+    def sets_ttl(self, phase: Phase) -> bool:
+        return phase is _LOAD and any(call.options.get("ttl") for each in self._small_sample for call in each.calls)
+
+    @cached_property
+    def _small_sample(self) -> list[Rehearsed]:
+        return self._sample(_SAMPLE_FOR_SIZE) if self.script else []  # see _stand_in
 
     @cached_property
     def _stand_in(self) -> Scenario:
@@ -117,9 +125,8 @@ class ScenarioWorkload(Workload):
         second time. A scenario without a script is sampled only if the user asks for splits."""
         return self.script.run() if self.script else self.scenario
 
-    def _sample(self, most: int) -> list[dict[bytes, bytes]]:
-        """What the load step writes for some records."""
+    def _sample(self, most: int) -> list[Rehearsed]:
+        """What the load step does for some records."""
         step = self._stand_in.load_step
         numbers = random.Random(0).sample(self.records, min(most, len(self.records)))  # noqa: S311  no secret
-        done = Rehearsal(self._stand_in, self.config, self.seed).perform(step, _LOAD, numbers) if step else []
-        return [operation.written for operation in done]
+        return Rehearsal(self._stand_in, self.config, self.seed).perform(step, _LOAD, numbers) if step else []

@@ -148,5 +148,9 @@ class Workload(ABC):
         """About how many bytes of keys and values the whole load writes; 0 if that is not known."""
         return 0
 
+    def sets_ttl(self, phase: Phase) -> bool:
+        """Whether a phase is known to write with times to live of its own. A cluster without them is then refused."""
+        return False
+
 
 keep_old_names(__name__)

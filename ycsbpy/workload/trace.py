@@ -97,6 +97,9 @@ class ReplayWorkload(Workload):
     def load_bytes(self) -> int:
         return self._load_bytes
 
+    def sets_ttl(self, phase: Phase) -> bool:
+        return phase is Phase.RUN and self._with_ttls and OpKind.INSERT in self._store.kinds_with_ttl
+
     def operation_names(self, phase: Phase) -> Sequence[str]:
         if phase is Phase.LOAD:
             return [OpKind.INSERT.name]

@@ -20,6 +20,7 @@ import textwrap
 import time
 from abc import abstractmethod
 from collections.abc import Awaitable, Callable
+from contextlib import closing, suppress
 from functools import lru_cache, partial
 from typing import TYPE_CHECKING, ClassVar
 
@@ -29,8 +30,9 @@ from ycsbpy.config.tls import connection_problem
 from ycsbpy.drivers.access import Access, AccessError, Calls
 from ycsbpy.drivers.base import Driver, modified
 from ycsbpy.drivers.rowcodec import RowCodec, field_names, record_key, table_prefix
-from ycsbpy.drivers.tikv.keyspace import DEFAULT_KEYSPACE
+from ycsbpy.drivers.tikv.keyspace import DEFAULT_KEYSPACE, KeyCodec
 from ycsbpy.drivers.tikv.pd_directory import PdDirectory
+from ycsbpy.drivers.tikv.storage_api import check_api_version
 from ycsbpy.drivers.tikv.tikv_errors import Failure, Proof, snake_case
 from ycsbpy.errors import ClusterError, DriverError, NotSupportedError, PropertyError, YcsbpyError
 from ycsbpy.ops import OpKind, Outcome, Result
@@ -47,7 +49,7 @@ if TYPE_CHECKING:
 __all__ = ["OPEN_SECONDS", "RETRY_SECONDS", "TikvDriver"]
 
 OPEN_SECONDS = 10.0
-"""The time limit of ``open`` in seconds."""
+"""The time limit of ``open`` in seconds, unless it waits for an election."""
 
 RETRY_SECONDS = 5.0
 """How long ``open`` tries again after a failure that may pass."""
@@ -71,6 +73,9 @@ _HOPELESS = frozenset(
     }
 )
 """Failures at ``open`` that are not retried, because waiting does not help."""
+
+_LEADER_FAILURES = frozenset({"store_unreachable", "connection_lost", "timeout", "store_silent", "not_leader"})
+"""Failures at ``open`` that the election of another leader can end."""
 
 _SENTENCES = {
     "pd_unreachable": "no PD answers at {pd}",
@@ -99,6 +104,8 @@ class TikvDriver(Driver):
         self._is_txn = settings.type == "txn"
         self._access = lru_cache(maxsize=256)(lambda table, kind: self.access(table).counted_as(kind))
         self._clock = SystemClock() if clock is None else clock
+        self.codec = KeyCodec(is_txn=self._is_txn)
+        self._say: Callable[[str], None] = lambda _: None
 
     @classmethod
     def from_config(cls, config: Config) -> Self:
@@ -146,23 +153,34 @@ class TikvDriver(Driver):
 
     # -- the contract
 
-    async def open(self) -> None:
-        """Raises ``ClusterError`` within ``OPEN_SECONDS`` if the cluster cannot be used.
+    def reports_waits_to(self, say: Callable[[str], None]) -> None:
+        """Let ``open`` say why it takes long."""
+        self._say = say
 
-        Some failures are retried, because a cluster that has just started may have no leader for a moment.
+    async def open(self) -> None:
+        """Raises ``ClusterError`` within ``OPEN_SECONDS`` if the cluster cannot be used, and ``PropertyError`` if it
+        needs other properties.
+
+        Some failures are retried, because a cluster that has just started may have no leader for a moment. If a dead
+        store still leads, this waits for the election as an operation does: up to ``tikv.timeout``.
         """
         raise_file_limit()  # each connection is an open file
-        started = self._clock.now_ns()
+        started, began = self._clock.now_ns(), asyncio.get_running_loop().time()
+        awaits_election, failure = False, None
         try:
-            async with asyncio.timeout(OPEN_SECONDS):
+            async with asyncio.timeout(OPEN_SECONDS) as limit:
                 while (failure := await self._try_to_connect()) is not None:
-                    late = self._clock.now_ns() - started > RETRY_SECONDS * NS_PER_SECOND
+                    check_api_version(failure, self.settings)
+                    if not awaits_election and await self._awaits_election(failure):
+                        awaits_election = True
+                        limit.reschedule(began + max(OPEN_SECONDS, self.settings.timeout_seconds))
+                    late = not awaits_election and self._clock.now_ns() - started > RETRY_SECONDS * NS_PER_SECOND
                     if late or failure.name in _HOPELESS:
                         raise self._cluster_error(failure)
                     await asyncio.sleep(_PAUSE_SECONDS)
         except TimeoutError:
             await self._disconnect()
-            raise self._cluster_error(Failure("timeout", Proof.NOTHING)) from None
+            raise self._cluster_error(failure or Failure("timeout", Proof.NOTHING)) from None
 
     async def _try_to_connect(self) -> Failure | None:
         try:
@@ -174,6 +192,19 @@ class TikvDriver(Driver):
             await self._disconnect()
             return self.failure(error)
         return None
+
+    async def _awaits_election(self, failure: Failure) -> bool:
+        """Whether the store that has failed can be replaced as the leader. If so, this tells the user."""
+        if failure.name not in _LEADER_FAILURES:
+            return False
+        key, store = self.codec.key(record_key(self._table, b"")), 0
+        with closing(self.directory()) as directory, suppress(ClusterError):
+            must_be_gone = failure.name == "store_unreachable"  # or else TLS fails, with any leader
+            store = await asyncio.to_thread(directory.replaceable_leader, key, must_be_gone=must_be_gone)
+        if store:
+            seconds = max(OPEN_SECONDS, self.settings.timeout_seconds)
+            self._say(f"store {store} does not answer; waiting up to {seconds:g} s for the election of a new leader")
+        return bool(store)
 
     def _cluster_error(self, failure: Failure) -> ClusterError:
         sentence = _SENTENCES.get(failure.name, f"the cluster of PD {{pd}} cannot be used: {failure.name}")
@@ -203,7 +234,7 @@ class TikvDriver(Driver):
 
     def directory(self) -> PdDirectory:
         """Create a directory for this driver's keys. The caller must close it."""
-        return PdDirectory(self.settings)
+        return PdDirectory(self.settings, self.codec)
 
     def unreachable_stores(self) -> Sequence[tuple[int, str]]:
         directory = self.directory()
