@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from functools import partial
 from typing import TYPE_CHECKING
 
 import pytest
@@ -11,11 +12,14 @@ from click.testing import CliRunner
 import ycsbpy
 from ycsbpy.cli.app import app
 from ycsbpy.config import load_config
-from ycsbpy.config.masking import is_secret, masked, masked_arguments, safe_text
+from ycsbpy.config.masking import is_secret, masked, masked_arguments, remember, safe_text
 from ycsbpy.config.properties import PROPERTIES
 from ycsbpy.config.property_class import Property
-from ycsbpy.config.values import Kind
+from ycsbpy.config.values import Kind, printable
 from ycsbpy.errors import PropertyError, UsageError
+from ycsbpy.experiment.plan import Options, Plan
+from ycsbpy.scenario.config import configured
+from ycsbpy.tables.description import description_of
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -99,8 +103,7 @@ def test_each_way_to_write_a_property(flag, name):
     assert masked_arguments([f"{flag}{name}=a=b"], {"db.pin"}) == [f"{flag}{name}=***"]
 
 
-def test_a_password_hides_no_setting(monkeypatch):
-    monkeypatch.setattr("ycsbpy.config.masking._known", set())
+def test_a_password_hides_no_setting():
     assert load_config((), ["db.password=1000", "target=1000"], extra=EXTRA).non_default()["target"] == "1000"
 
 
@@ -133,3 +136,166 @@ def test_a_secret_without_its_equals_sign_is_not_repeated(between):
     with pytest.raises(UsageError) as caught:
         load_config(overrides=[f"db.password{between}hunter22"])
     assert str(caught.value) == f'-p "db.password{between}***": write name=value'
+
+
+@pytest.fixture(autouse=True)
+def _nothing_is_known(monkeypatch):
+    monkeypatch.setattr("ycsbpy.config.masking._known", set())
+    monkeypatch.setattr("ycsbpy.config.masking._harmless", set())
+
+
+@pytest.mark.parametrize(
+    ("name", "text"),
+    [
+        *((name, "5000") for name in ("tokens", "max_tokens", "token_count", "bytes_per_token", "password_length")),
+        ("use_password", "true"),
+        ("token_distribution", "zipfian"),
+        ("tokenizer", "words"),
+        ("db.password_file", "/run/db"),
+        ("label", "nightly 02:00 @rack3"),
+        ("label", "branch:main@abc123"),
+        ("label", "tokens=1000 threadcount=8"),
+        ("label", "https://ci:8080/job by @ann"),
+        ("keyprefix", "user:ann@"),
+        ("env.image", "tikv:v8.1@prod"),
+        ("env.image", "registry:5000/tikv:mine@sha256:0a1b"),
+        ("env.image", "tikv:mine@prod"),
+        ("env.store", "tikv:v8.1@prod"),
+        ("pg.url", "postgres://db:5432/x?user=ann@corp"),
+        ("mysql.dsn", "root@tcp(db)/x?allowNativePasswords=true"),
+    ],
+)
+def test_what_is_no_secret_stays_readable(name, text):
+    remember(name, text)
+    assert masked(name, text) == text
+    assert masked_arguments(["-p", f"{name}={text}"])[1] == f"{name}={text}"
+    assert safe_text(f"{name}={text}: failed") == f"{name}={text}: failed"
+
+
+@pytest.mark.parametrize("secret", ["hunter2", "123456", "8.1.x"])
+@pytest.mark.parametrize(
+    ("name", "form"),
+    [
+        *((name, "{}") for name in ("mysql.password", "pg.password", "redis.password", "api_token", "PASSWORD_OLD")),
+        ("mongodb.url", "mongodb://user:{}@a:27017,b:27017/ycsb?w=1"),
+        ("mongodb.url", "mongodb+srv://db/?tlsCertificateKeyFilePassword={}&w=1"),
+        ("etcd.endpoints", "https://root:{0}@a:2379,https://root:{0}@b:2379"),
+        ("redis.addr", ":{}@cache"),
+        ("tidb.instances", "root:{}@db"),
+        ("env.target", "root:{}@db:3306"),
+        ("label", "against pg://app:{}@db"),
+        ("label", "against app:{}@db:5432"),
+    ],
+)
+def test_the_secrets_of_databases(name, form, secret):
+    remember(name, form.format(secret))
+    assert masked(name, form.format(secret)) == form.format("***")
+    assert safe_text(f"denied: {secret}") == "denied: ***"
+
+
+def test_a_password_hides_no_account_and_no_number():
+    remember("mysql.password", "root")
+    remember("pg.password", "5432")
+    assert (masked("mysql.user", "root"), masked("pg.port", "5432")) == ("root", "5432")
+
+
+def test_a_secret_that_was_cut_short():
+    remember("db.password", "correct-horse-battery")
+    assert safe_text(printable("denied: correct-horse-battery", 20)) == "denied: ***…"
+
+
+def test_a_number_from_a_variable_is_no_secret(monkeypatch):
+    monkeypatch.setenv("MAX_TOKENS", "1000")
+    monkeypatch.setenv("DB_TOKEN", "2000")
+    config = load_config(overrides=["target=${MAX_TOKENS}", "label=${DB_TOKEN}"])
+    assert config.non_default() == {"target": "1000", "label": "***"}
+
+
+SCENARIO = """
+import ycsbpy
+
+s = ycsbpy.Scenario("secret", recordcount=2, properties={"operationcount": 2})
+s.parameter("api_token", "hunter2", "By default hunter2.")
+s.parameter("tokens", 500, "Clears \\x1b]0;the screen\\x07.")
+s.parameter("size", 1)
+
+@s.load()
+async def fill(db, draw, api_token, tokens, size):
+    await db.put(b"user:ann@example.com", api_token.encode())
+    await db.put(b"k" * 52 + api_token.encode(), b"")
+
+@s.operation()
+async def call(db, draw, api_token):
+    raise ValueError(f"refused: {api_token}")
+"""
+
+
+@pytest.fixture
+def scenario(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "s.py").write_text(SCENARIO)
+    return tmp_path
+
+
+@pytest.mark.parametrize("given", ["", "-p api_token=hunter3"])
+@pytest.mark.parametrize(
+    "line",
+    [
+        "run memory -P s.py -v --json r.json --report r.html --junit r.xml",
+        "run memory -P s.py --dry-run",
+        "explain s.py",
+        "sweep memory -P s.py --vary tokens=1,2",
+    ],
+)
+def test_a_secret_parameter_is_neither_shown_nor_stored(scenario, line, given):
+    done = CliRunner().invoke(app, f"{line} {given}")
+    written = [file.read_text() for file in scenario.rglob("*") if file.is_file() and file.name != "s.py"]
+    everything = "".join([done.output, *written])
+    assert "refused: ***" in everything
+    assert "hunt" not in everything
+
+
+def test_a_dry_run_keeps_numbers_and_keys(scenario):
+    output = CliRunner().invoke(app, "explain s.py").output
+    assert "tokens=500" in output
+    assert "user:ann@example.com" in output
+
+
+def test_a_description_leaves_out_what_releases_left_out(scenario):
+    assert description_of(configured(["s.py"])).keys() - description_of(load_config()).keys() == {"size"}
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "run memory -P workloada -v -p label={0} -p keyprefix={0}",
+        "load memory -P workloada --dry-run --table {0} -p keyprefix={0} --pre-split 2",
+        "explain s.py --table {0}",
+        "explain -P workloada --lenient -p {0}=1",
+        "sweep memory -P workloada --before true --vary env.{0}=1,2 --out {0}",
+        "sweep memory -P workloada --before true --vary env.{0}=1,2 --dry-run",
+        "report r.json -o {0}",
+    ],
+)
+def test_no_escape_sequence_reaches_the_terminal(scenario, line):
+    ycsbpy.load(database="memory", recordcount=1, save="r.json")
+    done = CliRunner().invoke(app, line.format("a\x1b[2J\x9b\x07").split(" "), color=True)
+    assert "\ufffd" in done.output
+    assert not {"\x1b", "\x9b", "\x07"} & set(done.output)
+
+
+def test_variants_can_differ_only_in_a_secret(scenario):
+    got = []
+    sweep = partial(ycsbpy.sweep, "s.py", database="memory", before=got.append, out="out", quiet=True)
+    result = sweep(vary={"api_token": ["hunter3", "hunter4"]})
+    assert got == [{"api_token": "hunter3"}, {"api_token": "hunter4"}]
+    assert [variant.values for variant in result.variants] == [{"api_token": "*** (1)"}, {"api_token": "*** (2)"}]
+    assert "hunt" not in "".join(file.name + file.read_text() for file in (scenario / "out").iterdir())
+    with pytest.raises(UsageError, match="other settings"):
+        sweep(vary={"api_token": ["hunter4", "hunter3"]})
+
+
+@pytest.mark.parametrize(("name", "reload"), [("tokens", "always"), ("size", "changed")])
+def test_variants_with_other_records_share_no_table(scenario, name, reload):
+    plan = Plan.of(["s.py"], [(name, [1, 2])], lambda files, flags: configured(files, flags=flags), Options("memory"))
+    assert plan.options.reload == reload

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from ycsbpy.cli import echo
 from ycsbpy.cli.cmd_load_run import report
 from ycsbpy.cli.cmd_verify import check_history, check_logs
 from ycsbpy.cli.options import FILE, BenchArguments, playground_options, report_option
@@ -102,7 +103,7 @@ def chaos(
         return
     if given:
         raise UsageError("-p: only a scenario takes properties here")
-    with TemporaryDirectory(prefix="ycsbpy-") as folder, Playground(spec, notify=_notify) as playground:
+    with TemporaryDirectory(prefix="ycsbpy-") as folder, Playground(spec, notify=echo.say) as playground:
         file, logs = history or Path(folder) / "history", [str(Path(folder) / name) for name in ("load", "run")]
         properties = {"tikv.pd": ",".join(playground.endpoints), **common}
         strict = {"recordcount": str(records or 1000), "dataintegrity": "strict"}
@@ -135,11 +136,11 @@ def chaos(
 def _run_scenario(spec: Spec, arguments: BenchArguments, tolerant: dict[str, str], faults: list[Fault]) -> None:
     config = arguments.config()
     require_checks(_with(config, **tolerant))
-    with Playground(spec, notify=_notify) as playground:
+    with Playground(spec, notify=echo.say) as playground:
         config = config.with_value("tikv.pd", ",".join(playground.endpoints), "chaos")
         job = Job.of("run", "tikv", _with(config, **tolerant))
         if job.workload.operation_names(Phase.LOAD):
-            _notify("loading the records …")
+            echo.say("loading the records …")
             _load(config.without("target", "slo"))
         codec, keys = KeyCodec(is_txn=config.text("tikv.type") == "txn"), sorted(job.workload.load_keys())
         disturb = partial(disturbed, playground, faults, [job.workload.table], codec, keys=keys)
@@ -163,7 +164,3 @@ def _check_replication(playground: Playground) -> str:
     if not result.good:
         raise ClusterError(f"the cluster has not recovered: {result.why}")
     return REPLICATED
-
-
-def _notify(line: str) -> None:
-    click.echo(line, err=True)

@@ -6,6 +6,7 @@ import sys
 
 import click
 
+from ycsbpy.cli import echo
 from ycsbpy.cli.options import BenchArguments, record_options
 from ycsbpy.cli.signals import stopped_by_sigterm
 from ycsbpy.errors import RunError, UsageError
@@ -34,10 +35,10 @@ def drop(arguments: BenchArguments, yes: bool, all_keys: bool) -> None:
             raise RunError("nothing was deleted")
 
     def say(line: str) -> None:
-        click.echo(line, err=True)
+        echo.say(line)
 
     config = arguments.config()
     if not yes and not (sys.stdin and sys.stdin.isatty()):
         raise UsageError("drop cannot ask without a terminal; add --yes to delete the table")
     with stopped_by_sigterm():
-        click.echo(dropping.drop(arguments.database, config, all_keys=all_keys, say=say, confirm=confirm))
+        echo.show(dropping.drop(arguments.database, config, all_keys=all_keys, say=say, confirm=confirm))

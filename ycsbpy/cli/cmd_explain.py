@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 import click
 
+from ycsbpy.cli import echo
 from ycsbpy.cli.options import (
     MEASURING,
     BenchArguments,
@@ -74,7 +75,7 @@ def dry_run(
     show({command: job}, arguments)
     pd = ",".join(tikv.pd) if tikv is not None else ""
     where = f", PD at {pd}" if pd else ", on the cluster that is found when it runs" * (tikv is not None)
-    click.echo(f"driver   {choice.name}{where}\nNothing was sent: this is a dry run.")
+    echo.show(f"driver   {choice.name}{where}\nNothing was sent: this is a dry run.")
 
 
 def show(jobs: dict[Command, Job | UsageError], arguments: BenchArguments) -> None:
@@ -88,14 +89,14 @@ def show(jobs: dict[Command, Job | UsageError], arguments: BenchArguments) -> No
     check_files(inputs_of(usable[0].config), report_files(arguments.json_file))
     workload = usable[0].workload
     for warning in dict.fromkeys(line for job in usable for line in job.warnings):
-        click.echo(f"warning: {warning}", err=True)
+        echo.say(f"warning: {warning}")
     plan = workload.explanation()
     if plan is None:
         if arguments.json_file:
             raise NotSupportedError("--json: this workload is explained only as text")
-        click.echo("\n".join(_command(name, job) for name, job in jobs.items()))
+        echo.show("\n".join(_command(name, job) for name, job in jobs.items()))
         for line in workload.dry_run([job.command for job in usable]):
-            click.echo(line)
+            echo.show(line)
         return
     operations = _operations(plan) if "run" in jobs else []
     splits = [key.decode(errors="backslashreplace") for key in _boundaries(jobs, workload)]
@@ -103,7 +104,7 @@ def show(jobs: dict[Command, Job | UsageError], arguments: BenchArguments) -> No
     run = jobs.get("run")
     if isinstance(run, Job) and run.config.is_example("recordcount"):
         lines.append("note     a run uses all loaded records; -p recordcount=N shows its figures for N")
-    click.echo("\n".join(lines))
+    echo.show("\n".join(lines))
     if arguments.json_file:
         text = json.dumps({**plan.to_json(), "boundaries": splits}, indent=1)
         write_whole(arguments.json_file, [text, "\n"], private=False)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import click
 
+from ycsbpy.cli import echo
 from ycsbpy.cli.options import FILE
 
 __all__ = ["report"]
@@ -32,4 +33,4 @@ def report(names: tuple[str, ...], output: str | None, csv_file: str | None) -> 
     """
     from ycsbpy.commands.make_page import make_page
 
-    click.echo(make_page(names, output or "", csv_file or "", lambda line: click.echo(line, err=True)))
+    echo.show(make_page(names, output or "", csv_file or "", echo.say))

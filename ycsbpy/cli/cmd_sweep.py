@@ -10,10 +10,12 @@ from typing import TYPE_CHECKING, Any
 import click
 import uvloop
 
+from ycsbpy.cli import echo
 from ycsbpy.cli.options import FILE, bench_options, pre_split_option, without_options
 from ycsbpy.cli.signals import end_at_once
 from ycsbpy.cli.time_flags import TimeRange
 from ycsbpy.cli.variables import SharedOption
+from ycsbpy.config.masking import safe_text
 from ycsbpy.experiment.folder import Folder
 from ycsbpy.experiment.plan import RELOADS, Options, Plan, parse_vary
 from ycsbpy.experiment.sweeping import perform_sweep
@@ -43,6 +45,7 @@ class _Printer(Silent):
         self._told: set[str] = set()
 
     def say(self, text: str) -> None:
+        text = safe_text(text)
         with suppress(OSError):  # a closed terminal must not cost the results
             if self.line is None:
                 click.echo(text, err=True)
@@ -126,12 +129,12 @@ def sweep(
     plan = Plan.of(arguments.property_files, map(parse_vary, vary), configure, shared, suite=suite)
     folder = Path(out or plan.folder_name)
     if dry_run:
-        click.echo("\n".join(plan.lines(Folder(folder, plan).left)))
+        echo.show("\n".join(plan.lines(Folder(folder, plan).left)))
         return
     printer, stop, loop = _Printer(), StopSignal(last_resort=end_at_once), uvloop.new_event_loop()
     with printer.line or nullcontext(), stopped_by_signals(loop, stop, printer.say):
         result = run_and_close(loop, perform_sweep(plan, folder, stop=stop, say=printer.say, observer=printer))
-    click.echo(f"wrote {folder / PAGE_FILE} and {folder / CSV_FILE}\n", err=True)
+    echo.say(f"wrote {folder / PAGE_FILE} and {folder / CSV_FILE}\n")
     click.echo(str(result))
     raise click.exceptions.Exit(result.exit_code)
 

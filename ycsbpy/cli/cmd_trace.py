@@ -7,6 +7,7 @@ from typing import Any
 
 import click
 
+from ycsbpy.cli import echo
 from ycsbpy.cli.cmd_load_run import report
 from ycsbpy.cli.options import MEASURING, BenchArguments, bench_options, without_options
 from ycsbpy.commands.replay import replay_job
@@ -47,7 +48,7 @@ def trace(arguments: BenchArguments, phase: str, first: int, count: int) -> None
     if job.workload.own_calls(MemoryDriver(), _PHASES[phase]):
         raise NotSupportedError("trace: the calls of this workload depend on their answers; see --dry-run")
     if job.settings.seed is None:
-        click.echo(f"--seed {job.seed} repeats these operations", err=True)
+        echo.say(f"--seed {job.seed} repeats these operations")
     plan = phase_plans(job, load_first=False)[-1]
     times = due_times(plan)
     if (
@@ -57,7 +58,9 @@ def trace(arguments: BenchArguments, phase: str, first: int, count: int) -> None
     ):
         raise UsageError(f"--from: the limit at this rate is {most}, because random times depend on all earlier ones")
     size = job.config.integer("fieldcount") * job.config.integer("fieldlength")
-    for line in traced(job.workload, _PHASES[phase], first, count, None if times is None else times.due_ns, _say, size):
+    for line in traced(
+        job.workload, _PHASES[phase], first, count, None if times is None else times.due_ns, echo.say, size
+    ):
         click.echo(line)
 
 
@@ -91,9 +94,5 @@ def replay(arguments: BenchArguments, file: Path, **how: Any) -> None:
     ycsbpy replay workloadf.trace --threads 64 --speed 2.5
     ycsbpy replay cluster52.0.zst --threads 256 --preload --duration 5m
     """
-    with replay_job(file, arguments.database, arguments.config(), say=_say, **how) as job:
+    with replay_job(file, arguments.database, arguments.config(), say=echo.say, **how) as job:
         report(job, arguments)
-
-
-def _say(line: str) -> None:
-    click.echo(line, err=True)

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from ycsbpy.cli import echo
 from ycsbpy.cli.options import (
     FILE,
     BenchArguments,
@@ -166,7 +167,7 @@ def data(arguments: BenchArguments, how: Perform | None, logs: tuple[str, ...]) 
     For a scenario, its own checks run instead. The exit code is 3 if a record is missing or wrong, and 4 if no cluster
     is found. This command never starts a cluster.
     """
-    click.echo(f"data: {_verified(arguments.config(), arguments, logs, how)}")
+    echo.show(f"data: {_verified(arguments.config(), arguments, logs, how)}")
 
 
 without_options(data, "html_file", "slo", "slo_abort", "stages", "catchup", "allow_errors", "exporter")
@@ -185,7 +186,7 @@ def _verified(config: Config, arguments: BenchArguments, logs: Sequence[str], ho
     from ycsbpy.jobs.bench import perform
     from ycsbpy.jobs.conclusion import concluded, with_reports
 
-    say = partial(click.echo, err=True)
+    say = echo.say
 
     def do(job: Job) -> Document:
         job = with_reports(job, arguments.json_file)
@@ -197,7 +198,7 @@ def _verified(config: Config, arguments: BenchArguments, logs: Sequence[str], ho
     _show_strict(result, verbose=arguments.verbose)
     if result.error is not None:
         if result.text:
-            click.echo(f"data: {result.text}")
+            echo.show(f"data: {result.text}")
         raise result.error
     return result.text
 
@@ -205,13 +206,13 @@ def _verified(config: Config, arguments: BenchArguments, logs: Sequence[str], ho
 def _show_strict(result: Verification, *, verbose: bool) -> None:
     """Print each wrong record, and those whose last write is uncertain."""
     for finding in result.wrong:
-        click.echo(str(finding))
+        echo.show(str(finding))
     if uncertain := result.uncertain:
         shown = uncertain if verbose else uncertain[:_SHOWN_KEYS]
         more = f" and {len(uncertain) - len(shown):,} more (-v shows all)" if len(shown) < len(uncertain) else ""
         reason = "writes overlapped, or their outcome is unknown, so any of their values is correct"
-        click.echo(f"data: {counted(len(uncertain), 'record')} with more than one possible value: {reason}")
-        click.echo(f"  {' '.join(shown)}{more}")
+        echo.show(f"data: {counted(len(uncertain), 'record')} with more than one possible value: {reason}")
+        echo.show(f"  {' '.join(shown)}{more}")
 
 
 @verify.command("economy")
@@ -231,8 +232,8 @@ def economy(arguments: BenchArguments) -> None:
     from ycsbpy.jobs.existing_table import described
 
     config = described(arguments.database, arguments.config())
-    line = asyncio.run(count_money(arguments.database, config, lambda line: click.echo(line, err=True)))
-    click.echo(f"economy: {line}")
+    line = asyncio.run(count_money(arguments.database, config, echo.say))
+    echo.show(f"economy: {line}")
 
 
 @verify.command("history")
@@ -246,7 +247,7 @@ def history(file: Path) -> None:
 
     The exit code is 3 if the answers about a record contradict each other. The calls that show it are printed.
     """
-    click.echo(f"history: {check_history(file)}")
+    echo.show(f"history: {check_history(file)}")
 
 
 def check_history(file: Path) -> str:
@@ -258,9 +259,9 @@ def check_history(file: Path) -> str:
     history, is_complete = read_history(file)
     violations, calls, records = find_violations(history)
     for violation in violations:
-        click.echo(f"{violation.key}: {violation.reason}")
+        echo.show(f"{violation.key}: {violation.reason}")
         for line in call_lines(violation.calls):
-            click.echo(f"  {line}")
+            echo.show(f"  {line}")
     if violations:
         first = violations[0]
         wrong = f"{len(violations):,} of {counted(records, 'record')}"
@@ -319,20 +320,20 @@ def _report(what: str, result: VerificationResult, *, as_json: bool) -> None:
 
 def _print(what: str, result: VerificationResult) -> None:
     snapshot, verdict = result.snapshot, result.verdict
-    click.echo("\n".join(store_lines(snapshot.stores.values())))
+    echo.show("\n".join(store_lines(snapshot.stores.values())))
     for finding in verdict.findings:
-        click.echo(f"  {finding.kind}: {finding.text}")
+        echo.show(f"  {finding.kind}: {finding.text}")
     for hint in verdict.hints:
-        click.echo(f"  perhaps: {hint}")
+        echo.show(f"  perhaps: {hint}")
     for warning in verdict.warnings:
-        click.echo(f"  note: {warning}")
+        echo.show(f"  note: {warning}")
     if reads := verdict.reads:
         regions = f"{reads.read:,} of {counted(len(snapshot.regions), 'Region')}"
-        click.echo(f"  read: one key through its leader from {regions}, in {reads.seconds:.1f} s")
+        echo.show(f"  read: one key through its leader from {regions}, in {reads.seconds:.1f} s")
     for name, spread in verdict.spreads.items():
         low, high = (f"{value:.1f}".removesuffix(".0") for value in (spread.smallest, spread.largest))
         unit = " MiB" if name == "size" else ""
-        click.echo(f"  {name} per store: {low} to {high}{unit}, a difference of {spread.share:.0%} of the mean")
+        echo.show(f"  {name} per store: {low} to {high}{unit}, a difference of {spread.share:.0%} of the mean")
     if result.good:
         single = len(snapshot.regions) == 1
         regions = counted(len(snapshot.regions), "Region")
@@ -344,4 +345,4 @@ def _print(what: str, result: VerificationResult) -> None:
             "replication": f"{'the' if single else 'each of'} {regions} has {replicas}{leader}",
             "balance": f"{regions} {'is' if single else 'are'} spread, {replicas} each, and PD has nothing more to do",
         }[what]
-        click.echo(f"{what}: {sentence}")
+        echo.show(f"{what}: {sentence}")

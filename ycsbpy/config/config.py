@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Self
 from ycsbpy.config import go_ycsb
 from ycsbpy.config.expansion import expanded, references
 from ycsbpy.config.input_files import file_name
-from ycsbpy.config.masking import MASK, is_secret, masked, remember
+from ycsbpy.config.masking import MASK, is_secret, masked, remember, safe_text
 from ycsbpy.config.properties import MAX_COUNT, PROPERTY_TABLE, find_property
 from ycsbpy.config.propsfile import read_properties
 from ycsbpy.config.shipped_workloads import shipped_workload, shipped_workloads
@@ -177,7 +177,7 @@ class Config:
 
     def error(self, name: str, reason: str) -> PropertyError:
         """Create an error about the property `name`, with the place where it was set."""
-        return PropertyError(name, reason, self.origin(name) if self.was_set(name) else "")
+        return PropertyError(name, safe_text(reason), self.origin(name) if self.was_set(name) else "")
 
     def non_default(self) -> dict[str, str]:
         """The properties with an effect whose values differ from the defaults, formatted as in a properties file."""
@@ -186,7 +186,7 @@ class Config:
     def everything(self) -> dict[str, str]:
         """All properties with an effect, formatted as in a properties file; unset ones are empty.
 
-        Secrets are masked, because the result is printed and written to reports.
+        Secrets are masked, because the result is printed and written to reports. Compare ``value`` instead.
         """
         return {name: self._shown(name) for name, entry in self.properties.items() if not entry.ignored}
 
@@ -206,6 +206,7 @@ class Config:
     def with_value(self, name: str, text: str, where: str) -> Config:
         """Return a copy with `name` set to `text`. `where` describes the source. Raises the same errors as
         ``load_config``."""
+        remember(name, text, secret=self.properties[name].secret)
         setting = _checked(self.properties[name], _Written(name, text, where, Rank.FLAG))
         return dataclasses.replace(self, settings={**self.settings, name: setting})
 
@@ -401,6 +402,8 @@ def _build(written: Sequence[_Written], notes: list[str], *, lenient: bool, extr
     variables = {name.lower() for item in written for name in references(item.text)}
     foreign = go_ycsb.OTHER_DATABASES - {name.partition(".")[0] for name in in_lower_case}
     secrets = {name for name, entry in in_lower_case.items() if entry.secret}
+    for declared in extra:
+        remember(declared.name, declared.default or "", secret=declared.secret)
     for item in written:
         remember(item.name, item.text, secret=item.name.lower() in secrets)
     unknown = {}
@@ -416,7 +419,7 @@ def _build(written: Sequence[_Written], notes: list[str], *, lenient: bool, extr
             notes.extend(_note_on_ignored(entry, item))
         else:
             final, used = _expanded(item, last)
-            if any(is_secret(one) or one.lower() in secrets for one in used):
+            if any(one.lower() in secrets or is_secret(one, _value_of(one, last)) for one in used):
                 entry = table[entry.name] = dataclasses.replace(entry, secret=True)
             remember(item.name, final.text, secret=entry.secret)
             unset = [printable(one) for one, is_set in used.items() if not is_set]
@@ -425,6 +428,11 @@ def _build(written: Sequence[_Written], notes: list[str], *, lenient: bool, extr
     if len(notes) > _MOST_WARNINGS:
         notes[_MOST_WARNINGS:] = [f"further warnings about properties: {len(notes) - _MOST_WARNINGS:,}"]
     return Config(table, settings, tuple(notes), unknown)
+
+
+def _value_of(name: str, last: Mapping[str, _Written]) -> str:
+    """What ``${name}`` stands for."""
+    return _expanded(_Written(name, f"${{{name}}}", "", Rank.DEFAULT), last)[0].text
 
 
 def _unknown(item: _Written, table: Mapping[str, Property], *, lenient: bool, with_hint: bool) -> str:
@@ -489,7 +497,7 @@ def _checked(entry: Property, written: _Written) -> Setting:
         value = entry.parse(go_ycsb.meant_text(entry.name, written.text))
     except ValueError as error:
         hidden = entry.secret or is_secret(written.name)
-        reason = f"its value is not valid ({entry.kind.value})" if hidden else str(error)
+        reason = f"its value is not valid ({entry.kind.value})" if hidden else safe_text(str(error))
         raise PropertyError(written.name, reason, written.where) from None
     if refusal := entry.refusal(value):
         raise NotSupportedError(

@@ -5,6 +5,11 @@
 
 A secret is recognised by the name of its property, or by its place in an address. The process remembers the secrets of
 all properties that it has parsed, because a driver's error can repeat them in any form.
+
+Masked text is for showing and storing. Compare and pass on the real values: two secrets look the same.
+
+>>> masked("tokens", "500"), masked("label", "nightly 02:00 @rack3"), masked("env.image", "tikv:v8.1@prod")
+('500', 'nightly 02:00 @rack3', 'tikv:v8.1@prod')
 """
 
 from __future__ import annotations
@@ -19,14 +24,48 @@ from ycsbpy.config.properties import PROPERTY_TABLE
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Sequence
 
-__all__ = ["MASK", "is_secret", "masked", "masked_arguments", "remember", "safe_text", "without_controls"]
+__all__ = [
+    "MASK",
+    "is_secret",
+    "masked",
+    "masked_arguments",
+    "remember",
+    "resembles_secret",
+    "safe_data",
+    "safe_text",
+    "without_controls",
+]
 
 MASK = "***"
 _SECRET = re.compile(
     r"passw|passphrase|pwd|secret|token|credential|authorization|(^|[._-])(pass|auth|sig|signature)$"
-    r"|(api|access|account|primary|private)[._-]?key",
+    r"|(api|access|account|primary|private)[._-]?key|\.(pw|requirepass|masterauth)$",
     re.IGNORECASE,
 )
+_ABOUT_SECRET = re.compile(
+    r"([._-](file|path|dir|type|kind|mode|method)|distribution)$|^(.*[._-])?(tokeni[sz]er?|secretary)$", re.IGNORECASE
+)
+_AMOUNT = re.compile(
+    r"token[._-]?[a-z]|(password|secret|credential|key)s|(^|[._-])(per|max|min|num|n)[._-]"
+    r"|((?<!ac)count|length|len|size|bytes|bits|rate|ttl|timeout|rounds|retries|share|fraction|proportion)$",
+    re.IGNORECASE,
+)
+"""Under such a name, a number says how many."""
+_NUMBERS = re.compile(r"(?:[+-]?[0-9][0-9._]*+(?:e[+-]?[0-9]+)?(?:[kmg%]|ms|s|h)?[,;:)]*+ ?)++", re.IGNORECASE)
+_SWITCH = re.compile(r"(?:true|false|none)[,;:.)]*", re.IGNORECASE)
+_ADDRESS_NAME = re.compile(
+    r"ur[il]|dsn|addr|host|endpoint|conn|server|proxy|instances|(^|[._-])(pd|db)$", re.IGNORECASE
+)
+_LABEL_NAME = re.compile(r"(label|image|tag|version|build|branch|commit|title|note|comment)s?$", re.IGNORECASE)
+_ACCOUNT_NAME = re.compile(r"\.(user|username|db|authdb|database|host)$", re.IGNORECASE)
+_SCHEME_OR_DSN = re.compile(r"^\s*[\w+:.-]++://|@(?:tcp|unix)\(")
+_AFTER_SCHEME = re.compile(r"://\S*\Z")
+_SERVER = re.compile(r"@(?!sha\d+:)(?:[\w.-]*+(?::[0-9]|/|\()|\[|(?:[0-9]+\.){3}[0-9])")
+"""What follows ``user:password`` if it is surely an address."""
+_TAG_OR_TIME = re.compile(
+    r"[^@]*@sha\d+:|(?:[0-9]+/[^@:]*:)?(?:v?[0-9]+\.[0-9][\w.+-]*|latest|nightly)@|[0-5][0-9](?::[0-5][0-9])?@"
+)
+_PORT_AND_PATH = re.compile(r"[0-9]{2,5}/(?:[^@]*/|[^@]*[?&]\w+=[^@&]*)?")
 _NAME = re.compile(r"""(?<![\w.-])(?P<name>[\w.-]++)(?: ?= ?|["']: ?(?=["']))""")
 _QUOTED = r"""'((?:\\.|''|[^'\\])++)'|"((?:\\.|""|[^"\\])++)"|\{((?:\}\}|[^}])++)\}"""
 _VALUE_IN_QUERY = re.compile(r"([^&\s]+)")
@@ -42,17 +81,34 @@ _UNMISTAKABLE = 7
 """A secret of this length is masked also inside of a word."""
 
 _known: set[str] = set()
+_harmless: set[str] = set()
+"""Parts of labels and keys that look like ``:password@``. Messages can repeat them."""
 
 
-def is_secret(name: str) -> bool:
-    """Whether the name of a property or flag suggests that it holds a secret."""
-    return _SECRET.search(name) is not None
+def is_secret(name: str, text: str = "") -> bool:
+    """Whether a property or flag with this name, and with this value if it is known, seems to be a secret."""
+    if not _SECRET.search(name) or _ABOUT_SECRET.search(name) or _SWITCH.fullmatch(text.strip()):
+        return False
+    return not (_AMOUNT.search(name) and _NUMBERS.fullmatch(text.strip()))
+
+
+def resembles_secret(name: str, text: str) -> bool:
+    """Whether a property has any sign of a secret, also if it is not masked. Releases keep these out of a table's
+    description, and the names of stored progress depend on that, so this rule must not change."""
+    if any(_SECRET.search(found["name"]) for found in _NAME.finditer(text)) or any(_passwords(text, _PART_OF_VALUE)):
+        return True
+    return bool(text and _SECRET.search(name))
 
 
 def remember(name: str, text: str, *, secret: bool = False) -> None:
     """Note the secrets in the value of a property. With ``secret``, the whole value is one, whatever its name is."""
-    found = [text[begin:end] for begin, end in _places(text, _PART_OF_VALUE)]
-    for value in (*found, text.strip()) if secret or is_secret(name) else found:
+    places = set(_places(text, name))
+    if _is_label(name) and not secret:
+        _harmless.update(
+            text[begin:end] for begin, end in _passwords(text, _PART_OF_TEXT) if (begin, end) not in places
+        )
+    found = [text[begin:end] for begin, end in places]
+    for value in (*found, text.strip()) if secret or is_secret(name, text) else found:
         if len(value) >= _SHORTEST and value.lower() not in ("true", "false", "none"):
             raw = value.encode(errors="replace")
             escaped = (repr(value)[1:-1], repr(raw)[2:-1], json.dumps(value)[1:-1])
@@ -62,16 +118,21 @@ def remember(name: str, text: str, *, secret: bool = False) -> None:
 
 def masked(name: str, text: str) -> str:
     """The value of a property with secrets masked."""
-    if is_secret(name):
+    if is_secret(name, text):
         return MASK if text else ""
-    if name == "label" or name not in PROPERTY_TABLE:  # the password "ycsb" must not hide profile=ycsb
-        text = _without_known(text)
-    return _without_places(text, _PART_OF_VALUE)
+    # The password "ycsb" must not hide profile=ycsb or mysql.user=ycsb, which would even give it away.
+    is_setting = (name in PROPERTY_TABLE and name != "label") or _ACCOUNT_NAME.search(name) or _NUMBERS.fullmatch(text)
+    return _without_places(text if is_setting else _without_known(text), name)
 
 
 def safe_text(text: str) -> str:
     """Text from a driver, a server or a file, without secrets and without what a terminal would obey."""
-    return without_controls(_without_places(_without_known(text), _PART_OF_TEXT))
+    return without_controls(_without_places(_without_known(text)))
+
+
+def safe_data(text: str) -> str:
+    """Like ``safe_text``, for text with keys and values: ``user:ann@example.com`` is no address there."""
+    return without_controls(_without_known(text))
 
 
 def without_controls(text: str) -> str:
@@ -93,41 +154,78 @@ def masked_arguments(arguments: Sequence[str], secret: Collection[str] = ()) -> 
                 argument.removesuffix(value) + (MASK if name.lower() in map(str.lower, secret) else masked(name, value))
             )
         else:
-            shown.append(_without_places(argument, _PART_OF_VALUE))
+            shown.append(_without_places(argument, "address"))
         hide_next = not hide_next and not equals and argument.startswith("--") and is_secret(argument)
     return shown
 
 
 def _without_known(text: str) -> str:
+    if "…" in text:
+        text = _without_beginnings(text)
     for secret in sorted((secret for secret in tuple(_known) if secret in text), key=len, reverse=True):
         pattern = re.escape(secret)
         text = re.sub(pattern if len(secret) >= _UNMISTAKABLE else rf"(?<![^\W_]){pattern}(?![^\W_])", MASK, text)
     return text
 
 
-def _without_places(text: str, parts: re.Pattern[str]) -> str:
+def _without_beginnings(text: str) -> str:
+    """Mask what is left of secrets where a long text was cut."""
+    *parts, last = re.split(r"""(['"]?…)""", text)
+    for place in range(0, len(parts), 2):
+        part = parts[place]
+        sizes = (n for one in tuple(_known) for n in range(_SHORTEST, len(one)) if part.endswith(one[:n]))
+        if size := max(sizes, default=0):
+            parts[place] = part[:-size] + MASK
+    return "".join([*parts, last])
+
+
+def _without_places(text: str, name: str = "") -> str:
     kept, position = [], 0
-    for begin, end in sorted(_places(text, parts)):
+    for begin, end in sorted(_places(text, name)):
         if begin >= position:
             kept.append(text[position:begin])
         position = max(position, end)
     return MASK.join([*kept, text[position:]])
 
 
-def _places(text: str, parts: re.Pattern[str]) -> Iterator[tuple[int, int]]:
-    """Where secrets begin and end: in ``password=S``, ``Bearer S`` and ``user:S@host``. ``parts`` finds the stretches
-    of the text that can be one address."""
+def _places(text: str, name: str) -> Iterator[tuple[int, int]]:
+    """Where secrets begin and end: in ``password=S``, ``Bearer S`` and ``user:S@host``. ``name`` is that of the
+    property; it is empty for other text."""
+    yield from _named_places(text)
+    yield from (token.span(1) for token in _BEARER.finditer(text))
+    is_address = bool(name) and not _is_label(name) and bool(_ADDRESS_NAME.search(name) or _SCHEME_OR_DSN.search(text))
+    for begin, end in _passwords(text, _PART_OF_VALUE if is_address else _PART_OF_TEXT):
+        if _AFTER_SCHEME.search(text, max(0, begin - 300), begin) or _SERVER.match(text, end):
+            is_password = not _PORT_AND_PATH.fullmatch(text, begin, end)
+        elif is_address:
+            is_password = True
+        else:
+            is_password = not (_is_label(name) or text[begin:end] in _harmless or _TAG_OR_TIME.match(text, begin))
+        if is_password:
+            yield begin, end
+
+
+def _is_label(name: str) -> bool:
+    """Whether a property names something, like the label, an image or the prefix of keys, and is no address."""
+    return not _ADDRESS_NAME.search(name) and (name in PROPERTY_TABLE or _LABEL_NAME.search(name) is not None)
+
+
+def _named_places(text: str) -> Iterator[tuple[int, int]]:
     end = 0
     for name in _NAME.finditer(text):
         if name.start() >= end and is_secret(name["name"]):
             before = text[max(0, name.start() - 2) : name.start()].rstrip()[-1:]
             form = {"?": _VALUE_IN_QUERY, "&": _VALUE_IN_QUERY, ";": _VALUE_IN_LIST}.get(before, _VALUE_IN_WORDS)
-            if value := form.match(text, name.end()):
+            value = form.match(text, name.end())
+            if value and is_secret(name["name"], value[value.lastindex or 0]):
                 begin, end = value.span(value.lastindex or 0)
                 yield begin, end
                 if (first := text.find(";", begin, end)) > begin:  # perhaps it begins a list
                     yield begin, first
-    yield from (token.span(1) for token in _BEARER.finditer(text))
+
+
+def _passwords(text: str, parts: re.Pattern[str]) -> Iterator[tuple[int, int]]:
+    """Where a text has the form ``:password@``. ``parts`` finds the stretches that can be one address."""
     for part in parts.finditer(text) if "@" in text else ():
         colon, at = text.find(":", *part.span(1)), text.rfind("@", *part.span(1))
         if 0 <= colon < at - 1:

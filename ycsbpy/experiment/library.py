@@ -10,6 +10,7 @@ from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config import Placed
+from ycsbpy.config.masking import safe_text
 from ycsbpy.drivers.registry import DATABASE_TIKV, driver_properties
 from ycsbpy.experiment.plan import Options, Plan, parse_vary
 from ycsbpy.experiment.sweeping import perform_sweep
@@ -64,7 +65,7 @@ def sweep(
 
     def say(line: str) -> None:
         if not quiet:
-            sys.stderr.write(f"{line}\n")
+            sys.stderr.write(f"{safe_text(line)}\n")
 
     given = [files] if isinstance(files, str | Path | Scenario) else files
     fleet = None if workers is None else str(workers)

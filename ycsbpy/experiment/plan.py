@@ -9,7 +9,8 @@ import os
 import re
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from functools import cache
 from itertools import product
 from typing import TYPE_CHECKING, Any, NamedTuple
 
@@ -24,7 +25,9 @@ from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.job_files import measurement_files
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.report.variants import WORKLOAD, name_of
+from ycsbpy.scenario.config import ScenarioConfig
 from ycsbpy.scenario.definition import Scenario
+from ycsbpy.tables.description import description_of
 from ycsbpy.wording import counted, seconds
 
 if TYPE_CHECKING:
@@ -82,6 +85,8 @@ class Case:
     shown: dict[str, str]
     config: Config
     job: Job
+    hidden: tuple[str, ...] = ()
+    """Traces of the values that only a number in ``shown`` tells apart."""
 
     @property
     def name(self) -> str:
@@ -130,13 +135,15 @@ class Plan:
         variables = _variables([*[(WORKLOAD, _SUITE)] * suite, *vary], options)
         if WORKLOAD in variables and (own := [file for file in files if shipped_workload(str(file))]):
             raise UsageError(f"-P {own[0]} would override each of the varied workloads; leave it out")
-        cases: dict[str, Case] = {}
-        for values in product(*variables.values()):
-            case = _case(dict(zip(variables, values, strict=True)), files, configure, options)
-            others = {name: value for name, value in case.shown.items() if name.startswith(_ENV)}
-            if (same := cases.setdefault(checksum(case.config.everything(), others), case)) is not case:
+        combinations = (dict(zip(variables, values, strict=True)) for values in product(*variables.values()))
+        cases = _told_apart([_case(values, files, configure, options) for values in combinations])
+        by_settings: dict[str, Case] = {}
+        for case in cases:
+            if (same := by_settings.setdefault(_settings(case), case)) is not case:
                 raise UsageError(f"{same.name} and {case.name} would have the same settings in their reports")
-        return cls(tuple(cases.values()), options)
+        if len({_undescribed(case.config) for case in cases} - {()}) > 1:
+            options = replace(options, reload="always")  # their tables cannot be told apart
+        return cls(tuple(cases), options)
 
     @property
     def runs(self) -> list[Run]:
@@ -152,7 +159,7 @@ class Plan:
         """Changes with the settings of a variant."""
         search = (float(self.options.minutes), float(self.options.max_rate or 0)) if self.options.capacity else ()
         return checksum(case.config.non_default(), case.config.everything().get("scenario.checksum"), case.shown,
-                        self.options.database, search)  # fmt: skip
+                        self.options.database, search, *case.hidden)  # fmt: skip
 
     def lines(self, left: Sequence[Run]) -> Iterator[str]:
         """The plan for people, if these runs are not done yet."""
@@ -199,6 +206,8 @@ def _variables(vary: Iterable[tuple[str, Sequence[Any]]], options: Options) -> d
         if name.startswith(_ENV) and not options.before:
             raise UsageError(f"--vary {printable(name)}: only the command of --before gets this value; name one")
         variables[name] = values
+        for value in values:
+            remember(name, _text(value))
     count = math.prod(map(len, variables.values()))
     if not variables and options.repeat == 1:
         raise UsageError("a sweep needs --vary NAME=VALUE,VALUE, --suite or --repeat N")
@@ -223,6 +232,45 @@ def _case(values: Mapping[str, Any], files: Sequence[Any], configure: Configure,
         return Case(texts, shown, config, _checked(config, options))
     except UsageError as error:
         raise UsageError(f"{name_of(shown)}: {error}") from error
+
+
+def _told_apart(cases: Sequence[Case]) -> list[Case]:
+    """Number the values of a variable that look the same when they are masked: ``*** (1)``, ``*** (2)``."""
+    alike: dict[tuple[str, str], dict[str, int]] = {}
+    for case in cases:
+        for name, text in case.values.items():
+            numbers = alike.setdefault((name, case.shown[name]), {})
+            numbers.setdefault(text, len(numbers) + 1)
+    trace, numbered = cache(_trace), []
+    for case in cases:
+        shown, hidden = dict(case.shown), []
+        for name, text in case.values.items():
+            if len(numbers := alike[name, shown[name]]) > 1:
+                shown[name] += f" ({numbers[text]})"
+                hidden.append(trace(text))
+        numbered.append(replace(case, shown=shown, hidden=tuple(hidden)))
+    return numbered
+
+
+def _trace(secret: str) -> str:
+    """Lets a continued sweep notice another value. It is stored, so it is slow to compute, and too short to single
+    out a guess."""
+    return hashlib.pbkdf2_hmac("sha256", secret.encode(errors="replace"), b"ycsbpy sweep", 20_000, 2).hex()
+
+
+def _settings(case: Case) -> str:
+    """All real values of a variant. Never show or store this."""
+    config = case.config
+    values = {name: config.value(name) for name, entry in config.properties.items() if not entry.ignored}
+    return ascii((values, {name: text for name, text in case.values.items() if name.startswith(_ENV)}))
+
+
+def _undescribed(config: Config) -> tuple[object, ...]:
+    """The values that a load step gets, but that the description of its table leaves out."""
+    if not isinstance(config, ScenarioConfig):
+        return ()
+    described = description_of(config)
+    return tuple(config.value(name) for name in config.load_parameters() if name not in described)
 
 
 def _checked(config: Config, options: Options) -> Job:

@@ -131,6 +131,7 @@ def _safe_fields(document: Document) -> dict[str, Any]:
     if arguments := document.environment.get("arguments"):
         safe["environment"] = {**document.environment, "arguments": masked_arguments(arguments)}
     safe["warnings"] = tuple(map(safe_text, document.warnings))
+    safe["proofs"] = tuple(map(safe_text, document.proofs))
     safe["events"] = tuple(replace(event, text=safe_text(event.text)) for event in document.events)
     safe["phases"] = tuple(map(_safe_phase, document.phases))
     return safe

@@ -8,6 +8,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.config.masking import without_controls
 from ycsbpy.config.outputs import OutputSettings
 from ycsbpy.config.values import Latency
 from ycsbpy.measure.summary import LatencyStats, with_inner
@@ -29,7 +30,8 @@ _PLAIN = OutputSettings()
 def properties_lines(properties: Mapping[str, str]) -> list[str]:
     """List the effective properties, sorted, between lines of asterisks as in go-ycsb."""
     title = " properties ".join(["*" * 17] * 2)
-    return [title, *(f'"{name}"="{value}"' for name, value in sorted(properties.items())), RULE]
+    lines = (without_controls(f'"{name}"="{value}"') for name, value in sorted(properties.items()))
+    return [title, *(line.replace("\n", "\\n") for line in lines), RULE]
 
 
 def interval_lines(interval: Interval, show: Latency = Latency.BOTH, settings: OutputSettings = _PLAIN) -> list[str]:

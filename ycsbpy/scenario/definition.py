@@ -9,6 +9,7 @@ from collections.abc import Callable, Coroutine
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Literal, TypeVar, overload
 
+from ycsbpy.config.masking import remember
 from ycsbpy.config.properties import find_property
 from ycsbpy.config.property_class import Property
 from ycsbpy.config.values import Kind, shown
@@ -96,6 +97,7 @@ class Scenario:
         if type(default) not in _KINDS or (choices and not isinstance(default, str)):
             wanted = "a str, because it has choices" if choices else "a bool, int, float or str"
             raise UsageError(f"{name}: the default must be {wanted}, not {default!r:.40}")
+        remember(name, shown(default))
         kind = Kind.CHOICE if choices else _KINDS[type(default)]
         try:
             self.parameters[name] = Property(

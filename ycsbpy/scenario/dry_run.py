@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
+from ycsbpy.config.masking import safe_text
 from ycsbpy.errors import RunError
 from ycsbpy.ops import Phase
 from ycsbpy.scenario.rehearsal import Rehearsal
@@ -78,7 +79,7 @@ def _operation_lines(operation: Rehearsed) -> Iterator[str]:
     if len(operation.calls) > _SHOWN_CALLS:
         yield f"  and {counted(len(operation.calls) - _SHOWN_CALLS, 'more call')}"
     if operation.result.outcome:
-        yield f"  failed: {operation.result.detail or operation.result.error}"
+        yield f"  failed: {safe_text(operation.result.detail or operation.result.error)}"
 
 
 def _call_lines(call: Call) -> list[str]:

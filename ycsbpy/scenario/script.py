@@ -12,6 +12,7 @@ from pathlib import Path
 from types import ModuleType
 from typing import TYPE_CHECKING
 
+from ycsbpy.config.masking import safe_data
 from ycsbpy.config.shipped_workloads import shipped_models
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError, YcsbpyError
@@ -99,6 +100,6 @@ def located(error: BaseException, file: str) -> str:
     """An exception in one line, after the last line of ``file`` that led to it."""
     lines = [line for frame, line in traceback.walk_tb(error.__traceback__) if frame.f_code.co_filename == file]
     where = Path(file).name + (f":{lines[-1]}" if lines else "")
-    text = " ".join(str(error).split())
+    text = " ".join(safe_data(str(error)).split())
     kind = "" if text and isinstance(error, YcsbpyError | AssertionError) else type(error).__name__
     return printable(": ".join(filter(None, (where, kind, text))), 400)
