@@ -1,8 +1,9 @@
 """Deletes chosen keys that have a common prefix, raw or transactional.
 
-The keys are read in pages, without their values. If all keys of a page are to go, its range is deleted in one call.
-This also removes the old versions of transactions, which would stay for ever in a cluster without garbage collection.
-Otherwise the keys are deleted by name.
+The keys are read in pages, without their values. Pages whose keys are all to go are deleted as ranges, in one call for
+each Region, because a store removes at once the files that lie wholly inside such a range. This also removes the old
+versions of transactions, which would stay for ever in a cluster without garbage collection. The keys of other pages are
+deleted by name.
 """
 
 from __future__ import annotations
@@ -10,6 +11,7 @@ from __future__ import annotations
 import asyncio
 from abc import ABC, abstractmethod
 from contextlib import AsyncExitStack, asynccontextmanager, closing
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.drivers.tikv.data_kind import is_version
@@ -26,16 +28,32 @@ if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
 
     from ycsbpy.config import TikvSettings
+    from ycsbpy.drivers.tikv.pd_directory import Described
     from ycsbpy.drivers.tikv.raw_calls import RawCalls
     from ycsbpy.drivers.tikv.region_calls import RegionCalls
 
-__all__ = ["Keys", "keys_of"]
+__all__ = ["Deleted", "Keys", "keys_of"]
 
 PAGE = 10_000
 _BY_NAME = 256
 _PAUSE_S = 0.1
+_QUIET_MS = 2000
 _PLAIN_BYTES = 8
 """So many bytes at the start of a key are the same in its encoded form."""
+
+
+@dataclass(slots=True)
+class Deleted:
+    """What ``Keys.delete`` has done. ``start`` and ``end`` have the form in which PD has keys. ``stores`` has the
+    addresses of those with a replica of the range, by id."""
+
+    start: bytes
+    end: bytes
+    keys: int = 0
+    with_versions: int = 0
+    """So many of the keys were only marked as deleted, and their versions stay."""
+    regions: int = 0
+    stores: dict[int, str] = field(default_factory=dict)
 
 
 class Keys(ABC):
@@ -48,23 +66,49 @@ class Keys(ABC):
 
     async def pages(self, start: bytes, end: bytes) -> AsyncIterator[tuple[bytes, bytes, list[bytes]]]:
         """Divide a range. Yield the start, the end and the keys of each part."""
-        at, last, skip = self._codec.key(start), self._codec.key(end), len(self._codec.prefix)
-        while at < last:
-            keys, bound = await self._scan(at, last)
-            behind = keys[-1] + b"\0" if len(keys) >= PAGE else min(last, bound or last)
-            yield at[skip:], behind[skip:], [key[skip:] for key in keys]
+        skip = len(self._codec.prefix)
+        async for first, behind, keys, _ in self._pages(self._codec.key(start), self._codec.key(end)):
+            yield first[skip:], behind[skip:], keys
+
+    async def _pages(self, at: bytes, end: bytes) -> AsyncIterator[tuple[bytes, bytes, list[bytes], Described]]:
+        """Like ``pages``, with the Region of each. The bounds have the keyspace's prefix."""
+        skip = len(self._codec.prefix)
+        while at < end:
+            keys, region = await self._scan(at, end)
+            behind = keys[-1] + b"\0" if len(keys) >= PAGE else min(end, region[2] or end)
+            yield at, behind, [key[skip:] for key in keys], region
             at = behind
 
-    async def delete(self, start: bytes, end: bytes, choose: Callable[[list[bytes]], Awaitable[list[bytes]]]) -> None:
-        """Delete those keys of a range that ``choose`` returns for each page."""
-        async for first, behind, keys in self.pages(start, end):
+    async def delete(
+        self,
+        start: bytes,
+        end: bytes,
+        choose: Callable[[list[bytes]], Awaitable[list[bytes]]],
+        say: Callable[[str], None] = lambda _: None,
+    ) -> Deleted:
+        """Delete those keys of a range that ``choose`` returns for each page. ``say`` gets the reason of a wait."""
+        start, end = self._codec.key(start), self._codec.key(end)
+        done = Deleted(self._codec.to_pd(start), self._codec.to_pd(end))
+        await self._resolve_locks(start, end, say)
+        deleted_to = start
+        async for first, behind, keys, region in self._pages(start, end):
             chosen = await choose(keys)
-            first, behind = self._codec.key(first), self._codec.key(behind)  # noqa: PLW2901
-            if len(chosen) == len(keys) and await self._may_delete_range(first, behind, keys):
-                await self._delete_range(first, behind)
-            else:
+            ends_region = behind in (end, region[2])
+            if len(chosen) != len(keys) or not await self._may_delete_range(first, behind, keys):
+                if deleted_to < first:
+                    await self._delete_range(deleted_to, first)
                 for at in range(0, len(chosen), _BY_NAME):
                     await self._delete_keys(chosen[at : at + _BY_NAME])
+                if self._codec.is_txn or self._codec.api_version:
+                    done.with_versions += len(chosen)
+                deleted_to = behind
+            elif ends_region:
+                await self._delete_range(deleted_to, behind)
+                deleted_to = behind
+            done.keys += len(chosen)
+            done.regions += ends_region
+            done.stores |= {store: address.decode() for store, address in region[7]}
+        return done
 
     def is_other_kind(self, key: bytes) -> bool:
         """Whether a key of a page belongs to the other kind of data."""
@@ -75,8 +119,11 @@ class Keys(ABC):
         """The values of the keys that exist."""
 
     @abstractmethod
-    async def _scan(self, start: bytes, end: bytes) -> tuple[list[bytes], bytes]:
-        """A page of keys from one Region, and the end of that Region."""
+    async def _scan(self, start: bytes, end: bytes) -> tuple[list[bytes], Described]:
+        """A page of keys from one Region, and that Region."""
+
+    async def _resolve_locks(self, start: bytes, end: bytes, say: Callable[[str], None]) -> None:  # noqa: B027
+        """Remove the locks that transactions have left in a range."""
 
     @abstractmethod
     async def _may_delete_range(self, start: bytes, end: bytes, keys: list[bytes]) -> bool: ...
@@ -112,13 +159,13 @@ class _RawKeys(Keys):
     async def values(self, keys: Sequence[bytes]) -> Mapping[bytes, bytes]:
         return await self._calls.get_many(keys, self._deadline())
 
-    async def _scan(self, start: bytes, end: bytes) -> tuple[list[bytes], bytes]:
+    async def _scan(self, start: bytes, end: bytes) -> tuple[list[bytes], Described]:
         def request() -> kvrpcpb.RawScanRequest:
             return kvrpcpb.RawScanRequest(start_key=start, end_key=end, limit=PAGE, key_only=True, cf=self._family)
 
         call = Call("RawScan", kvrpcpb.RawScanResponse, request)
         answer, region = await self._calls.run_with_region(call, start, self._deadline())
-        return list(map(_key, answer.kvs)), region[2]
+        return list(map(_key, answer.kvs)), region
 
     async def _may_delete_range(self, start: bytes, end: bytes, keys: list[bytes]) -> bool:
         return bool(keys) and not self._codec.api_version  # in V2, change feeds would not see the deletion
@@ -142,7 +189,7 @@ class _TransactionalKeys(Keys):
     async def values(self, keys: Sequence[bytes]) -> Mapping[bytes, bytes]:
         return await (await self._client.begin(self._deadline())).get_many(keys)
 
-    async def _scan(self, start: bytes, end: bytes) -> tuple[list[bytes], bytes]:
+    async def _scan(self, start: bytes, end: bytes) -> tuple[list[bytes], Described]:
         deadline = self._deadline()
         now = await self._client.timestamps.next(deadline)
 
@@ -153,7 +200,7 @@ class _TransactionalKeys(Keys):
             call = Call("KvScan", kvrpcpb.ScanResponse, request)
             answer, region = await self._regions.run_with_region(call, start, deadline)
             if not answer.HasField("error"):
-                return list(map(_key, answer.pairs)), region[2]
+                return list(map(_key, answer.pairs)), region
             await self._wait_for(answer.error, now, deadline)
 
     async def _may_delete_range(self, start: bytes, end: bytes, keys: list[bytes]) -> bool:
@@ -163,27 +210,43 @@ class _TransactionalKeys(Keys):
             async for _, _, stored in self._raw.pages(memcomparable(start), memcomparable(end)):
                 if not all(map(is_version, stored)):
                     return False
-        deadline = self._deadline()
-        now = await self._client.timestamps.next(deadline)
+        answer, _ = await self._scan_locks(start, end, await self._client.timestamps.next(self._deadline()))
+        return not answer.HasField("error") and not answer.locks
 
+    async def _resolve_locks(self, start: bytes, end: bytes, say: Callable[[str], None]) -> None:
+        """This comes before any deletion, because it reads the primary keys and may write a rollback there. A lock need
+        not have a key with a value. Those that are still alive after the time limit stay."""
+        loop, patience, has_said = asyncio.get_running_loop(), self._deadline(), False
+        now = await self._client.timestamps.next(patience)
+        while start < end:
+            answer, region = await self._scan_locks(start, end, now)
+            for lock in answer.locks:
+                while pause_ms := await self._resolve(lock, now):
+                    if loop.time() + _PAUSE_S > patience:
+                        break
+                    if pause_ms > _QUIET_MS and not has_said:
+                        has_said = True
+                        say(f"waiting for a transaction's lock, which expires in {pause_ms / 1000:.0f} s …")
+                    await asyncio.sleep(_PAUSE_S)
+            start = answer.locks[-1].key + b"\0" if len(answer.locks) >= _BY_NAME else region[2] or end
+
+    async def _scan_locks(self, start: bytes, end: bytes, now: int) -> tuple[kvrpcpb.ScanLockResponse, Described]:
         def request() -> kvrpcpb.ScanLockRequest:
             return kvrpcpb.ScanLockRequest(start_key=start, end_key=end, limit=_BY_NAME, max_version=now)
 
-        while True:
-            answer = await self._regions.run(Call("KvScanLock", kvrpcpb.ScanLockResponse, request), start, deadline)
-            if answer.HasField("error") or not {lock.key for lock in answer.locks} <= set(map(self._codec.key, keys)):
-                return False
-            if not answer.locks:
-                return True
-            for lock in answer.locks:
-                await self._wait_for(kvrpcpb.KeyError(locked=lock), now, deadline)
+        call = Call("KvScanLock", kvrpcpb.ScanLockResponse, request)
+        return await self._regions.run_with_region(call, start, self._deadline())
 
     async def _wait_for(self, error: kvrpcpb.KeyError, now: int, deadline: float) -> None:
         """Remove a lock, or pause if its transaction still runs."""
         if not error.HasField("locked") or asyncio.get_running_loop().time() + _PAUSE_S > deadline:
             raise CallFailed([key_failure(error)])
-        if (await self._client.locks.resolve(error.locked, now, deadline, is_write=True)).pause_ms:
+        if await self._resolve(error.locked, now):
             await asyncio.sleep(_PAUSE_S)
+
+    async def _resolve(self, lock: kvrpcpb.LockInfo, now: int) -> int:
+        """Remove a lock. If its transaction still runs, return in how many milliseconds it expires."""
+        return (await self._client.locks.resolve(lock, now, self._deadline(), is_write=True)).pause_ms
 
     async def _delete_keys(self, keys: Sequence[bytes]) -> None:
         transaction = await self._client.begin(self._deadline())
@@ -219,6 +282,7 @@ async def keys_of(settings: TikvSettings) -> AsyncIterator[Keys]:
         if settings.type == "txn":
             codec = KeyCodec(codec.api_version, codec.keyspace_id, is_txn=True)
             client = TxnClient(PdDirectory(settings, codec, pd), codec, credentials(settings), pd)
+            client.regions.may_use_reserve = True  # deleting is how a full store gets space
             stack.push_async_callback(client.close)
             keys = _TransactionalKeys(client, keys, settings)
         yield keys

@@ -130,6 +130,8 @@ class RegionCalls:
         self.codec = codec
         self.answers = 0
         """The number of calls that were answered."""
+        self.may_use_reserve = False
+        """Whether transactions may write to a store whose disk is almost full."""
         self._directory = directory
         self._credentials = credentials
         self._starts: list[bytes] = []
@@ -263,6 +265,8 @@ class RegionCalls:
                 keyspace_id=self.codec.keyspace_id,
             )
         )
+        if self.may_use_reserve:
+            message.context.disk_full_opt = kvrpcpb.AllowedOnAlmostFull
         stub: Any = self._channel(dict(addresses)[store_id].decode()).unary_unary(
             f"/tikvpb.Tikv/{call.method}",
             request_serializer=lambda message: message.SerializeToString(),
