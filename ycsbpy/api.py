@@ -193,7 +193,7 @@ def capacity(
 
 
 def replay(
-    trace: str | Path,
+    trace: str | Path | Sequence[str | Path],
     files: Files = (),
     *,
     database: str = DATABASE_TIKV,
@@ -205,9 +205,9 @@ def replay(
     keep_misses: bool = False,
     **more: Any,
 ) -> Summary:
-    """Run the operations in the file ``trace`` and return a summary. ``speed`` is a multiple of the recorded one.
-    ``preload`` first writes the records that the trace expects; with ``keep_misses``, not those that were missing when
-    it was recorded. The other arguments are those of ``load``."""
+    """Run the operations in the file ``trace``, or in a list of files, and return a summary. ``speed`` is a multiple
+    of the recorded one. ``preload`` first writes the records that the trace expects; with ``keep_misses``, not those
+    that were missing when it was recorded. The other arguments are those of ``load``."""
     call = _Call(files, database, {**(properties or {}), **more}, driver, save=save)
     config = call.config()
     with replay_job(

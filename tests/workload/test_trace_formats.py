@@ -5,17 +5,22 @@ import io
 import json
 import sys
 import tracemalloc
+from pathlib import Path
 
 import pytest
+from click.testing import CliRunner
 from hypothesis import given, seed, settings
 from hypothesis import strategies as st
 
+import ycsbpy
+from ycsbpy.cli.app import app
 from ycsbpy.commands.replay import replay_job
 from ycsbpy.config import make_config
 from ycsbpy.errors import UsageError
 from ycsbpy.jobs.bench import perform
 from ycsbpy.ops import Operation, OpKind, Phase
 from ycsbpy.workload.trace_formats.own import line_of
+from ycsbpy.workload.trace_formats.reader import TraceReader
 
 READ, UPDATE, INSERT, SCAN, _, DELETE = list(OpKind)[:6]
 TWITTER = "7,a:1,4,30,9,set,60\n7,a:1,4,30,8,gets,0\n8,b,2,3,0,9,get,0\n8,c,1,5,9,incr,0\n8,a:1,4,0,9,delete,0\n8,d,1,12,9,get,0"  # noqa: E501
@@ -250,3 +255,49 @@ def test_the_operations_of_a_trace_are_known_before_the_run(job_of):
         assert not job.writes
     with pytest.raises(UsageError, match="SCAN"), job_of("a,get,1", {"slo": "scan.p99<1ms"}):
         pass
+
+
+PARTS = {
+    "1.csv": "key,op,size\na,SET,10\na,GET,10\n",
+    "2.csv": "op;size;ttl;key\nGET;10;0;a\nDELETE;0;0;b\n",
+    "3.json": '{"kind": "scan", "key": "c"}\n',
+    "empty.csv": "",
+}
+
+
+@pytest.fixture
+def parts(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    for name, text in PARTS.items():
+        (tmp_path / name).write_text(text)
+
+
+def test_the_parts_of_a_trace_have_their_own_formats(parts):
+    reader = TraceReader(list(PARTS), "usertable")
+    expected = [(INSERT, b"a"), (READ, b"a"), (READ, b"a"), (DELETE, b"b"), (SCAN, b"c")]
+    assert [(request.kind, request.key) for request in reader] == expected
+    assert reader.warnings() == ["empty.csv contains no operations"]
+    assert ycsbpy.replay(list(PARTS), database="memory", operationcount=10).by_kind["SCAN"].done == 2
+
+
+@pytest.mark.parametrize(("first", "second"), [("1.csv", "2.csv"), ("2.csv", "1.csv"), ("3.json", "2.csv")])
+def test_each_header_of_joined_files_counts(parts, first, second):
+    Path("joined").write_text(PARTS[first] + PARTS[second])
+    assert list(TraceReader(["joined"], "usertable")) == list(TraceReader([first, second], "usertable"))
+
+
+@pytest.mark.parametrize(
+    ("line", "exit_code", "text"),
+    [
+        ("1.csv 2.csv memory", 0, "1.csv and 1 more file: CSV with a header; read 4 operations"),
+        ("1.csv - 3.json basic", 0, "read 5 operations"),
+        ("1.csv 2.csv --speed 2", 2, "this trace has no times"),
+        ("1.csv 4.csv memory -p operationcount=1", 2, "4.csv: cannot be read"),
+        ("1.csv 2.csv memroy", 2, 'unknown database "memroy"'),
+        ("1.csv 2.csv memory --json 2.csv", 2, "this would replace the trace"),
+    ],
+)
+def test_replay_takes_several_files(parts, line, exit_code, text):
+    done = CliRunner().invoke(app, f"replay {line}", input=PARTS["2.csv"])
+    assert done.exit_code == exit_code, done.output
+    assert text in done.stderr

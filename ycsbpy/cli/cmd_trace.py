@@ -2,23 +2,31 @@
 
 from __future__ import annotations
 
+import os
+from functools import wraps
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import click
+from click.core import ParameterSource
 
-from ycsbpy.cli import echo
+from ycsbpy.cli import complete_words, echo
 from ycsbpy.cli.cmd_load_run import report
 from ycsbpy.cli.options import MEASURING, BenchArguments, bench_options, without_options
 from ycsbpy.commands.replay import replay_job
 from ycsbpy.config.properties import MAX_COUNT
 from ycsbpy.drivers.memory import MemoryDriver
+from ycsbpy.drivers.registry import DATABASE_TIKV, driver_names
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.ops import Phase
 from ycsbpy.runner.pacing import due_times
+from ycsbpy.scenario.script import is_script
 from ycsbpy.workload.trace import traced
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
 
 __all__ = ["replay", "trace"]
 
@@ -67,8 +75,30 @@ def trace(arguments: BenchArguments, phase: str, first: int, count: int) -> None
 without_options(trace, *MEASURING, "threads", "duration", "json_file")
 
 
+def _trace_files(command: Callable[..., None]) -> Callable[..., None]:
+    """Call a command that has ``bench_options`` with ``files``: all arguments except a last one that is no trace."""
+
+    @wraps(command)
+    def wrapped(file: Path, database: str, more: tuple[str, ...], **rest: Any) -> None:
+        words = list(more)
+        if click.get_current_context().get_parameter_source("database") is ParameterSource.COMMANDLINE:
+            words.insert(0, database)
+            database = DATABASE_TIKV if _is_trace(words[-1]) else words.pop()
+        command(database=database, files=[file, *map(Path, words)], **rest)
+
+    return wrapped
+
+
+def _is_trace(word: str) -> bool:
+    if word in driver_names() or is_script(word):
+        return False
+    looks_like_file = ("." in word or "/" in word) and "=" not in word
+    return word == "-" or looks_like_file or os.path.isfile(word)  # noqa: PTH113  it raises nothing
+
+
 @click.command()
-@click.argument("file", type=click.Path(path_type=Path))
+@click.argument("file", metavar="FILE...", type=click.Path(path_type=Path))
+@_trace_files
 @bench_options
 @click.option(
     "--speed",
@@ -78,11 +108,11 @@ without_options(trace, *MEASURING, "threads", "duration", "json_file")
 )
 @click.option("--preload", is_flag=True, help="First write the records that the trace uses before it inserts them.")
 @click.option("--keep-misses", is_flag=True, help="Do not preload records whose first read has the size 0.")
-def replay(arguments: BenchArguments, file: Path, **how: Any) -> None:
+def replay(arguments: BenchArguments, files: list[Path], **how: Any) -> None:
     """Run the operations of FILE on the database DB (default: tikv). Those on one key keep their order.
 
     FILE has the format of ycsbpy trace, Twitter's or CacheLib's CSV, or the output of YCSB's basic database. It may be
-    compressed; - is standard input.
+    compressed; - is standard input. Several files are the parts of one trace, in this order.
 
     If its lines have times, the operations begin at the recorded speed, or at a multiple of it.
     --target or --stages set another rate, and --target 0 runs as fast as possible.
@@ -94,5 +124,8 @@ def replay(arguments: BenchArguments, file: Path, **how: Any) -> None:
     ycsbpy replay workloadf.trace --threads 64 --speed 2.5
     ycsbpy replay cluster52.0.zst --threads 256 --preload --duration 5m
     """
-    with replay_job(file, arguments.database, arguments.config(), say=echo.say, **how) as job:
+    with replay_job(files, arguments.database, arguments.config(), say=echo.say, **how) as job:
         report(job, arguments)
+
+
+replay.params.append(click.Argument(["more"], nargs=-1, metavar="", shell_complete=complete_words.files))

@@ -8,6 +8,7 @@ from contextlib import closing, contextmanager
 from dataclasses import replace
 from functools import partial
 from itertools import chain, islice
+from os import PathLike
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -25,12 +26,11 @@ from ycsbpy.runner.recorded_times import RecordedTimes
 from ycsbpy.runner.run_problems import client_is_limit
 from ycsbpy.wording import counted, seconds
 from ycsbpy.workload.trace import ReplayWorkload
-from ycsbpy.workload.trace_formats.reader import TraceReader, TraceStream
+from ycsbpy.workload.trace_formats.reader import FilePath, TraceReader, TraceStream
 from ycsbpy.workload.trace_store import TraceStore
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-    from os import PathLike
+    from collections.abc import Iterator, Sequence
 
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import DriverBase
@@ -54,7 +54,7 @@ _SAY_EVERY_S = 2.0
 
 @contextmanager
 def replay_job(
-    file: str | PathLike[str],
+    trace: FilePath | Sequence[FilePath],
     database: str,
     config: Config,
     *,
@@ -64,9 +64,10 @@ def replay_job(
     driver: DriverBase | None = None,
     say: Say = lambda _: None,
 ) -> Iterator[Job]:
-    """Read a trace, and return the job that replays it while the block runs. ``speed`` is a multiple of the recorded
-    one. ``preload`` first writes the records that the trace uses before it inserts them; with ``keep_misses``, not
-    those that were missing when it was recorded. Raises ``UsageError``."""
+    """Read a trace, which can have several files, and return the job that replays it while the block runs. ``speed``
+    is a multiple of the recorded one. ``preload`` first writes the records that the trace uses before it inserts them;
+    with ``keep_misses``, not those that were missing when it was recorded. Raises ``UsageError``."""
+    files = [trace] if isinstance(trace, str | PathLike) else list(trace)
     _check(config, speed, is_misused=keep_misses and not preload)
     if not config.integer("recordcount"):
         config = config.with_value("recordcount", "1", "replay")  # not used, but a run must have records
@@ -75,12 +76,13 @@ def replay_job(
     speed_used = None if _other_rate(config) else speed or 1.0
     has_tikv = tikv_settings(database, config) is not None if driver is None else driver.needs_tikv
     can_expire = has_tikv and config.text("tikv.type") == "raw" and config.text("tikv.apiversion") != "V1"
-    with closing(TraceStore()) as store, closing(TraceStream(file, config.text("table"))) as stream:
-        with closing(TraceReader(file, config.text("table"))) as reader:
+    with closing(TraceStore()) as store, closing(TraceStream(files, config.text("table"))) as stream:
+        with closing(TraceReader(files, config.text("table"))) as reader:
             needed = _needed_part(reader, limits, speed_used, say)
             first = next(needed)
-            is_timed, is_file = speed_used and first.at is not None, str(file) != "-" and Path(file).is_file()
-            can_stream = is_limited and is_file and not is_timed and not preload
+            is_timed = speed_used and first.at is not None
+            are_files = all(str(file) != "-" and Path(file).is_file() for file in files)
+            can_stream = is_limited and are_files and not is_timed and not preload
             store.fill(islice(chain([first], needed), _SAMPLE if can_stream else None))
             streams = next(needed, None) is not None
         _check_size(store, config)
@@ -93,7 +95,7 @@ def replay_job(
             config = config.with_value("operationcount", str(store.count), reader.name)
         length = "" if times is None else f", which take {seconds(store.count / times.rate)}"
         rest = "; the rest is read during the run" * streams
-        say(f"{reader.name}: {reader.format.name}; read {counted(store.count, 'operation')}{length}{rest}")
+        say(f"{reader.name}: {reader.format_name}; read {counted(store.count, 'operation')}{length}{rest}")
         with_ttls = can_expire and (streams or OpKind.INSERT in store.kinds_with_ttl)
         workload = ReplayWorkload(store, config, with_ttls=with_ttls, stream=stream if streams else None)
         warnings = _warnings(reader, store, config, can_expire=can_expire, is_sorted=not streams)
@@ -101,7 +103,7 @@ def replay_job(
         records = workload.plan_preload(keep_misses=keep_misses) if preload else 0
         job = Job.of("run", database, config, driver=driver, workload=workload)
         measure = partial(_measure, times, stream, _why_missing(store, preload=preload))
-        yield replace(job, preload=records, measure=measure, inputs=tuple(named("the trace", file)))
+        yield replace(job, preload=records, measure=measure, inputs=tuple(named("the trace", *files)))
 
 
 def _other_rate(config: Config) -> str:
@@ -138,7 +140,7 @@ def _needed_part(reader: TraceReader, limits: RunSettings | None, speed: float |
             most = _most_operations(limits) + _SPARE
             if speed and limits.max_seconds and request.at is not None:
                 last_at = request.at + limits.max_seconds * speed
-        if count >= most and speed and request.at is not None and reader.format.has_whole_seconds and not is_ending:
+        if count >= most and speed and request.at is not None and reader.has_whole_seconds and not is_ending:
             most, last_at, is_ending = most + _FASTEST, request.at, True  # the rate of a second needs all of it
         beyond = beyond + 1 if request.at is not None and request.at > last_at else 0
         if count >= most or beyond > _SPARE:
@@ -162,7 +164,7 @@ def _times(reader: TraceReader, store: TraceStore, speed: float | None) -> Recor
         store.sort()
     if speed is None or store.times()[0] is None:
         return None
-    if reader.format.has_whole_seconds:
+    if reader.has_whole_seconds:
         store.spread()
     recorded = store.times()
     if recorded[0] == recorded[store.count - 1]:
@@ -179,9 +181,9 @@ def _times(reader: TraceReader, store: TraceStore, speed: float | None) -> Recor
 def _warnings(
     reader: TraceReader, store: TraceStore, config: Config, *, can_expire: bool, is_sorted: bool
 ) -> Iterator[str]:
-    yield from reader.format.warnings()
+    yield from reader.warnings()
     if is_sorted and (line := reader.first_unordered):
-        yield f"times go back, first in line {line}; operations are sorted, but those on one key keep their order"
+        yield f"times go back, first in {line}; operations are sorted, but those on one key keep their order"
     if store.kinds_with_ttl & {OpKind.UPDATE, OpKind.READ_MODIFY_WRITE}:
         yield "the ttl of updates is ignored; only inserts can have one"
     if OpKind.INSERT in store.kinds_with_ttl and not can_expire:

@@ -2,23 +2,26 @@
 
 from __future__ import annotations
 
+import os
 from contextlib import closing
 from itertools import chain, islice
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.input_files import MIB, file_name, numbered_lines
 from ycsbpy.errors import UsageError
+from ycsbpy.wording import counted
 from ycsbpy.workload.trace_formats.basic_db import BasicDb, is_basic_db
 from ycsbpy.workload.trace_formats.cache_csv import csv_format
 from ycsbpy.workload.trace_formats.own import OwnFormat
 
 if TYPE_CHECKING:
-    from collections.abc import Generator, Iterator
-    from os import PathLike
+    from collections.abc import Generator, Iterator, Sequence
 
     from ycsbpy.workload.trace_formats.request import LineFormat, Request
 
-__all__ = ["TraceReader", "TraceStream"]
+__all__ = ["FilePath", "TraceReader", "TraceStream"]
+
+FilePath = str | os.PathLike[str]
 
 _LONGEST_LINE = 65 * MIB  # the largest record, with its names
 _LONGEST_PREAMBLE = MIB
@@ -31,66 +34,128 @@ _EXPECTED = (
 
 
 class TraceReader:
-    """The operations of a file, which can be read once. Raises ``UsageError`` with the line that is wrong."""
+    """The operations of some files, one after the other, which can be read once. Each file has its own format. Raises
+    ``UsageError`` with the line that is wrong."""
 
-    def __init__(self, path: str | PathLike[str], table: str) -> None:
-        self.name = file_name(path)
-        self.first_unordered = 0
-        """The first line whose time is before that of the line above it; 0 if there is none so far."""
-        self._lines = numbered_lines(path, _LONGEST_LINE)
-        self.format, self._first = self._recognised(table)
+    def __init__(self, paths: Sequence[FilePath], table: str) -> None:
+        if not paths:
+            raise UsageError("a replay needs the file of a trace")
+        self._paths, self._table = paths, table
+        self.name = file_name(paths[0])
+        if len(paths) > 1:
+            self.name += f" and {counted(len(paths) - 1, 'more file')}"
+        self.first_unordered = ""
+        """The first line whose time is before that of the line above it; empty if there is none so far."""
+        self._files: list[_TraceFile] = []
+        for path in paths[1:]:  # a run with a limit may reach them late, or never
+            if str(path) != "-" and (os.path.isfile(path) or not os.path.exists(path)):  # noqa: PTH110, PTH113
+                _TraceFile(path, table).close()
 
     def __iter__(self) -> Iterator[Request]:
-        parse, last = self.format.requests, None
+        last = None
+        for path in self._paths:
+            self._files.append(file := _TraceFile(path, self._table))
+            for number, requests in file:
+                if last is not None and (at := requests[0].at) != last.at:
+                    if at is None or last.at is None:
+                        raise UsageError(f'{file.name}:{number}: expected a time ("at") on all lines or on none')
+                    if at < last.at and not self.first_unordered:
+                        self.first_unordered = f"line {number}{self._of(file)}"
+                last = requests[0]
+                yield from requests
+        if last is None:
+            raise UsageError(f"{self.name}: contains no operations")
+
+    @property
+    def format_name(self) -> str:
+        """What the lines so far were."""
+        return " and ".join(dict.fromkeys(form.name for file in self._files for form in file.formats))
+
+    @property
+    def has_whole_seconds(self) -> bool:
+        """See ``LineFormat``."""
+        return all(form.has_whole_seconds for file in self._files for form in file.formats)
+
+    def warnings(self) -> list[str]:
+        """What the lines so far contained that is not replayed."""
+        lines = []
+        for file in self._files:
+            lines += [line + self._of(file) for form in file.formats for line in form.warnings()]
+            if file.is_empty:
+                lines.append(f"{file.name} contains no operations")
+        return list(dict.fromkeys(lines))
+
+    def close(self) -> None:
+        """Close the files, also if they were not read to their end."""
+        for file in self._files:
+            file.close()
+
+    def _of(self, file: _TraceFile) -> str:
+        return f" ({file.name})" if len(self._paths) > 1 else ""
+
+
+class _TraceFile:
+    """One file. If it was joined from several ones, each header of CSV says what the following rows mean."""
+
+    def __init__(self, path: FilePath, table: str) -> None:
+        self.name = file_name(path)
+        self._lines = numbered_lines(path, _LONGEST_LINE)
+        self.formats, self._first = self._recognised(table)
+        self.is_empty = True
+
+    def __iter__(self) -> Iterator[tuple[int, Sequence[Request]]]:
+        """The lines that have operations, with their numbers."""
+        if not self.formats:
+            return
+        parse = self.formats[0].requests
         for number, line in chain(self._first, self._lines):
             try:
                 requests = parse(line, number)
             except ValueError as error:
-                raise UsageError(f"{self.name}:{number}: {error}") from None
-            if not requests:
+                following = csv_format(line)
+                if following is None or not following.has_header:
+                    raise UsageError(f"{self.name}:{number}: {error}") from None
+                self.formats.append(following)
+                parse = following.requests
                 continue
-            if last is not None and (at := requests[0].at) != last.at:
-                if at is None or last.at is None:
-                    raise UsageError(f'{self.name}:{number}: expected a time ("at") on all lines or on none')
-                if at < last.at:
-                    self.first_unordered = self.first_unordered or number
-            last = requests[0]
-            yield from requests
-        if last is None:
-            raise UsageError(f"{self.name}: contains no operations")
+            if requests:
+                self.is_empty = False
+                yield number, requests
 
     def close(self) -> None:
         """Close the file, also if it was not read to its end."""
         self._lines.close()
 
-    def _recognised(self, table: str) -> tuple[LineFormat, list[tuple[int, str]]]:
-        """The format, and the lines that it has to read again. Only a header and YCSB's operations may follow other
-        text; otherwise the first line is a damaged one."""
+    def _recognised(self, table: str) -> tuple[list[LineFormat], list[tuple[int, str]]]:
+        """The format if there are any lines, and those that it has to read again. Only a header and YCSB's
+        operations may follow other text; otherwise the first line is a damaged one."""
         other: list[tuple[int, str]] = []
         size = 0
         for count, (number, line) in enumerate(self._lines):
             first = [*other, (number, line)]
             if is_basic_db(line):
-                return BasicDb(table), first[-1:]
+                return [BasicDb(table)], first[-1:]
             if line.lstrip().startswith("{"):
-                return OwnFormat(self.name), first
+                return [OwnFormat(self.name)], first
             if (size := size + len(line) + 16) > _LONGEST_PREAMBLE:
                 other = first
                 break
             if count < _MOST_TITLES and (found := csv_format(line)) is not None:
-                return found, [] if found.has_header else first
+                return [found], [] if found.has_header else first
             if not line.startswith(("#", "sep=")):
                 other = first[:1]
         self.close()
-        raise UsageError(f"{self.name}:{other[0][0]}: {_EXPECTED}" if other else f"{self.name}: contains no operations")
+        if other:
+            raise UsageError(f"{self.name}:{other[0][0]}: {_EXPECTED}")
+        return [], []
 
 
 class TraceStream:
-    """The operations of a file, read while they are replayed. After the last one, it begins again. A wrong line counts
+    """The operations of files, read while they are replayed. After the last one, it begins again. A wrong line counts
     as the end, so that the run keeps its figures; ``error`` then says what was wrong."""
 
-    def __init__(self, path: str | PathLike[str], table: str) -> None:
-        self._path, self._table = path, table
+    def __init__(self, paths: Sequence[FilePath], table: str) -> None:
+        self._paths, self._table = paths, table
         self._requests, self._next = self._repeated(), 0
         self.error = ""
 
@@ -108,7 +173,7 @@ class TraceStream:
 
     def _repeated(self) -> Generator[Request, None, None]:
         while True:
-            with closing(TraceReader(self._path, self._table)) as reader:
+            with closing(TraceReader(self._paths, self._table)) as reader:
                 requests = iter(reader)
                 yield next(requests)  # without one, there is nothing to repeat
                 try:
