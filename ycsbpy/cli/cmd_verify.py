@@ -23,6 +23,7 @@ from ycsbpy.cli.options import (
     workers_option,
 )
 from ycsbpy.cli.progress import ProgressLine, loading
+from ycsbpy.cli.share_flags import SHARE
 from ycsbpy.cli.time_flags import TimeRange
 from ycsbpy.cli.tls import tls_options
 from ycsbpy.cli.top_screen import store_lines
@@ -107,9 +108,9 @@ def replication(pd: str | None, timeout: float | None, as_json: bool, tls: TlsFi
 )
 @click.option(
     "--tolerance",
-    type=SECONDS,
+    type=SHARE,
     metavar="SHARE",
-    help="Largest allowed difference of Region counts, as a share of their mean.",
+    help="Largest allowed difference of Region counts, as a share of their mean, such as 10%.",
 )
 @click.option(
     "--stable",

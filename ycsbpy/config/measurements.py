@@ -68,7 +68,12 @@ MEASUREMENT_PROPERTIES = (
         _GO,
     ),
     _file("measurement.raw.output_file", "File for the raw lines of measurementtype=raw. It is overwritten.", _JAVA),
-    _switch("measurement.raw.no_summary", "false", "measurementtype=raw: print no table at the end.", _JAVA),
+    _switch(
+        "measurement.raw.no_summary",
+        "false",
+        "measurementtype=raw: print no table at the end. An exporter still prints.",
+        _JAVA,
+    ),
     Property(
         "outputstyle",
         Kind.CHOICE,
@@ -143,7 +148,7 @@ MEASUREMENT_PROPERTIES = (
     ),
     _file(
         "measurement.hlog",
-        "Write an HdrHistogram interval log (V2, nanoseconds, tagged by operation) with one line per second.",
+        "Write an HdrHistogram interval log (V2, in hdrhistogram.unit, tagged by operation) with one line per second.",
         flag="--hlog",
         example="run.hlog",
     ),
@@ -173,8 +178,17 @@ MEASUREMENT_PROPERTIES = (
     _switch(
         "hdrhistogram.fileoutput",
         "false",
-        "Write an interval log for each operation, OPERATION.hdr, in nanoseconds (YCSB's are in microseconds).",
+        "Write an interval log for each operation, OPERATION.hdr. For YCSB's unit, set hdrhistogram.unit=us.",
         _JAVA,
     ),
     _file("hdrhistogram.output.path", "Prefix for the names of those logs.", _JAVA),
+    Property(
+        "hdrhistogram.unit",
+        Kind.CHOICE,
+        "ns",
+        "Unit of the latencies in interval logs. YCSB writes microseconds (us), so tools for its logs need that.",
+        _MEASURE,
+        choices=("ns", "us"),
+        aliases=(("nanoseconds", "ns"), ("microseconds", "us"), ("µs", "us")),
+    ),
 )

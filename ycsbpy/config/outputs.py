@@ -51,6 +51,9 @@ class OutputSettings:
     """The file for the log of acknowledged writes."""
     width: int | None = None
     """The terminal's width, if tables are shown on a terminal."""
+    log_unit: str = "ns"
+    """The unit of the latencies in interval logs: ``ns`` or ``us``."""
+    warnings: tuple[str, ...] = ()
 
     @classmethod
     def from_config(cls, config: Config) -> OutputSettings:
@@ -62,6 +65,7 @@ class OutputSettings:
             raise clash(config, "both set the output format; use only one", "exporter", "outputstyle")
         if config.text("writelog") and config.text("dataintegrity") != "strict":
             raise config.error("writelog", "only tables that were loaded with dataintegrity=strict have such a log")
+        has_no_table = raw and (config.boolean("measurement.raw.no_summary") or not (raw_file or tables_file))
         return cls(
             style=style,
             exporter=exporter,
@@ -70,7 +74,7 @@ class OutputSettings:
             tables_file=tables_file,
             raw=raw,
             raw_file=raw_file,
-            summary=not (raw and (config.boolean("measurement.raw.no_summary") or not (raw_file or tables_file))),
+            summary=exporter != "none" or not has_no_table,  # YCSB's exporters follow the raw lines
             percentile_files=_prefix(config, "histogram.percentiles.export", "histogram.percentiles.export.filepath"),
             hgrm=config.text("measurement.hgrm") or None,
             hlog=config.text("measurement.hlog"),
@@ -78,6 +82,8 @@ class OutputSettings:
             write_log=config.text("writelog"),
             metrics=_address(config, "metrics.listen"),
             logs=_prefix(config, "hdrhistogram.fileoutput", "hdrhistogram.output.path"),
+            log_unit=config.text("hdrhistogram.unit"),
+            warnings=_warnings(config),
         )
 
     @property
@@ -90,6 +96,14 @@ class OutputSettings:
         go-ycsb profile, which mixes the two like go-ycsb does."""
         tables = self.summary and not self.tables_file and (self.style == "json" or self.exporter != "none")
         return not self.as_go_ycsb and (self.raw_on_stdout or tables)
+
+
+def _warnings(config: Config) -> tuple[str, ...]:
+    if config.boolean("hdrhistogram.fileoutput") and not config.was_set("hdrhistogram.unit"):
+        return (
+            "the .hdr logs are in nanoseconds; tools for YCSB's logs need -p hdrhistogram.unit=us (ns hides this note)",
+        )
+    return ()
 
 
 def _files(config: Config, *, raw: bool) -> tuple[str, str]:

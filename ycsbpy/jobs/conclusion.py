@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.errors import UsageError
 from ycsbpy.jobs.baseline import Baseline
+from ycsbpy.jobs.conflicts import with_conflicts_allowed
 from ycsbpy.jobs.existing_table import with_advice
 from ycsbpy.jobs.job_files import inputs_of, measurement_files
 from ycsbpy.jobs.journal import Journal
@@ -54,7 +55,7 @@ def with_reports(
 def concluded(job: Job, document: Document) -> tuple[Document, list[str]]:
     """Compare the result of a job with its baseline, and save it. Return it with the problems of both steps, and the
     comparison as text."""
-    document = with_advice(job, document)
+    document = with_conflicts_allowed(job, with_advice(job, document))
     comparison: list[str] = []
     if job.baseline is not None:
         document, comparison = job.baseline.compare(document)

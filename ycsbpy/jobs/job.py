@@ -109,8 +109,8 @@ class Job:
             raise UsageError(f"this workload has no {lacks}")
         if command == "run":  # a load may share its file with a run
             objectives = for_operations(objectives, names)
-        warnings = dict.fromkeys((*config.warnings, *settings.warnings, *workload.warnings))
         outputs = OutputSettings.from_config(config)
+        warnings = dict.fromkeys((*config.warnings, *settings.warnings, *workload.warnings, *outputs.warnings))
         job = cls(command, database, config, settings, seed, workload, driver, outputs, tuple(warnings), objectives)
         return replace(job, has_own_workload=is_own)
 

@@ -12,6 +12,7 @@ import copyreg
 import ctypes
 import zlib
 from functools import partial
+from itertools import compress
 from typing import TYPE_CHECKING
 
 from hdrh.histogram import HdrHistogram
@@ -21,7 +22,7 @@ from ycsbpy._native.recording import COUNTS_LEN, HIGHEST_NS, LOWEST_NS, SIGNIFIC
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-__all__ = ["decode", "encode", "percentiles", "to_hdr"]
+__all__ = ["decode", "encode", "encode_microseconds", "percentiles", "to_hdr"]
 
 
 def to_hdr(counts: LatencyCounts) -> HdrHistogram:
@@ -49,7 +50,21 @@ def percentiles(counts: LatencyCounts, wanted: Iterable[float]) -> dict[float, i
 
 def encode(counts: LatencyCounts) -> str:
     """HdrHistogram's V2 compressed encoding in base64, which the Java, Go, C and Python tools read."""
-    encoded = to_hdr(counts).encode()
+    return _encoded(to_hdr(counts))
+
+
+def encode_microseconds(counts: LatencyCounts) -> str:
+    """Like ``encode``, with whole microseconds, which are rounded down as in YCSB."""
+    source, histogram = to_hdr(counts), HdrHistogram(1, HIGHEST_NS // 1000, SIGNIFICANT_DIGITS)
+    counters = memoryview(bytes(memoryview(counts))).cast("Q")
+    for index in compress(range(COUNTS_LEN), counters):  # the package's iterator visits each empty counter in Python
+        middle_ns = (source.get_value_from_index(index) + source.get_value_from_index(index + 1)) // 2
+        histogram.record_value(min(middle_ns, counts.max_ns, HIGHEST_NS) // 1000, counters[index])
+    return _encoded(histogram)
+
+
+def _encoded(histogram: HdrHistogram) -> str:
+    encoded = histogram.encode()
     return encoded.decode("ascii") if isinstance(encoded, bytes) else str(encoded)
 
 

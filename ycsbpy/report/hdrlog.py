@@ -1,9 +1,9 @@
 """Writes HdrHistogram interval logs: the complete latency distribution of every window, readable by existing tools.
 
 A log starts with comments (the format and the start of the run) and a header line. Each further line is one interval of
-one series: ``Tag=READ,start,length,max,histogram``. Times are in seconds, and the largest value is in milliseconds. The
-histogram has nanoseconds in the V2 compressed encoding as base64. The log has no lines for the total, because tools can
-merge the tags.
+one series: ``Tag=READ,start,length,max,histogram``. Times are in seconds, and the largest value is divided by a
+million. The histogram has nanoseconds or microseconds in the V2 compressed encoding as base64. The log has no lines for
+the total, because tools can merge the tags.
 
 Compressing a histogram takes about a millisecond, so a separate thread does this instead of the event loop.
 """
@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, TextIO
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import RunError, UsageError
-from ycsbpy.measure.histogram import encode
+from ycsbpy.measure.histogram import encode, encode_microseconds
 from ycsbpy.measure.summary import INTENDED, TOTAL, with_inner
 from ycsbpy.report.files import check_prefix, open_for_writing
 from ycsbpy.report.styles import java_name
@@ -31,7 +31,8 @@ if TYPE_CHECKING:
 __all__ = ["IntervalLog", "SeriesLogs"]
 
 _VERSION = "1.3"
-_NS_PER_MS = 1_000_000
+_MAX_DIVISOR = 1_000_000
+_UNITS = {"ns": "nanoseconds", "us": "microseconds"}
 _NOTHING: Mapping[str, Series] = {}
 _LEGEND = '"StartTimestamp","Interval_Length","Interval_Max","Interval_Compressed_Histogram"'
 
@@ -39,7 +40,8 @@ _LEGEND = '"StartTimestamp","Interval_Length","Interval_Max","Interval_Compresse
 class _Log:
     """The common part of both logs: the thread that writes, and the first error."""
 
-    def __init__(self) -> None:
+    def __init__(self, unit: str) -> None:
+        self._unit = unit
         self._pool = ThreadPoolExecutor(1, thread_name_prefix="ycsbpy-hlog")
         self._started_ns = time.time_ns()
         self._problem: OSError | None = None
@@ -57,7 +59,7 @@ class _Log:
             return
         try:
             for name, counts in _tagged(series):
-                self._put(name, _interval(start_ns, end_ns, counts))
+                self._put(name, _interval(start_ns, end_ns, counts, self._unit))
         except OSError as error:
             self._problem = error
         except UsageError as error:  # the file of a new series cannot be created
@@ -80,15 +82,15 @@ class _Log:
 class IntervalLog(_Log):
     """One log for all series. Each line has a tag with the series."""
 
-    def __init__(self, path: str) -> None:
+    def __init__(self, path: str, unit: str = "ns") -> None:
         """Raises ``UsageError`` if the file cannot be written."""
-        super().__init__()
+        super().__init__(unit)
         self._path = path
         self._file = open_for_writing(path)
 
     def begin(self, started_wall_ns: int) -> None:
         super().begin(started_wall_ns)
-        self._file.write(_head("all operations, by tag", started_wall_ns))
+        self._file.write(_head("all operations, by tag", started_wall_ns, self._unit))
 
     def _put(self, name: str, line: str) -> None:
         self._file.write(f"Tag={name},{line}\n")
@@ -102,9 +104,9 @@ class IntervalLog(_Log):
 class SeriesLogs(_Log):
     """One log per series without tags, ``<prefix>READ.hdr``, with the series of Java YCSB."""
 
-    def __init__(self, prefix: str, place: Callable[[str], str] = str) -> None:
+    def __init__(self, prefix: str, place: Callable[[str], str] = str, unit: str = "ns") -> None:
         """``place`` says where to write a file. Raises ``UsageError`` if files with this prefix cannot be written."""
-        super().__init__()
+        super().__init__(unit)
         self._prefix = prefix
         self._place = place
         self._files: dict[str, TextIO] = {}
@@ -120,7 +122,7 @@ class SeriesLogs(_Log):
         file = self._files.get(name)
         if file is None:
             file = self._files[name] = open_for_writing(self._place(f"{self._prefix}{name}.hdr"))
-            file.write(_head(name, self._started_ns))
+            file.write(_head(name, self._started_ns, self._unit))
         file.write(line + "\n")
         file.flush()
 
@@ -129,7 +131,7 @@ class SeriesLogs(_Log):
         self._close(f"{self._prefix}*.hdr", self._files.values())
 
 
-def _head(title: str, started_wall_ns: int) -> str:
+def _head(title: str, started_wall_ns: int, unit: str) -> str:
     started = started_wall_ns / NS_PER_SECOND
     when = datetime.fromtimestamp(started, UTC).isoformat(timespec="milliseconds")
     comments = (
@@ -137,7 +139,7 @@ def _head(title: str, started_wall_ns: int) -> str:
         f"[Histogram log format version {_VERSION}]",
         f"[StartTime: {started:.3f} (seconds since epoch), {when}]",
         f"[BaseTime: {started:.3f} (seconds since epoch)]",
-        "[Values: nanoseconds]",
+        f"[Values: {_UNITS[unit]}]",
     )
     return "".join(f"#{comment}\n" for comment in comments) + _LEGEND + "\n"
 
@@ -151,6 +153,10 @@ def _tagged(series: Mapping[str, Series]) -> Iterator[tuple[str, LatencyCounts]]
                 yield INTENDED + name, entry.response
 
 
-def _interval(start_ns: int, end_ns: int, counts: LatencyCounts) -> str:
+def _interval(start_ns: int, end_ns: int, counts: LatencyCounts, unit: str) -> str:
     start, length = start_ns / NS_PER_SECOND, (end_ns - start_ns) / NS_PER_SECOND
-    return f"{start:.3f},{length:.3f},{counts.max_ns / _NS_PER_MS:.3f},{encode(counts)}"
+    if unit == "us":
+        largest, encoded = counts.max_ns // 1000, encode_microseconds(counts)
+    else:
+        largest, encoded = counts.max_ns, encode(counts)
+    return f"{start:.3f},{length:.3f},{largest / _MAX_DIVISOR:.3f},{encoded}"

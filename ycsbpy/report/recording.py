@@ -67,9 +67,9 @@ class Recording:
         sinks: list[WindowSink] = []
         try:
             if settings.hlog:
-                sinks.append(self._opened(lambda files: IntervalLog(files.add(settings.hlog))))
+                sinks.append(self._opened(lambda files: IntervalLog(files.add(settings.hlog), settings.log_unit)))
             if (prefix := settings.logs) is not None:
-                sinks.append(self._opened(lambda files: SeriesLogs(prefix, files.add)))
+                sinks.append(self._opened(lambda files: SeriesLogs(prefix, files.add, settings.log_unit)))
             if path := settings.history:
                 self.history = self._opened(lambda files: HistoryFile(path, open_for_writing(files.add(path))))
             if settings.raw:

@@ -1,0 +1,31 @@
+"""The type of flags whose value is a share."""
+
+from __future__ import annotations
+
+import math
+from typing import Any
+
+import click
+
+__all__ = ["SHARE"]
+
+
+class _Share(click.FloatRange):
+    """A share such as ``0.1`` or ``10%``."""
+
+    name = "share"
+
+    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Any:
+        text = str(value).strip()
+        try:
+            number = float(text.removesuffix("%"))
+        except ValueError:
+            number = math.nan
+        if math.isnan(number):
+            self.fail(f'"{text}" is not a share; write for example 10% or 0.1', param, ctx)
+        if text.endswith("%"):
+            number /= 100
+        return super().convert(number, param, ctx)
+
+
+SHARE = _Share(min=0)

@@ -1,0 +1,38 @@
+"""Lets a run pass in spite of conflicts between transactions, if the program was started as ``go-ycsb``.
+
+Several clients on a small table always have some. go-ycsb counts them and exits with 0, and its scripts rely on that.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from ycsbpy.drivers.tikv.tikv_errors import WRITE_CONFLICT
+from ycsbpy.measure.problems import Problem, worst_first
+
+if TYPE_CHECKING:
+    from ycsbpy.jobs.job import Job
+    from ycsbpy.report.document import Document
+
+__all__ = ["with_conflicts_allowed"]
+
+_CONFLICTS = (WRITE_CONFLICT, "deadlock")
+_FAILED = "Operations failed"
+
+
+def with_conflicts_allowed(job: Job, document: Document) -> Document:
+    """Turn the failure of a run into a warning if all its errors are conflicts, and the user has set no limit. A load
+    still fails, because its records would be missing."""
+    if not job.config.as_go_ycsb or job.command != "run" or job.config.was_set("allowerrors") or not document.phases:
+        return document
+    *earlier, run = document.phases
+    ended = run.accounting
+    conflicts = sum(count.count for count in run.errors if count.error in _CONFLICTS)
+    if not conflicts or conflicts != ended.failed or ended.unknown or not ended.ok:
+        return document
+    advice = "txn.retries repeats such transactions, and --allow-errors 0 makes them fail the run"
+    warning = Problem("Write conflicts", f"{conflicts:,} of {ended.done:,} operations failed; {advice}")
+    problems = worst_first((warning, *(problem for problem in run.problems if problem.title != _FAILED)))
+    phases = (*earlier, replace(run, problems=problems))
+    return replace(document, phases=phases, warnings=(*document.warnings, str(warning)))
