@@ -149,6 +149,7 @@ cdef extern from "generators/key_names.hpp" namespace "ycsbpy" nogil:
 
 cdef extern from "generators/live_keys.hpp" namespace "ycsbpy" nogil:
     cdef cppclass LiveKeys:
+        uint64_t oldest() except +
         uint64_t limit()
         uint64_t inserted()
         void acknowledge(uint64_t, bool) except +

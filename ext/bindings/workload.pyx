@@ -278,6 +278,10 @@ cdef class OperationSource:
         return self.checked().loaded().count()
 
     @property
+    def oldest(self):
+        return self.checked().keys().oldest()
+
+    @property
     def limit(self):
         return self.checked().keys().limit()
 

@@ -43,6 +43,9 @@ class LiveKeys {
         return position < _loaded ? _insertstart + position : _firstinsert + _numbers.overall(position - _loaded);
     }
 
+    /// The record that the next delete gets.
+    [[nodiscard]] std::uint64_t oldest() { return record_at(_front.load(std::memory_order_acquire)); }
+
     [[nodiscard]] bool any_holes() const noexcept { return _inserts.any_failed(); }
     [[nodiscard]] bool is_hole(std::uint64_t position) const {
         return position >= _loaded && _inserts.failed(position - _loaded);

@@ -27,6 +27,8 @@ if TYPE_CHECKING:
 class Failing(MemoryDriver):
     """Its connection works, but no read succeeds."""
 
+    needs_tikv = True
+
     async def read(self, table: str, key: bytes, fields: object) -> Result:
         return Result(Outcome.FAILED, error="not_leader")
 

@@ -290,7 +290,7 @@ def test_lenient_makes_unknown_properties_a_warning() -> None:
     [
         ("debug.pprof=:6060", "there is no profiler"),
         ("silence=false", "errors are always counted and shown by name"),
-        ("dropdata=true", "nothing is ever dropped before a load; ycsbpy drop deletes a table"),
+        ("dropdata=true", "TiKV's tables are never dropped before a load; ycsbpy drop deletes a table"),
         ("htrace.sampler.classes=AlwaysSampler", "there is no HTrace"),
         ("measurement.trackjvm=true", "there is no JVM"),
         ("db=site.ycsb.BasicDB", "the database is an argument of load and run"),

@@ -111,6 +111,10 @@ class OperationSource:
         """The number of records of the load that were all written. It stops before the first failed one."""
 
     @property
+    def oldest(self) -> int:
+        """The number of the record that the next delete gets."""
+
+    @property
     def limit(self) -> int:
         """End of the range of positions that can be drawn (see ``docs/drawing.md``, section 4)."""
 

@@ -27,11 +27,12 @@ from ycsbpy.measure.progress import Silent
 from ycsbpy.measure.sinks import Sinks
 from ycsbpy.measure.summary import TOTAL
 from ycsbpy.runner.client_estimate import needed
-from ycsbpy.runner.insert_position import first_free
 from ycsbpy.runner.phases import run_phase
 from ycsbpy.runner.run_problems import client_is_limit, failed_operations
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.statistics.capacity_search import CapacitySearch, Ending
+from ycsbpy.tables.extent import after_deletes
+from ycsbpy.tables.insert_position import first_free
 from ycsbpy.wording import counted, duration
 
 if TYPE_CHECKING:
@@ -256,7 +257,7 @@ class _Steps:
             abort_after=0.0,
             allowed_errors=AllowedErrors(percent=100),  # they count as late operations
         )
-        self._workload = workload
+        self._workload = self._last = workload
         self._driver, self._clock, self._observer = driver, clock, _OnlyProgress(observer)
         self._most_clients = max(plan.clients, _MOST_THREADS if isinstance(driver, SyncDriver) else _MOST_CLIENTS)
         self._service_ns = 0.0
@@ -311,9 +312,12 @@ class _Steps:
         existing records."""
         workload = self._workload
         fresh = workload if workload.seed is None else workload.with_seed(workload.seed + self._begun)
-        if self._driver is None or not fresh.appends_from:
-            return fresh
-        return fresh.with_inserts_from(await first_free(self._driver, fresh, fresh.appends_from))
+        if self._driver is not None:
+            fresh = await after_deletes(self._driver, fresh, self._last)
+            if fresh.appends_from:
+                fresh = fresh.with_inserts_from(await first_free(self._driver, fresh, fresh.appends_from))
+        self._last = fresh
+        return fresh
 
 
 class RateSearch:

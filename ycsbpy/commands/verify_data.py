@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.settings import WorkloadSettings
-from ycsbpy.drivers.base import Driver
-from ycsbpy.errors import ClusterError, DataIntegrityError, Interrupted, UsageError, YcsbpyError
+from ycsbpy.errors import ClusterError, DataIntegrityError, DriverError, Interrupted, UsageError, YcsbpyError
 from ycsbpy.jobs.connection import connected, settings_of
 from ycsbpy.jobs.event_loop import run_blocking
-from ycsbpy.jobs.existing_table import described
+from ycsbpy.jobs.existing_table import described, undeleted
 from ycsbpy.jobs.job import Job, Say
 from ycsbpy.jobs.strict_checks import Finding, expecting, strict_result
 from ycsbpy.report.distinct_files import named
@@ -79,6 +79,9 @@ def verify_data(
             return Verification(check_table(database, config, say, driver))
         if isinstance(config, ConfigWithWorkload):
             raise UsageError(f"the {config.text('workload')} has no checks; add one with its decorator check")
+    if not logs:  # which have the deletes too
+        with suppress(ClusterError, DriverError):  # perhaps only workers reach the database; else the job reports it
+            config = undeleted(database, config, driver=driver)
     workload, config = expecting(logs, _reading_all(config)) if logs else (None, _reading_all(config))
     count = WorkloadSettings.from_config(config).insertcount
     config = config.with_value("operationcount", str(count), "verify data")
@@ -105,7 +108,7 @@ def check_table(database: str, config: Config, say: Say = lambda _: None, driver
         async with connected(database, config, say, may_start=False, like=driver) as opened:
             if not opened.keeps_data:
                 raise ClusterError(f"{opened.name} keeps no data between commands, so there is nothing to verify")
-            if workload.describes_table and isinstance(opened, Driver):
+            if workload.describes_table:
                 await check_finished(opened, config)
             return await workload.check_table(opened, say)
 

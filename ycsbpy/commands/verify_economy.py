@@ -9,6 +9,7 @@ from ycsbpy.drivers.base import Driver
 from ycsbpy.errors import ClusterError, DataIntegrityError, NotSupportedError, UsageError
 from ycsbpy.jobs.connection import connected
 from ycsbpy.ops import Outcome
+from ycsbpy.tables.loaded_records import check_finished
 from ycsbpy.workload.closed_economy import BALANCE, balance_of
 from ycsbpy.workload.registry import CLOSED_ECONOMY
 
@@ -36,6 +37,7 @@ async def count_money(database: str, config: Config, say: Callable[[str], None] 
             raise NotSupportedError(f"{driver.name} cannot change two records together")
         if not driver.keeps_data:
             raise ClusterError(f"{driver.name} keeps no data between commands, so there is nothing to verify")
+        await check_finished(driver, config)
         try:
             balances = await _balances(driver, config.text("table"))
         except ValueError as error:

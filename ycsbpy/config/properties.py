@@ -573,7 +573,16 @@ _IGNORED_PROPERTIES = (
     _ignored("command", "the command, load or run, decides", _GO),
     _ignored("silence", "errors are always counted and shown by name", _GO, "true", Kind.BOOL),
     _ignored("verbose", "-v shows more", _GO, "false", Kind.BOOL),
-    _ignored("dropdata", "nothing is ever dropped before a load; ycsbpy drop deletes a table", _GO, "false", Kind.BOOL),
+    Property(
+        "dropdata",
+        Kind.BOOL,
+        "false",
+        "",
+        _PEERS,
+        _GO,
+        ignored="TiKV's tables are never dropped before a load; ycsbpy drop deletes a table",
+        extensible=True,  # other databases replace this property
+    ),
     _ignored("debug.pprof", "there is no profiler", _GO),
     _ignored(
         "core_workload_insertion_keep_going_on_error",

@@ -28,7 +28,7 @@ class Selection(Protocol):
         self, keys: Sequence[bytes], rows: Callable[[Sequence[bytes]], Awaitable[Mapping[bytes, Row | None]]]
     ) -> list[bytes]:
         """Return those keys of a page that must be deleted. ``rows`` reads some of them; it returns ``None`` for a
-        value that is no record, and leaves out keys that are gone."""
+        value that is no record of a benchmark, and leaves out keys that are gone."""
 
     def dropped_whole(self) -> None:
         """The database has dropped the table in one step, without offering its keys."""

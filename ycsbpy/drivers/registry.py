@@ -34,6 +34,7 @@ __all__ = [
     "driver_class",
     "driver_names",
     "driver_properties",
+    "has_catalog",
     "not_native",
     "tikv_settings",
 ]
@@ -53,6 +54,8 @@ _BASIC = "basic"
 _TIKV_DRIVERS = {"raw": ("native", "tikv-client", "python"), "txn": ("native", "python")}
 """The drivers that ``tikv.driver=auto`` tries, the fastest first. The transactions of tikv-client always need two
 phases, and fail if another one holds a lock for long."""
+_DROPDATA = dataclasses.replace(PROPERTY_TABLE["dropdata"], meaning="Drop the table before a load.", ignored="")
+"""go-ycsb ignores this property on TiKV, so scripts have it there without meaning it."""
 
 
 class DriverChoice(NamedTuple):
@@ -90,6 +93,11 @@ def driver_class(name: str) -> type[DriverBase]:
     return _checked(name, _home(entries[0]), entries[0].load)
 
 
+def has_catalog(driver: type[DriverBase]) -> bool:
+    """Whether a driver of this class knows tables, once it is open."""
+    return driver.catalog is not DriverBase.catalog or (driver.needs_tikv and issubclass(driver, Driver))
+
+
 def tikv_settings(database: str, config: Config) -> TikvSettings | None:
     """The settings for TiKV, or ``None`` if the command's DB argument does not need TiKV. Raises the errors of
     ``driver_class``, and ``PropertyError`` for invalid settings."""
@@ -123,7 +131,10 @@ def driver_properties(database: str, tikv_driver: str | None = None) -> list[Pro
     errors of ``driver_class``.
     """
     if database != DATABASE_TIKV:
-        return list(driver_class(database).properties)
+        chosen = driver_class(database)
+        return (
+            [*chosen.properties, _DROPDATA] if has_catalog(chosen) and not chosen.needs_tikv else [*chosen.properties]
+        )
     others = sorted(_entry_points())
     if not others:
         return []

@@ -16,7 +16,7 @@ from ycsbpy.jobs.event_loop import run_and_close, stopped_by_signals
 from ycsbpy.jobs.find_cluster import cluster_for
 from ycsbpy.jobs.job_phases import run_phases
 from ycsbpy.jobs.memory_check import check_memory
-from ycsbpy.jobs.prepare_table import check_inserts_of_shard, guarded, prepare_table
+from ycsbpy.jobs.prepare_table import check_inserts_of_shard, guarded, prepared_table
 from ycsbpy.jobs.running_job import RunningJob
 from ycsbpy.jobs.watchers import watched, with_metrics
 from ycsbpy.measure.progress import Observer, Observers, Silent
@@ -79,8 +79,8 @@ async def perform_async(
         watched(running, cluster, has_client=start is not None) as files,
     ):
         is_new = job.driver is None and (cluster.fresh or not driver.keeps_data)
-        workload = await running.stop.unless_requested(prepare_table(running, driver, is_new=is_new))
-        await run_phases(running, job.workload if workload is None else workload, driver, files, is_new=is_new)
+        async with prepared_table(running, driver, is_new=is_new) as (workload, table):
+            await run_phases(running, workload, driver, table, files, is_new=is_new)
     return running.document()
 
 

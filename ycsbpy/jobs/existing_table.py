@@ -6,25 +6,36 @@ from contextlib import AsyncExitStack
 from dataclasses import replace
 from typing import TYPE_CHECKING, TypeVar
 
-from ycsbpy.drivers.base import Driver
-from ycsbpy.drivers.registry import DATABASE_TIKV, driver_class
+from ycsbpy.config import make_config
+from ycsbpy.drivers.registry import DATABASE_TIKV, driver_class, has_catalog
 from ycsbpy.errors import ClusterError, DriverError, NoClusterError, NotSupportedError
 from ycsbpy.jobs.connection import connected, settings_of
 from ycsbpy.jobs.event_loop import run_blocking
 from ycsbpy.jobs.job import Job
-from ycsbpy.tables.description import Description, completed, read_stored
-from ycsbpy.tables.loaded_records import has_no_keys
+from ycsbpy.tables.description import DELETES, DESCRIPTION, DROPPING, Description, completed, is_explicit
+from ycsbpy.tables.extent import end_of_records, records_of, remaining
 from ycsbpy.tables.resume import rest_of_load
+from ycsbpy.tables.table import Table
+from ycsbpy.workload.core import CoreWorkload
+from ycsbpy.workload.registry import CORE_NAMES, make_workload
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
 
     from ycsbpy.config import Command, Config
-    from ycsbpy.drivers.base import DriverBase
+    from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver
     from ycsbpy.report.document import Document
     from ycsbpy.workload.base import Workload
 
-__all__ = ["described", "is_empty", "job_for", "resumed_job", "stored_description", "with_advice"]
+__all__ = [
+    "described",
+    "is_empty",
+    "job_for",
+    "resumed_job",
+    "stored_description",
+    "undeleted",
+    "with_advice",
+]
 
 Answer = TypeVar("Answer")
 Other = TypeVar("Other")
@@ -51,8 +62,10 @@ def resumed_job(database: str, config: Config, *, driver: DriverBase | None = No
     """Return the job that continues the table's load; ``None`` if that is complete. Raises ``UsageError`` if the
     progress is not stored, or if the configuration contradicts that load."""
     if not _is_described(database, config, driver):
-        raise NotSupportedError("--resume: needs TiKV, without --ignore-manifest")
-    rest = _ask(database, config, driver, lambda opened: rest_of_load(opened, config), config)
+        raise NotSupportedError(
+            "--resume: needs a database that keeps the progress of loads, without --ignore-manifest"
+        )
+    rest = _ask(database, config, driver, lambda opened, table: rest_of_load(opened, table, config), config)
     job = None if rest is None else Job.of("load", database, rest, driver=driver)
     if job is not None and not job.follows_properties:
         raise NotSupportedError(f"--resume: {type(job.workload).__name__} stores no progress (describes_table)")
@@ -68,26 +81,77 @@ def described(database: str, config: Config, *, driver: DriverBase | None = None
     if not _is_described(database, config, driver):
         return config
     try:
-        text = _ask(database, config, driver, lambda opened: read_stored(opened, config.text("table")), "")
+        return _ask(database, config, driver, lambda opened, table: _as_it_is(opened, table, config), config)
     except (ClusterError, DriverError) as error:
         if not on_workers:
             raise
         reason = f"this machine cannot read the description of the table ({error})"
         return config.with_warning(f"{reason}, so set recordcount as for the load")
-    return completed(config, text)
+
+
+async def _as_it_is(driver: Driver | SyncDriver, table: Table, config: Config) -> Config:
+    """Complete the configuration. Records that were added after the load count if the user asks for them."""
+    text, stored = table.notes.get(DESCRIPTION, ""), table.description
+    if stored is None or not stored.applies_to(config) or config.text("workload") not in CORE_NAMES:
+        return completed(config, text)
+    has_count = is_explicit(config, "recordcount")
+    if has_count and config.integer("recordcount") <= stored.all_records:
+        return completed(config, text)
+    records = await end_of_records(driver, _keys_of(stored, table.name), stored.all_records)
+    config = completed(config, text, records)
+    if records > stored.all_records and not has_count and DELETES not in table.notes:
+        used = f"the first {config.integer('recordcount'):,} are used, and all with -p recordcount={records}"
+        return config.with_warning(f"{table} has grown to {records:,} records since its load; {used}")
+    return config
+
+
+def _keys_of(stored: Description, table: str) -> Workload:
+    """A workload that knows the keys of a described table, whatever the command asks for."""
+    names = (
+        "profile",
+        "keyprefix",
+        "zeropadding",
+        "insertorder",
+        "minkeylength",
+        "maxkeylength",
+        "keylengthdistribution",
+    )
+    values = {name: stored.properties[name] for name in names if name in stored.properties}
+    return make_workload(make_config({**values, "table": table, "recordcount": 1}), 0)
+
+
+def undeleted(database: str, config: Config, *, driver: DriverBase | None = None) -> Config:
+    """Return a described configuration without the records that runs have deleted. Raises the errors of ``described``,
+    and ``RunError`` if no record is left."""
+
+    async def ask(opened: Driver | SyncDriver, table: Table) -> Config:
+        workload = make_workload(config, 0)
+        if DELETES not in table.notes or DROPPING in table.notes or not isinstance(workload, CoreWorkload):
+            return config
+        records = await remaining(opened, table, workload, config)
+        if records == records_of(workload):
+            return config
+        values = {"recordcount": records.stop, "insertstart": records.start, "insertcount": len(records)}
+        rest = config.with_warning(f"runs have deleted the records before {records.start:,}")
+        for name, value in values.items():
+            rest = rest.with_value(name, str(value), f"the deletes from {table}")
+        return rest
+
+    return _ask(database, config, driver, ask, config) if _is_described(database, config, driver) else config
 
 
 def stored_description(database: str, config: Config) -> Description | None:
     """The description of the table, if it has one. Raises the errors of ``described``."""
-    if not _is_described(database, config, None):
-        return None
-    table = config.text("table")
-    return Description.parse(_ask(database, config, None, lambda opened: read_stored(opened, table), ""), table)
+
+    async def ask(_: Driver | SyncDriver, table: Table) -> Description | None:
+        return table.description
+
+    return _ask(database, config, None, ask, None) if _is_described(database, config, None) else None
 
 
 def is_empty(database: str, config: Config) -> bool:
-    """Whether a table in TiKV has no keys. Raises ``ClusterError`` if it cannot be read."""
-    return _ask(database, config, None, lambda opened: has_no_keys(opened, config.text("table")), otherwise=True)
+    """Whether a table has no keys. Raises ``ClusterError`` if it cannot be read."""
+    return _ask(database, config, None, lambda _, table: table.is_empty(), otherwise=True)
 
 
 def with_advice(job: Job, document: Document) -> Document:
@@ -106,14 +170,14 @@ def _is_described(database: str, config: Config, driver: DriverBase | None) -> b
         return False
     if driver is not None:
         return settings_of(driver) is not None
-    return database == DATABASE_TIKV or driver_class(database).needs_tikv
+    return database == DATABASE_TIKV or has_catalog(driver_class(database))
 
 
 def _ask(
     database: str,
     config: Config,
     driver: DriverBase | None,
-    question: Callable[[Driver], Awaitable[Answer]],
+    question: Callable[[Driver | SyncDriver, Table], Awaitable[Answer]],
     otherwise: Other,
 ) -> Answer | Other:
     """Read from the cluster, on a connection of its own. Return ``otherwise`` if there is no cluster."""
@@ -125,6 +189,9 @@ def _ask(
                 opened = await stack.enter_async_context(connection)
             except NoClusterError:
                 return otherwise
-            return await question(opened) if isinstance(opened, Driver) else otherwise
+            if (table := Table.of(opened, config)) is None:
+                return otherwise
+            await table.refresh()
+            return await question(opened, table)
 
     return run_blocking(ask())

@@ -8,7 +8,6 @@ from contextlib import closing
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import SystemClock
-from ycsbpy.drivers.base import Driver, SyncDriver
 from ycsbpy.errors import (
     ClusterError,
 )
@@ -22,17 +21,25 @@ from ycsbpy.tables.load_progress import ProgressKeeper
 from ycsbpy.wording import counted
 
 if TYPE_CHECKING:
+    from ycsbpy.drivers.base import Driver, SyncDriver
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.measure.summary import Summary
     from ycsbpy.report.recording import Recording
     from ycsbpy.runner.plan import PhasePlan
+    from ycsbpy.tables.table import Table
     from ycsbpy.workload.base import Workload
 
 __all__ = ["run_phases"]
 
 
 async def run_phases(
-    running: RunningJob, workload: Workload, driver: Driver | SyncDriver, files: Recording, *, is_new: bool
+    running: RunningJob,
+    workload: Workload,
+    driver: Driver | SyncDriver,
+    table: Table | None,
+    files: Recording,
+    *,
+    is_new: bool,
 ) -> None:
     """Run all phases. If the database ``is_new``, a run loads the records first. Only the measured phase is recorded in
     files."""
@@ -44,7 +51,7 @@ async def run_phases(
                 await _run_unmeasured(running, plan, workload, driver, clock)
         if not stop.reason:
             client = driver if files.history is None else files.history.recorded(driver)
-            keeper = None if is_new else await _keeper(running, workload, driver)
+            keeper = await _keeper(running, workload, table)
             observer = running.observer if keeper is None else Observers(running.observer, keeper)
             sinks = job.journal.following(files.sinks, measured, running.document(), running.say)
             summary = await job.measure(
@@ -78,20 +85,13 @@ async def _run_unmeasured(
         running.warn(line)
 
 
-async def _keeper(running: RunningJob, workload: Workload, driver: Driver | SyncDriver) -> ProgressKeeper | None:
-    """If the job loads a table that stays in TiKV: describe the table, and return what stores the progress there."""
+async def _keeper(running: RunningJob, workload: Workload, table: Table | None) -> ProgressKeeper | None:
+    """If the job loads a table that stays: describe the table, and return what stores the progress there."""
     job = running.job
-    if job.command != "load" or not job.follows_properties or job.config.boolean("ignoremanifest"):
+    if job.command != "load" or not job.follows_properties or table is None or not table.keeps_notes:
         return None
-    if not driver.needs_tikv or not isinstance(driver, Driver):
-        return None
-    keeper = ProgressKeeper(driver, job.config, workload)
-    records = await running.stop.unless_requested(keeper.begin(job.seed)) or 0
-    if records > (loaded := job.config.integer("recordcount")):
-        running.say(
-            f"the table has {records:,} records from an earlier load; later commands use the first {loaded:,}, "
-            f"and all with -p recordcount={records}"
-        )
+    keeper = ProgressKeeper(table, job.config, workload)
+    await running.stop.unless_requested(keeper.begin(job.seed, running.say, running.warn))
     return keeper
 
 

@@ -1,22 +1,20 @@
 """Describes a loaded table in the database itself, so that later commands need no properties for it.
 
-A load writes one small record into a table of its own, outside the key range of the loaded table. It contains the
-properties that determine the keys and the rows. Later commands use them (``existing_table``).
+A load writes a note outside of the loaded table. It contains the properties that determine the keys and the rows. Later
+commands use them (``jobs.existing_table``).
 """
 
 from __future__ import annotations
 
 import json
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, NoReturn
 
 from ycsbpy.config import Rank
 from ycsbpy.config.masking import MASK
 from ycsbpy.config.settings import PROPORTIONS
 from ycsbpy.config.values import printable
-from ycsbpy.errors import ClusterError
 from ycsbpy.formats import Format
-from ycsbpy.ops import Outcome
 from ycsbpy.version import __version__
 from ycsbpy.workload.registry import CLOSED_ECONOMY, CORE_NAMES, ConfigWithWorkload
 
@@ -24,23 +22,11 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from ycsbpy.config import Config
-    from ycsbpy.drivers.base import Driver
-    from ycsbpy.ops import Result, Row
 
-__all__ = [
-    "NOTES",
-    "Description",
-    "answered",
-    "completed",
-    "description_of",
-    "is_explicit",
-    "read_stored",
-    "text_of",
-    "write_stored",
-]
+__all__ = ["DELETES", "DESCRIPTION", "DROPPING", "Description", "completed", "description_of", "is_explicit"]
 
-NOTES = "ycsbpy.tables"
-"""The table that has the description of each loaded table, and the progress of its loads."""
+DESCRIPTION, DROPPING, DELETES = "", "drop", "deletes"
+"""The names of the notes that a table has only once."""
 
 FORMAT = Format("table description", key="format")
 
@@ -83,13 +69,17 @@ def _parameters(config: Config) -> list[str]:
 @dataclass(frozen=True, slots=True)
 class Description:
     """What a load has stored. ``all_records`` includes those that earlier, larger loads have left. Earlier releases
-    stored neither ``workload`` nor ``of_load``."""
+    stored neither ``workload`` nor ``of_load``, nor what follows them."""
 
     properties: Mapping[str, str]
     all_records: int
     seed: int | None
     workload: str
     of_load: Mapping[str, str]
+    given: tuple[str, ...] | None = field(default=None, compare=False, repr=False)
+    """The properties that the user had set; the others had their defaults."""
+    is_shared: bool = field(default=False, compare=False, repr=False)
+    """Whether a scenario's load found keys of somebody else in the table."""
 
     @classmethod
     def of(cls, config: Config, seed: int | None = None) -> Description:
@@ -97,7 +87,9 @@ class Description:
         everything, workload = config.everything(), config.text("workload")
         of_load = {name: everything[name] for name in _OF_LOAD}
         workload = "core" if workload in CORE_NAMES else workload
-        return cls(description_of(config), config.integer("recordcount"), seed, workload, of_load)
+        properties = description_of(config)
+        given = tuple(name for name in properties if is_explicit(config, name))
+        return cls(properties, config.integer("recordcount"), seed, workload, of_load, given)
 
     @classmethod
     def parse(cls, text: str, table: str) -> Description | None:
@@ -112,6 +104,8 @@ class Description:
                 int(stored["seed"]) if "seed" in stored else None,
                 str(stored.get("workload", "")),
                 {name: str(stored[name]) for name in _OF_LOAD if name in stored},
+                tuple(map(str, stored["given"])) if "given" in stored else None,
+                bool(stored.get("shared")),
             )
         except (AttributeError, KeyError, TypeError, ValueError, OverflowError, RecursionError):
             return None
@@ -119,9 +113,10 @@ class Description:
     def text(self) -> str:
         """The form in which it is stored."""
         facts = {"allrecords": self.all_records, "seed": self.seed, "workload": self.workload, "version": __version__}
+        signs = {"given": self.given or (), "shared": self.is_shared}
         more = dict(self.properties)
         usual = {name: more.pop(name) for name in _PROPERTIES}
-        return json.dumps({**FORMAT.marker, **usual, "more": more, **self.of_load, **facts})
+        return json.dumps({**FORMAT.marker, **usual, "more": more, **self.of_load, **facts, **signs})
 
     @property
     def is_scenario(self) -> bool:
@@ -137,6 +132,27 @@ class Description:
         """Whether the workload of a command uses the records of this load."""
         workload = Description.of(config).workload
         return workload == self.workload or (workload in _BUILT_IN and self.workload in _BUILT_IN)
+
+    def changed_parameters(self, config: Config) -> str:
+        """Name the parameters that a scenario's load step has gained or lost since this load; empty if none."""
+        then, now = self.properties.keys() - {*_PROPERTIES, *_KEY_LENGTHS}, set(_parameters(config))
+        changes = [f"without the parameter {name}" for name in sorted(now - then)]
+        changes += [
+            f"with {name}={self.properties[name]}, which the load step no longer has" for name in sorted(then - now)
+        ]
+        return printable(" and ".join(changes), 400) if self.is_scenario else ""
+
+    def changed_defaults(self, config: Config) -> list[str]:
+        """The properties for which this load took a scenario's default, which is another one now."""
+        names = _parameters(config)
+        if self.is_scenario and self.given is not None:
+            names = [name for name in ("recordcount", *names) if name not in self.given]
+        now = config.everything()
+        return [
+            name
+            for name in names
+            if not is_explicit(config, name) and self.properties.get(name, now[name]) != now[name]
+        ]
 
     def taken(self, config: Config, values: Mapping[str, str], advice: str) -> Config:
         """Return the configuration with stored values. Raises ``PropertyError`` if the user has set other ones."""
@@ -159,9 +175,9 @@ def is_explicit(config: Config, name: str) -> bool:
     return config.was_set(name) and not config.is_example(name)
 
 
-def completed(config: Config, text: str) -> Config:
+def completed(config: Config, text: str, records: int = 0) -> Config:
     """Complete the configuration by a stored description. Raises ``PropertyError`` if the user has set a value that
-    contradicts it; only ``recordcount`` may be smaller."""
+    contradicts it; only ``recordcount`` may be another one, up to the ``records`` that the table has now."""
     table, advice = printable(config.text("table")), "--ignore-manifest keeps your value"
     description = Description.parse(text, table)
     if description is None and text.startswith('{"'):  # null stores have a row for every key
@@ -170,10 +186,15 @@ def completed(config: Config, text: str) -> Config:
     if description is None or not description.applies_to(config):
         return config
     values = dict(description.properties)
+    if changes := description.changed_parameters(config):
+        config = config.with_warning(f"the table {table} was loaded {changes}; load it again if that changes its data")
+    for name in description.changed_defaults(config):
+        used = f"{name}={printable(values[name])} is used, not the default {config.everything()[name]}"
+        config = config.with_warning(f"{used}, because the table {table} was loaded with it")
     if is_explicit(config, "recordcount"):
         wanted, stored = config.integer("recordcount"), int(values.pop("recordcount"))
-        if wanted > description.all_records:
-            config = _with_misses(config, description.all_records, advice)
+        if wanted > (records := max(records, description.all_records)):
+            config = _with_misses(config, records, advice)
         if wanted < stored and config.rank("recordcount") < Rank.OPTION:
             part = f"only the first {wanted:,} of {stored:,} records of the table {table} are used"
             config = config.with_warning(f"{part} ({config.origin('recordcount')}: recordcount)")
@@ -199,26 +220,3 @@ def _with_misses(config: Config, records: int, advice: str) -> Config:
 
 def _contradicts(config: Config, name: str, fact: str) -> NoReturn:
     raise config.error(name, f"is {config.everything()[name]}, but the table {printable(config.text('table'))} {fact}")
-
-
-def answered(result: Result) -> Result:
-    """Return the result of a read. Raises ``ClusterError`` if it failed: that must not look like a missing record."""
-    if result.outcome in (Outcome.OK, Outcome.NOT_FOUND):
-        return result
-    reason = ": ".join(filter(None, (result.error, result.detail)))
-    raise ClusterError(f"what load has stored about the table cannot be read: {reason} (--ignore-manifest skips it)")
-
-
-def text_of(row: Row | None) -> str:
-    """The text in a record of ``NOTES``."""
-    return next(iter((row or {}).values()), b"").decode(errors="replace")
-
-
-async def read_stored(driver: Driver, name: str) -> str:
-    """Read a text from ``NOTES``; empty if it does not exist. Raises ``ClusterError`` if the read fails."""
-    return text_of(answered(await driver.read(NOTES, name.encode(), None)).row)
-
-
-async def write_stored(driver: Driver, config: Config, name: str, text: str) -> None:
-    """Write a text into ``NOTES``. If the database cannot store it, the load will report the error."""
-    await driver.insert(NOTES, name.encode(), {f"{config.text('fieldnameprefix')}0": text.encode()})

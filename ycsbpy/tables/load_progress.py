@@ -1,6 +1,6 @@
 """Stores how far a load has come, so that ``--resume`` can continue it after Ctrl-C, ``kill -9`` or a reboot.
 
-Once a second, each load generator writes a small record beside the description of its table (``table_description``). It
+Once a second, each load generator writes a note beside the description of its table (``description``). It
 contains the number of the first record that may be missing.
 """
 
@@ -8,113 +8,41 @@ from __future__ import annotations
 
 import asyncio
 import json
-import re
-from collections import defaultdict
 from contextlib import suppress
 from dataclasses import replace
-from hashlib import blake2b
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING
 
-from ycsbpy.config.settings import RunSettings
 from ycsbpy.config.values import printable
 from ycsbpy.formats import Format
 from ycsbpy.measure.progress import Silent
-from ycsbpy.tables.description import (
-    NOTES,
-    Description,
-    answered,
-    description_of,
-    read_stored,
-    text_of,
-    write_stored,
-)
+from ycsbpy.tables.description import DELETES, DESCRIPTION, DROPPING, Description
+from ycsbpy.tables.load_parts import PREFIX, Part, first_missing
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Callable, Mapping
 
     from ycsbpy.config import Config
-    from ycsbpy.drivers.base import Driver
     from ycsbpy.measure.progress import Progress
     from ycsbpy.measure.summary import Summary
+    from ycsbpy.tables.table import Table
     from ycsbpy.workload.base import Workload
 
-__all__ = ["Part", "ProgressKeeper", "first_missing", "is_progress", "progress_prefix", "stored_parts"]
+__all__ = ["ProgressKeeper", "stored_parts"]
 
 FORMAT = Format("load progress", 2, key="format")
 """Version 1 is the list ``[first, next]``. Only the hash in its name tells to which load it belongs."""
 
 _LAST_S = 3.0
-_PAGE = 64
 
 
-class Part(NamedTuple):
-    """One load generator's part of the records from ``first`` to ``end``. It has written those before ``next``."""
-
-    first: int
-    next: int
-    end: int
-    shard: int
-    shards: int
-    batch: int
-    recordcount: int
-
-    @classmethod
-    def of(cls, config: Config) -> Part:
-        """The part with this configuration, before its first record."""
-        settings = RunSettings.from_config(config, "load")
-        first, shard = config.integer("insertstart"), settings.shard
-        end = first + (settings.operations or 0)
-        return cls(first, first, end, shard.index, shard.count, settings.batch, config.integer("recordcount"))
-
-    def name(self, config: Config) -> str:
-        """The key of its progress. It also depends on what the records look like."""
-        description = {**description_of(config), "recordcount": str(self.recordcount)}
-        text = json.dumps([[self.end, self.shard, self.shards, self.batch], description])
-        return progress_prefix(config.text("table")) + blake2b(text.encode(), digest_size=8).hexdigest()
+def stored_parts(table: Table, config: Config, loaded_with: Mapping[str, str] | None = None) -> dict[str, Part | None]:
+    """The progress of the table's loads by its names; ``None`` for loads of other records, and for those of version 1
+    with other properties. Raises ``NotSupportedError`` if it is newer."""
+    notes = {name: text for name, text in table.notes.items() if name.startswith(PREFIX)}
+    return {name: _parsed(config, name, text, loaded_with) for name, text in notes.items()}
 
 
-def progress_prefix(table: str) -> str:
-    """How the keys of a table's progress begin."""
-    return f"{table}/load-"
-
-
-def is_progress(rest: bytes) -> bool:
-    """Whether a key that has this after the ``progress_prefix`` is that of a progress."""
-    return re.fullmatch(rb"[0-9a-f]{16}", rest) is not None
-
-
-def first_missing(parts: Iterable[Part], start: int) -> int:
-    """The first record from ``start`` on that the parts may not have written."""
-    loads = defaultdict(list)
-    for part in parts:
-        loads[part.end, part.shards, part.batch, part.recordcount].append(part)
-    whole = [load for load in loads.values() if len(load) == load[0].shards]
-    for first, behind in sorted((max(p.first for p in load), min(p.next for p in load)) for load in whole):
-        if first <= start < behind:
-            start = behind
-    return start
-
-
-async def stored_parts(driver: Driver, config: Config) -> dict[str, Part | None]:
-    """The progress of the table's loads by its keys; ``None`` for loads of other records, and for those of version 1
-    with other properties. Raises ``ClusterError`` if it cannot be read, and ``NotSupportedError`` if it is newer."""
-    start = prefix = progress_prefix(config.text("table")).encode()
-    texts: dict[str, str] = {}
-    while True:
-        found = answered(await driver.scan(NOTES, start, _PAGE, None))
-        if found.keys is None:  # drivers need not return them
-            name = Part.of(config).name(config)
-            return {name: _parsed(config, name, text)} if (text := await read_stored(driver, name)) else {}
-        before = len(texts)
-        for key, row in zip(found.keys, found.rows or (), strict=True):
-            if key.startswith(prefix) and is_progress(key[len(prefix) :]):
-                texts[key.decode()] = text_of(row)
-        if len(texts) - before < _PAGE:
-            return {name: _parsed(config, name, text) for name, text in texts.items()}
-        start = found.keys[-1] + b"\0"
-
-
-def _parsed(config: Config, name: str, text: str) -> Part | None:
+def _parsed(config: Config, name: str, text: str, loaded_with: Mapping[str, str] | None) -> Part | None:
     try:
         stored = json.loads(text)
         if isinstance(stored, list):
@@ -126,38 +54,58 @@ def _parsed(config: Config, name: str, text: str) -> Part | None:
             possible = [Part(*(int(stored[field]) for field in Part._fields))]
     except (AttributeError, KeyError, TypeError, ValueError, OverflowError, RecursionError):
         return None
-    return next((part for part in possible if part.name(config) == name), None)
+    return next((part for part in possible if part.name(config, loaded_with) == name), None)
 
 
 class ProgressKeeper(Silent):
     """Stores the progress of a load, as an observer of its phase."""
 
-    def __init__(self, driver: Driver, config: Config, workload: Workload) -> None:
-        self._driver = driver
+    def __init__(self, table: Table, config: Config, workload: Workload) -> None:
+        self._table = table
         self._config = config
         self._workload = workload
         self._part = Part.of(config)
         self._name = self._part.name(config)
         self._writing: asyncio.Task[None] | None = None
 
-    async def begin(self, seed: int) -> int:
-        """Describe the table, and note that the load begins. Return how many records the table will have, with those of
-        earlier loads."""
-        driver, config, part = self._driver, self._config, self._part
-        table, new = config.text("table"), Description.of(config, seed)
-        old, parts = Description.parse(await read_stored(driver, table), table), await stored_parts(driver, config)
-        if old is not None and old.shape == new.shape:  # the records behind the new ones are still there
+    async def begin(self, seed: int, say: Callable[[str], None], warn: Callable[[str], None]) -> None:
+        """Describe the table, and note that the load begins."""
+        table, config, part = self._table, self._config, self._part
+        old, new, parts = table.description, Description.of(config, seed), stored_parts(table, config)
+        outdated = [name for name in (DROPPING, DELETES) if name in table.notes]
+        if DROPPING in outdated:
+            warn(f"the drop of {table} was interrupted; records that this load does not replace may remain")
+        if old is not None and old.shape == new.shape and not outdated:  # the later records are still there
             new = replace(new, all_records=max(new.all_records, old.all_records))
         else:
-            await asyncio.gather(*(driver.delete(NOTES, name.encode()) for name in parts if parts[name] is None))
-        await write_stored(driver, config, table, new.text())
+            outdated += [name for name, each in parts.items() if each is None or DROPPING in outdated]
+            parts = {name: each for name, each in parts.items() if name not in outdated}
+        if new.is_scenario and await self._is_shared(old, new):
+            new = replace(new, is_shared=True)
+            warn(f"{table} has keys that this scenario is not known to have written; it may overwrite them")
+        await table.delete(*outdated)
+        if reason := await table.write(DESCRIPTION, new.text()):
+            warn(f"the description of {table} was not stored ({reason}), so later commands need its properties")
         earlier = [each for each in parts.values() if each is not None and each.end == part.end]
         firsts = [each.first for each in earlier if first_missing(earlier, each.first) >= part.first]
         if (own := parts.get(self._name)) is not None and own.next >= part.first:
             firsts.append(own.first)
         self._part = part._replace(first=min([part.first, *firsts]))  # the records before are there
         await self._write(part.next)
-        return new.all_records
+        if new.all_records > (loaded := config.integer("recordcount")):
+            say(
+                f"the table has {new.all_records:,} records from an earlier load; later commands use the first "
+                f"{loaded:,}, and all with -p recordcount={new.all_records}"
+            )
+
+    async def _is_shared(self, old: Description | None, new: Description) -> bool:
+        if old is not None and old.workload == new.workload:
+            return old.is_shared
+        if await self._table.is_empty():
+            return False
+        await self._table.refresh()  # another shard may have described the table meanwhile, and begun
+        now = self._table.description
+        return now is None or now.workload != new.workload or now.is_shared
 
     def progress(self, progress: Progress) -> None:
         if self._writing is None or self._writing.done():
@@ -178,4 +126,4 @@ class ProgressKeeper(Silent):
 
     async def _write(self, next_record: int) -> None:
         text = json.dumps({**FORMAT.marker, **self._part._asdict(), "next": next_record})
-        await write_stored(self._driver, self._config, self._name, text)
+        await self._table.write(self._name, text)

@@ -7,22 +7,24 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
-from ycsbpy.drivers.base import Driver
 from ycsbpy.errors import ClusterError, DataIntegrityError, NotSupportedError, RunError
 from ycsbpy.measure.problems import Problem
-from ycsbpy.ops import OpKind, Outcome, Phase
-from ycsbpy.runner.insert_position import exist
+from ycsbpy.ops import OpKind, Phase
 from ycsbpy.runner.run_problems import MISSING_SHARE
-from ycsbpy.tables.load_progress import Part, first_missing, stored_parts
+from ycsbpy.tables.insert_position import exist
+from ycsbpy.tables.load_parts import Part, first_missing
+from ycsbpy.tables.load_progress import stored_parts
+from ycsbpy.tables.table import Table
+from ycsbpy.tables.users import check_not_dropped
 from ycsbpy.workload.registry import make_workload
 
 if TYPE_CHECKING:
     from ycsbpy.config import Config
-    from ycsbpy.drivers.base import SyncDriver
+    from ycsbpy.drivers.base import Driver, SyncDriver
     from ycsbpy.tables.work import Report, Work
     from ycsbpy.workload.base import Workload
 
-__all__ = ["OTHER_KEYS", "UNFINISHED", "check_finished", "check_records", "has_no_keys", "missing_share"]
+__all__ = ["OTHER_KEYS", "UNFINISHED", "check_finished", "check_records", "missing_share"]
 
 UNFINISHED, OTHER_KEYS = "Load unfinished", "Other keys"
 """The titles of the problems that explain missing records."""
@@ -41,36 +43,40 @@ async def missing_share(driver: Driver | SyncDriver, workload: Workload, numbers
         return None
 
 
-async def has_no_keys(driver: Driver, table: str) -> bool:
-    """Whether a table is empty. Raises ``ClusterError`` if it cannot be read."""
-    found = await driver.scan(table, b"", 1, None)
-    if found.outcome is not Outcome.OK and found.error != "bad_row":
-        raise ClusterError(f"the table {printable(table)} cannot be read: {found.error}")
-    return found.outcome is Outcome.OK and not found.rows
-
-
-async def check_records(job: Work, report: Report, driver: Driver | SyncDriver) -> None:
-    """Raises ``RunError`` if the load is unfinished, or has written other keys: a run would call that wrong data."""
-    if not job.follows_properties or not job.config.integer("recordcount") or job.config.value("insertcount") == 0:
-        return
-    wanted = Part.of(job.config)
-    records = range(wanted.first, wanted.end)
+async def check_records(
+    job: Work, report: Report, driver: Driver | SyncDriver, table: Table | None, records: range
+) -> None:
+    """Raises ``RunError`` if the load of these records is unfinished, or has written other keys: a run would call that
+    wrong data."""
     with suppress(ClusterError, TimeoutError):  # the run itself reports what is wrong with the cluster
         async with asyncio.timeout(_WITHIN_S):
-            if driver.needs_tikv and isinstance(driver, Driver):
-                stored = {} if job.config.boolean("ignoremanifest") else await stored_parts(driver, job.config)
-                if parts := [part for part in stored.values() if part is not None]:
+            if table is not None:
+                if parts := _parts(table, job.config):
                     await _check_load(job, report, driver, parts, records)
-                elif job.workload.needs_load and not job.config.boolean("ignoremanifest"):
-                    await _check_never_loaded(job, report, driver)
+                elif job.workload.needs_load and table.keeps_notes:
+                    await _check_never_loaded(job, report, table)
                 else:
                     await _check_profile(job, report, driver, records)
             if job.finds_all and OpKind.SCAN.name in job.workload.operation_names(Phase.RUN):
                 await _check_scans(job, report, driver, records)
 
 
-async def _check_load(job: Work, report: Report, driver: Driver, parts: list[Part], records: range) -> None:
-    rest = range(first_missing(parts, records.start), records.stop)
+def _parts(table: Table, config: Config) -> list[Part]:
+    """The progress of the table's loads. A scenario's parameters may have changed since."""
+    stored = table.description
+    loaded_with = stored.properties if stored and stored.is_scenario and stored.applies_to(config) else None
+    return [part for part in stored_parts(table, config, loaded_with).values() if part is not None]
+
+
+def _unloaded(parts: list[Part], records: range) -> range:
+    """Those of the records that a load has planned, and may not have written. Runs have inserted the later ones."""
+    return range(first_missing(parts, records.start), min(records.stop, max(part.recordcount for part in parts)))
+
+
+async def _check_load(
+    job: Work, report: Report, driver: Driver | SyncDriver, parts: list[Part], records: range
+) -> None:
+    rest = _unloaded(parts, records)
     share = await missing_share(driver, job.workload, rest) if rest else 0
     if share == 0:  # an earlier load may have written them
         return
@@ -80,13 +86,17 @@ async def _check_load(job: Work, report: Report, driver: Driver, parts: list[Par
     _tell(job, report, Problem(UNFINISHED, text), is_fatal=matters and (job.finds_all or share is None))
 
 
-async def check_finished(driver: Driver, config: Config) -> None:
-    """Raise ``DataIntegrityError`` if the stored progress says that the table's load is unfinished."""
-    if driver.needs_tikv and config.integer("recordcount") and not config.boolean("ignoremanifest"):
-        parts = [part for part in (await stored_parts(driver, config)).values() if part is not None]
+async def check_finished(driver: Driver | SyncDriver, config: Config) -> None:
+    """Raise ``DataIntegrityError`` if the stored progress says that the table's load is unfinished, and the errors of
+    ``check_not_dropped``."""
+    if (table := Table.of(driver, config)) is None:
+        return
+    await table.refresh()
+    await check_not_dropped(table)
+    if config.integer("recordcount") and (parts := _parts(table, config)):
         wanted = Part.of(config)
-        if parts and (rest := range(first_missing(parts, wanted.first), wanted.end)):
-            raise DataIntegrityError(_unfinished(config.text("table"), rest))
+        if rest := _unloaded(parts, range(wanted.first, wanted.end)):
+            raise DataIntegrityError(_unfinished(table.name, rest))
 
 
 def _unfinished(table: str, rest: range) -> str:
@@ -96,15 +106,14 @@ def _unfinished(table: str, rest: range) -> str:
     )
 
 
-async def _check_never_loaded(job: Work, report: Report, driver: Driver) -> None:
+async def _check_never_loaded(job: Work, report: Report, table: Table) -> None:
     """The run would take each absent key for an answer, and look fast."""
-    table = job.workload.table
-    is_empty = await has_no_keys(driver, table)
-    text = f"the table {printable(table)} {'is empty' if is_empty else 'has keys, but no load is known'}"
+    is_empty = await table.is_empty()
+    text = f"{table} {'is empty' if is_empty else 'has keys, but no load is known'}"
     _tell(job, report, Problem("Not loaded", f"{text}; load it first, or write --ignore-manifest"), is_fatal=is_empty)
 
 
-async def _check_profile(job: Work, report: Report, driver: Driver, records: range) -> None:
+async def _check_profile(job: Work, report: Report, driver: Driver | SyncDriver, records: range) -> None:
     """go-ycsb hashes the numbers of records differently, and describes no table."""
     first = records[:3]
     if job.has_own_workload or await missing_share(driver, job.workload, first[1:] or first) != 1:

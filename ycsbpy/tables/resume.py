@@ -10,14 +10,17 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.shard import Shard
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
-from ycsbpy.tables.description import Description, is_explicit, read_stored
-from ycsbpy.tables.load_progress import Part, first_missing, stored_parts
-from ycsbpy.tables.loaded_records import has_no_keys, missing_share
+from ycsbpy.tables.description import Description, is_explicit
+from ycsbpy.tables.load_parts import Part, first_missing
+from ycsbpy.tables.load_progress import stored_parts
+from ycsbpy.tables.loaded_records import missing_share
+from ycsbpy.tables.users import check_not_dropped
 from ycsbpy.workload.registry import make_workload
 
 if TYPE_CHECKING:
     from ycsbpy.config import Config
-    from ycsbpy.drivers.base import Driver
+    from ycsbpy.drivers.base import Driver, SyncDriver
+    from ycsbpy.tables.table import Table
 
 __all__ = ["rest_of_load"]
 
@@ -25,17 +28,17 @@ _ANEW = "without --resume, a load writes over its records"
 _KEEP = "leave it out to continue that load"
 
 
-async def rest_of_load(driver: Driver, config: Config) -> Config | None:
+async def rest_of_load(driver: Driver | SyncDriver, table: Table, config: Config) -> Config | None:
     """Return the configuration for the rest of the table's load; ``None`` if it is complete. A table that does not
     exist is loaded from the start. Raises ``UsageError`` if continuing could spoil records."""
-    table = config.text("table")
-    description = Description.parse(await read_stored(driver, table), table)
+    await check_not_dropped(table)
+    config, description = config.without("dropdata"), table.description
     if description is None:
-        if not await has_no_keys(driver, table):
+        if not await table.is_empty():
             raise _refusal(config, f"has records, but no description of their load; {_ANEW}")
         return config
     config = _as_described(config, description)
-    stored = await stored_parts(driver, config)
+    stored = stored_parts(table, config)
     parts = [part for part in stored.values() if part is not None]
     same = [part for part in parts if part.recordcount == config.integer("recordcount")]
     if not same:  # machines that share a load may each have their own recordcount
@@ -45,7 +48,7 @@ async def rest_of_load(driver: Driver, config: Config) -> Config | None:
     config = _with_range(config, same, parts)
     own = Part.of(config)
     start = min(own.end, _next_record(config, own, parts))
-    if start > own.first and await _are_deleted(driver, config, own._replace(next=start)):
+    if start > own.first and await _are_deleted(driver, table, config, own._replace(next=start)):
         return config.with_warning("--resume: the records that the load had written are gone, so it begins again")
     return None if start == own.end else _between(config, start, own.end)
 
@@ -54,6 +57,8 @@ def _as_described(config: Config, description: Description) -> Config:
     if not description.applies_to(config) or description.workload not in ("", Description.of(config).workload):
         workload = printable(description.workload or "core")
         raise _refusal(config, f"was loaded by the workload {workload}; name that one")
+    if changes := description.changed_parameters(config):
+        raise _refusal(config, f"was loaded {changes}; {_ANEW}")
     values = {**description.properties, **description.of_load}
     if is_explicit(config, "recordcount"):
         del values["recordcount"]
@@ -91,12 +96,12 @@ def _next_record(config: Config, own: Part, parts: list[Part]) -> int:
     return max((part.next for part in alike if part.shard == own.shard), default=own.first)
 
 
-async def _are_deleted(driver: Driver, config: Config, part: Part) -> bool:
+async def _are_deleted(driver: Driver | SyncDriver, table: Table, config: Config, part: Part) -> bool:
     """Whether the records that the part has written were deleted or have expired. Raises ``UsageError`` if some are."""
     written = range(part.first + part.shard * part.batch, part.next, part.shards * part.batch)
     share = await missing_share(driver, make_workload(config, 0), written)
     if share is None:
-        return await has_no_keys(driver, config.text("table"))
+        return await table.is_empty()
     if 0 < share < 1:
         raise _refusal(config, f"has lost about {share:.0%} of the records that its load had written; {_ANEW}")
     return share == 1

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from copy import copy
+from dataclasses import replace
 from secrets import randbits
 from time import monotonic_ns
 from typing import TYPE_CHECKING
@@ -162,6 +163,15 @@ class CoreWorkload(Workload):
 
     def for_thread(self) -> Self:
         return type(self)(self.settings, self.seed, _source=self._source.clone())
+
+
+def on_records(workload: CoreWorkload, records: range) -> CoreWorkload:
+    """Return a workload that takes these records for the loaded ones, and inserts after them."""
+    other = copy(workload)
+    end = max(records.stop, workload.settings.recordcount)
+    other.settings = replace(workload.settings, insertstart=records.start, insertcount=len(records), recordcount=end)
+    other.appends_from = end if workload.appends_from else 0
+    return other.with_seed(other.seed)
 
 
 def _new_strict_data(settings: WorkloadSettings) -> StrictData:

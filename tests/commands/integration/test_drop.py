@@ -129,11 +129,12 @@ def test_a_scenario_has_any_keys(pd, kind):
     async def fill(db, draw):
         await db.put_many({b"session:%d" % draw.number: b"text", b"\xff\0%d" % draw.number: b"\1"})
 
-    database.put({f"any{kind}:b:user1".encode(): ROW})
-    before = database.all_keys()
-    database.load(f"any{kind}", workload=scenario)
-    assert database.drop(f"any{kind}").deleted == 60
-    assert database.all_keys() == before
+    before, neighbour = database.all_keys(), {f"any{kind}:b:user1".encode(): ROW}
+    for named in ({}, {"files": scenario}):  # a load that finds other keys leaves a table that needs its scenario
+        database.load(f"any{kind}", workload=scenario)
+        database.put(neighbour)
+        assert database.drop(f"any{kind}", **named).deleted == 60
+        assert database.all_keys() == before | neighbour.keys()
 
 
 def test_it_asks_on_a_terminal_and_needs_yes_otherwise(pd, monkeypatch):
@@ -147,3 +148,21 @@ def test_it_asks_on_a_terminal_and_needs_yes_otherwise(pd, monkeypatch):
     assert f"Delete the table asked from the cluster at {pd}? [y/N]" in result.stderr
     assert "dropped the table asked: 30 keys and its description" in CliRunner().invoke(app, drop, input="y\n").stdout
     assert CliRunner().invoke(app, [*drop, "--yes"]).stdout == "there is no table asked; nothing was deleted\n"
+
+
+FOREIGN = {b"abc": b"x", b"9f:meta": b"y", b"flag": b"\0", b"sessions_total": b"7", b"user7": b"\0"}
+
+
+@pytest.mark.parametrize("when", ["never", "before", "after"])
+def test_an_application_keeps_its_keys_beside_a_scenario(pd, when):
+    database, table = Database(pd, "txn"), f"app{when}"
+    before = database.all_keys()
+    if when == "before":
+        database.load(table, files="economy")
+    database.put(foreign := {f"{table}:".encode() + key: value for key, value in FOREIGN.items()})
+    if when == "after":
+        assert "is not known to have written" in str(database.load(table, files="economy").problems)
+    assert ycsbpy.drop("economy", properties=database.properties, table=table).kept == len(FOREIGN)
+    assert database.all_keys() == before | foreign.keys()
+    assert database.drop(table).deleted == 0
+    assert database.drop(table, all_keys=True).deleted == len(FOREIGN)

@@ -7,8 +7,8 @@ import pytest
 import ycsbpy
 from ycsbpy.errors import DataIntegrityError, NotSupportedError, PropertyError, RunError, UsageError
 from ycsbpy.jobs.existing_table import _ask
-from ycsbpy.tables.description import description_of, write_stored
-from ycsbpy.tables.load_progress import Part
+from ycsbpy.tables.description import description_of
+from ycsbpy.tables.load_parts import Part
 
 SHAPE = {"recordcount": 240, "fieldcount": 2, "dataintegrity": True}
 
@@ -27,7 +27,7 @@ def begin(table, **more):
 
 def store(table, name, value):
     config = ycsbpy.make_config(table)
-    _ask("tikv", config, None, lambda driver: write_stored(driver, config, name, json.dumps(value)), None)
+    _ask("tikv", config, None, lambda _, opened: opened.write(name, json.dumps(value)), None)
 
 
 def resume(table, **more):
@@ -94,7 +94,7 @@ def test_what_earlier_releases_stored_is_continued(table):
     ycsbpy.load(properties=table, **SHAPE, insertcount=100, ignoremanifest=True)
     with pytest.raises(UsageError, match="has records, but no description"):
         resume(table)
-    store(table, table["table"], {**description_of(config), "allrecords": 240, "seed": 2**62, "version": "0.1.0"})
+    store(table, "", {**description_of(config), "allrecords": 240, "seed": 2**62, "version": "0.1.0"})
     store(table, Part.of(config).name(config), [0, 100])
     assert resume(table) == 140
 
@@ -102,7 +102,7 @@ def test_what_earlier_releases_stored_is_continued(table):
 @pytest.mark.parametrize("what", ["table description", "load progress"])
 def test_newer_formats_are_refused(table, what):
     ycsbpy.load(properties=table, recordcount=5)
-    store(table, table["table"] + "/load-0123456789abcdef" * (what == "load progress"), {"format": 3})
+    store(table, "load-0123456789abcdef" if what == "load progress" else "", {"format": 3})
     for command in (ycsbpy.load, ycsbpy.run):
         with pytest.raises(NotSupportedError, match=f"this {what} has version 3"):
             command("workloada", properties=table)

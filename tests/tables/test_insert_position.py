@@ -12,7 +12,7 @@ from ycsbpy.config import make_config
 from ycsbpy.drivers.memory import MemoryDriver, MemoryTables
 from ycsbpy.errors import ClusterError
 from ycsbpy.ops import Outcome, Phase, Result
-from ycsbpy.runner.insert_position import AHEAD, GAP, first_free
+from ycsbpy.tables.insert_position import AHEAD, GAP, first_free
 from ycsbpy.workload.core import CoreWorkload
 
 VALUES: dict[str, Any] = {"recordcount": 100, "fieldcount": 1, "fieldlength": 3}

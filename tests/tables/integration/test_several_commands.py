@@ -1,0 +1,115 @@
+"""Commands that write to one table notice each other."""
+
+import json
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
+from dataclasses import asdict
+
+import pytest
+from processes import until
+
+import ycsbpy
+from ycsbpy.drivers.tikv.catalog import TikvCatalog
+from ycsbpy.errors import ClusterError, RunError, UsageError
+from ycsbpy.jobs.bench import perform
+from ycsbpy.jobs.existing_table import _ask, job_for
+from ycsbpy.runner.stop import StopSignal
+from ycsbpy.tables import users
+
+INSERTS = {"readproportion": 0, "updateproportion": 0, "insertproportion": 1}
+
+
+@pytest.fixture(autouse=True)
+def _quick_beats(monkeypatch):
+    monkeypatch.setattr(users, "BEAT_S", 0.1)
+    monkeypatch.setattr(users, "SILENT_S", 60)
+
+
+def notes(table):
+    async def read(_, opened):
+        return opened.notes
+
+    return _ask("tikv", ycsbpy.make_config(table), None, read, None)
+
+
+def stoppable(command, properties, stop):
+    """Do a slow command until it is stopped."""
+    return perform(job_for(command, "tikv", ycsbpy.make_config({**properties, "target": 5})), stop=stop)
+
+
+@contextmanager
+def meanwhile(command, table, **more):
+    stop = StopSignal()
+    with ThreadPoolExecutor(1) as thread:
+        result = thread.submit(stoppable, command, table | more, stop)
+        try:
+            assert until(lambda: result.done() or any('"is_admitted": true' in text for text in notes(table).values()))
+            assert not result.done(), result.result()
+            yield
+        finally:
+            stop.request()
+
+
+def test_a_load_refuses_what_would_spoil_it(table):
+    with meanwhile("load", table, recordcount=5000, insertcount=4000):
+        with pytest.raises(
+            UsageError, match=r"in use: ycsbpy load \(process \d+ on .+\) is loading it with fieldcount=1"
+        ):
+            ycsbpy.load(properties={**table, "fieldcount": 3}, recordcount=5000)
+        with pytest.raises(UsageError, match=r"ycsbpy load .* is loading it;"):
+            ycsbpy.drop(properties=table)
+        assert ycsbpy.load(properties=table, recordcount=5000, insertstart=4990).accounting.ok == 10
+    assert json.loads(notes(table)[""])["fieldcount"] == "1"
+    assert not [name for name in notes(table) if name.startswith("user-")]
+
+
+def test_two_runs_that_insert_are_told_of_shards(table):
+    ycsbpy.load(properties=table, recordcount=10)
+    with meanwhile("run", table, **INSERTS, operationcount=5000):
+        second = ycsbpy.run(properties=table, **INSERTS, operationcount=20, target=10)
+        updates = ycsbpy.run(properties=table, readproportion=0, updateproportion=1, operationcount=5)
+    [problem] = [one for one in second.problems if one.title == "Shared table"]
+    assert "--shard" in problem.text
+    assert "Shared table" not in str(updates.problems)
+
+
+def test_a_killed_command_blocks_nothing(table, monkeypatch):
+    monkeypatch.setattr(users, "SILENT_S", 0.3)
+    ycsbpy.load(properties=table, recordcount=10)
+    text = json.dumps(asdict(users.User("load", is_admitted=True)))
+    _ask("tikv", ycsbpy.make_config(table), None, lambda _, opened: opened.write("user-1", text), None)
+    assert ycsbpy.drop(properties=table).deleted == 10
+    assert notes(table) == {}
+
+
+def test_of_two_loads_that_begin_together_one_goes_on(table):
+    together = threading.Barrier(2)
+
+    def load(fields):
+        together.wait()
+        try:
+            return stoppable("load", {**table, "fieldcount": fields, "recordcount": 5000}, stop)
+        except UsageError:
+            stop.request()
+            return None
+
+    stop = StopSignal()
+    with ThreadPoolExecutor(2) as threads:
+        assert list(threads.map(load, (1, 2))).count(None) == 1
+
+
+def test_an_interrupted_drop_is_not_called_wrong_data(table, monkeypatch):
+    async def fail(*_):
+        raise ClusterError("timeout")
+
+    ycsbpy.load(properties=table, recordcount=10)
+    with monkeypatch.context() as patched:
+        patched.setattr(TikvCatalog, "drop", fail)
+        with pytest.raises(ClusterError, match=r"is not dropped yet \(timeout\)"):
+            ycsbpy.drop(properties=table)
+    for command, more in ((ycsbpy.run, {}), (ycsbpy.verify_data, {}), (ycsbpy.load, {"resume": True})):
+        with pytest.raises(RunError, match=r"the drop of the table .* was interrupted"):
+            command("workloadc", properties=table, **more)
+    assert "was interrupted" in str(ycsbpy.load(properties=table, recordcount=10).problems)
+    assert ycsbpy.verify_data(properties=table).records == 10

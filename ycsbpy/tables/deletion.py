@@ -1,0 +1,154 @@
+"""Deletes one table with its notes, and only what a benchmark wrote.
+
+In many databases, the keys of the table ``a`` are those that begin with ``a:``. So do those of go-ycsb's table ``a:b``,
+and perhaps those of an application. Therefore a key is deleted only if it also looks like one of the table.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+import time
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from ycsbpy.config.values import printable
+from ycsbpy.errors import ClusterError, UsageError
+from ycsbpy.formats import Format
+from ycsbpy.tables.description import DROPPING, Description
+from ycsbpy.tables.scenario_keys import key_pattern
+from ycsbpy.tables.users import User, using
+from ycsbpy.wording import counted
+
+if TYPE_CHECKING:
+    from collections.abc import Awaitable, Callable, Mapping, Sequence
+
+    from ycsbpy.config import Config
+    from ycsbpy.ops import Row
+    from ycsbpy.tables.table import Table
+
+__all__ = ["Deletion", "Dropped"]
+
+FORMAT = Format("note of a drop", key="format")
+
+_VALUES = 256
+_PROGRESS_S = 2.0
+
+
+@dataclass(slots=True)
+class Dropped:
+    """The result of ``drop``. ``kept`` keys begin like those of the table, but seem to belong to somebody else;
+    ``example`` is the first one. A database that drops a table in one step does not count its keys: ``is_whole``.
+    ``remarks`` say what else stays."""
+
+    table: str
+    deleted: int = 0
+    kept: int = 0
+    example: bytes = b""
+    was_described: bool = False
+    is_whole: bool = False
+    remarks: Sequence[str] = ()
+
+    def __str__(self) -> str:
+        table = printable(self.table)
+        line = f"there is no table {table}; nothing was deleted"
+        if self.is_whole:
+            line = f"dropped the table {table}"
+        elif self.deleted or self.was_described:
+            line = f"dropped the table {table}: {counted(self.deleted, 'key')}"
+        if self.was_described:
+            line += " and its description"
+        if self.kept:
+            line += f"\nkept {counted(self.kept, 'key')} of another table or application (--all-keys deletes them)"
+            line += f"\nthe first: {repr(self.example[:60])[1:]}"
+        return "\n".join([line, *self.remarks])
+
+
+class Deletion:
+    """Tells the keys of a table from others with its prefix, and counts both. The table's notes must have been read."""
+
+    def __init__(self, table: Table, config: Config, say: Callable[[str], None], *, all_keys: bool = False) -> None:
+        keyprefix, stored = config.text("keyprefix"), table.description
+        inner = keyprefix[: keyprefix.rfind(":") + 1]  # table=a with keyprefix=b:user names the table a:b
+        if stored is not None and not stored.properties["keyprefix"].startswith(inner):
+            table.keeps_notes, table.notes, stored = False, {}, None  # they are about the table a
+        self.all_keys = all_keys
+        self.start = _bytes(inner)
+        self.result = Dropped(f"{table.name}:{inner}"[:-1], was_described=stored is not None)
+        named = Description.of(config)
+        starts = b"|".join(re.escape(_bytes(load.properties["keyprefix"])) for load in (stored or named, named))
+        self._is_numbered = re.compile(b"(?:%s)-?[0-9]+" % starts).fullmatch
+        self._has_rows = not (stored or named).is_scenario
+        self._is_loaded = stored is not None and self._has_rows
+        self._pattern = None if all_keys else key_pattern(config)
+        # Without a pattern, a scenario's keys are known only if its load found the table empty.
+        self._takes_any = stored is not None and stored.is_scenario and not stored.is_shared and self._pattern is None
+        if named.is_scenario and stored is not None and stored.workload != named.workload:
+            self._takes_any = False
+        self._table = table
+        self._say = say
+        self._told = time.monotonic()
+
+    async def perform(self) -> Dropped:
+        """Raises ``UsageError`` if another command writes to the table, and ``ClusterError`` if the database fails."""
+        table = self._table
+        try:
+            if not table.notes and await table.is_empty():  # a note could be the first raw key among transactions
+                self.result.remarks = await table.catalog.drop(table.name, self)
+                return self.result
+            async with using(table, User("drop"), lambda _: None):
+                await self._delete_keys()
+            if table.keeps_notes:
+                await table.catalog.forget(table.name)
+        except ClusterError as error:
+            raise ClusterError(f"{table} is not dropped yet ({error}); repeat the command") from None
+        return self.result
+
+    async def _delete_keys(self) -> None:
+        """If this is interrupted, the note says why records are missing, and the description still tells the keys."""
+        table = self._table
+        await table.write(DROPPING, json.dumps(FORMAT.marker))
+        try:
+            self.result.remarks = await table.catalog.drop(table.name, self)
+        except UsageError:  # nothing was deleted
+            await table.delete(DROPPING)
+            raise
+
+    def dropped_whole(self) -> None:
+        self.result.is_whole = True
+
+    async def choose(
+        self, keys: Sequence[bytes], rows: Callable[[Sequence[bytes]], Awaitable[Mapping[bytes, Row | None]]]
+    ) -> list[bytes]:
+        result, chosen, others = self.result, list[bytes](), list[bytes]()
+        if time.monotonic() > self._told + _PROGRESS_S:
+            self._told = time.monotonic()
+            self._say(f"deleted {counted(result.deleted, 'key')} …")
+        for key in keys:
+            (chosen if self._owns_by_name(key) else others).append(key)
+        for at in range(0, len(others), _VALUES):
+            for key, row in (await rows(others[at : at + _VALUES])).items():
+                if self._owns(key, row):
+                    chosen.append(key)
+                else:
+                    result.kept += 1
+                    result.example = result.example or _bytes(f"{self._table.name}:") + key
+        result.deleted += len(chosen)
+        return chosen
+
+    def _owns_by_name(self, key: bytes) -> bool:
+        if self.all_keys or (self._is_loaded and self._is_numbered(key)):
+            return True
+        if self._pattern is not None:
+            return self._pattern(key)
+        return self._takes_any and b":" not in key[len(self.start) :]
+
+    def _owns(self, key: bytes, row: Row | None) -> bool:
+        """A row belongs to the table unless its key has a further colon. Only scenarios write other values."""
+        if row is None:
+            return self._takes_any
+        return self._has_rows and (b":" not in key[len(self.start) :] or self._is_numbered(key) is not None)
+
+
+def _bytes(text: str) -> bytes:
+    return text.encode(errors="surrogateescape")

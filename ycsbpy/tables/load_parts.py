@@ -1,0 +1,59 @@
+"""The parts into which load generators divide a load, and what these have written together."""
+
+from __future__ import annotations
+
+import json
+from collections import defaultdict
+from hashlib import blake2b
+from typing import TYPE_CHECKING, NamedTuple
+
+from ycsbpy.config.settings import RunSettings
+from ycsbpy.tables.description import description_of
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping
+
+    from ycsbpy.config import Config
+
+__all__ = ["PREFIX", "Part", "first_missing"]
+
+PREFIX = "load-"
+"""How the name of the note with a part's progress begins."""
+
+
+class Part(NamedTuple):
+    """One load generator's part of the records from ``first`` to ``end``. It has written those before ``next``."""
+
+    first: int
+    next: int
+    end: int
+    shard: int
+    shards: int
+    batch: int
+    recordcount: int
+
+    @classmethod
+    def of(cls, config: Config) -> Part:
+        """The part with this configuration, before its first record."""
+        settings = RunSettings.from_config(config, "load")
+        first, shard = config.integer("insertstart"), settings.shard
+        end = first + (settings.operations or 0)
+        return cls(first, first, end, shard.index, shard.count, settings.batch, config.integer("recordcount"))
+
+    def name(self, config: Config, loaded_with: Mapping[str, str] | None = None) -> str:
+        """The name of its note. It also depends on what the records look like, by default as in the configuration."""
+        description = {**(loaded_with or description_of(config)), "recordcount": str(self.recordcount)}
+        text = json.dumps([[self.end, self.shard, self.shards, self.batch], description])
+        return PREFIX + blake2b(text.encode(), digest_size=8).hexdigest()
+
+
+def first_missing(parts: Iterable[Part], start: int) -> int:
+    """The first record from ``start`` on that the parts may not have written."""
+    loads = defaultdict(list)
+    for part in parts:
+        loads[part.end, part.shards, part.batch, part.recordcount].append(part)
+    whole = [load for load in loads.values() if len(load) == load[0].shards]
+    for first, behind in sorted((max(p.first for p in load), min(p.next for p in load)) for load in whole):
+        if first <= start < behind:
+            start = behind
+    return start

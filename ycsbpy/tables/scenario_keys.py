@@ -1,0 +1,84 @@
+"""Tells the keys of a scenario from those of an application in the same table, by how they begin.
+
+A scenario can write any key. So some of its operations are done in memory, and their keys are the examples.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from typing import TYPE_CHECKING
+
+from ycsbpy.ops import Phase
+from ycsbpy.scenario.config import ScenarioConfig
+from ycsbpy.scenario.rehearsal import Rehearsal
+from ycsbpy.scenario.script import Script
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Collection
+
+    from ycsbpy.config import Config
+
+__all__ = ["key_pattern"]
+
+_EXAMPLES = 100
+_MOST_KINDS = 32
+_WORD = re.compile(rb"[A-Za-z_.-]*")
+_WORD_AND_END = re.compile(rb"[A-Za-z_.-]{2,}[/:]")
+
+
+def key_pattern(config: Config) -> Callable[[bytes], bool] | None:
+    """Return a test whether the scenario of a configuration writes keys like the given one. It is ``None`` without a
+    scenario, and if its keys begin with anything, as random tokens do."""
+    if not isinstance(config, ScenarioConfig):
+        return None
+    kinds = defaultdict(list)
+    for key in _examples(config):
+        kinds[_kind(key)].append(key)
+    if not kinds or len(kinds) > _MOST_KINDS:
+        return None
+    patterns = [_pattern(keys) for keys in kinds.values()]
+    if None in patterns:
+        return None
+    if isinstance(config.source, Script):  # a rare branch may write keys such as b"refund/%d"
+        literals = re.findall(rb"""\bb["'](%s)""" % _WORD_AND_END.pattern, config.source.source)
+        patterns += map(re.escape, literals)
+    matches = re.compile(b"|".join(filter(None, patterns)), re.DOTALL).match
+    return lambda key: matches(key) is not None
+
+
+def _examples(config: ScenarioConfig) -> set[bytes]:
+    scenario = config.scenario
+    rehearsal, done = Rehearsal(scenario, config, 0), []
+    if scenario.load_step:
+        done += rehearsal.perform(scenario.load_step, Phase.LOAD, range(min(_EXAMPLES, config.integer("recordcount"))))
+    for step in scenario.operations.values():
+        done += rehearsal.perform(step, Phase.RUN, range(_EXAMPLES))
+    return {key for operation in done for key in operation.written}
+
+
+def _kind(key: bytes) -> bytes:
+    """Keys of one kind begin with the same word and separator, or else with the same byte."""
+    word = _WORD_AND_END.match(key)
+    return word[0] if word else key[:1]
+
+
+def _pattern(keys: Collection[bytes]) -> bytes | None:
+    """An expression for the beginning of keys of one kind; ``None`` if they begin with a number."""
+    if word := _WORD_AND_END.match(min(keys)):
+        return re.escape(word[0])
+    start = _word(min(keys)) or min(keys)[:1]
+    while not max(keys).startswith(start):
+        start = start[:-1]
+    if not start or start.isdigit():
+        return None
+    if all(key[len(start) : len(start) + 1].isdigit() for key in keys):
+        return re.escape(start) + b"[0-9]"
+    if not any(key.isascii() and key.decode().isprintable() for key in keys):
+        return re.escape(start) + rb".*[^ -~]"
+    return re.escape(start)
+
+
+def _word(key: bytes) -> bytes:
+    found = _WORD.match(key)
+    return found[0] if found else b""

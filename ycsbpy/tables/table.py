@@ -1,0 +1,110 @@
+"""A table in an open database, with the notes that commands have left about it."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+from contextlib import suppress
+from typing import TYPE_CHECKING, Any
+
+from ycsbpy.config.values import printable
+from ycsbpy.drivers.base import Driver, DriverBase
+from ycsbpy.errors import ClusterError
+from ycsbpy.tables.description import DELETES, DESCRIPTION, DROPPING, Description
+from ycsbpy.tables.load_parts import Part
+
+if TYPE_CHECKING:
+    from ycsbpy.config import Config
+    from ycsbpy.drivers.catalog import Catalog
+    from ycsbpy.formats import Format
+
+__all__ = ["Table"]
+
+_WRITE_S, _DELETE_S = 5.0, 2.0
+
+
+class Table:
+    """``notes`` are those of the last ``refresh``. With ``--ignore-manifest`` none is read or written."""
+
+    def __init__(self, catalog: Catalog, name: str, *, keeps_notes: bool = True) -> None:
+        self.catalog = catalog
+        self.name = name
+        self.keeps_notes = keeps_notes
+        self.notes: dict[str, str] = {}
+
+    @classmethod
+    def of(cls, driver: DriverBase, config: Config, name: str = "") -> Table | None:
+        """The table of a configuration, or the one with this name; ``None`` if the driver has no catalog."""
+        catalog = driver.catalog()
+        if catalog is None and driver.needs_tikv and isinstance(driver, Driver):
+            from ycsbpy.drivers.tikv.catalog import TikvCatalog
+
+            catalog = TikvCatalog(driver, config, lambda: _known_names(config))
+        if catalog is None:
+            return None
+        return cls(catalog, name or config.text("table"), keeps_notes=not config.boolean("ignoremanifest"))
+
+    def __str__(self) -> str:
+        return f"the table {printable(self.name)}"
+
+    async def refresh(self) -> None:
+        """Read the notes. Raises ``ClusterError`` if that fails: it must not look as if there were none."""
+        if not self.keeps_notes:
+            return
+        try:
+            self.notes = await self.catalog.notes(self.name)
+        except ClusterError as error:
+            reason = f"what load has stored about the table cannot be read: {error} (--ignore-manifest skips it)"
+            raise ClusterError(reason) from None
+
+    @property
+    def description(self) -> Description | None:
+        """What the last load has stored. Raises ``NotSupportedError`` if it has a newer version."""
+        return Description.parse(self.notes.get(DESCRIPTION, ""), self.name)
+
+    def note(self, name: str, kind: Format) -> dict[str, Any] | None:
+        """A note that is a JSON object. Raises ``NotSupportedError`` if it has a newer version."""
+        try:
+            stored = json.loads(self.notes.get(name, ""))
+        except (ValueError, RecursionError):
+            return None
+        if not isinstance(stored, dict):
+            return None
+        kind.version_of(stored, f"table {printable(self.name)}")
+        return stored
+
+    async def write(self, name: str, text: str) -> str:
+        """Store a note within a few seconds. Return why that failed, or an empty string."""
+        try:
+            async with asyncio.timeout(_WRITE_S):
+                if self.keeps_notes:
+                    await self.catalog.write_note(self.name, name, text)
+        except (ClusterError, TimeoutError) as error:
+            return str(error) or "timeout"
+        return ""
+
+    async def delete(self, *names: str) -> None:
+        """Delete notes, if the database answers within a few seconds."""
+        with suppress(TimeoutError):
+            async with asyncio.timeout(_DELETE_S):
+                await asyncio.gather(*map(self._delete, names))
+
+    async def _delete(self, name: str) -> None:
+        self.notes.pop(name, None)
+        with suppress(ClusterError):
+            await self.catalog.delete_note(self.name, name)
+
+    async def is_empty(self) -> bool:
+        """Raises ``ClusterError`` if the table cannot be read."""
+        try:
+            return await self.catalog.is_empty(self.name)
+        except ClusterError as error:
+            raise ClusterError(f"{self} cannot be read: {error}") from None
+
+
+def _known_names(config: Config) -> list[str]:
+    """The notes that can be found without a list of their names."""
+    names = [DROPPING, DELETES]
+    if config.integer("recordcount"):
+        names.append(Part.of(config).name(config))
+    return names
