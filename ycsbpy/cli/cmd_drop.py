@@ -41,4 +41,4 @@ def drop(arguments: BenchArguments, yes: bool, all_keys: bool) -> None:
     if not yes and not (sys.stdin and sys.stdin.isatty()):
         raise UsageError("drop cannot ask without a terminal; add --yes to delete the table")
     with stopped_by_sigterm():
-        echo.show(dropping.drop(arguments.database, config, all_keys=all_keys, say=say, confirm=confirm))
+        echo.show(str(dropping.drop(arguments.database, config, all_keys=all_keys, say=say, confirm=confirm)))

@@ -8,7 +8,6 @@ from contextlib import closing, contextmanager
 from dataclasses import replace
 from functools import partial
 from itertools import chain, islice
-from os import PathLike
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -26,7 +25,7 @@ from ycsbpy.runner.recorded_times import RecordedTimes
 from ycsbpy.runner.run_problems import client_is_limit
 from ycsbpy.wording import counted, seconds
 from ycsbpy.workload.trace import ReplayWorkload
-from ycsbpy.workload.trace_formats.reader import FilePath, TraceReader, TraceStream
+from ycsbpy.workload.trace_formats.reader import FilePath, TraceReader, TraceStream, files_of
 from ycsbpy.workload.trace_store import TraceStore
 
 if TYPE_CHECKING:
@@ -67,7 +66,7 @@ def replay_job(
     """Read a trace, which can have several files, and return the job that replays it while the block runs. ``speed``
     is a multiple of the recorded one. ``preload`` first writes the records that the trace uses before it inserts them;
     with ``keep_misses``, not those that were missing when it was recorded. Raises ``UsageError``."""
-    files = [trace] if isinstance(trace, str | PathLike) else list(trace)
+    files = files_of(trace)
     _check(config, speed, is_misused=keep_misses and not preload)
     if not config.integer("recordcount"):
         config = config.with_value("recordcount", "1", "replay")  # not used, but a run must have records

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.workload.trace_formats.request import LineFormat, Request
 
-__all__ = ["FilePath", "TraceReader", "TraceStream"]
+__all__ = ["FilePath", "TraceReader", "TraceStream", "files_of"]
 
 FilePath = str | os.PathLike[str]
 
@@ -33,11 +33,17 @@ _EXPECTED = (
 )
 
 
+def files_of(trace: FilePath | Sequence[FilePath]) -> list[FilePath]:
+    """The parts of a trace, which may be a single file."""
+    return [trace] if isinstance(trace, str | os.PathLike) else list(trace)
+
+
 class TraceReader:
     """The operations of some files, one after the other, which can be read once. Each file has its own format. Raises
     ``UsageError`` with the line that is wrong."""
 
-    def __init__(self, paths: Sequence[FilePath], table: str) -> None:
+    def __init__(self, trace: FilePath | Sequence[FilePath], table: str) -> None:
+        paths = files_of(trace)
         if not paths:
             raise UsageError("a replay needs the file of a trace")
         self._paths, self._table = paths, table
