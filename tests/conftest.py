@@ -24,6 +24,8 @@ from hypothesis import settings
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+    from tikvclusters import TikvClusters
+
     from ycsbpy.minicluster import MiniCluster
 
 settings.register_profile("quick", deadline=None, print_blob=True, max_examples=25, derandomize=True)
@@ -158,9 +160,34 @@ def pytest_collection_finish() -> None:
     gc.enable()
 
 
-def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Give long tests more time than the limit in ``pyproject.toml``."""
+def pytest_addoption(parser: pytest.Parser) -> None:
+    parser.addoption("--real", action="store_true", help="give tests real clusters; .ci/real passes this")
+    parser.addoption("--tiup-version", default="", help="with --real: let TiUP start playgrounds of this version")
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    config.addinivalue_line("markers", "real(only=False): .ci/real runs it; with only=True, it is skipped elsewhere")
+
+
+def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
+    """With ``--real``, import only the files that have such tests."""
+    if config.getoption("real") and collection_path.match("test_*.py"):
+        return "mark.real" not in collection_path.read_text() or None
+    return None
+
+
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+    """Give long tests more time than the limit in ``pyproject.toml``, and skip those that lack real programs."""
+    missing = ".ci/real runs this test"
+    if config.getoption("real"):
+        from realcluster import missing_programs
+
+        missing = missing_programs()
+        items.sort(key=lambda item: "playground_flags" in item.fixturenames)  # these stop the shared clusters
     for item in items:
+        marks = item.iter_markers("real")
+        if missing and any(config.getoption("real") or mark.kwargs.get("only") for mark in marks):
+            item.add_marker(pytest.mark.skip(reason=f"it needs a real TiKV: {missing}"))
         if not item.get_closest_marker("timeout") and any(map(item.get_closest_marker, ("long", "ondemand"))):
             item.add_marker(pytest.mark.timeout(LONG_TIMEOUT_S))
 
@@ -190,6 +217,24 @@ def _running_cluster(*split_keys: bytes) -> Iterator[MiniCluster]:
         os.environ["YCSBPY_OWN_CLUSTERS"] = f"{running.pd_address},{os.environ.get('YCSBPY_OWN_CLUSTERS', '')}"
         yield running
         no_traceback(running)
+
+
+@pytest.fixture(scope="session")
+def tikv_clusters(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[TikvClusters]:
+    """Starts embedded clusters, or real ones with ``--real``."""
+    from tikvclusters import TikvClusters
+
+    option = request.config.getoption
+    clusters = TikvClusters(tmp_path_factory, are_real=option("real"), tiup_version=option("tiup_version"))
+    with contextlib.closing(clusters):
+        yield clusters
+
+
+@pytest.fixture
+def playground_flags(tikv_clusters: TikvClusters) -> list[str]:
+    """The flags for an embedded playground, or for a real one with ``--real``. It gets the whole machine."""
+    tikv_clusters.close()
+    return tikv_clusters.playground_flags()
 
 
 @pytest.fixture(scope="session")

@@ -1,13 +1,18 @@
-"""A cluster with a real PD and three real TiKV stores, each started directly from its program. Supports mutual TLS."""
+"""A cluster with a real PD and real TiKV stores, each started directly from its program. Supports mutual TLS.
+
+The stores have TiKV's default settings, except that they open fewer files.
+"""
 
 from __future__ import annotations
 
 import os
+from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
-from typing import Any, Self
+from typing import TYPE_CHECKING, Any, Self
 
 import pytest
+from pdhelp import pd_get, pd_post
 from processes import until
 from standins import free_port
 
@@ -21,22 +26,32 @@ from ycsbpy.observe.pd_http import PdHttp, StoreView
 from ycsbpy.observe.verification import verify_replication
 from ycsbpy.processes.child import Child, ProcessSupervisor
 
-__all__ = ["RealCluster", "has_real_programs", "needs_real_programs"]
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping
+
+__all__ = ["PD_SERVER", "TIKV_SERVER", "RealCluster", "has_real_programs", "missing_programs", "needs_real_programs"]
 
 PD_SERVER, TIKV_SERVER = "YCSBPY_PD_SERVER", "YCSBPY_TIKV_SERVER"
 """The variables with the paths of the programs."""
+
+
+def missing_programs() -> str:
+    """Why there can be no real cluster; empty if there can."""
+    for variable in (PD_SERVER, TIKV_SERVER):
+        if not os.environ.get(variable):
+            return f"{variable} names no program; .ci/real runs this test"
+        if not os.access(os.environ[variable], os.X_OK):
+            return f"there is no program {os.environ[variable]}"
+    return ""
 
 
 def has_real_programs() -> bool:
     return bool(os.environ.get(PD_SERVER) and os.environ.get(TIKV_SERVER))
 
 
-needs_real_programs = pytest.mark.skipif(
-    not has_real_programs(),
-    reason=f"{PD_SERVER} and {TIKV_SERVER} do not name pd-server and tikv-server",
-)
+needs_real_programs = pytest.mark.skipif(bool(missing_programs()), reason=missing_programs())
 
-STORES = 3
+FEW_FILES = {name: tikv.TIKV_CONFIG[name] for name in ("rocksdb", "raftdb")}
 UP_S = 120.0
 """The time limit for starting the cluster. The elections of a real TiKV take ten to twenty seconds."""
 
@@ -46,11 +61,20 @@ class RealCluster:
 
     ``certificates`` is a folder that was filled by ``make_certificates``. With it, all processes present ``server.pem``
     and accept clients whose certificate has the name ``server`` or ``client``. ``tls`` has the files for such a client.
+    ``settings`` are sections of TiKV's configuration. At the end, the data are deleted and the logs stay.
     ``stores`` and the methods that stop and start processes are the same as in ``MiniCluster``.
     """
 
-    def __init__(self, folder: Path, *, certificates: Path | None = None) -> None:
+    def __init__(
+        self,
+        folder: Path,
+        *,
+        stores: int = 3,
+        settings: Mapping[str, Any] | None = None,
+        certificates: Path | None = None,
+    ) -> None:
         self.folder = folder
+        self._settings = tikv.merged(FEW_FILES, settings or {})
         self._certificates = certificates
         self.tls = (
             None
@@ -60,7 +84,7 @@ class RealCluster:
         self._programs = {name: Path(os.environ[name]).absolute() for name in (PD_SERVER, TIKV_SERVER)}
         base = free_port()
         self._pd = self._place("pd-0", base, base + 1)
-        self._places = [self._place(f"store-{n}", base + 2 + n, base + 12 + n) for n in range(STORES)]
+        self._places = [self._place(f"store-{n}", base + 2 + n, base + 12 + n) for n in range(stores)]
         self._supervisor = ProcessSupervisor()
         self.stores: list[RunningStore] = []
         self.pd: Child | None = None
@@ -74,6 +98,9 @@ class RealCluster:
 
     def __enter__(self) -> Self:
         try:
+            for place in (self._pd, *self._places):  # each store fills a fifth of its reserve with a file
+                (place.folder / "data").mkdir()
+                self._supervisor.remove_on_exit(place.folder / "data")
             self._start_pd()
             children = [self._start_store(place) for place in self._places]
             assert until(self._all_up, UP_S), f"not every store is Up; see {self.folder}"
@@ -84,16 +111,17 @@ class RealCluster:
             ]
             self.wait_replicated()
         except BaseException:
-            self._supervisor.close()
+            self.__exit__()
             raise
         return self
 
     def __exit__(self, *_exc: object) -> None:
-        self._supervisor.close()
+        self._supervisor.close(grace_s=0.0)
 
     def _start_pd(self) -> None:
         security = self._security("cacert-path", "cert-path", "key-path")
-        config = tikv.write_toml(self._pd.folder / "pd.toml", tikv.pd_config(security))
+        replicas = {"replication": {"max-replicas": min(3, len(self._places))}}
+        config = tikv.write_toml(self._pd.folder / "pd.toml", tikv.pd_config(security | replicas))
         self.pd = self._start(self._pd, tikv.pd_command(self._programs[PD_SERVER], self._pd, config))
         assert until(self.http().healthy, UP_S), f"PD has no leader; see {self._pd.folder}"
 
@@ -110,7 +138,7 @@ class RealCluster:
 
     def _start_store(self, place: Place) -> Child:
         security = self._security("ca-path", "cert-path", "key-path")
-        config = tikv.write_toml(place.folder / "tikv.toml", tikv.tikv_config(security, 0))
+        config = tikv.write_toml(place.folder / "tikv.toml", tikv.merged(self._settings, security))
         return self._start(place, tikv.tikv_command(self._programs[TIKV_SERVER], place, (self.pd_address,), config))
 
     def _start(self, place: Place, command: list[str]) -> Child:
@@ -130,9 +158,22 @@ class RealCluster:
         return up == {place.address for place in self._places}
 
     def wait_replicated(self) -> None:
-        """Wait until every Region has three voters and none of them lags."""
+        """Wait until every Region has all its voters and none of them lags."""
         judged = verify_replication(self.http(), timeout_s=UP_S)
         assert judged.good, judged.why
+
+    def split(self, keys: Iterable[bytes]) -> None:
+        """Let Regions begin at these keys, which are as PD has them."""
+        missing = {key.hex().upper() for key in keys}
+
+        def all_begin() -> bool:
+            missing.difference_update(one["start_key"] for one in pd_get(self.pd_address, "/regions")["regions"])
+            if missing:
+                with suppress(TimeoutError):
+                    pd_post(self.pd_address, "/regions/split", split_keys=sorted(missing))
+            return not missing
+
+        assert until(all_begin, UP_S), f"no Regions begin at {missing}; see {self.folder}"
 
     def kill_store(self, index: int) -> None:
         """Kill a store. Its files remain."""

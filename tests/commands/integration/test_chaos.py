@@ -1,4 +1,4 @@
-"""``ycsbpy chaos`` on a playground of embedded stores."""
+"""``ycsbpy chaos`` on a playground."""
 
 from __future__ import annotations
 
@@ -16,11 +16,13 @@ if TYPE_CHECKING:
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("seed", [1, pytest.param(2, marks=pytest.mark.release)])
+@pytest.mark.parametrize("seed", [pytest.param(1, marks=pytest.mark.real), pytest.param(2, marks=pytest.mark.release)])
 @pytest.mark.parametrize("more", [[], ["--transactions"]])
-def test_all_answers_are_consistent_while_stores_fail(seed: int, more: list[str], tmp_path: Path) -> None:
+def test_all_answers_are_consistent_while_stores_fail(
+    seed: int, more: list[str], tmp_path: Path, playground_flags: list[str]
+) -> None:
     report = tmp_path / "report.json"
-    flags = ["--backend", "minicluster", "--seconds", "25", "--seed", str(seed), "--json", str(report), *more]
+    flags = [*playground_flags, "--seconds", "25", "--seed", str(seed), "--json", str(report), *more]
     result = CliRunner().invoke(app, ["chaos", *flags])
     assert result.exit_code == 0, result.output
     refused = "could not cut connections: the system does not allow it"  # in a container without CAP_SYS_PTRACE

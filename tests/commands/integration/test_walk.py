@@ -1,4 +1,4 @@
-"""``ycsbpy walk`` on the mini-cluster. Its results are compared with PD's data, and nothing is left behind."""
+"""``ycsbpy walk``: its results are compared with PD's data, and nothing is left behind."""
 
 from __future__ import annotations
 
@@ -31,7 +31,8 @@ from ycsbpy.processes.reaper import start_time
 
 pytestmark = pytest.mark.long
 
-SMALL = ["--backend", "minicluster", "--records", "200", "--region-split-size", "1MB", "--threads", "8"]
+SIZES = ["--records", "200", "--region-split-size", "1MB", "--threads", "8"]
+SMALL = ["--backend", "minicluster", *SIZES]
 STEPS = [
     "start", "load", "replication", "load more", "replication again", "scale out", "data", "clean up",
 ]  # fmt: skip
@@ -58,12 +59,17 @@ def begun(output: str) -> list[str]:
     return [before[5:23].strip() for before, after in pairs if before[:2] == ".." and before[5:23] == after[5:23]]
 
 
-def test_all_steps_and_the_cluster_is_as_they_say(tmp_path: Path) -> None:
+@pytest.mark.real
+def test_all_steps_and_the_cluster_is_as_they_say(tmp_path: Path, playground_flags: list[str]) -> None:
     proof_file = tmp_path / "proof.json"
     report = tmp_path / "walk.html"
     flags = ["--more-records", "8000", "--keep", "--tag", "walked", "--json", str(proof_file), "--report", str(report)]
     done = subprocess.run(
-        command(*SMALL, *flags), capture_output=True, text=True, check=False, env=python_environment()
+        command(*playground_flags, *SIZES, *flags),
+        capture_output=True,
+        text=True,
+        check=False,
+        env=python_environment(),
     )
     try:
         assert done.returncode == 0, done.stdout + done.stderr
@@ -97,7 +103,8 @@ def test_all_steps_and_the_cluster_is_as_they_say(tmp_path: Path) -> None:
         with Playground.attach("walked") as playground:
             data = Path(playground.topology.data_dir)
             playground.stop()
-        check_replicas(data, {region.id for region in snapshot.regions})
+        if "minicluster" in playground_flags:
+            check_replicas(data, {region.id for region in snapshot.regions})
     finally:
         subprocess.run(
             [sys.executable, "-P", "-m", "ycsbpy", "clean", "walked"], check=True, timeout=60, env=python_environment()

@@ -1,4 +1,4 @@
-"""Causes that are planted in an embedded cluster. On a busy machine, there can be further true findings."""
+"""Causes that are planted in a cluster. On a busy machine, there can be further true findings."""
 
 import os
 import signal
@@ -12,8 +12,8 @@ from ycsbpy.minicluster import MiniCluster
 
 
 @pytest.fixture(scope="module")
-def stores():
-    with MiniCluster(election_s=2) as cluster:
+def stores(tikv_clusters):
+    with tikv_clusters.shared("txn", stores=3, election_s=2) as cluster:
         cluster.wait_replicated()
         ycsbpy.load("workloada", recordcount=300, threadcount=16, presplit=6, **on(cluster))
         yield cluster
@@ -27,6 +27,7 @@ def run(cluster, workload, seconds=3, **properties):
     return ycsbpy.run(workload, operationcount=0, maxexecutiontime=seconds, **on(cluster), **properties)
 
 
+@pytest.mark.real
 def test_one_client_limits_the_rate(stores):
     summary = run(stores, "workloadc", threadcount=1)
     rules = [finding.rule for finding in summary.findings]
@@ -37,12 +38,14 @@ def test_one_client_limits_the_rate(stores):
     assert [bool(store.version and store.cores and store.config) for store in summary.diagnosis.stores] == [True] * 3
 
 
+@pytest.mark.real
 def test_hot_keys(stores):
     first, *_ = run(stores, "workloada", 2, recordcount=2, threadcount=16, **{"txn.retries": 1000}).findings
     assert (first.rule, first.title) == ("conflicts", "Conflicts on hot keys")
     assert "2 keys get 100% of the requests" in first.evidence
 
 
+@pytest.mark.real
 def test_a_paused_store(stores):
     leader = max(run(stores, "workloadc", 0.1).diagnosis.stores, key=lambda store: store.leaders).id
     store, over = next(store for store in stores.stores if store.id == leader), threading.Event()

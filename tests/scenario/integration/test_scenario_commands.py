@@ -21,8 +21,8 @@ def invoke(line, code=0):
     return result.output
 
 
-def once(scenario, cluster, driver="native"):
-    where = {"tikv.pd": cluster.pd_address, "tikv.driver": driver, "ignoremanifest": True}
+def once(scenario, cluster, driver="native", api="V1"):
+    where = {"tikv.pd": cluster.pd_address, "tikv.driver": driver, "tikv.apiversion": api, "ignoremanifest": True}
     options = {"database": "memory"} if driver == "memory" else {"properties": where}
     summary = ycsbpy.run(scenario, operationcount=1, **options)
     assert summary.accounting.ok == 1, summary.errors
@@ -64,10 +64,26 @@ DAMAGE = {
 }
 
 
-@pytest.mark.parametrize("model", shipped_models())
-def test_a_model_keeps_its_data_right_and_its_check_can_fail(cluster, model):
+@pytest.fixture
+def model_cluster(request, tikv_clusters, model, api):
+    if not tikv_clusters.are_real:
+        yield request.getfixturevalue("cluster")
+        return
+    with tikv_clusters.shared("raw" if model == "sessions" else "txn", api=api) as cluster:
+        yield cluster
+
+
+@pytest.mark.real
+@pytest.mark.parametrize(
+    ("model", "api"),
+    [
+        *((model, "V1TTL" if model == "sessions" else "V1") for model in shipped_models()),
+        *(pytest.param(model, "V2", marks=pytest.mark.real(only=True)) for model in ("indexed", "sessions")),
+    ],
+)
+def test_a_model_keeps_its_data_right_and_its_check_can_fail(model_cluster, model, api):
     table = f"model_{model}"
-    where = f"{model} --pd {cluster.pd_address} --table {table}"
+    where = f"{model} --pd {model_cluster.pd_address} --table {table} -p tikv.apiversion={api}"
     invoke(f"load {where} -p recordcount=40 --threads 4")
     assert "all successful" in invoke(f"run {where} -p operationcount=200 --threads 4 --seed 1")
     assert " holds: " in invoke(f"verify data {where}")
@@ -78,7 +94,7 @@ def test_a_model_keeps_its_data_right_and_its_check_can_fail(cluster, model):
     async def write(db, draw):
         await db.put(key, value)
 
-    once(damage, cluster)
+    once(damage, model_cluster, api=api)
     assert finding in invoke(f"verify data {where}", 3)
     invoke(f"drop {where} --yes")
     assert "is empty" in invoke(f"verify data {where}", 3)
@@ -146,6 +162,13 @@ def test_chaos_runs_the_checks():
     line = "chaos economy --backend minicluster --seconds 5 --records 10 --threads 4 --seed 1 -p target=60"
     assert "total_is_unchanged holds" in invoke(line)
     assert "total_is_unchanged does not hold" in invoke(f"{line} -p target=0 -p tikv.type=raw", 3)
+
+
+@pytest.mark.real(only=True)
+def test_chaos_does_not_break_pessimistic_transactions(playground_flags):
+    output = invoke(f"chaos indexed {shlex.join(playground_flags)} --seconds 30 --records 100 --threads 4 --seed 1")
+    assert " holds: " in output
+    assert "txn_aborted" not in output
 
 
 @pytest.mark.long

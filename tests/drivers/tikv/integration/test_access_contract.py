@@ -2,19 +2,23 @@
 
 import asyncio
 import contextlib
+import itertools
 import random
+from urllib.parse import quote
 
 import pytest
 import tikv
 from driverkit import made
+from pdhelp import pd_get
 from scripted_cluster import run
 
 import ycsbpy
 from ycsbpy.drivers.access import AccessError
 from ycsbpy.drivers.tikv.keyspace import memcomparable
 from ycsbpy.errors import NotSupportedError
-from ycsbpy.minicluster import MiniCluster
 from ycsbpy.ops import Operation, OpKind
+
+pytestmark = pytest.mark.real
 
 BOUNDS = [b"b", b"c" + b"\xff" * 12, b"d", b"d\0"]
 KEYS = [b"", b"\0", b"a", *BOUNDS, b"b\0", b"c", b"c" + b"\xff" * 13, b"e:", b"\xff" * 10]
@@ -23,11 +27,11 @@ OURS = pytest.mark.parametrize("name", ["native", "python"])
 
 
 @pytest.fixture(scope="module")
-def clusters():
+def clusters(tikv_clusters):
     splits = [b"t:" + bound for bound in BOUNDS]
     with (
-        MiniCluster(stores=1, split_keys=splits) as raw,
-        MiniCluster(stores=1, split_keys=[*map(memcomparable, splits)]) as txn,
+        tikv_clusters.shared("raw", api="V1TTL", split_at=splits) as raw,
+        tikv_clusters.shared("txn", split_at=splits) as txn,
     ):
         yield {"raw": raw, "txn": txn}
 
@@ -170,6 +174,57 @@ def test_a_deadlock_is_a_conflict_for_one_transaction(table):
     run(test())
 
 
+@pytest.mark.real(only=True)
+@pytest.mark.parametrize("name", ["native"])
+def test_a_transaction_whose_lock_was_lost_with_its_store_has_a_conflict(table, clusters):
+    """Otherwise it would count as successful after it has seen a state that never existed."""
+    cluster, names = clusters["txn"], ("native", "python", "tikv-client")
+
+    async def test():
+        async with contextlib.AsyncExitStack() as stack:
+            access = await stack.enter_async_context(table("txn"))
+            audits = {}
+            for name, writes in itertools.product(names, (False, True)):
+                driver = made(name, cluster.pd_address, 1, tikv_type="txn", tikv_timeout=200, **TWO_PHASES)
+                await driver.open()
+                stack.push_async_callback(driver.close)
+                key, audit = f"a-{name}-{writes}".encode(), driver.access("t").begin(pessimistic=True)
+                assert await audit.get(key, to_write=True) is None
+                if writes:
+                    await audit.put(key, b"audit")
+                audits[key] = audit
+            leader = pd_get(cluster.pd_address, f"/region/key/{quote(memcomparable(b't:a-'))}")["leader"]["store_id"]
+            place = [store.id for store in cluster.stores].index(leader)
+            cluster.kill_store(place)
+            cluster.restart_store(place)
+            await access.put_many(dict.fromkeys(audits, b"moved"))
+            for audit in audits.values():
+                with pytest.raises(AccessError, match="lock_lost") as caught:
+                    await audit.commit()
+                assert caught.value.is_conflict
+            assert await access.get_many(audits) == dict.fromkeys(audits, b"moved")
+
+    asyncio.run(test())
+    cluster.wait_replicated()
+
+
+@OURS
+@pytest.mark.long
+@pytest.mark.parametrize(
+    ("kind", "count", "key_bytes", "value_bytes"), [("raw", 10, 10, 1_000_000), ("txn", 550, 7277, 200)]
+)
+def test_a_write_may_be_larger_than_a_log_entry(table, kind, count, key_bytes, value_bytes):
+    """The keys of the transaction are as long as TiKV allows."""
+    pairs = {b"e%0*d" % (key_bytes - 1, number): bytes(value_bytes) for number in range(count)}
+
+    async def test():
+        async with table(kind) as access:
+            await access.put_many(pairs)
+            assert await access.get_many(pairs) == pairs
+
+    asyncio.run(test())
+
+
 @OURS
 def test_compare_and_swap_has_one_winner(table):
     async def test():
@@ -225,7 +280,7 @@ def test_a_scan_continues_after_a_full_answer(table):
         ("raw", lambda db: db.put(b"a", b"", ttl=-1), ValueError, "-1"),
         ("raw", lambda db: db.get("a"), TypeError, "bytes"),
         ("txn", lambda db: db.put_many({b"a": b"", b"b": None}), TypeError, "a value must be bytes, not NoneType"),
-        ("txn", lambda db: db.put_many({b"a": b"", b"e" * 9000: b""}), AccessError, "key_too_large"),
+        ("txn", lambda db: db.put_many({b"a": b"", b"e" * 7278: b""}), AccessError, "key_too_large"),
     ],
 )
 def test_a_wrong_call_writes_nothing(table, kind, call, error, text):

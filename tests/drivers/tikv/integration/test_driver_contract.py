@@ -1,6 +1,6 @@
 """Every driver fulfils the driver contract, and two independent TiKV libraries can read what the drivers write.
 
-The TiKV drivers run against the mini-cluster, on the runner's event loop. The tables are in several Regions.
+The TiKV drivers run against a cluster, on the runner's event loop. The tables are in several Regions.
 """
 
 from __future__ import annotations
@@ -15,7 +15,6 @@ import uvloop
 from driverkit import made
 
 from ycsbpy.drivers.memory import MemoryDriver, MemoryTables
-from ycsbpy.minicluster import MiniCluster
 from ycsbpy.ops import Outcome
 from ycsbpy.testing.driver_contract import DriverContract, Session
 
@@ -23,13 +22,14 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
     from ycsbpy.drivers.base import Driver
+    from ycsbpy.minicluster import MiniCluster
 
 SPLIT_KEYS = [b"contract%x" % digit for digit in range(2, 16, 4)] + [b"usertable:user5"]
 
 
 @pytest.fixture(scope="module")
-def cluster() -> Iterator[MiniCluster]:
-    with MiniCluster(stores=1, split_keys=SPLIT_KEYS) as cluster:
+def cluster(tikv_clusters) -> Iterator[MiniCluster]:
+    with tikv_clusters.shared("raw", split_at=SPLIT_KEYS) as cluster:
         yield cluster
 
 
@@ -46,11 +46,13 @@ class TikvContract(DriverContract):
 
     tikv_driver: str
     connections = 1
+    api = "V1"
     loop_factory = uvloop.new_event_loop
 
     @pytest.fixture
     def driver(self, cluster: MiniCluster) -> Driver:
-        return made(self.tikv_driver, cluster.pd_address, len(self.fields), tikv_conncount=self.connections)
+        properties = {"tikv_conncount": self.connections, "tikv_apiversion": self.api}
+        return made(self.tikv_driver, cluster.pd_address, len(self.fields), **properties)
 
     @pytest.fixture
     def unreachable_driver(self) -> Driver:
@@ -61,6 +63,7 @@ class TikvContract(DriverContract):
         return [f"{table}0", f"{table}z", table[:-1], f"{table};", f"{table}/", f"{table}\x00", f"{table}\uffff"]
 
 
+@pytest.mark.real
 class TestTikvClient(TikvContract):
     tikv_driver = "tikv-client"
 
@@ -71,12 +74,14 @@ class TestTikvClientOnFourConnections(TikvContract):
     connections = 4
 
 
+@pytest.mark.real
 class TestNative(TikvContract):
     """Its single calls. The engine has other tests."""
 
     tikv_driver = "native"
 
 
+@pytest.mark.real
 class TestTikvPython(TikvContract):
     tikv_driver = "python"
 
@@ -87,11 +92,31 @@ class TestTikvPythonOnFourConnections(TikvContract):
     connections = 4
 
 
+@pytest.mark.real(only=True)
+class TestNativeOnV2(TikvContract):
+    tikv_driver = "native"
+    api = "V2"
+
+    @pytest.fixture
+    def cluster(self, tikv_clusters):
+        with tikv_clusters.shared("raw", api=self.api, split_at=SPLIT_KEYS) as cluster:
+            yield cluster
+
+
+class TestNativeOnV1ttl(TestNativeOnV2):
+    api = "V1TTL"
+
+
+class TestPythonOnV2(TestNativeOnV2):
+    tikv_driver = "python"
+
+
 @pytest.fixture
 def table() -> str:
     return f"table{uuid.uuid4().hex}"
 
 
+@pytest.mark.real
 @pytest.mark.parametrize("name", ["tikv-client", "python"])
 def test_a_client_used_directly_reads_the_bytes_of_go_ycsb(cluster: MiniCluster, table: str, name: str) -> None:
     with Session(made(name, cluster.pd_address, 2), uvloop.new_event_loop) as session:

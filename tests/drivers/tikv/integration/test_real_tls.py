@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
-pytestmark = needs_real_programs
+pytestmark = [pytest.mark.real, needs_real_programs]
 DRIVERS = [
     pytest.param("native", marks=pytest.mark.skipif(not HAS_TLS, reason="the engine was built without OpenSSL")),
     "python",

@@ -14,11 +14,12 @@ from ycsbpy.config import make_config
 from ycsbpy.drivers.registry import driver_class
 from ycsbpy.drivers.tikv.tikv_driver import TikvDriver
 from ycsbpy.errors import NotSupportedError
-from ycsbpy.minicluster import MiniCluster
 from ycsbpy.ops import Operation, OpKind, Outcome
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterator
+
+    from ycsbpy.minicluster import MiniCluster
 
 ROW = {"field0": b"a", "field1": b"b"}
 TABLE = "options"
@@ -26,8 +27,8 @@ DRIVERS = ("native", "tikv-client", "python")
 
 
 @pytest.fixture(scope="module")
-def cluster() -> Iterator[MiniCluster]:
-    with MiniCluster(stores=1, split_keys=[b"options:k3", b"options:k6"]) as running:
+def cluster(tikv_clusters) -> Iterator[MiniCluster]:
+    with tikv_clusters.shared("raw", api="V1TTL", split_at=[b"options:k3", b"options:k6"]) as running:
         yield running
 
 
@@ -60,6 +61,7 @@ def seconds_left(cluster: MiniCluster, *keys: str) -> list[int | None]:
         return [client.ttl(f"{TABLE}:{key}".encode()) for key in keys]
 
 
+@pytest.mark.real
 def test_all_that_is_written_has_its_time_to_live(cluster: MiniCluster) -> None:
     async def work(driver: TikvDriver) -> None:
         assert (await driver.insert(TABLE, b"ttl1", ROW)).outcome is Outcome.OK
@@ -70,6 +72,7 @@ def test_all_that_is_written_has_its_time_to_live(cluster: MiniCluster) -> None:
     assert all(one is not None and 0 < one <= 600 for one in seconds_left(cluster, "ttl1", "ttl2", "ttl3"))
 
 
+@pytest.mark.real
 def test_without_one_nothing_disappears(cluster: MiniCluster) -> None:
     async def work(driver: TikvDriver) -> None:
         assert (await driver.insert(TABLE, b"ever", ROW)).outcome is Outcome.OK
@@ -78,7 +81,8 @@ def test_without_one_nothing_disappears(cluster: MiniCluster) -> None:
     assert seconds_left(cluster, "ever") == [None]
 
 
-def test_a_cluster_without_time_to_live_refuses_it_for_what_it_is() -> None:
+@pytest.mark.real
+def test_a_cluster_without_time_to_live_refuses_it_for_what_it_is(tikv_clusters) -> None:
     async def work(driver: TikvDriver) -> None:
         alone = await driver.insert(TABLE, b"k", ROW)
         [first, second] = await driver.batch_insert(TABLE, rows("k1", "k9"))
@@ -86,7 +90,7 @@ def test_a_cluster_without_time_to_live_refuses_it_for_what_it_is() -> None:
         assert first == second
         assert (first.outcome, first.error) == (Outcome.FAILED, "ttl_not_enabled")
 
-    with MiniCluster(stores=1, ttl=False) as cluster:
+    with tikv_clusters.shared("raw", ttl=False) as cluster:
         using(made("python", cluster, tikv_ttl=60), work)
 
 
@@ -134,6 +138,7 @@ def test_what_a_driver_cannot_do_is_refused(
     assert str(caught.value) == line
 
 
+@pytest.mark.real
 @pytest.mark.parametrize("name", DRIVERS)
 def test_a_load_in_batches_is_complete(cluster: MiniCluster, name: str) -> None:
     """The batches contain several Regions, and the last one is smaller. Another client counts the rows."""

@@ -21,14 +21,14 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import Driver
     from ycsbpy.ops import Result
 
-SPLIT_KEYS = [memcomparable(b"contract%x" % digit) for digit in range(2, 16, 4)]
+SPLIT_KEYS = [b"contract%x" % digit for digit in range(2, 16, 4)]
 TWO_PHASES = {"tikv_one_pc": False, "tikv_async_commit": False}
 """All that tikv-client supports."""
 
 
 @pytest.fixture(scope="module")
-def cluster() -> Iterator[MiniCluster]:
-    with MiniCluster(stores=1, split_keys=SPLIT_KEYS) as cluster:
+def cluster(tikv_clusters) -> Iterator[MiniCluster]:
+    with tikv_clusters.shared("txn", split_at=SPLIT_KEYS) as cluster:
         yield cluster
 
 
@@ -49,15 +49,18 @@ class TxnContract(DriverContract):
         return [f"{table}0", f"{table}z", table[:-1], f"{table};", f"{table}/", f"{table}\x00", f"{table}\uffff"]
 
 
+@pytest.mark.real
 class TestPython(TxnContract):
     tikv_driver = "python"
 
 
+@pytest.mark.real
 class TestTikvClient(TxnContract):
     tikv_driver = "tikv-client"
     properties: ClassVar[Mapping[str, object]] = TWO_PHASES
 
 
+@pytest.mark.real
 class TestNative(TxnContract):
     tikv_driver = "native"
 
@@ -67,8 +70,25 @@ class TestPythonPessimistic(TxnContract):
     properties: ClassVar[Mapping[str, object]] = {"tikv_pessimistic": True, "txn_retries": 0}
 
 
+@pytest.mark.real
 class TestNativePessimistic(TestPythonPessimistic):
     tikv_driver = "native"
+
+
+@pytest.mark.real(only=True)
+class TestNativeOnV2(TxnContract):
+    tikv_driver = "native"
+    properties: ClassVar[Mapping[str, object]] = {"tikv_apiversion": "V2"}
+
+    @pytest.fixture
+    def cluster(self, tikv_clusters):
+        with tikv_clusters.shared("txn", api="V2", split_at=SPLIT_KEYS) as cluster:
+            yield cluster
+
+
+class TestPythonPessimisticOnV2(TestNativeOnV2):
+    tikv_driver = "python"
+    properties: ClassVar[Mapping[str, object]] = {**TestNativeOnV2.properties, **TestPythonPessimistic.properties}
 
 
 @pytest.mark.long

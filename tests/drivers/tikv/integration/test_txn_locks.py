@@ -1,4 +1,4 @@
-"""What transactions do with the locks of others, and after answers were lost, on a store of the mini-cluster."""
+"""What transactions do with the locks of others, and after answers were lost."""
 
 from __future__ import annotations
 
@@ -24,11 +24,14 @@ from ycsbpy.drivers.tikv.txn.lock_thread import LockThread
 from ycsbpy.drivers.tikv.txn.pessimistic import PessimisticLocks
 from ycsbpy.drivers.tikv.txn.timestamps import ms_between
 from ycsbpy.errors import ClusterError
-from ycsbpy.minicluster import MiniCluster
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable, Iterator, Sequence
+
+    from ycsbpy.minicluster import MiniCluster
+
+pytestmark = pytest.mark.real
 
 TWO_PHASES = CommitOptions(async_commit=False, one_pc=False)
 ASYNC = CommitOptions(one_pc=False)
@@ -37,8 +40,8 @@ names = itertools.count()
 
 
 @pytest.fixture(scope="module")
-def cluster() -> Iterator[MiniCluster]:
-    with MiniCluster(stores=1, split_keys=[memcomparable(b"m")]) as cluster:
+def cluster(tikv_clusters) -> Iterator[MiniCluster]:
+    with tikv_clusters.shared("txn", split_at=[b"m"]) as cluster:
         yield cluster
 
 

@@ -1,7 +1,4 @@
-"""YCSB's workloads as transactions in the native engine: no operation fails, and no record is missing.
-
-The cluster is a real one if ``YCSBPY_PD_SERVER`` and ``YCSBPY_TIKV_SERVER`` name the programs.
-"""
+"""YCSB's workloads as transactions in the native engine: no operation fails, and no record is missing."""
 
 from __future__ import annotations
 
@@ -10,16 +7,20 @@ from typing import TYPE_CHECKING
 
 import pytest
 from driverkit import made
-from realcluster import RealCluster, has_real_programs
 
 import ycsbpy
-from ycsbpy.minicluster import MiniCluster
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+    from realcluster import RealCluster
+
+    from ycsbpy.minicluster import MiniCluster
+
+MARKS = {"a": pytest.mark.real, "b": pytest.mark.long, "c": pytest.mark.long, "e": pytest.mark.real}
+"""B and C are much like A."""
 CASES = [
-    pytest.param(workload, clients, batch, marks=[pytest.mark.long] if workload in "bc" else [])  # much like a
+    pytest.param(workload, clients, batch, marks=MARKS.get(workload, ()))
     for workload in "abcdef"
     for clients, batch in ((1, 1), (256, 1), (16, 20))
     if workload != "e" or batch == 1  # scans have no batches
@@ -29,9 +30,8 @@ MANY = 10_000
 
 
 @pytest.fixture(scope="module")
-def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[MiniCluster | RealCluster]:
-    real = has_real_programs()
-    with RealCluster(tmp_path_factory.mktemp("real")) if real else MiniCluster(stores=1, max_replicas=1) as cluster:
+def cluster(tikv_clusters) -> Iterator[MiniCluster | RealCluster]:
+    with tikv_clusters.shared("txn", max_replicas=1) as cluster:
         yield cluster
 
 

@@ -1,0 +1,33 @@
+# The same command as on a developer's machine: .ci/real VERSION
+name: Real TiKV
+on:
+  schedule:
+    - cron: "17 3 * * 1,4"
+  workflow_dispatch:
+permissions: {contents: read}
+jobs:
+  real:
+    strategy:
+      fail-fast: false
+      matrix:
+        version: [v7.5.7, v8.5.3] # releases with long-term support
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-python@v5
+        with: {python-version: "3.11"} # the only one for which tikv-client has wheels
+      - name: Install TiUP
+        run: |
+          curl --proto '=https' --tlsv1.2 -sSf -o "$RUNNER_TEMP/install.sh" https://tiup-mirrors.pingcap.com/install.sh
+          sh "$RUNNER_TEMP/install.sh"
+          echo "$HOME/.tiup/bin" >>"$GITHUB_PATH"
+      - run: make dev
+      - run: .ci/real ${{ matrix.version }} --basetemp "$RUNNER_TEMP/real"
+      - name: Keep the logs of PD and TiKV
+        if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: logs-${{ matrix.version }}
+          path: ${{ runner.temp }}/real/**/*.log
+          retention-days: 14
