@@ -27,7 +27,7 @@ from ycsbpy.cli.share_flags import SHARE
 from ycsbpy.cli.time_flags import TimeRange
 from ycsbpy.cli.tls import tls_options
 from ycsbpy.cli.top_screen import store_lines
-from ycsbpy.errors import ClusterError, DataIntegrityError, UsageError
+from ycsbpy.errors import ClusterError
 from ycsbpy.observe.verification import BALANCED_WITHIN_S, REST_S, STABLE_S, verify_balance, verify_replication
 from ycsbpy.wording import counted
 
@@ -37,7 +37,6 @@ if TYPE_CHECKING:
     from ycsbpy.commands.verify_data import Verification
     from ycsbpy.config import Config
     from ycsbpy.config.tls import TlsFiles
-    from ycsbpy.history.calls import Call
     from ycsbpy.jobs.job import Job, Perform
     from ycsbpy.observe.health import Verdict
     from ycsbpy.observe.pd_http import PdHttp
@@ -47,7 +46,7 @@ if TYPE_CHECKING:
 
     Show = Callable[[Snapshot, Verdict], None]
 
-__all__ = ["check_history", "verify"]
+__all__ = ["check_logs", "verify"]
 
 _SHOWN_KEYS = 20
 SECONDS = TimeRange(0)
@@ -248,42 +247,9 @@ def history(file: Path) -> None:
 
     The exit code is 3 if the answers about a record contradict each other. The calls that show it are printed.
     """
-    echo.show(f"history: {check_history(file)}")
+    from ycsbpy.commands.verify_history import check_history
 
-
-def check_history(file: Path) -> str:
-    """Check a history, print the calls that contradict each other, and return the result. Raises ``DataIntegrityError``
-    if there are any."""
-    from ycsbpy.history.calls import read_history
-    from ycsbpy.history.linearizable import find_violations
-
-    history, is_complete = read_history(file)
-    violations, calls, records = find_violations(history)
-    for violation in violations:
-        echo.show(f"{violation.key}: {violation.reason}")
-        for line in call_lines(violation.calls):
-            echo.show(f"  {line}")
-    if violations:
-        first = violations[0]
-        wrong = f"{len(violations):,} of {counted(records, 'record')}"
-        raise DataIntegrityError(
-            f"history: the answers about {wrong} contradict each other; {first.key}: {first.reason}"
-        )
-    if not calls:
-        raise UsageError(f"{file}: contains no calls")
-    rest = "" if is_complete else "; the run did not end normally, so reads whose write was not recorded are left out"
-    return f"one order explains all {calls:,} answers about {counted(records, 'record')}{rest}"
-
-
-def call_lines(calls: Sequence[Call]) -> list[str]:
-    """Describe calls in the order of their beginnings, with times relative to the first one."""
-    origin = calls[0].began_ns
-    lines = []
-    for call in calls:
-        began, ended = (f"{(ns - origin) / 1e6:.3f} ms" if ns < math.inf else "no answer" for ns in call[3:5])
-        what = "write" if call.writes else "read"
-        lines.append(f"{began:>13} to {ended:>13}  {what:5}  {call.value or 'no record'}")
-    return lines
+    echo.show(f"history: {check_history(file, echo.show)}")
 
 
 def _judge(

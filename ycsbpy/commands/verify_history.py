@@ -1,0 +1,51 @@
+"""Checks that one order of the calls in a history explains all answers: ``ycsbpy verify history``."""
+
+from __future__ import annotations
+
+import math
+from typing import TYPE_CHECKING
+
+from ycsbpy.errors import DataIntegrityError, UsageError
+from ycsbpy.history.calls import read_history
+from ycsbpy.history.linearizable import find_violations
+from ycsbpy.wording import counted
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Sequence
+    from pathlib import Path
+
+    from ycsbpy.history.calls import Call
+
+__all__ = ["check_history"]
+
+
+def check_history(file: Path, show: Callable[[str], None]) -> str:
+    """Check a history, show the calls that contradict each other, and return the result. Raises ``DataIntegrityError``
+    if there are any."""
+    history, is_complete = read_history(file)
+    violations, calls, records = find_violations(history)
+    for violation in violations:
+        show(f"{violation.key}: {violation.reason}")
+        for line in _call_lines(violation.calls):
+            show(f"  {line}")
+    if violations:
+        first = violations[0]
+        wrong = f"{len(violations):,} of {counted(records, 'record')}"
+        raise DataIntegrityError(
+            f"history: the answers about {wrong} contradict each other; {first.key}: {first.reason}"
+        )
+    if not calls:
+        raise UsageError(f"{file}: contains no calls")
+    rest = "" if is_complete else "; the run did not end normally, so reads whose write was not recorded are left out"
+    return f"one order explains all {calls:,} answers about {counted(records, 'record')}{rest}"
+
+
+def _call_lines(calls: Sequence[Call]) -> list[str]:
+    """Describe calls in the order of their beginnings, with times relative to the first one."""
+    origin = calls[0].began_ns
+    lines = []
+    for call in calls:
+        began, ended = (f"{(ns - origin) / 1e6:.3f} ms" if ns < math.inf else "no answer" for ns in call[3:5])
+        what = "write" if call.writes else "read"
+        lines.append(f"{began:>13} to {ended:>13}  {what:5}  {call.value or 'no record'}")
+    return lines
