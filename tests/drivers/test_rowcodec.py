@@ -107,7 +107,7 @@ def test_a_colon_in_a_table_is_refused_with_the_way_out() -> None:
     with pytest.raises(PropertyError) as caught:
         table_prefix("a:b:c")
     assert str(caught.value) == (
-        'table: "a:b:c" contains a colon, which ends the name of a table on TiKV; '
+        'table: "a:b:c" contains a colon, which ends the name of a table in its keys; '
         'for the same keys set table to "a" and begin keyprefix with "b:c:"'
     )
     with pytest.raises(PropertyError):

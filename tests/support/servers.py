@@ -347,5 +347,5 @@ class MongoDB(Server):
                 client.admin.command("createUser", "bench", pwd=PASSWORD, roles=["root"])
 
 
-SERVERS: tuple[type[Server], ...] = ()
+SERVERS: tuple[type[Server], ...] = (Redis, RedisStrings, RedisCluster, Etcd, MongoDB)
 """The servers that the shared tests run on."""

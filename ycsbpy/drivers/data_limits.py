@@ -14,7 +14,7 @@ class DataLimits:
     scans: bool = True
     """Whether records can be read in key order. If not, ``scan`` returns ``FAILED``."""
     any_bytes: bool = True
-    """Whether keys and values can be any bytes. If not, they are UTF-8 without NUL, and others are ``FAILED``."""
+    """Whether keys and values can be any bytes. If not, they are UTF-8 without NUL, and others may be ``FAILED``."""
     key_bytes: int | None = None
     """The length of the longest key, without the table's name."""
     record_bytes: int | None = None

@@ -42,7 +42,7 @@ def table_prefix(table: str) -> bytes:
         inside, _, rest = table.partition(":")
         raise PropertyError(
             "table",
-            f'"{table}" contains a colon, which ends the name of a table on TiKV; '
+            f'"{table}" contains a colon, which ends the name of a table in its keys; '
             f'for the same keys set table to "{inside}" and begin keyprefix with "{rest}:"',
         )
     try:

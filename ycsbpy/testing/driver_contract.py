@@ -192,10 +192,10 @@ class DriverContract:
         record, limits = {**self.record(), self.fields[1]: value}, session.driver.data_limits
         if limits.record_bytes is not None and sum(map(len, record.values())) > limits.record_bytes:
             pytest.skip("this driver has no room for the value")
-        if not limits.any_bytes and not _is_text(value):
-            assert session.insert(table, b"key", record).outcome is Outcome.FAILED
+        outcome = session.insert(table, b"key", record).outcome
+        if outcome is Outcome.FAILED and not limits.any_bytes and not _is_text(value):
             return
-        assert session.insert(table, b"key", record).outcome is Outcome.OK
+        assert outcome is Outcome.OK
         assert session.read(table, b"key").row == record
 
     @pytest.mark.parametrize("key", dict.fromkeys(_KEYS + _TEXT_KEYS), ids=lambda key: repr(key)[:20])

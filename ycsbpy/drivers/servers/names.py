@@ -17,7 +17,11 @@ class ServerEntry(NamedTuple):
     libraries: tuple[str, ...] = ()
 
 
-SERVER_DRIVERS: dict[str, ServerEntry] = {}
+SERVER_DRIVERS: dict[str, ServerEntry] = {
+    "redis": ServerEntry("ycsbpy.drivers.servers.redis.driver:RedisDriver", ("hiredis",)),
+    "etcd": ServerEntry("ycsbpy.drivers.servers.etcd.driver:EtcdDriver"),
+    "mongodb": ServerEntry("ycsbpy.drivers.servers.mongodb.driver:MongoDriver", ("pymongo",)),
+}
 """By go-ycsb's names. A plugin of the same name comes first, because it may be older than our driver."""
 
 

@@ -6,12 +6,12 @@ import re
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.property_class import Property
-from ycsbpy.config.values import Kind, printable
+from ycsbpy.config.values import Kind, parse_duration, printable
 
 if TYPE_CHECKING:
     from ycsbpy.config import Config
 
-__all__ = ["address_text", "host_and_port", "timeout_property"]
+__all__ = ["address_text", "go_seconds", "go_time_property", "host_and_port", "timeout_property"]
 
 _ADDRESS = re.compile(r"(?:\[(?P<ipv6>[0-9A-Fa-f:.]+)\]|(?P<host>[A-Za-z0-9._-]+))(?::(?P<port>[0-9]{1,5}))?")
 
@@ -28,6 +28,27 @@ def timeout_property(prefix: str, *, differs: str = "go-ycsb waits forever") -> 
         maximum=3600,
         differs=differs,
     )
+
+
+def go_time_property(name: str, default: str | None, meaning: str) -> Property:
+    """A time that go-ycsb reads as nanoseconds. ``go_seconds`` reads it."""
+    return Property(name, Kind.TEXT, default, f"{meaning} A time such as 2s, or nanoseconds as in go-ycsb.")
+
+
+def go_seconds(config: Config, name: str) -> float:
+    """The value of a ``go_time_property``. As in go-ycsb, 0 means the default. Raises ``PropertyError``."""
+    text = str(config.value(name) or "0").strip()
+    if text == "0":
+        return parse_duration(config.properties[name].default or "0")
+    if text.startswith("-"):
+        raise config.error(name, "each call has a time limit; write a long one, such as 10m")
+    try:
+        seconds = float(text) / 1e9 if re.fullmatch("[0-9.]*[0-9]", text) else parse_duration(text)
+    except ValueError:
+        raise config.error(name, f'"{printable(text)}" is not a time; write for example 2s') from None
+    if not 0.001 <= seconds <= 3600:
+        raise config.error(name, "must be from 1ms to 1h; a number without a unit means nanoseconds, as in go-ycsb")
+    return seconds
 
 
 def host_and_port(config: Config, name: str, address: str, default_port: int) -> tuple[str, int]:

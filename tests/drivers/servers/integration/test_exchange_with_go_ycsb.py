@@ -24,17 +24,13 @@ def test_what_is_loaded_here_is_checked_and_updated_by_go_ycsb(server, table):
     ours = {**SHARED, "table": table, "profile": "go-ycsb"}
     invoke(server, "load -P workloada", **ours)
     invoke(server, "run -P workloada", **ours)
-    theirs = {**server.properties, **SHARED, "table": table}
+    # go-ycsb's zipfian also asks for one record behind the last.
+    theirs = {**server.properties, **SHARED, "table": table, "requestdistribution": "sequential"}
     assert go_ycsb("run", server.database, "workloadc", theirs) == {"READ": RECORDS, "TOTAL": RECORDS}
 
     # go-ycsb takes some missing records for a success, so let it change all of them. Its values are then found here.
     # It writes all fields, because its updates on etcd lose the others.
-    updates = {
-        "readproportion": 0,
-        "updateproportion": 1,
-        "requestdistribution": "sequential",
-        "writeallfields": "true",
-    }
+    updates = {"readproportion": 0, "updateproportion": 1, "writeallfields": "true"}
     counts = go_ycsb("run", server.database, "workloada", {**theirs, **updates, "dataintegrity": "false"})
     assert counts == {"UPDATE": RECORDS, "TOTAL": RECORDS}
     invoke(server, "verify data", 3, **ours)

@@ -8,8 +8,9 @@ pytestmark = pytest.mark.long
 
 
 def test_a_load_and_a_run_work_and_show_no_password(secured, table, tmp_path):
-    invoke(secured, "load -P workloada --threads 4", table=table, recordcount=20)
-    result = invoke(secured, f"run -P workloada -v --json {tmp_path}/report.json", table=table, operationcount=20)
+    records = {"table": table, "recordcount": 20}
+    invoke(secured, "load -P workloada --threads 4", **records)
+    result = invoke(secured, f"run -P workloada -v --json {tmp_path}/report.json", **records, operationcount=20)
     assert PASSWORD not in result.output + (tmp_path / "report.json").read_text()
 
 
@@ -18,7 +19,7 @@ def test_a_wrong_password_is_one_line(secured, table):
         pytest.skip("it has no password")
     result = invoke(secured, "load", 4, table=table, recordcount=1, **{secured.password_property: "mistaken"})
     assert "mistaken" not in result.output
-    assert result.stderr.splitlines()[-1].lower().startswith("error: ")
+    assert result.stderr.splitlines()[-1].startswith("ycsbpy: cannot connect to ")
 
 
 def test_a_certificate_of_another_authority_is_refused(secured, table):

@@ -48,8 +48,7 @@ def test_the_report_names_the_version_of_the_server(server, table, tmp_path):
 
 
 def test_a_run_on_an_empty_table_fails(server, table):
-    with pytest.raises(ycsbpy.errors.YcsbpyError):
-        ycsbpy.run("workloadc", database=server.database, properties=server.properties, table=table, recordcount=20)
+    invoke(server, "run -P workloadc", 1, table=table, recordcount=20, operationcount=20)
 
 
 def test_a_missing_record_is_found_out(server, table):

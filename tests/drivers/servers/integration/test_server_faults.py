@@ -59,9 +59,10 @@ def line_of(run, pattern):
 
 @pytest.mark.parametrize("fault", ["killed", "frozen"])
 def test_a_run_counts_what_fails_and_goes_on(server, table, fault, tmp_path):
-    invoke(server, "load -P workloada", table=table, recordcount=100, dataintegrity=True, threadcount=8)
+    records = {"table": table, "recordcount": 100, "dataintegrity": True}
+    invoke(server, "load -P workloada --threads 8", **records)
     command = f"run -P workloada --threads 4 --target 200 --duration 2m --json {tmp_path}/report.json"
-    with started(server, command, table=table, dataintegrity=True, **server.impatient) as run:
+    with started(server, command, **records, **server.impatient) as run:
         successes(run)
         with getattr(server, fault)():
             line_of(run, r"^\w+-(FAILED|UNKNOWN) ")
@@ -76,4 +77,4 @@ def test_a_run_counts_what_fails_and_goes_on(server, table, fault, tmp_path):
     assert accounting.failed + accounting.unknown > 0
     assert accounting.not_found == 0
     assert accounting.adds_up
-    assert "100 of 100 records are there" in invoke(server, "verify data", table=table).stdout
+    assert "100 of 100 records are there" in invoke(server, "verify data", **records).stdout

@@ -1,0 +1,209 @@
+"""The driver ``etcd``. A record has the key ``TABLE:KEY``, and is a JSON object. A batch is one transaction.
+
+An update reads its record, and writes it on the condition that nobody has changed it since. If somebody has, the same
+transaction returns the new record, and the update tries again.
+"""
+
+from __future__ import annotations
+
+from time import monotonic
+from typing import TYPE_CHECKING, Any, Self
+
+import grpc
+
+from ycsbpy.drivers.base import Driver
+from ycsbpy.drivers.data_limits import DataLimits
+from ycsbpy.drivers.rowcodec import record_key, table_prefix, table_range
+from ycsbpy.drivers.servers.calls import READS, WRITES, Calls
+from ycsbpy.drivers.servers.etcd.catalog import MOST_REQUESTS, EtcdCatalog
+from ycsbpy.drivers.servers.etcd.members import Channel, Members, refusal
+from ycsbpy.drivers.servers.etcd.properties import PROPERTIES, connectors
+from ycsbpy.drivers.servers.records import DONE, MISSING, NO_RECORD, Fields, changed_json, from_json, to_json
+from ycsbpy.ops import Outcome, Result
+from ycsbpy.proto.etcdpb_pb2 import Compare, DeleteRangeRequest, PutRequest, RangeRequest, RequestOp, TxnRequest
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping, Sequence
+
+    from ycsbpy.config import Config
+    from ycsbpy.ops import Operation, Row
+    from ycsbpy.proto.etcdpb_pb2 import KeyValue
+
+    Request = RangeRequest | PutRequest | DeleteRangeRequest | TxnRequest
+
+__all__ = ["EtcdDriver"]
+
+_MOST_BYTES = 1_400_000
+"""Of one transaction. By default, etcd refuses requests above 1.5 MiB."""
+_NAMES = {RangeRequest: "range", PutRequest: "put", DeleteRangeRequest: "delete_range", TxnRequest: "txn"}
+_CONTENDED = Result(Outcome.FAILED, error="write_conflict", detail="others changed the record until the time was over")
+
+
+class EtcdDriver(Driver):
+    name = "etcd"
+    batches = True
+    data_limits = DataLimits(record_bytes=3 * 1536 * 1024 // 4)  # base64 needs four bytes for three
+    properties = PROPERTIES
+
+    def __init__(self, config: Config) -> None:
+        table_prefix(config.text("table"))
+        self._members = Members(connectors(config))
+        self._calls = Calls(config.number("etcd.timeout"), refusal)
+        self._fields = Fields(config)
+        self._serializable = config.boolean("etcd.serializable_reads")
+        self._catalog = EtcdCatalog(self._ask, self._fields, force=config.boolean("force"))
+        self._facts: dict[str, str] = {}
+
+    @classmethod
+    def from_config(cls, config: Config) -> Self:
+        return cls(config)
+
+    async def open(self) -> None:
+        await self._members.open()
+        reached = self._members.reached()
+        self._facts = {
+            "client": f"grpcio {grpc.__version__}",
+            "server": "etcd " + ", ".join(sorted({member.version for member in reached})),
+            "address": ",".join(member.address for member in reached),
+            "connections": "one to each member, shared by all clients",
+        }
+
+    async def close(self) -> None:
+        self._calls.close()
+        self._members.close()
+        await self._members.wait_closed()
+
+    def describe(self) -> Mapping[str, str]:
+        return self._facts
+
+    def catalog(self) -> EtcdCatalog:
+        return self._catalog
+
+    async def read(self, table: str, key: bytes, fields: Sequence[str] | None) -> Result:
+        request = RangeRequest(key=record_key(table, key), serializable=self._serializable)
+        return self._read(await self._calls.run(self._members, READS, Channel.call, request), fields)
+
+    async def scan(self, table: str, start_key: bytes, count: int, fields: Sequence[str] | None) -> Result:
+        if count <= 0:  # etcd would take it for no limit
+            return Result(Outcome.OK, rows=[])
+        first, end = table_range(table, start_key)
+        request = RangeRequest(key=first, range_end=end, limit=count, serializable=self._serializable)
+        answer = await self._calls.run(self._members, READS, Channel.call, request)
+        if isinstance(answer, Result):
+            return answer
+        rows = []
+        for pair in answer.kvs:
+            if (found := from_json(pair.value)) is None:
+                return NO_RECORD
+            rows.append(self._fields.row(found, fields))
+        return Result(Outcome.OK, rows=rows, keys=[pair.key[len(end) :] for pair in answer.kvs])
+
+    async def insert(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
+        request = PutRequest(key=record_key(table, key), value=to_json(values))
+        answer = await self._calls.run(self._members, WRITES, Channel.call, request)
+        return answer if isinstance(answer, Result) else DONE
+
+    async def update(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
+        key = record_key(table, key)
+        return (await self._update({key: values}))[key]
+
+    async def delete(self, table: str, key: bytes) -> Result:
+        (answer,) = await self._send(WRITES, [DeleteRangeRequest(key=record_key(table, key))])
+        return _deleted(answer)
+
+    async def batch_read(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
+        requests = [RangeRequest(key=record_key(table, row.key), serializable=self._serializable) for row in rows]
+        answers = await self._send(READS, requests)
+        return [self._read(answer, row.fields) for row, answer in zip(rows, answers, strict=True)]
+
+    async def batch_insert(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
+        last = {row.key: row.values or {} for row in rows}  # a transaction may write a key only once
+        requests = [PutRequest(key=record_key(table, key), value=to_json(values)) for key, values in last.items()]
+        answers = dict(zip(last, await self._send(WRITES, requests), strict=True))
+        return [answer if isinstance(answer := answers[row.key], Result) else DONE for row in rows]
+
+    async def batch_update(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
+        changes: dict[bytes, dict[str, bytes]] = {}
+        for row in rows:
+            changes.setdefault(record_key(table, row.key), {}).update(row.values or {})
+        results = await self._update(changes)
+        return [results[record_key(table, row.key)] for row in rows]
+
+    async def batch_delete(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
+        answers = await self._send(WRITES, [DeleteRangeRequest(key=record_key(table, row.key)) for row in rows])
+        return [_deleted(answer) for answer in answers]
+
+    def _read(self, answer: Any, fields: Sequence[str] | None) -> Result:
+        if isinstance(answer, Result):
+            return answer
+        return self._fields.result(from_json(answer.kvs[0].value), fields) if answer.kvs else MISSING
+
+    async def _update(self, changes: Mapping[bytes, Row]) -> dict[bytes, Result]:
+        deadline, results = monotonic() + self._calls.seconds, dict.fromkeys(changes, _CONTENDED)
+        reads = dict(zip(changes, await self._send(READS, [RangeRequest(key=key) for key in changes]), strict=True))
+        while reads and monotonic() < deadline:
+            writes = {}
+            for key, read in reads.items():
+                if isinstance(read, Result):
+                    results[key] = read
+                elif not read.kvs:
+                    results[key] = MISSING
+                elif (value := changed_json(read.kvs[0].value, changes[key])) is None:
+                    results[key] = NO_RECORD
+                else:
+                    writes[key] = _put_if_unchanged(read.kvs[0], value)
+            reads = {}
+            for key, answer in zip(writes, await self._send(WRITES, list(writes.values())), strict=True):
+                if isinstance(answer, Result):
+                    results[key] = answer
+                elif answer.succeeded:
+                    results[key] = DONE
+                else:
+                    reads[key] = answer.responses[0].range
+        return results
+
+    async def _send(self, if_lost: Outcome, requests: Sequence[Request]) -> list[Any]:
+        """The answer to each request, or the ``Result`` of its failure. Several requests share a transaction."""
+        if len(requests) == 1:
+            return [await self._calls.run(self._members, if_lost, Channel.call, requests[0])]
+        answers = []
+        for part in _parts(requests):
+            request = TxnRequest(success=[RequestOp(**{_NAMES[type(each)]: each}) for each in part])  # type: ignore[arg-type]
+            answer = await self._calls.run(self._members, if_lost, Channel.call, request)
+            if isinstance(answer, Result):
+                answers += [answer] * len(part)
+            else:
+                answers += [getattr(each, each.WhichOneof("response")) for each in answer.responses]
+        return answers
+
+    async def _ask(self, request: object) -> Any:
+        return await self._calls.ask(self._members, Channel.call, request)
+
+
+def _put_if_unchanged(stored: KeyValue, value: bytes) -> TxnRequest:
+    request, key = TxnRequest(), stored.key
+    request.compare.add(target=Compare.MOD, key=key, mod_revision=stored.mod_revision)
+    put = request.success.add().put
+    put.key, put.value = key, value
+    request.failure.add().range.key = key
+    return request
+
+
+def _parts(requests: Sequence[Request]) -> Iterator[list[Request]]:
+    """Divide a batch that one transaction cannot hold."""
+    part: list[Request] = []
+    size = 0
+    for request in requests:
+        if part and (len(part) == MOST_REQUESTS or size + request.ByteSize() > _MOST_BYTES):
+            yield part
+            part, size = [], 0
+        part.append(request)
+        size += request.ByteSize()
+    if part:
+        yield part
+
+
+def _deleted(answer: Any) -> Result:
+    if isinstance(answer, Result):
+        return answer
+    return DONE if answer.deleted else MISSING

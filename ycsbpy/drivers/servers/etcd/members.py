@@ -1,0 +1,170 @@
+"""One gRPC channel to each member of etcd. Calls take the members in turn, and leave out those that do not answer."""
+
+from __future__ import annotations
+
+import asyncio
+from itertools import cycle
+from typing import TYPE_CHECKING, Any
+
+import grpc
+
+from ycsbpy.config.tls import connection_problem
+from ycsbpy.drivers.servers.connections import Connections, Connector, SharedConnection, one_line
+from ycsbpy.errors import ClusterError
+from ycsbpy.ops import Outcome, Result
+from ycsbpy.proto import etcdpb_pb2 as etcdpb
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+__all__ = ["Channel", "EtcdConnector", "Members", "refusal"]
+
+_OPTIONS = (
+    ("grpc.max_receive_message_length", -1),
+    ("grpc.use_local_subchannel_pool", 1),  # a new channel must not inherit the connection of a failed one
+    ("grpc.enable_http_proxy", 0),
+    ("grpc.enable_retries", 0),
+    ("grpc.enable_channelz", 0),
+)
+_METHODS: dict[Any, tuple[str, Any]] = {
+    etcdpb.RangeRequest: ("KV/Range", etcdpb.RangeResponse),
+    etcdpb.PutRequest: ("KV/Put", etcdpb.PutResponse),
+    etcdpb.DeleteRangeRequest: ("KV/DeleteRange", etcdpb.DeleteRangeResponse),
+    etcdpb.TxnRequest: ("KV/Txn", etcdpb.TxnResponse),
+    etcdpb.StatusRequest: ("Maintenance/Status", etcdpb.StatusResponse),
+}
+_RECONNECT_PAUSE_S = 0.5
+_NOT_DONE = {
+    grpc.StatusCode.INVALID_ARGUMENT,
+    grpc.StatusCode.PERMISSION_DENIED,
+    grpc.StatusCode.UNAUTHENTICATED,
+    grpc.StatusCode.UNIMPLEMENTED,
+}
+_ALSO_NOT_DONE = ("etcdserver: no leader", "etcdserver: too many requests", "grpc: received message larger than max")
+"""Not "database space exceeded": the write that crosses the quota is applied, and gets that error."""
+
+
+def refusal(error: Exception) -> Result | None:
+    """The result of a write that etcd has answered with an error; ``None`` if it has not answered."""
+    if not isinstance(error, grpc.aio.AioRpcError):
+        return None
+    code, text = error.code(), one_line(Exception(error.details() or error.code().name))
+    if code in _NOT_DONE or text.startswith(_ALSO_NOT_DONE):
+        return Result(Outcome.FAILED, error=code.name.lower(), detail=text)
+    if text.startswith("etcdserver:"):
+        return Result(Outcome.UNKNOWN, error=code.name.lower(), detail=text)
+    return None
+
+
+class Channel:
+    def __init__(self, member: EtcdConnector, channel: grpc.aio.Channel) -> None:
+        self.member = member
+        self.channel = channel
+        self._methods: dict[type, Any] = {
+            request: channel.unary_unary(f"/etcdserverpb.{path}", request.SerializeToString, response.FromString)
+            for request, (path, response) in _METHODS.items()
+        }
+
+    async def call(self, request: object) -> Any:
+        """Call the method that takes this request."""
+        try:
+            return await self._methods[type(request)](request)
+        except grpc.aio.AioRpcError as error:
+            if refusal(error) is None:
+                raise ConnectionError(error.details()) from None
+            raise
+
+
+class EtcdConnector(Connector[Channel]):
+    def __init__(self, address: str, credentials: grpc.ChannelCredentials | None, dial_s: float, call_s: float) -> None:
+        self.address = address
+        self.place = f"etcd at {address}"
+        self.seconds = dial_s
+        self.version = "unknown"
+        self.closing: set[asyncio.Task[None]] = set()
+        self._credentials = credentials
+        self._grace_s = 2 * call_s
+
+    async def connect(self) -> Channel:
+        target = f"dns:///{self.address}"
+        if self._credentials is None:
+            channel = Channel(self, grpc.aio.insecure_channel(target, _OPTIONS))
+        else:
+            channel = Channel(self, grpc.aio.secure_channel(target, self._credentials, _OPTIONS))
+        try:
+            self.version = (await channel.call(etcdpb.StatusRequest())).version
+        except grpc.aio.AioRpcError:
+            pass  # it has answered, but tells its status only to root
+        except BaseException:
+            self.abort(channel)
+            raise
+        return channel
+
+    def abort(self, connection: Channel) -> None:
+        """The other calls on the channel end first, each with its own answer or time limit."""
+        task = asyncio.create_task(connection.channel.close(self._grace_s))
+        self.closing.add(task)
+        task.add_done_callback(self.closing.discard)
+
+    def is_open(self, connection: Channel) -> bool:
+        return connection.channel.get_state() is grpc.ChannelConnectivity.READY
+
+    def why_not(self, error: Exception) -> str:
+        _, reason = connection_problem(one_line(error), tls=self._credentials is not None)
+        return reason.replace("tikv.ca, --ca", "https:// in etcd.endpoints")
+
+
+class Members(Connections[Channel]):
+    """A member without a connection is tried in the background, so no call waits for it while another one answers."""
+
+    def __init__(self, connectors: Sequence[EtcdConnector]) -> None:
+        super().__init__(connectors[0])
+        self._members = {connector: SharedConnection(connector) for connector in connectors}
+        self._turns = cycle(self._members.values())
+        self._attempts: dict[SharedConnection[Channel], asyncio.Task[None]] = {}
+
+    def reached(self) -> list[EtcdConnector]:
+        return [connector for connector, member in self._members.items() if member.take_idle()]
+
+    async def open(self) -> None:
+        """Try all members. Raises ``ClusterError`` if none answers."""
+        answers = await asyncio.gather(*(member.take() for member in self._members.values()), return_exceptions=True)
+        errors = [answer for answer in answers if isinstance(answer, BaseException)]
+        if len(errors) == len(answers):
+            raise errors[0]
+
+    def take_idle(self) -> Channel | None:
+        for _ in self._members:
+            member = next(self._turns)
+            if (channel := member.take_idle()) is not None:
+                return channel
+            if member not in self._attempts and len(self._members) > 1:
+                self._attempts[member] = asyncio.create_task(self._reconnect(member))
+        return None
+
+    async def take(self) -> Channel:
+        return self.take_idle() or await next(self._turns).take()
+
+    async def _reconnect(self, member: SharedConnection[Channel]) -> None:
+        try:
+            await member.take()
+        except ClusterError:
+            await asyncio.sleep(_RECONNECT_PAUSE_S)
+        finally:
+            del self._attempts[member]
+
+    def give_back(self, connection: Channel) -> None:
+        pass
+
+    def discard(self, connection: Channel) -> None:
+        self._members[connection.member].discard(connection)
+
+    def close(self) -> None:
+        for attempt in self._attempts.values():
+            attempt.cancel()
+        for member in self._members.values():
+            member.close()
+
+    async def wait_closed(self) -> None:
+        await asyncio.gather(*self._attempts.values(), return_exceptions=True)
+        await asyncio.gather(*(task for connector in self._members for task in connector.closing))

@@ -1,0 +1,62 @@
+"""go-ycsb's properties for etcd, and the connectors that follow from them."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import grpc
+
+from ycsbpy.config.property_class import Property
+from ycsbpy.config.values import Kind
+from ycsbpy.drivers.servers.etcd.members import EtcdConnector
+from ycsbpy.drivers.servers.settings import address_text, go_seconds, go_time_property, host_and_port, timeout_property
+from ycsbpy.drivers.servers.tls import tls_context
+
+if TYPE_CHECKING:
+    from ycsbpy.config import Config
+
+__all__ = ["PROPERTIES", "connectors"]
+
+_ENDPOINTS = "etcd.endpoints"
+_CA, _CERT, _KEY = "etcd.cacert_file", "etcd.cert_file", "etcd.key_file"
+
+PROPERTIES = (
+    Property(
+        _ENDPOINTS,
+        Kind.LIST,
+        "localhost:2379",
+        "The members, which get the calls in turn. With https://, the connections use TLS.",
+        minimum=1,
+    ),
+    go_time_property("etcd.dial_timeout", "2s", "Time limit for making a connection."),
+    timeout_property("etcd"),
+    Property("etcd.serializable_reads", Kind.BOOL, "false", "Reads and scans ask only one member, so can be stale."),
+    Property(_CA, Kind.TEXT, "", "The file of the CA's certificate."),
+    Property(_CERT, Kind.TEXT, "", "The file of the client's certificate."),
+    Property(_KEY, Kind.TEXT, "", "The file of its key."),
+)
+
+
+def connectors(config: Config) -> list[EtcdConnector]:
+    """One for each endpoint. Raises ``PropertyError``."""
+    schemes, addresses = set(), []
+    for endpoint in config.items(_ENDPOINTS):
+        scheme, _, address = endpoint.removesuffix("/").rpartition("://")
+        schemes.add(scheme)
+        addresses.append(address_text(*host_and_port(config, _ENDPOINTS, address, 2379)))
+    if not (schemes <= {"", "http"} or schemes <= {"", "https"}):
+        raise config.error(_ENDPOINTS, "must all begin with http://, or all with https://")
+    credentials = None
+    if "https" in schemes:
+        tls_context(config, ca=_CA, cert=_CERT, key=_KEY)  # gRPC would not say what is wrong with a file
+        credentials = grpc.ssl_channel_credentials(*(_content(config, name) for name in (_CA, _KEY, _CERT)))
+    else:
+        for name in filter(config.text, (_CA, _CERT, _KEY)):
+            raise config.error(name, f"has no effect unless {_ENDPOINTS} begins with https://")
+    limits = go_seconds(config, "etcd.dial_timeout"), config.number("etcd.timeout")
+    return [EtcdConnector(address, credentials, *limits) for address in addresses]
+
+
+def _content(config: Config, name: str) -> bytes | None:
+    return Path(config.text(name)).expanduser().read_bytes() if config.text(name) else None

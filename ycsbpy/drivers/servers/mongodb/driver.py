@@ -1,0 +1,244 @@
+"""The driver ``mongodb``. A table is a collection. A record is a document whose ``_id`` is the key as a string, and
+whose fields are binary.
+
+Most calls are plain commands, because PyMongo's cursors and result objects need a third more CPU.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from typing import TYPE_CHECKING, Any, Self
+
+import pymongo
+from pymongo.errors import InvalidName
+
+from ycsbpy.drivers.base import Driver
+from ycsbpy.drivers.data_limits import DataLimits
+from ycsbpy.drivers.servers.calls import READS, WRITES, Calls
+from ycsbpy.drivers.servers.connections import Pool, one_line
+from ycsbpy.drivers.servers.mongodb.catalog import MongoCatalog
+from ycsbpy.drivers.servers.mongodb.sessions import DATABASE, PROPERTIES, MongoConnector, failure, refusal
+from ycsbpy.drivers.servers.records import DONE, MISSING, NO_RECORD, Fields
+from ycsbpy.ops import Outcome, Result
+
+if TYPE_CHECKING:
+    from collections.abc import Awaitable, Callable, Mapping, Sequence
+
+    from pymongo.asynchronous.client_session import AsyncClientSession
+
+    from ycsbpy.config import Config
+    from ycsbpy.drivers.servers.mongodb.sessions import Document
+    from ycsbpy.ops import Operation, Row
+
+__all__ = ["MongoDriver"]
+
+_BAD_KEY = Result(Outcome.FAILED, error="bad_key", detail="a key in MongoDB must be UTF-8")
+_AMBIGUOUS = Result(Outcome.UNKNOWN, error="ambiguous", detail="the server does not say which records were missing")
+_STATEMENTS = {"insert": "documents", "update": "updates", "delete": "deletes"}
+
+
+class MongoDriver(Driver):
+    name = "mongodb"
+    batches = True
+    data_limits = DataLimits(any_bytes=False, record_bytes=16 * 2**20)
+    properties = PROPERTIES
+
+    def __init__(self, config: Config) -> None:
+        self._connector = MongoConnector(config)
+        self._client = self._connector.client
+        self._database = self._client[DATABASE]
+        try:
+            self._database.get_collection(config.text("table"))
+        except InvalidName as error:
+            raise config.error("table", one_line(error)) from None
+        if "." in config.text("fieldnameprefix") or config.text("fieldnameprefix").startswith("$"):
+            raise config.error("fieldnameprefix", "must not contain a dot or begin with $, which MongoDB interprets")
+        self._sessions = Pool(self._connector)
+        self._calls = Calls(config.number("mongodb.timeout"), refusal)
+        self._fields = Fields(config)
+        self._read_concern = _option("readConcern", self._client.read_concern.document)
+        self._write_concern = _option("writeConcern", self._client.write_concern.document)
+        self._version = "unknown"
+
+    @classmethod
+    def from_config(cls, config: Config) -> Self:
+        return cls(config)
+
+    async def open(self) -> None:
+        self._version = (await self._calls.ask(self._sessions, self._read_command, {"buildInfo": 1}))["version"]
+
+    async def expect_clients(self, count: int) -> None:
+        await self._sessions.fill(count)
+        pings = (self._calls.run(self._sessions, READS, self._read_command, {"ping": 1}) for _ in range(count))
+        await asyncio.gather(*pings)  # all at once, so PyMongo makes a socket for each
+
+    async def close(self) -> None:
+        self._calls.close()
+        self._sessions.close()
+        await self._client.close()
+
+    def describe(self) -> Mapping[str, str]:
+        return {
+            "client": f"PyMongo {pymongo.version}",
+            "server": f"MongoDB {self._version}",
+            "address": self._connector.address,
+            "connections": "one for each client",
+        }
+
+    def catalog(self) -> MongoCatalog:
+        return MongoCatalog(self._database, self._calls, self._sessions)
+
+    async def read(self, table: str, key: bytes, fields: Sequence[str] | None) -> Result:
+        if (name := _name(key)) is None:
+            return _BAD_KEY
+        command = {"find": table, "filter": {"_id": name}, "limit": 1, "singleBatch": True, **self._read_concern}
+        if fields:
+            command["projection"] = dict.fromkeys(fields, True)
+        answer = await self._calls.run(self._sessions, READS, self._read_command, command)
+        if isinstance(answer, Result):
+            return answer
+        documents = answer["cursor"]["firstBatch"]
+        return self._fields.result(_values(documents[0]), fields) if documents else MISSING
+
+    async def scan(self, table: str, start_key: bytes, count: int, fields: Sequence[str] | None) -> Result:
+        if (name := _name(start_key)) is None:
+            return _BAD_KEY
+        if count <= 0:  # MongoDB would take it for no limit
+            return Result(Outcome.OK, rows=[])
+        documents = await self._find(table, {"$gte": name}, fields, count, sort=[("_id", 1)])
+        if isinstance(documents, Result):
+            return documents
+        rows = []
+        for document in documents:
+            if (found := _values(document)) is None:
+                return NO_RECORD
+            rows.append(self._fields.row(found, fields))
+        return Result(Outcome.OK, rows=rows, keys=[document["_id"].encode() for document in documents])
+
+    async def insert(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
+        return _BAD_KEY if (name := _name(key)) is None else (await self._insert(table, {name: values}))[name]
+
+    async def update(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
+        return _BAD_KEY if (name := _name(key)) is None else (await self._update(table, {name: values}))[name]
+
+    async def delete(self, table: str, key: bytes) -> Result:
+        return _BAD_KEY if (name := _name(key)) is None else (await self._delete(table, {name: {}}))[name]
+
+    async def batch_read(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
+        names = [_name(row.key) for row in rows]
+        wanted = None
+        if all(row.fields for row in rows):
+            wanted = list({field for row in rows for field in row.fields or ()})
+        documents = await self._find(table, {"$in": [name for name in names if name is not None]}, wanted, len(rows))
+        if isinstance(documents, Result):
+            return [documents] * len(rows)
+        found = {document["_id"]: _values(document) for document in documents}
+        results = []
+        for name, row in zip(names, rows, strict=True):
+            absent = _BAD_KEY if name is None else MISSING
+            results.append(self._fields.result(found[name], row.fields) if name in found else absent)
+        return results
+
+    async def batch_insert(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
+        return await _batch(self._insert, table, rows)
+
+    async def batch_update(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
+        return await _batch(self._update, table, rows, merges=True)
+
+    async def batch_delete(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
+        return await _batch(self._delete, table, rows)
+
+    async def _insert(self, table: str, rows: Mapping[str, Row]) -> dict[str, Result]:
+        """A plain insert, as in go-ycsb. Records that exist are replaced by a second command."""
+        results, _ = await self._write("insert", table, {name: {"_id": name, **row} for name, row in rows.items()})
+        existing = [name for name, result in results.items() if result.error == "duplicate_key"]
+        if existing:
+            statements = {name: {"q": {"_id": name}, "u": rows[name], "upsert": True} for name in existing}
+            results |= (await self._write("update", table, statements))[0]
+        return results
+
+    async def _update(self, table: str, rows: Mapping[str, Row]) -> dict[str, Result]:
+        statements = {name: {"q": {"_id": name}, "u": {"$set": row}} for name, row in rows.items()}
+        results, matched = await self._write("update", table, statements)
+        accepted = [name for name, result in results.items() if result is DONE]
+        if matched >= len(accepted):
+            return results
+        if not matched:
+            return results | dict.fromkeys(accepted, MISSING)
+        # The server only counts the records that it has found.
+        documents = await self._find(table, {"$in": accepted}, ["_id"], len(accepted))
+        if isinstance(documents, Result) or len(documents) != matched:
+            return results | dict.fromkeys(accepted, _AMBIGUOUS)
+        return results | dict.fromkeys(set(accepted) - {document["_id"] for document in documents}, MISSING)
+
+    async def _delete(self, table: str, rows: Mapping[str, Row]) -> dict[str, Result]:
+        results, deleted = await self._write("delete", table, {name: {"q": {"_id": name}, "limit": 1} for name in rows})
+        return {name: MISSING if result is DONE and not deleted else result for name, result in results.items()}
+
+    async def _write(self, kind: str, table: str, statements: Mapping[str, Document]) -> tuple[dict[str, Result], int]:
+        """Send one command. Return the result of each statement, and how many records the command has found."""
+        command = {kind: table, _STATEMENTS[kind]: list(statements.values()), "ordered": False, **self._write_concern}
+        answer = await self._calls.run(self._sessions, WRITES, self._write_command, command)
+        if isinstance(answer, Result):
+            return dict.fromkeys(statements, answer), 0
+        result = DONE
+        if "writeConcernError" in answer:  # the primary has the write, but can still lose it
+            result = failure(answer["writeConcernError"])._replace(outcome=Outcome.UNKNOWN)
+        results = dict.fromkeys(statements, result)
+        if "writeErrors" in answer:
+            names = list(statements)
+            results |= {names[error["index"]]: failure(error) for error in answer["writeErrors"]}
+        return results, answer["n"]
+
+    async def _find(
+        self, table: str, condition: Document, fields: Sequence[str] | None, count: int, **options: Any
+    ) -> list[Document] | Result:
+        def find(session: AsyncClientSession) -> Awaitable[list[Document]]:
+            collection, projection = self._database[table], list(fields) if fields else None
+            query = {"_id": condition}
+            return collection.find(
+                query, projection, limit=count, batch_size=count, session=session, **options
+            ).to_list()
+
+        return await self._calls.run(self._sessions, READS, find)
+
+    def _read_command(self, session: AsyncClientSession, command: Document) -> Awaitable[Document]:
+        return self._database.command(command, read_preference=self._client.read_preference, session=session)
+
+    def _write_command(self, session: AsyncClientSession, command: Document) -> Awaitable[Document]:
+        return self._database.command(command, session=session)
+
+
+async def _batch(
+    write: Callable[[str, Mapping[str, Row]], Awaitable[dict[str, Result]]],
+    table: str,
+    rows: Sequence[Operation],
+    *,
+    merges: bool = False,
+) -> list[Result]:
+    """Write each key once, because the statements of a command have no order."""
+    names, changes = [_name(row.key) for row in rows], dict[str, "Row"]()
+    for name, row in zip(names, rows, strict=True):
+        if name is not None:
+            earlier = changes.get(name, {}) if merges else {}
+            changes[name] = {**earlier, **(row.values or {})}
+    results = await write(table, changes) if changes else {}
+    return [_BAD_KEY if name is None else results[name] for name in names]
+
+
+def _option(name: str, value: Document) -> Document:
+    return {name: value} if value else {}
+
+
+def _name(key: bytes) -> str | None:
+    try:
+        return key.decode()
+    except UnicodeDecodeError:
+        return None
+
+
+def _values(document: Document) -> dict[str, bytes] | None:
+    """The fields of a document; ``None`` unless all are binary."""
+    values = dict(document)
+    del values["_id"]
+    return values if set(map(type, values.values())) <= {bytes} else None

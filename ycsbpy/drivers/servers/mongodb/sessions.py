@@ -1,0 +1,145 @@
+"""Connects to MongoDB, and says what its errors prove about a write.
+
+PyMongo finds the servers and keeps the sockets. Our pool holds its sessions instead: that limits the calls in flight,
+saves making a session for each call, and after a failure a call is sent only when the server answers again.
+"""
+
+from __future__ import annotations
+
+import re
+import warnings
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from bson.errors import BSONError
+from pymongo import AsyncMongoClient
+from pymongo.asynchronous.client_session import AsyncClientSession
+from pymongo.errors import OperationFailure, PyMongoError, ServerSelectionTimeoutError
+
+from ycsbpy.config.property_class import Property
+from ycsbpy.config.values import Kind
+from ycsbpy.drivers.servers.connections import Connector, one_line
+from ycsbpy.drivers.servers.settings import timeout_property
+from ycsbpy.drivers.servers.tls import tls_context
+from ycsbpy.ops import Outcome, Result
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from ycsbpy.config import Config
+
+__all__ = ["DATABASE", "PROPERTIES", "Document", "MongoConnector", "failure", "refusal"]
+
+Document = dict[str, Any]
+
+DATABASE = "ycsb"
+_URL, _CA, _SKIP_VERIFY = "mongodb.url", "mongodb.tls_ca_file", "mongodb.tls_skip_verify"
+_USER, _PASSWORD = "mongodb.username", "mongodb.password"
+
+PROPERTIES = (
+    Property(
+        _URL,
+        Kind.TEXT,
+        "mongodb://127.0.0.1:27017/ycsb?w=1",
+        f"The connection string, with write concern, read preference and TLS. The database is always {DATABASE}.",
+        minimum=1,
+    ),
+    Property(_USER, Kind.TEXT, "", "The user, unless the connection string has one."),
+    Property(_PASSWORD, Kind.TEXT, "", "The password."),
+    Property("mongodb.authdb", Kind.TEXT, "admin", "The database in which that user is defined.", minimum=1),
+    Property(_CA, Kind.TEXT, "", "The file of the CA's certificate. It turns on TLS."),
+    Property(_SKIP_VERIFY, Kind.BOOL, "false", "With TLS, accept any certificate of the server."),
+    timeout_property("mongodb"),
+    Property("mongodb.uri", Kind.TEXT, None, "", ignored=f"go-ycsb ignores it too; the address is {_URL}"),
+    Property("mongodb.namespace", Kind.TEXT, None, "", ignored="go-ycsb ignores it too; the collection is the table"),
+)
+
+_ASKS_FOR_TLS = re.compile(r"^mongodb\+srv://|[?&](tls|ssl)\w*=(?!false)", re.IGNORECASE)
+_SELECTION_S = 5.0
+_NOT_DONE = {
+    2: "bad_value",
+    9: "failed_to_parse",
+    13: "unauthorized",
+    14: "type_mismatch",
+    56: "empty_field_name",
+    66: "immutable_field",
+    73: "invalid_namespace",
+    121: "document_validation_failure",
+    166: "command_not_supported_on_view",
+    10334: "bson_object_too_large",
+    11000: "duplicate_key",
+    17419: "bson_object_too_large",
+}
+"""The errors after which nothing was written. Others can interrupt a write, or come from a router that has lost it."""
+
+
+def failure(error: Mapping[str, Any]) -> Result:
+    """The result of a write for which the server has sent this error."""
+    code, text = error.get("code", 0), one_line(Exception(error.get("errmsg", "")))
+    if code in _NOT_DONE:
+        return Result(Outcome.FAILED, error=_NOT_DONE[code], detail=text)
+    name = re.sub(r"(?<=[a-z])(?=[A-Z])", "_", error.get("codeName", f"error_{code}")).lower()
+    return Result(Outcome.UNKNOWN, error=name, detail=text)
+
+
+def refusal(error: Exception) -> Result | None:
+    if isinstance(error, OperationFailure):
+        return failure(error.details or {"errmsg": str(error)})
+    if isinstance(error, ServerSelectionTimeoutError):
+        return Result(Outcome.FAILED, error="no_connection", detail=_reason(error))
+    if isinstance(error, BSONError):
+        return Result(Outcome.FAILED, error="bad_document", detail=one_line(error))
+    return None
+
+
+class MongoConnector(Connector[AsyncClientSession]):
+    """Raises ``PropertyError``. The client connects at its first call."""
+
+    def __init__(self, config: Config) -> None:
+        url = config.text(_URL)
+        try:
+            with warnings.catch_warnings(action="error", category=UserWarning):  # about options that it would ignore
+                self.client = AsyncMongoClient[Document](url, **_options(config))
+        except (PyMongoError, ValueError, TypeError, OSError, UserWarning) as error:
+            raise config.error(_URL, one_line(error)) from None
+        if not self.client.write_concern.acknowledged:
+            raise config.error(_URL, "with w=0, nobody knows whether a write was done; use w=1")
+        self.address = re.split("[/?]", url.rpartition("://")[2].rpartition("@")[2])[0]
+        self.place = f"mongodb at {self.address}"
+
+    async def connect(self) -> AsyncClientSession:
+        await self.client.admin.command("ping", read_preference=self.client.read_preference)
+        return self.client.start_session(causal_consistency=False)
+
+    def abort(self, connection: AsyncClientSession) -> None:
+        """PyMongo has closed the socket of a failed call. The server forgets a session that is not used."""
+
+    def why_not(self, error: Exception) -> str:
+        return _reason(error)
+
+
+def _options(config: Config) -> dict[str, Any]:
+    url = config.text(_URL)
+    options: dict[str, Any] = {"connect": False, "retryReads": False, "retryWrites": False}
+    options |= {"maxPoolSize": None, "maxConnecting": 2**16}  # our pool is the limit
+    if "serverselectiontimeoutms=" not in url.lower():  # it ends first, because it says why no server is there
+        options["serverSelectionTimeoutMS"] = max(
+            1, int(1000 * min(_SELECTION_S, config.number("mongodb.timeout") / 2))
+        )
+    for given, needed in ((_USER, _PASSWORD), (_PASSWORD, _USER)):
+        if config.text(given) and not config.text(needed):
+            raise config.error(given, f"needs {needed} too")
+    if config.text(_USER):
+        options |= {"username": config.text(_USER), "password": config.text(_PASSWORD)}
+        options["authSource"] = config.text("mongodb.authdb")
+    if config.text(_CA):
+        tls_context(config, ca=_CA)  # checks the file
+        options["tlsCAFile"] = str(Path(config.text(_CA)).expanduser())
+    if config.boolean(_SKIP_VERIFY) and (config.text(_CA) or _ASKS_FOR_TLS.search(url)):
+        options["tlsInsecure"] = True
+    return options
+
+
+def _reason(error: Exception) -> str:
+    """PyMongo's message, without its description of all servers and settings."""
+    return re.split(r" \(configured timeouts|, Timeout: |, full error: ", one_line(error))[0]

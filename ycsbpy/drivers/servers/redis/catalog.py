@@ -1,0 +1,93 @@
+"""Tables in Redis are the keys that begin with ``TABLE/``. The notes about one are the hash ``ycsbpy.tables/TABLE``."""
+
+from __future__ import annotations
+
+import re
+from contextlib import aclosing
+from functools import partial
+from typing import TYPE_CHECKING, Any
+
+from ycsbpy.drivers.catalog import Catalog
+from ycsbpy.drivers.servers.calls import READS, WRITES
+from ycsbpy.drivers.servers.records import from_json
+from ycsbpy.drivers.servers.redis.connection import packed
+from ycsbpy.drivers.servers.redis.layouts import from_pairs, record_key
+from ycsbpy.errors import ClusterError
+from ycsbpy.ops import Result
+
+if TYPE_CHECKING:
+    from collections.abc import AsyncGenerator, Mapping, Sequence
+
+    from ycsbpy.drivers.catalog import Selection
+    from ycsbpy.drivers.servers.records import Fields
+    from ycsbpy.drivers.servers.redis.router import Router
+    from ycsbpy.ops import Outcome, Row
+
+__all__ = ["RedisCatalog"]
+
+_PAGE = 2000
+"""The keys that one ``SCAN`` visits. The server does nothing else for that time, about a millisecond."""
+
+
+class RedisCatalog(Catalog):
+    def __init__(self, router: Router, fields: Fields, keyprefix: str) -> None:
+        self._router = router
+        self._fields = fields
+        self._keyprefix = keyprefix.encode(errors="surrogateescape")
+
+    async def notes(self, table: str) -> dict[str, str]:
+        (reply,) = await self._for_each(READS, "HGETALL", [_notes_key(table)])
+        return {name: text.decode(errors="replace") for name, text in (from_pairs(reply) or {}).items()}
+
+    async def write_note(self, table: str, name: str, text: str) -> None:
+        await self._for_each(WRITES, "HSET", [_notes_key(table)], name, text)
+
+    async def delete_note(self, table: str, name: str) -> None:
+        await self._for_each(WRITES, "HDEL", [_notes_key(table)], name)
+
+    async def is_empty(self, table: str) -> bool:
+        async with aclosing(self._pages(record_key(table, b""))) as pages:
+            async for page in pages:
+                if page:
+                    return False
+        return True
+
+    async def drop(self, table: str, selection: Selection) -> Sequence[str]:
+        prefix = record_key(table, b"")
+        async for page in self._pages(prefix + selection.start):
+            chosen = await selection.choose([key[len(prefix) :] for key in page], partial(self._rows, prefix))
+            await self._for_each(WRITES, "DEL", [prefix + key for key in chosen])
+        return ()
+
+    async def _pages(self, prefix: bytes) -> AsyncGenerator[list[bytes]]:
+        """Redis has no index of prefixes, so this visits all keys of all masters. Many pages may be empty."""
+        pattern = re.sub(rb"([][*?\\])", rb"\\\1", prefix) + b"*"
+        for master in self._router.masters():
+            cursor = None
+            while cursor != b"0":
+                cursor, keys = await self._router.demand(master, "SCAN", cursor or 0, "MATCH", pattern, "COUNT", _PAGE)
+                yield list(dict.fromkeys(keys))
+
+    async def _rows(self, prefix: bytes, keys: Sequence[bytes]) -> Mapping[bytes, Row | None]:
+        """Records of both datatypes. A key with a further slash belongs to another table, such as ``a/b``."""
+        rows: dict[bytes, Row | None] = {}
+        kinds = dict(zip(keys, await self._for_each(READS, "TYPE", [prefix + key for key in keys]), strict=True))
+        rows.update((key, None) for key, kind in kinds.items() if kind != b"none")
+        for kind, command, decode in ((b"hash", "HGETALL", from_pairs), (b"string", "GET", from_json)):
+            some = [key for key in keys if kinds[key] == kind and b"/" not in key.removeprefix(self._keyprefix)]
+            for key, reply in zip(
+                some, await self._for_each(READS, command, [prefix + key for key in some]), strict=True
+            ):
+                rows[key] = self._fields.of_benchmark(decode(reply)) if reply else None
+        return rows
+
+    async def _for_each(self, if_lost: Outcome, command: str, keys: Sequence[bytes], *arguments: str) -> list[Any]:
+        replies = await self._router.send_all(if_lost, [(key, packed((command, key, *arguments))) for key in keys])
+        for reply in replies:
+            if isinstance(reply, Result):
+                raise ClusterError(f"redis: {reply.detail}")
+        return replies
+
+
+def _notes_key(table: str) -> bytes:
+    return record_key("ycsbpy.tables", table.encode(errors="surrogateescape"))

@@ -1,0 +1,192 @@
+"""Sends each command to the server that has its key. In a cluster, it follows slots that move and masters that fail."""
+
+from __future__ import annotations
+
+import asyncio
+import re
+from binascii import crc_hqx
+from contextlib import suppress
+from typing import TYPE_CHECKING, Any
+
+from hiredis import ReplyError
+
+from ycsbpy.drivers.servers.calls import Calls
+from ycsbpy.drivers.servers.connections import Pool, SharedConnection, one_line
+from ycsbpy.drivers.servers.redis.connection import Connection, RedisConnector, packed
+from ycsbpy.errors import ClusterError
+from ycsbpy.ops import Outcome, Result
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from ycsbpy.drivers.servers.connections import Connections
+    from ycsbpy.drivers.servers.redis.properties import Address, RedisSettings
+
+    Server = Connections[Connection]
+
+__all__ = ["Command", "Router", "slot_of"]
+
+Command = tuple[bytes, bytes]
+"""A key, and a packed command about it."""
+
+_SLOTS = 16384
+_REFRESH_PAUSE_S = 0.5
+_ASKING = packed(("ASKING",))
+_FAILURES = (ReplyError, Result)
+_REDIRECT = re.compile(r"(?P<kind>MOVED|ASK) \d+ \[?(?P<host>\S*?)\]?:(?P<port>\d+)")
+_NOT_DONE = re.compile(r"(?!ERR )[A-Z]+ |ERR .*(unknown command|script|Protocol error)")
+"""Errors of Redis itself. Others may come from a proxy that has lost the answer."""
+_HINTS = {
+    "MOVED": "for a cluster, set redis.mode=cluster, or a higher redis.max_redirects",
+    "WRONGTYPE": "was the table loaded with another redis.datatype?",
+}
+
+
+def slot_of(key: bytes) -> int:
+    """The slot of a key in a cluster. If the key has a tag in braces, only that counts."""
+    if (begin := key.find(b"{") + 1) and (end := key.find(b"}", begin)) > begin:
+        key = key[begin:end]
+    return crc_hqx(key, 0) % _SLOTS
+
+
+def _refusal(error: Exception) -> Result | None:
+    if not isinstance(error, ReplyError):
+        return None
+    text = one_line(error)
+    code = text.partition(" ")[0]
+    outcome = Outcome.FAILED if _NOT_DONE.match(text) else Outcome.UNKNOWN
+    name = code.lower() if code.isalpha() and code.isupper() else "err"
+    return Result(outcome, error=name, detail=f"{text} ({_HINTS[code]})" if code in _HINTS else text)
+
+
+class Router:
+    """``send`` and ``send_all`` return a reply of the server, or the ``Result`` of a failure."""
+
+    def __init__(self, settings: RedisSettings) -> None:
+        self._settings = settings
+        self._calls = Calls(settings.call_seconds, _refusal)
+        self._servers: dict[Address, Server] = {}
+        seeds = [self._server(address) for address in settings.addresses]
+        self._owners = [seeds[0]] * _SLOTS
+        self._refreshing: asyncio.Task[None] | None = None
+
+    async def open(self) -> None:
+        """Raises ``ClusterError``."""
+        if self._settings.is_cluster:
+            await self._read_slots()
+        for master in self.masters():
+            await master.open()
+
+    async def expect_clients(self, count: int) -> None:
+        for master in self.masters():
+            if isinstance(master, Pool):
+                await master.fill(min(count, master.size))
+            else:
+                await master.open()
+
+    async def close(self) -> None:
+        if self._refreshing is not None:
+            self._refreshing.cancel()
+            await asyncio.wait([self._refreshing])
+        self._calls.close()
+        for server in self._servers.values():
+            server.close()
+
+    def masters(self) -> list[Server]:
+        return list(dict.fromkeys(self._owners))
+
+    async def demand(self, server: Server, *words: bytes | str | int) -> Any:
+        """A command without a key, for one server. Raises ``ClusterError``."""
+        return await self._calls.ask(server, Connection.demand, *words)
+
+    async def send(self, if_lost: Outcome, key: bytes, command: bytes) -> Any:
+        server = self._owner(key)
+        reply = await self._calls.run(server, if_lost, Connection.ask, command)
+        if type(reply) in _FAILURES:
+            return await self._redirected(if_lost, (key, command), server, reply)
+        return reply
+
+    async def send_all(self, if_lost: Outcome, commands: Sequence[Command]) -> list[Any]:
+        """One pipeline for each server. Commands about the same key keep their order."""
+        replies: list[Any] = [None] * len(commands)
+        places: dict[Server, list[int]] = {}
+        for place, (key, _) in enumerate(commands):
+            places.setdefault(self._owner(key), []).append(place)
+
+        async def send_to(server: Server) -> None:
+            pipeline = [commands[place][1] for place in places[server]]
+            answer = await self._calls.run(server, if_lost, Connection.ask_all, pipeline)
+            for number, place in enumerate(places[server]):
+                replies[place] = answer if isinstance(answer, Result) else answer[number]
+                if type(replies[place]) in _FAILURES:
+                    replies[place] = await self._redirected(if_lost, commands[place], server, replies[place])
+
+        await asyncio.gather(*map(send_to, places))
+        return replies
+
+    def _owner(self, key: bytes) -> Server:
+        return self._owners[slot_of(key) if self._settings.is_cluster else 0]
+
+    def _server(self, address: Address) -> Server:
+        if address not in self._servers:
+            connector, size = RedisConnector(self._settings, address), self._settings.pool_size
+            self._servers[address] = Pool(connector, size) if size else SharedConnection(connector)
+        return self._servers[address]
+
+    def _named_by(self, server: Server, host: str, port: int) -> Server:
+        """A node that another one names. One without a host is on the same machine."""
+        assert isinstance(server.connector, RedisConnector)
+        return self._server((host or server.connector.host, port))
+
+    async def _redirected(self, if_lost: Outcome, command: Command, server: Server, reply: Any) -> Any:
+        """A node that redirects a command has not executed it, so it can be sent again."""
+        key, data = command
+        for _ in range(self._settings.redirects if self._settings.is_cluster else 0):
+            if not isinstance(reply, ReplyError) or not (redirect := _REDIRECT.fullmatch(str(reply))):
+                break
+            server = self._named_by(server, redirect["host"], int(redirect["port"]))
+            if redirect["kind"] == "MOVED":
+                self._owners[slot_of(key)] = server
+                self._refresh_soon()
+            pipeline = [_ASKING, data] if redirect["kind"] == "ASK" else [data]
+            answer = await self._calls.run(server, if_lost, Connection.ask_all, pipeline)
+            reply = answer if isinstance(answer, Result) else answer[-1]
+        if isinstance(reply, ReplyError) and (refusal := _refusal(reply)):
+            return refusal._replace(outcome=min(refusal.outcome, if_lost))
+        if isinstance(reply, Result) and self._settings.is_cluster:
+            self._refresh_soon()  # a replica may have taken over
+        return reply
+
+    def _refresh_soon(self) -> None:
+        async def refresh() -> None:
+            with suppress(ClusterError):  # the next failure asks again
+                await self._read_slots()
+            await asyncio.sleep(_REFRESH_PAUSE_S)
+
+        if self._refreshing is None or self._refreshing.done():
+            self._refreshing = asyncio.create_task(refresh())
+
+    async def _read_slots(self) -> None:
+        """Ask the known nodes in turn, the connected ones first. Raises the ``ClusterError`` of the first one."""
+        errors = []
+        for server in sorted(self._servers.values(), key=_is_unconnected):
+            try:
+                ranges = await self.demand(server, "CLUSTER", "SLOTS")
+            except ClusterError as error:
+                errors.append(error)
+                continue
+            if not ranges:
+                errors.append(ClusterError(f"{server.connector.place}: its cluster has no slots yet"))
+                continue
+            for first, last, master, *replicas in ranges:
+                nodes = [self._named_by(server, (host or b"").decode(), port) for host, port, *_ in (master, *replicas)]
+                self._owners[first : last + 1] = [nodes[0]] * (last + 1 - first)
+            return
+        raise errors[0]
+
+
+def _is_unconnected(server: Server) -> bool:
+    connection = server.take_idle()
+    if connection is not None:
+        server.give_back(connection)
+    return connection is None
