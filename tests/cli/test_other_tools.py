@@ -79,3 +79,8 @@ def test_a_tolerance_is_a_share(command):
 
 def test_version_and_doctor_know_every_native_module():
     assert set(NATIVE) == {stub.stem for stub in Path(ycsbpy.__file__).parent.glob("_native/*.pyi")}
+
+
+@pytest.mark.parametrize("name", ["verbose", "basicdb.verbose"])
+def test_who_wants_to_see_operations_is_sent_to_trace(name):
+    assert "ycsbpy trace" in CliRunner().invoke(app, f"load basic {SMALL} -p {name}=true").stderr

@@ -259,7 +259,7 @@ def test_the_operations_of_a_trace_are_known_before_the_run(job_of):
 
 PARTS = {
     "1.csv": "key,op,size\na,SET,10\na,GET,10\n",
-    "2.csv": "op;size;ttl;key\nGET;10;0;a\nDELETE;0;0;b\n",
+    "2.csv": "sep=;\nop;size;ttl;key\nGET;1.0E+01;0;a\nDELETE;0;0;b\n",
     "3.json": '{"kind": "scan", "key": "c"}\n',
     "empty.csv": "",
 }
@@ -276,11 +276,12 @@ def test_the_parts_of_a_trace_have_their_own_formats(parts):
     reader = TraceReader(list(PARTS), "usertable")
     expected = [(INSERT, b"a"), (READ, b"a"), (READ, b"a"), (DELETE, b"b"), (SCAN, b"c")]
     assert [(request.kind, request.key) for request in reader] == expected
+    assert next(iter(TraceReader("2.csv", "usertable"))).size == 10
     assert reader.warnings() == ["empty.csv contains no operations"]
     assert ycsbpy.replay(list(PARTS), database="memory", operationcount=10).by_kind["SCAN"].done == 2
 
 
-@pytest.mark.parametrize(("first", "second"), [("1.csv", "2.csv"), ("2.csv", "1.csv"), ("3.json", "2.csv")])
+@pytest.mark.parametrize(("first", "second"), [("1.csv", "2.csv"), ("2.csv", "1.csv"), ("3.json", "1.csv")])
 def test_each_header_of_joined_files_counts(parts, first, second):
     Path("joined").write_text(PARTS[first] + PARTS[second])
     assert list(TraceReader(["joined"], "usertable")) == list(TraceReader([first, second], "usertable"))

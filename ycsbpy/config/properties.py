@@ -572,7 +572,7 @@ _IGNORED_PROPERTIES = (
     _ignored("dotransactions", "the command, load or run, decides", _BOTH),
     _ignored("command", "the command, load or run, decides", _GO),
     _ignored("silence", "errors are always counted and shown by name", _GO, "true", Kind.BOOL),
-    _ignored("verbose", "-v shows more", _GO, "false", Kind.BOOL),
+    _ignored("verbose", "ycsbpy trace prints the operations, and -v all properties", _GO, "false", Kind.BOOL),
     Property(
         "dropdata",
         Kind.BOOL,
@@ -603,7 +603,7 @@ _IGNORED_PROPERTIES = (
     ),
     _ignored("latencytrackederrors", "failed operations always have latencies of their own", _JAVA),
     _ignored("htrace.*", "there is no HTrace", _JAVA),
-    _ignored("basicdb.*", "use the memory driver, which has no settings", _JAVA),
+    _ignored("basicdb.*", "the memory driver has no settings; ycsbpy trace prints the operations", _JAVA),
     _ignored("columnfamily", "only some of YCSB's databases read it", _JAVA),
     _ignored("maxscanrate", "only YCSB's Bigtable client reads it", _JAVA, "0", Kind.FLOAT),
     _ignored("scanoptimelimit", "only YCSB's Bigtable client reads it", _JAVA, "0", Kind.FLOAT),

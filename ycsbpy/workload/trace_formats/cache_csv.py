@@ -8,6 +8,7 @@ from __future__ import annotations
 import csv
 import math
 import re
+from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.settings import MAX_KEY_BYTES, MAX_ROW_BYTES
@@ -73,7 +74,7 @@ class CacheCsv(LineFormat):
         kind = _KINDS.get(cells[self._op].strip().lower()) if extra >= 0 else None
         if kind is None:
             cells = [cell.strip() for cell in cells]
-            if cells == self._columns or not any(cells) or line.startswith("#"):  # joined files repeat the header
+            if cells == self._columns or not any(cells) or line.startswith(("#", "sep=")):  # as in joined files
                 return []
             if extra:
                 expected = printable(", ".join(self._columns))
@@ -97,7 +98,7 @@ class CacheCsv(LineFormat):
         try:
             number = int(cells[place].removesuffix(".0"))
         except ValueError:
-            number = -1 if cells[place].strip() else default
+            number = _spelled_otherwise(cells[place]) if cells[place].strip() else default
         if not 0 <= number <= most:
             raise self._unexpected(cells, place, f"a whole number from 0 to {most}")
         return number
@@ -119,6 +120,14 @@ class CacheCsv(LineFormat):
         return ValueError(
             f'{printable(self._columns[place], 40)} is "{printable(cells[place], 40)}"; expected {expected}'
         )
+
+
+def _spelled_otherwise(text: str) -> int:
+    """A whole number as spreadsheets write it, such as ``1.0E+01``; -1 for anything else. ``1.000`` is ambiguous."""
+    with suppress(ValueError):
+        if "e" in text.lower() and (number := float(text)).is_integer():
+            return int(number)
+    return -1
 
 
 def _meaning(column: str) -> str:
