@@ -294,7 +294,7 @@ def test_lenient_makes_unknown_properties_a_warning() -> None:
         ("htrace.sampler.classes=AlwaysSampler", "there is no HTrace"),
         ("measurement.trackjvm=true", "there is no JVM"),
         ("db=site.ycsb.BasicDB", "the database is an argument of load and run"),
-        ("basicdb.verbose=false", "use the memory driver, which has no settings"),
+        ("basicdb.verbose=false", "the memory driver has no settings; ycsbpy trace prints the operations"),
     ],
 )
 def test_known_properties_of_other_tools_warn(written: str, why: str) -> None:
