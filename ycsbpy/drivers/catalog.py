@@ -30,6 +30,9 @@ class Selection(Protocol):
         """Return those keys of a page that must be deleted. ``rows`` reads some of them; it returns ``None`` for a
         value that is no record of a benchmark, and leaves out keys that are gone."""
 
+    def say(self, line: str) -> None:
+        """Tell the user what the deletion is waiting for."""
+
     def dropped_whole(self) -> None:
         """The database has dropped the table in one step, without offering its keys."""
 

@@ -79,7 +79,9 @@ class Tables:
         if (key := self.key[case]) in self._state.tables:
             own = self._at(config, self._mark(key, "changed"))
             self._say(f"dropping the table {own.text('table')}")
-            await asyncio.to_thread(drop, self._options.database, own, all_keys=True, say=self._say)
+            dropped = await asyncio.to_thread(drop, self._options.database, own, all_keys=True, say=self._say)
+            for remark in dropped.remarks:
+                self._say(remark)
             self.forget(case)
 
     def forget(self, case: Case) -> None:

@@ -86,7 +86,7 @@ class Deletion:
         if named.is_scenario and stored is not None and stored.workload != named.workload:
             self._takes_any = False
         self._table = table
-        self._say = say
+        self.say = say
         self._told = time.monotonic()
 
     async def perform(self) -> Dropped:
@@ -95,9 +95,9 @@ class Deletion:
         try:
             if not table.notes and await table.is_empty():  # a note could be the first raw key among transactions
                 self.result.remarks = await table.catalog.drop(table.name, self)
-                return self.result
-            async with using(table, User("drop"), lambda _: None):
-                await self._delete_keys()
+            else:
+                async with using(table, User("drop"), lambda _: None):
+                    await self._delete_keys()
             if table.keeps_notes:
                 await table.catalog.forget(table.name)
         except ClusterError as error:
@@ -123,7 +123,7 @@ class Deletion:
         result, chosen, others = self.result, list[bytes](), list[bytes]()
         if time.monotonic() > self._told + _PROGRESS_S:
             self._told = time.monotonic()
-            self._say(f"deleted {counted(result.deleted, 'key')} …")
+            self.say(f"deleted {counted(result.deleted, 'key')} …")
         for key in keys:
             (chosen if self._owns_by_name(key) else others).append(key)
         for at in range(0, len(others), _VALUES):

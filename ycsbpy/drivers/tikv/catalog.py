@@ -14,7 +14,10 @@ from ycsbpy.drivers.catalog import Catalog
 from ycsbpy.drivers.rowcodec import RowCodec
 from ycsbpy.drivers.tikv.data_kind import other_kind
 from ycsbpy.drivers.tikv.deletion import keys_of
+from ycsbpy.drivers.tikv.leftovers import cleaned_up
 from ycsbpy.drivers.tikv.region_calls import CallFailed
+from ycsbpy.drivers.tikv.storage_api import check_api_version
+from ycsbpy.drivers.tikv.tikv_errors import Failure, Proof
 from ycsbpy.errors import ClusterError, PropertyError
 from ycsbpy.ops import Outcome
 
@@ -34,6 +37,7 @@ any other note. Names of tables have no colon."""
 
 _PROGRESS = re.compile(r"load-[0-9a-f]{16}")
 _PAGE = 64
+_SAMPLE = 4
 _ROWS = RowCodec(["first"], any_names=True)
 
 
@@ -52,13 +56,13 @@ class TikvCatalog(Catalog):
         return {name: text for name, text in {"": description, **progress, **others}.items() if text}
 
     async def _read(self, table: str, name: str) -> str:
-        return _text(_answered(await self._driver.read(NOTES, _key(table, name), None)).row)
+        return _text(self._answered(await self._driver.read(NOTES, _key(table, name), None)).row)
 
     async def _scan(self, table: str, prefix: str) -> dict[str, str]:
         start, texts = _bytes(prefix), {}
         while True:
             found = await self._driver.scan(NOTES, start, _PAGE, None)
-            if _answered(found).keys is None:
+            if self._answered(found).keys is None:
                 return {name: await self._read(table, name) for name in self._known()}
             keys = found.keys or ()
             for key, row in zip(keys, found.rows or (), strict=True):
@@ -70,10 +74,10 @@ class TikvCatalog(Catalog):
 
     async def write_note(self, table: str, name: str, text: str) -> None:
         field = f"{self._config.text('fieldnameprefix')}0"
-        _answered(await self._driver.insert(NOTES, _key(table, name), {field: text.encode()}))
+        self._answered(await self._driver.insert(NOTES, _key(table, name), {field: text.encode()}))
 
     async def delete_note(self, table: str, name: str) -> None:
-        _answered(await self._driver.delete(NOTES, _key(table, name)))
+        self._answered(await self._driver.delete(NOTES, _key(table, name)))
 
     async def forget(self, table: str) -> None:
         """Ranges are deleted, because a transaction's delete would leave versions behind."""
@@ -92,10 +96,10 @@ class TikvCatalog(Catalog):
         found = await self._driver.scan(table, b"", 1, None)
         if found.error == "bad_row":
             return False
-        return not _answered(found).rows
+        return not self._answered(found).rows
 
     async def drop(self, table: str, selection: Selection) -> Sequence[str]:
-        settings, prefix, deleted = self._settings(), _bytes(f"{table}:"), 0
+        settings, prefix, sizes = self._settings(), _bytes(f"{table}:"), list[int]()
         with _as_cluster_error():
             async with keys_of(settings) as keys:
 
@@ -104,16 +108,24 @@ class TikvCatalog(Catalog):
                     return {key[len(prefix) :]: _row(value) for key, value in values.items()}
 
                 async def choose(page: list[bytes]) -> list[bytes]:
-                    nonlocal deleted
                     own = [key[len(prefix) :] for key in page if not keys.is_other_kind(key)]
-                    chosen = await selection.choose(own, rows)
-                    deleted += len(chosen)
-                    return [prefix + key for key in chosen]
+                    chosen = [prefix + key for key in await selection.choose(own, rows)]
+                    if chosen and not sizes:
+                        sizes.extend(map(len, (await keys.values(chosen[:_SAMPLE])).values()))
+                    return chosen
 
-                await keys.delete(*_range(prefix + selection.start), choose)
-        if not deleted and not await self._read(table, ""):
+                deleted = await keys.delete(*_range(prefix + selection.start), choose, selection.say)
+        if not deleted.keys and not await self._read(table, ""):
             await _check_other_kind(table, settings, prefix + selection.start)
-        return ()
+        return await cleaned_up(deleted, max(sizes, default=0), settings, selection.say)
+
+    def _answered(self, result: Result) -> Result:
+        """Raise ``ClusterError`` if a call failed: that must not look like a missing record."""
+        if result.outcome in (Outcome.OK, Outcome.NOT_FOUND):
+            return result
+        # With API V2, the driver opens with V1 for a table whose name begins like the keys of TiDB.
+        check_api_version(Failure(result.error, Proof.NOTHING, result.detail), self._settings())
+        raise ClusterError(": ".join(filter(None, (result.error, result.detail))))
 
     def _settings(self) -> TikvSettings:
         settings = getattr(self._driver, "settings", None)
@@ -140,13 +152,6 @@ def _as_cluster_error() -> Iterator[None]:
     except CallFailed as error:
         failure = error.failures[0]
         raise ClusterError(": ".join(filter(None, (failure.name, printable(failure.detail))))) from None
-
-
-def _answered(result: Result) -> Result:
-    """Raise ``ClusterError`` if a call failed: that must not look like a missing record."""
-    if result.outcome in (Outcome.OK, Outcome.NOT_FOUND):
-        return result
-    raise ClusterError(": ".join(filter(None, (result.error, result.detail))))
 
 
 def _key(table: str, name: str) -> bytes:

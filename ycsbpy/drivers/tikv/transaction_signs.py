@@ -16,6 +16,7 @@ from contextlib import suppress
 from os.path import commonprefix
 from typing import TYPE_CHECKING, NamedTuple
 
+from ycsbpy.drivers.tikv.catalog import NOTES
 from ycsbpy.drivers.tikv.keyspace import KeyCodec, from_memcomparable, memcomparable
 from ycsbpy.drivers.tikv.pd_client import UnimplementedError
 from ycsbpy.drivers.tikv.pd_directory import PdDirectory
@@ -40,7 +41,7 @@ _ALWAYS = 8
 """So many Regions are asked also after the time is over, because this machine may be busy."""
 _KEYSPACE_BYTES = 4
 _TIMESTAMP_BYTES = 8
-_NOTES = (memcomparable(b"ycsbpy.tables:"), memcomparable(b"ycsbpy.tables;"))
+_NOTES = (memcomparable(f"{NOTES}:".encode()), memcomparable(f"{NOTES};".encode()))
 _OF_TIDB = re.compile(rb"m.{8}[\xf7-\xff]|t[\x7f\x80]", re.DOTALL)
 """TiDB's metadata, such as ``mDB:1`` in an encoded form, and its tables."""
 _OF_A_TABLE = re.compile(rb"[^\0-\x1f:]+:")
