@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.registry import DATABASE_TIKV, checked_driver, has_catalog
 from ycsbpy.errors import NotSupportedError
 from ycsbpy.jobs.connection import connected
+from ycsbpy.jobs.disk_space import check_room_to_write
 from ycsbpy.jobs.event_loop import run_blocking
 from ycsbpy.jobs.find_cluster import cluster_for
 from ycsbpy.jobs.guard import Guard
@@ -46,8 +48,7 @@ def drop(
         raise config.error("table", "has the descriptions of all tables; drop these tables instead")
     config, place = config.without("ignoremanifest"), database
     if tikv is not None:
-        cluster = run_blocking(_found(config, tikv, say))
-        Guard(cluster, lambda problem: say(f"warning: {problem}")).check_writes()
+        cluster = run_blocking(_guarded(config, tikv, say))
         config, place = cluster.config, f"the cluster at {cluster.facts['pd']}"
     table = printable(config.text("table"))
     if all_keys and tikv is not None:
@@ -64,8 +65,12 @@ def drop(
     return run_blocking(_drop(DATABASE_TIKV, for_driver, _without_colon(config), say, all_keys=all_keys))
 
 
-async def _found(config: Config, tikv: TikvSettings, say: Say) -> Cluster:
+async def _guarded(config: Config, tikv: TikvSettings, say: Say) -> Cluster:
     async with cluster_for(config, tikv, say, may_start=False) as cluster:
+        assert cluster.tikv is not None
+        guard = Guard(cluster, lambda problem: say(f"warning: {problem}"))
+        guard.check_writes()
+        await check_room_to_write(guard, replace(cluster.tikv, type="raw"))  # stores take deletions like raw writes
         return cluster
 
 

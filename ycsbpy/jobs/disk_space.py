@@ -106,7 +106,7 @@ class DiskWatch(Silent):
 
 
 async def check_room_to_write(guard: Guard, tikv: TikvSettings) -> None:
-    """Refuse a run that writes if most stores refuse its writes. With fewer, the others take over as leaders."""
+    """Refuse a command if most stores refuse its writes. With fewer, the others take over as leaders."""
     if guard.cluster.is_embedded:
         return
     with closing(guard.directory()) as directory:

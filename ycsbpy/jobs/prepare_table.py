@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.clock import SystemClock
 from ycsbpy.errors import ClusterError
 from ycsbpy.jobs.guard import Guard
+from ycsbpy.ops import Phase
 from ycsbpy.tables.deletion import Deletion
 from ycsbpy.tables.description import Description
 from ycsbpy.tables.extent import deletes, note_deletes, on_remaining, records_of, vain_deletes
@@ -38,17 +39,24 @@ _WITHIN_S = 5.0
 @asynccontextmanager
 async def guarded(running: RunningJob, cluster: Cluster, driver: Driver | SyncDriver) -> AsyncIterator[None]:
     """Refuse a job that would harm the cluster. While the block runs, stop a load before a disk is full."""
-    job, guard = running.job, Guard(cluster, running.report, driver)
+    job, guard = running.job, Guard(cluster, running.report, driver, running.say)
     if job.writes:
         guard.check_writes()
     splits = job.command == "load" and job.settings.pre_split != 1
     await running.stop.unless_requested(guard.check_raw_keys(job.workload.table, splits=splits))
-    if cluster.tikv is None or running.stop.reason or not (job.command == "load" or cluster.fresh or job.preload):
+    loads = job.command == "load" or cluster.fresh or bool(job.preload)
+    if cluster.tikv is None or running.stop.reason or not (loads or job.writes):
         yield
         return
-    from ycsbpy.jobs.disk_space import disks_watched
+    from ycsbpy.jobs.disk_space import check_room_to_write, disks_watched
 
-    async with disks_watched(running, guard, cluster.tikv):
+    sets_ttl = job.workload.sets_ttl(Phase.LOAD if job.command == "load" else Phase.RUN)
+    await running.stop.unless_requested(guard.check_ttl(job.workload.table, by_workload=sets_ttl))
+    if loads:
+        async with disks_watched(running, guard, cluster.tikv):
+            yield
+    else:
+        await running.stop.unless_requested(check_room_to_write(guard, cluster.tikv))
         yield
 
 

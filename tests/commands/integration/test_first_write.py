@@ -10,7 +10,7 @@ from ycsbpy.config import TikvSettings
 from ycsbpy.drivers.tikv import tikv_driver, tikv_python
 from ycsbpy.drivers.tikv.storage_api import check_api_version
 from ycsbpy.drivers.tikv.tikv_errors import store_failure
-from ycsbpy.errors import ClusterError, PropertyError
+from ycsbpy.errors import ClusterError, PropertyError, UsageError
 from ycsbpy.jobs.connection import connected
 
 
@@ -73,3 +73,55 @@ def test_opening_waits_for_an_election_only_if_there_can_be_one(dead, monkeypatc
         with pytest.raises(ClusterError, match="a TiKV store cannot be reached"):
             run(test())
         assert not said
+
+
+@pytest.mark.real
+def test_times_to_live_are_refused_once_by_a_cluster_without_them(tikv_clusters):
+    with tikv_clusters.shared("raw", ttl=False) as cluster:
+        pd = cluster.pd_address
+        result = command(pd, "load sessions --table expiring")
+        assert result.exit_code == 2, result.output
+        assert "storage.enable-ttl = true" in result.stderr
+        with pytest.raises(UsageError, match=r"tikv\.ttl=60 writes with a time to live"):
+            ycsbpy.load(properties={"tikv.pd": pd, "tikv.ttl": 60}, table="expiring", recordcount=5)
+        assert "there is no table expiring" in command(pd, "drop --yes --all-keys --table expiring").stdout
+
+
+@pytest.mark.real
+def test_the_question_about_times_to_live_writes_nothing(tikv_clusters):
+    with tikv_clusters.shared("raw", api="V1TTL") as cluster:
+        properties = {"tikv.pd": cluster.pd_address, "tikv.ttl": 600, "table": "expiring"}
+        assert ycsbpy.load(properties=properties, recordcount=5).accounting.ok == 5
+        assert ycsbpy.drop(properties=properties, all_keys=True).deleted == 5
+
+
+@pytest.mark.real(only=True)
+@pytest.mark.parametrize("line", ["load -P workloada", "run -P workloadc", "drop --yes"])
+@pytest.mark.parametrize(
+    ("api", "wrong", "advice"),
+    [
+        ("V2", "tikv.type=raw", "tikv.apiversion=V2"),
+        ("V2", "tikv.type=txn", "tikv.apiversion=V2"),
+        ("V2", "tikv.type=txn --table tidblike", "tikv.apiversion=V2"),
+        ("V1TTL", "tikv.type=txn", "tikv.type=raw"),
+        ("V1TTL", "tikv.apiversion=V2", "tikv.apiversion=V1"),
+        ("V1", "tikv.apiversion=V2", "tikv.apiversion=V1"),
+    ],
+)
+def test_commands_name_the_property_that_a_real_cluster_needs(tikv_clusters, api, wrong, advice, line):
+    with tikv_clusters.shared("raw", api=api) as cluster:
+        result = command(cluster.pd_address, f"{line} -p {wrong}")
+    assert result.exit_code == 2, result.output
+    assert advice in result.stderr
+
+
+@pytest.mark.long
+@pytest.mark.real(only=True)
+def test_a_run_begins_although_a_dead_store_still_leads(tikv_clusters):
+    with tikv_clusters.own(stores=3) as cluster:
+        pd = cluster.pd_address
+        assert command(pd, "load -P workloada -p recordcount=10").exit_code == 0
+        leader = cluster.http().get("/region/key/usertable:")["leader"]["store_id"]
+        cluster.kill_store([store.id for store in cluster.stores].index(leader))
+        result = command(pd, "run -P workloada -p operationcount=10")
+    assert result.exit_code == 0, result.output
