@@ -1,7 +1,7 @@
 # cython: language_level=3
 # cython: binding=True, auto_pickle=False
-"""Python bindings of ``ext/generators``, ``ext/pacing`` and ``ext/integrity``. Types and docstrings are in
-``workload.pyi``. They are one module, because it compiles faster than three.
+"""Python bindings of ``ext/generators``, ``ext/pacing`` and ``ext/integrity``, and the path of an operation whose client
+is a coroutine. Types and docstrings are in ``workload.pyi``. They are one module, which compiles faster than four.
 
 The C++ code draws operations; this module converts them to Python objects. Keys and values are written directly into
 the returned ``bytes`` objects, and all operations share the same ``str`` objects for field names.
@@ -12,7 +12,7 @@ from cpython.bytes cimport PyBytes_AS_STRING, PyBytes_FromStringAndSize, PyBytes
 from cpython.pycapsule cimport PyCapsule_New
 from cpython.dict cimport PyDict_Copy, PyDict_SetItem
 from cython.operator cimport dereference
-from libc.stdint cimport int64_t, uint64_t
+from libc.stdint cimport UINT64_MAX, int64_t, uint64_t
 from libc.string cimport memcpy
 from libcpp cimport bool as cbool
 from libcpp.memory cimport make_unique, unique_ptr
@@ -318,6 +318,8 @@ cdef class OperationSource:
 
 
 include "draws.pxi"
+include "clients.pxi"
+include "steps.pxi"
 
 
 def fnv64(uint64_t number):
@@ -372,6 +374,10 @@ def encode_row(values, columns, cbool any_names=False):
 
 
 def decode_row(bytes data not None, names, fields=None, cbool any_names=False):
+    return decoded(data, names if type(names) is list else list(names), fields, any_names)
+
+
+cdef dict decoded(bytes data, list names, fields, cbool any_names):
     cdef unique_ptr[RowReader] reader = make_unique[RowReader](
         ByteSpan(<const unsigned char*> PyBytes_AS_STRING(data), PyBytes_GET_SIZE(data))
     )
@@ -398,6 +404,35 @@ def decode_row(bytes data not None, names, fields=None, cbool any_names=False):
     if in_order:
         return row
     return {name: row[name] for name in names if name in row} | row
+
+
+@cython.final
+cdef class RowResults:
+    cdef list _names
+    cdef tuple _found
+    cdef object _result_type
+    cdef object _missing
+    cdef object _bad_row
+
+    def __cinit__(self, names, *, found, missing, bad_row):
+        self._names = list(names)
+        self._found = tuple(found)
+        self._result_type = type(found)
+        self._missing = missing
+        self._bad_row = bad_row
+
+    def of(self, bytes value, fields):
+        if value is None:
+            return self._missing
+        try:
+            row = decoded(value, self._names, fields, True)
+        except ValueError as error:
+            return self._bad_row(error)
+        outcome, _, rows, error_name, detail, keys = self._found
+        return new_tuple(self._result_type, (outcome, row, rows, error_name, detail, keys))
+
+
+cdef object new_tuple = tuple.__new__  # the constructor of a named tuple is a function in Python
 
 
 @cython.final

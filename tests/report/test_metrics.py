@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import json
 import re
-from dataclasses import replace
+from dataclasses import fields, replace
 from pathlib import Path
 from socket import create_server
 from typing import TYPE_CHECKING
@@ -17,6 +17,7 @@ from tornado.httpclient import AsyncHTTPClient
 
 from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.errors import UsageError
+from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.measure.objectives import Objective
 from ycsbpy.measure.progress import Progress
 from ycsbpy.measure.windows import StoreWindow, Window, WindowSeries
@@ -76,6 +77,16 @@ def test_windows_are_added_up() -> None:
     assert shown["ycsbpy_response_seconds_sum", "READ"] == pytest.approx(0.126)
     assert shown["ycsbpy_store_failed_requests_total", "4"] == 2
     assert shown["ycsbpy_elapsed_seconds", ""] == 2
+
+
+def test_each_count_of_a_scenario_is_a_counter() -> None:
+    metrics = Metrics()
+    metrics.progress(replace(progress(1), calls={"buy": CallCounts(lost_swaps=3, own_ns=MS, events={'a "b"': 2})}))
+    shown = {key: value for key, value in samples(metrics).items() if key[0].startswith("ycsbpy_scenario_")}
+    assert len(shown) == len(fields(CallCounts))
+    assert shown["ycsbpy_scenario_lost_swaps_total", "buy"] == 3
+    assert shown["ycsbpy_scenario_own_seconds_total", "buy"] == 0.001
+    assert shown["ycsbpy_scenario_events_total", 'a "b" buy'] == 2
 
 
 def test_objectives_are_judged_until_now() -> None:

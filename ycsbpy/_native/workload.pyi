@@ -3,13 +3,18 @@
 `OperationSource` draws the operations of YCSB workloads (C++: ``ext/generators``; definition: ``docs/drawing.md``).
 `Schedule` knows when each one is due (``ext/pacing``). `StrictData` checks that no write was lost (``ext/integrity``).
 
-This module does no network I/O and uses no clock. Objects are not thread-safe. Each thread needs its own copy of an
+`Turns`, `ClientLoop`, `StepSource`, `StepCall` and `DbCalls` are the path of an operation whose client is a coroutine.
+Each has a subclass in Python for what is rare.
+
+This module does no network I/O. Objects are not thread-safe. Each thread needs its own copy of an
 `OperationSource`, made with `clone()`. Copies share the state of inserts and deletes.
 """
 
 import builtins
-from collections.abc import Iterable, Mapping, Sequence
-from typing import Final, TypeVar, final
+from asyncio import Task
+from collections.abc import Awaitable, Callable, Coroutine, Iterable, Mapping, Sequence
+from contextvars import ContextVar
+from typing import Any, Final, Generic, TypeVar, final
 
 _Item = TypeVar("_Item")
 
@@ -279,3 +284,162 @@ class StrictData:
     def findings(self) -> list[tuple[bytes, int, int, str, str]]:
         """What was found after ``expect``: the key, its Region and its store, the expected value and the value that was
         found. Both texts are empty if the value is correct but several writes could have been the last one."""
+
+@final
+class RowResults(Generic[_Item]):
+    """Makes the results of reads. ``found`` is copied with the row, and ``bad_row`` gets the error of a value that is
+    no row. Fields can have any names."""
+
+    def __new__(
+        cls, names: Iterable[str], *, found: _Item, missing: _Item, bad_row: Callable[[ValueError], _Item]
+    ) -> RowResults[_Item]: ...
+    def of(self, value: bytes | None, fields: Sequence[str] | None) -> _Item: ...
+
+class Turns:
+    """The part of ``runner.dispenser.Dispenser`` that each operation uses."""
+
+    count: Final[int | None]
+    shard: Any
+    schedule: Any
+    deadline_ns: Final[int | None]
+    taken: Final[int]
+    begun: int
+    given_up: int
+    """Operations that were not begun because they were late."""
+    stopped_by: Final[str]
+    stopped_ns: Final[int]
+
+    def __init__(
+        self, count: int | None, schedule: object, deadline_ns: int | None, shard: object, catch_up: str
+    ) -> None: ...
+    def take(self) -> int | None:
+        """The next number, or ``None`` when the phase has ended."""
+
+    def start_ns(self, number: int, due_ns: int, now_ns: int) -> int | None:
+        """When an operation that was taken may start, or ``None`` if it is too late and counts as dropped."""
+
+    def begin(self, now_ns: int) -> bool:
+        """Return whether an operation that was taken may begin now. If True, the caller must start it."""
+
+    def stop(self, reason: str, now_ns: int) -> None:
+        """Let no more operations begin. Only the first reason is kept. No-op if no operation is left."""
+
+def record_calls(
+    table: str,
+    read: Callable[..., Any],
+    update: Callable[..., Any],
+    insert: Callable[..., Any],
+    scan: Callable[..., Any],
+    modify: Callable[..., Any],
+    delete: Callable[..., Any],
+) -> tuple[Callable[[Operation], Any], ...]:
+    """For each of these methods of a driver, a function that calls it with the parts of an operation."""
+
+class ClientLoop:
+    """The clients of a phase. ``shared`` is its ``PhaseState``, and ``not_started`` the result of an operation that
+    was drawn in vain. A subclass has ``_checked(answer)`` for an answer whose type is not that of a result, and
+    ``_failed(kind, error)`` for an exception. Both return the result."""
+
+    ended_ns: Final[int]
+    waiting: Final[set[Task[None]]]
+    """Clients that wait until their next operation is due. They end if they are cancelled."""
+
+    def __init__(
+        self,
+        shared: object,
+        methods: tuple[Callable[[Operation], Any], ...],
+        completed: Callable[..., None] | None,
+        check: Callable[..., object],
+        not_started: object,
+    ) -> None: ...
+    async def run(self, place: object) -> None:
+        """Take operations and call their methods until the phase ends. ``place`` is that in a ``KeyOrder``, if any.
+
+        A client yields to the event loop when no other one has run for a millisecond. Without that, a driver that
+        answers without waiting (``memory``) would block the progress display and Ctrl-C."""
+
+class StepSource:
+    """The operations of a scenario. Those of a run have the kinds from ``first_kind`` on, by their ``weights``. Those
+    of a load are numbered from ``first_record``."""
+
+    def __init__(
+        self, seed: int, weights: Iterable[float], first_kind: int, load_kind: int, first_record: int
+    ) -> None: ...
+    def draw(self, phase: int, number: int) -> Operation: ...
+    def completed(self, phase: int, operation: Operation, result: Any) -> None: ...
+    def _loaded_records(self) -> int:
+        """How many records come before the first one that may be missing."""
+
+@final
+class Tally:
+    """What the calls of a step have done. ``measure.call_counts`` explains the sums."""
+
+    sums: Final[dict[str, int]]
+    events: Final[dict[str, int]]
+
+class StepCall:
+    """Calls the function of a step, with a new ``db_type`` and a draw. ``pessimistic`` is ``None`` if the step is no
+    transaction. Meanwhile, the value of ``client`` has the ``db``. A subclass has ``_failed(db, error)``, which returns
+    the result after an exception. Otherwise it is ``done``."""
+
+    tally: Final[Tally]
+
+    def __init__(
+        self,
+        function: Callable[..., Awaitable[object]],
+        table: object,
+        source: DrawSource,
+        pessimistic: bool | None,
+        *,
+        db_type: type[DbCalls],
+        client: ContextVar[Any],
+        done: object,
+    ) -> None: ...
+    async def perform(self, operation: Operation) -> Any: ...
+
+class DbCalls:
+    """The part of ``scenario.db.Db`` that makes and counts calls."""
+
+    _table: Any
+    _calls: Any
+    _tally: Tally | None
+    _outer: DbCalls | None
+    _open: int
+    _writes: int
+    _failure: Any
+    _forgotten: Exception | None
+    _events: dict[str, int] | None
+
+    def __init__(self, table: object, calls: object) -> None: ...
+    def get(self, key: bytes, *, lock: bool = True) -> Coroutine[Any, Any, bytes | None]:
+        """The value of a key, or ``None``. A pessimistic transaction locks the key, unless ``lock`` is false."""
+
+    def get_many(self, keys: Iterable[bytes], *, lock: bool = True) -> Coroutine[Any, Any, dict[bytes, bytes]]:
+        """The keys that exist, with their values."""
+
+    def put(self, key: bytes, value: bytes, *, ttl: int | None = None) -> Coroutine[Any, Any, None]:
+        """Write a key. Raw data expire after ``ttl`` seconds; the default is ``tikv.ttl``."""
+
+    def put_many(self, pairs: Mapping[bytes, bytes], *, ttl: int | None = None) -> Coroutine[Any, Any, None]:
+        """Write several keys. With raw data, this is not atomic."""
+
+    def delete(self, key: bytes) -> Coroutine[Any, Any, None]:
+        """Delete a key, if it exists."""
+
+    def delete_many(self, keys: Iterable[bytes]) -> Coroutine[Any, Any, None]:
+        """Delete several keys. With raw data, this is not atomic."""
+
+    def compare_and_swap(
+        self, key: bytes, expected: bytes | None, value: bytes, *, ttl: int | None = None
+    ) -> Coroutine[Any, Any, bool]:
+        """Write a key if it has the expected value (``None``: if it is absent), and say whether it had. This needs raw
+        data and ``Scenario(atomic=True)``."""
+
+    def _scanned(self, call: Awaitable[_Item]) -> Coroutine[Any, Any, _Item]: ...
+    def _combined(self, calls: Awaitable[_Item], writes: int) -> Coroutine[Any, Any, _Item]:
+        """A call that consists of others, which count by themselves."""
+
+    async def _committed(
+        self, work: Callable[..., Awaitable[_Item]], arguments: tuple[object, ...], pessimistic: bool
+    ) -> _Item:
+        """Do the work in a transaction, again after conflicts. Raises ``AccessError`` if a call or the commit fails."""

@@ -32,7 +32,7 @@ SECTIONS = (
         (
             "ycsbpy.measure.summary", "ycsbpy.measure.windows", "ycsbpy._native.recording:CoarseCounts",
             "ycsbpy.measure.overview:Glance", "ycsbpy.measure.objectives:Verdict", "ycsbpy.measure.recovery:Recovery",
-            "ycsbpy.measure.problems", "ycsbpy.measure.diagnosis",
+            "ycsbpy.measure.problems", "ycsbpy.measure.call_counts", "ycsbpy.measure.diagnosis",
         ),
     ),
     ("Operations", ("ycsbpy.ops", "ycsbpy._native.workload:Operation")),
@@ -67,16 +67,32 @@ def page() -> str:
 
 def _module(name: str) -> Iterator[str]:
     name, _, only = name.partition(":")
-    module = import_module(name)
-    file = Path(str(module.__file__))
-    stub = file.with_name(f"{file.name.partition('.')[0]}.pyi")  # compiled modules have a stub file
-    tree = ast.parse((stub if stub.exists() else file).read_text(encoding="utf-8"))
+    module, tree = import_module(name), _tree(name)
     if not only:
         yield f"`{name}`: {ast.get_docstring(tree)}\n"
     for node in tree.body:
         if isinstance(node, ast.ClassDef | Function) and node.name in ([only] if only else module.__all__):
             yield f"### {node.name}\n"
-            yield from _class(node) if isinstance(node, ast.ClassDef) else _function(node)
+            if isinstance(node, ast.ClassDef):
+                yield from _class(_with_native_base(node, getattr(module, node.name)))
+            else:
+                yield from _function(node)
+
+
+def _tree(name: str) -> ast.Module:
+    file = Path(str(import_module(name).__file__))
+    stub = file.with_name(f"{file.name.partition('.')[0]}.pyi")  # compiled modules have a stub file
+    return ast.parse((stub if stub.exists() else file).read_text(encoding="utf-8"))
+
+
+def _with_native_base(node: ast.ClassDef, cls: type) -> ast.ClassDef:
+    """A compiled base class is no part of the interface, but its methods are."""
+    base = cls.__mro__[1]
+    if base.__module__.startswith("ycsbpy._native."):
+        classes = {one.name: one for one in _tree(base.__module__).body if isinstance(one, ast.ClassDef)}
+        node.body[1:1] = classes[base.__name__].body[1:]  # behind the docstring
+        node.bases = []
+    return node
 
 
 def _function(node: Function) -> Iterator[str]:

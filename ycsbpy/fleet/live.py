@@ -122,6 +122,7 @@ class Live:
                 self._target,
                 self.objectives.verdicts,
                 batch=self._plan.batch,
+                calls=added(member.calls for member in members if member.progress.get("phase") == self._plan.phase),
             )
         )
         if self._interval_ns and end_ns - self._interval_start_ns >= self._interval_ns * 0.95:

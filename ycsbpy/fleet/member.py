@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.errors import RunError
 from ycsbpy.fleet.task import unpacked
+from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.measure.collector import window_of
 from ycsbpy.measure.problems import Problem
 from ycsbpy.measure.summary import TOTAL, Accounting, LoadGenerator, Series, Summary
@@ -71,6 +72,11 @@ class Member:
             self.windows, self.total, self.inner, self.end_ns = WindowLog(), {}, {}, 0
         self.progress = progress
 
+    @property
+    def calls(self) -> dict[str, CallCounts]:
+        """What the calls of a scenario had done at the last message."""
+        return {name: CallCounts(**counts) for name, counts in self.progress.get("calls", {}).items()}
+
     def summary_of_lost(self, *, started_wall_ns: int, clients: int, target: float | None, due: int = 0) -> Summary:
         """The result of a worker that was lost while it measured. Its operations in flight are of unknown outcome.
         ``due`` of its operations were due until the others ended; those that it did not report count as dropped."""
@@ -98,6 +104,7 @@ class Member:
             series=with_total(self.total),
             inner=self.inner,
             windows=self.windows,
+            calls=self.calls,
             load_generators=(LoadGenerator(f"{self.shard} (lost)", self.host, rate, 0.0),),
             problems=(Problem("Worker lost", why, RunError.exit_code),),
         )

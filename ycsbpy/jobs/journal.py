@@ -134,6 +134,7 @@ class Journal(Silent):
             batch=plan.batch,
             problems=tuple(problem for problem in self._seen if problem.title not in FOUND_IN_FIGURES),
             windows=windows,
+            calls=progress.calls,
         )
 
     def _save(self, phase: Summary, events: tuple[ClusterEvent, ...]) -> str:

@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Protocol
 
 if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from ycsbpy.measure.call_counts import CallCounts
     from ycsbpy.measure.events import ClusterEvent
     from ycsbpy.measure.objectives import Verdict
     from ycsbpy.measure.problems import Problem
@@ -40,6 +43,8 @@ class Progress:
     keys: tuple[tuple[bytes, int, int], ...] = ()
     """A uniform sample of the window's requests, each with its first key, Region and store."""
     error_counts: tuple[ErrorCount, ...] = ()
+    calls: Mapping[str, CallCounts] = field(default_factory=dict)
+    """What the calls of a scenario's operations have done since the phase began."""
 
 
 class Observer(Protocol):

@@ -19,6 +19,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.deprecated import keep_old_names
 from ycsbpy.errors import UsageError, did_you_mean
 from ycsbpy.measure import notebook
+from ycsbpy.measure.call_counts import CallCounts  # noqa: TC001  reports are read by their annotations
 from ycsbpy.measure.diagnosis import Diagnosis, Finding  # noqa: TC001  reports are read by their annotations
 from ycsbpy.measure.histogram import percentiles
 from ycsbpy.measure.overview import Glance, over_time
@@ -341,6 +342,8 @@ class Summary:
     """Where the time of each kind of operation went, as sums by name. Only the native driver measures this."""
     diagnosis: Diagnosis | None = None
     """Where the time went, what limited the phase, and the stores. Only phases on TiKV have one."""
+    calls: Mapping[str, CallCounts] = field(default_factory=dict)
+    """What the calls of each operation did. Only scenarios have this."""
 
     @property
     def findings(self) -> tuple[Finding, ...]:
@@ -508,6 +511,7 @@ class Summary:
             times={
                 kind: added(one.times.get(kind, {}) for one in (self, other)) for kind in {**self.times, **other.times}
             },
+            calls=added((self.calls, other.calls)),
             short_batch=self.short_batch + other.short_batch,
             problems=worst_first((*self.problems, *other.problems)),
             load_generators=(*self.load_generators, *other.load_generators),

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.values import Latency
 from ycsbpy.measure.summary import TOTAL, LatencyStats
 from ycsbpy.ops import Outcome
+from ycsbpy.report.call_counts import call_lines
 from ycsbpy.wording import counted, duration, per_second, seconds
 
 if TYPE_CHECKING:
@@ -31,6 +32,7 @@ def details(summary: Summary, show: Latency = Latency.BOTH) -> list[tuple[str, s
     if summary.integrity_violations:
         wrong = counted(summary.integrity_violations, "read")
         lines.append(("Wrong data", f"{wrong} returned wrong data, first: {summary.integrity_example}"))
+    lines += call_lines(summary)
     lines.append(("Latency", _latency(summary, show)))
     lines += [("Objectives", f"{'✓' if verdict.met else '✗'} {verdict.text}") for verdict in summary.objectives]
     if summary.attempts is not None and summary.attempts.failed:

@@ -18,11 +18,12 @@ from ycsbpy.ops import TOTAL
 from ycsbpy.version import __version__
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator, Iterator, Sequence
+    from collections.abc import AsyncIterator, Iterator, Mapping, Sequence
 
     from prometheus_client.core import Metric
 
     from ycsbpy._native.recording import CoarseCounts
+    from ycsbpy.measure.call_counts import CallCounts
     from ycsbpy.measure.objectives import Objective
     from ycsbpy.measure.progress import Progress
     from ycsbpy.measure.windows import StoreWindow, WindowSeries
@@ -31,6 +32,21 @@ __all__ = ["Metrics", "serving"]
 
 _BUCKETS_NS = [factor * 10**power for power in range(4, 10) for factor in (10, 15, 20, 30, 50, 70)]
 """From 0.1 ms to 70 s. Quantiles that are computed from these buckets differ from the real ones by at most a fifth."""
+
+_CALL_COUNTERS = {
+    "calls": "Calls of a scenario's operations.",
+    "keys_found": "Keys that reads and scans have found.",
+    "keys_absent": "Keys that reads have not found, and empty scans.",
+    "bytes_read": "Bytes of the keys and values that were found.",
+    "bytes_written": "Bytes of the keys and values that were written.",
+    "transactions": "Transactions, without their repetitions.",
+    "repeated_transactions": "Repetitions of transactions after conflicts.",
+    "swaps": "Calls of compare-and-swap that were answered.",
+    "lost_swaps": "Calls of compare-and-swap that found another value.",
+    "own_ns": "Time in which operations waited for no call.",
+    "paused_ns": "Time between conflicts and the next attempts.",
+}
+"""The fields of ``CallCounts``."""
 
 
 class Metrics(Silent):
@@ -73,6 +89,8 @@ class Metrics(Silent):
         yield self._operations(phase)
         yield from self._latencies(phase)
         yield from self._per_store(phase)
+        if self._last.calls:
+            yield from _call_counters(phase, self._last.calls)
 
     def _judged(self, last: Progress) -> Metric:
         from prometheus_client.core import GaugeMetricFamily
@@ -134,6 +152,26 @@ class Metrics(Silent):
             failed.add_metric([phase, str(store)], counts.failed)
         yield service
         yield failed
+
+
+def _call_counters(phase: str, calls: Mapping[str, CallCounts]) -> Iterator[Metric]:
+    from prometheus_client.core import CounterMetricFamily
+
+    for field, meaning in _CALL_COUNTERS.items():
+        name, unit = field, 1
+        if field.endswith("_ns"):
+            name, unit = field.removesuffix("_ns") + "_seconds", NS_PER_SECOND
+        family = CounterMetricFamily(f"ycsbpy_scenario_{name}", meaning, labels=["phase", "operation"])
+        for operation, counts in calls.items():
+            family.add_metric([phase, operation], getattr(counts, field) / unit)
+        yield family
+    events = CounterMetricFamily(
+        "ycsbpy_scenario_events", "Events of db.count.", labels=["phase", "operation", "event"]
+    )
+    for operation, counts in calls.items():
+        for event, count in counts.events.items():
+            events.add_metric([phase, operation, event], count)
+    yield events
 
 
 def _add(family: Any, labels: list[str], counts: CoarseCounts) -> None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
+from ycsbpy._native.workload import record_calls
 from ycsbpy.drivers.base import Driver
 from ycsbpy.errors import NotSupportedError
 from ycsbpy.ops import Operation, OpKind, Outcome, Phase, Result
@@ -31,18 +32,11 @@ def method_table(driver: Driver | SyncDriver, workload: Workload) -> Methods:
     """Return the functions that call the driver for the operations of the workload."""
     if isinstance(workload, BatchedWorkload):
         return _batch_methods(driver, workload)
-    table = workload.table
-    read, insert, scan = driver.read, driver.insert, driver.scan
-    update = insert if workload.blind_updates else driver.update
-    modify, delete = driver.read_modify_write, driver.delete
-    return (
-        lambda op: read(table, op.key, op.fields),
-        lambda op: update(table, op.key, op.values or {}),
-        lambda op: insert(table, op.key, op.values or {}),
-        _checked_scan(driver, lambda op: scan(table, op.key, op.scan_length, op.fields)),
-        lambda op: modify(table, op.key, op.fields, op.values or {}),
-        lambda op: delete(table, op.key),
+    update = driver.insert if workload.blind_updates else driver.update
+    methods = record_calls(
+        workload.table, driver.read, update, driver.insert, driver.scan, driver.read_modify_write, driver.delete
     )
+    return tuple(_checked_scan(driver, call) if kind == OpKind.SCAN else call for kind, call in enumerate(methods))
 
 
 def with_own_calls(methods: Methods, driver: Driver | SyncDriver, workload: Workload, phase: Phase) -> Methods:

@@ -9,8 +9,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
+from ycsbpy._native.workload import Turns
 from ycsbpy.config.shard import WHOLE, Shard
-from ycsbpy.runner.pacing import LATE_NS
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -28,7 +28,7 @@ class NotBegun(NamedTuple):
     not_started: int
 
 
-class Dispenser:
+class Dispenser(Turns):
     """Hands out the numbers of ``count`` operations, or without limit if that is ``None``.
 
     If several load generators share the phase, it hands out the numbers of one ``shard``. ``schedule`` is that of the
@@ -39,19 +39,9 @@ class Dispenser:
     ``none``.
     """
 
-    __slots__ = (
-        "_catch_up",
-        "_late_start_ns",
-        "begun",
-        "count",
-        "deadline_ns",
-        "given_up",
-        "schedule",
-        "shard",
-        "stopped_by",
-        "stopped_ns",
-        "taken",
-    )
+    __slots__ = ()
+    schedule: Schedule | None
+    shard: Shard
 
     def __init__(
         self,
@@ -61,55 +51,7 @@ class Dispenser:
         shard: Shard = WHOLE,
         catch_up: str = "burst",
     ) -> None:
-        self.count = count
-        self.shard = shard
-        self.schedule = schedule
-        self.deadline_ns = deadline_ns
-        self.taken = 0
-        self.begun = 0
-        self.given_up = 0
-        """Operations that were not begun because they were late."""
-        self.stopped_by = ""
-        self.stopped_ns = 0
-        self._catch_up = catch_up
-        self._late_start_ns = 0
-
-    def take(self) -> int | None:
-        """The next number, or ``None`` when the phase has ended."""
-        number = self.taken
-        if self.stopped_by or number == self.count:
-            return None
-        self.taken = number + 1
-        return self.shard.index + number * self.shard.count
-
-    def start_ns(self, number: int, due_ns: int, now_ns: int) -> int | None:
-        """When an operation that was taken may start, or ``None`` if it is too late and counts as dropped."""
-        if self._catch_up == "burst" or now_ns - due_ns <= LATE_NS or self._is_over(now_ns):
-            return due_ns
-        if self._catch_up == "none":
-            self.given_up += 1
-            return None
-        assert self.schedule is not None
-        gap = self.schedule.times.gap_before(number) * self.shard.count
-        # Twice as fast as planned. What is lost by late timers is made up for.
-        self._late_start_ns = max(now_ns - LATE_NS, self._late_start_ns + gap // 2)
-        return self._late_start_ns
-
-    def begin(self, now_ns: int) -> bool:
-        """Return whether an operation that was taken may begin now. If True, the caller must start it."""
-        if self.stopped_by:
-            return False
-        if self.deadline_ns is not None and now_ns >= self.deadline_ns:
-            self.stop("time limit", self.deadline_ns)
-            return False
-        self.begun += 1
-        return True
-
-    def stop(self, reason: str, now_ns: int) -> None:
-        """Let no more operations begin. Only the first reason is kept. No-op if no operation is left."""
-        if not self.stopped_by and self.begun + self.given_up != self.count:
-            self.stopped_by = reason
-            self.stopped_ns = now_ns
+        super().__init__(count, schedule, deadline_ns, shard, catch_up)
 
     def not_begun(self) -> NotBegun:
         """Count the operations that did not begin. Call this after the end of the phase."""
@@ -128,6 +70,3 @@ class Dispenser:
             return ()
         numbers = self.shard.numbers(self.begun + self.given_up, self.not_begun().dropped - self.given_up)
         return self.schedule.waits(numbers, self.stopped_ns)
-
-    def _is_over(self, now_ns: int) -> bool:
-        return bool(self.stopped_by) or (self.deadline_ns is not None and now_ns >= self.deadline_ns)

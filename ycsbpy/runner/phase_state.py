@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.measure.collector import ErrorLog, new_recorder
 from ycsbpy.ops import OpKind, Outcome, Phase, Result
 from ycsbpy.runner.batches import BatchedWorkload, check_batches
@@ -19,6 +20,7 @@ from ycsbpy.runner.retries import InsertRetries
 
 if TYPE_CHECKING:
     from ycsbpy._native.recording import Recorder
+    from ycsbpy._native.workload import Tally
     from ycsbpy.clock import Clock
     from ycsbpy.drivers.base import Driver, SyncDriver
     from ycsbpy.measure.sinks import Sinks
@@ -90,9 +92,19 @@ class PhaseState:
         )
         """Records the reads and updates inside of read-modify-writes."""
         self.errors = ErrorLog(workload.kind_names)
+        self.tallies: dict[str, Tally] = {}
+        """What the calls of a scenario's operations have done, by their names."""
         self.retries: InsertRetries | None = None
         if plan.insert_retries.limit:
             self.retries = InsertRetries(plan.insert_retries, clock, repeats_lost=plan.phase == Phase.LOAD)
+
+    def call_counts(self) -> dict[str, CallCounts]:
+        """The tallies so far, of the operations that have occurred."""
+        return {
+            name: CallCounts(**tally.sums, events=dict(tally.events))
+            for name, tally in self.tallies.items()
+            if any(tally.sums.values())
+        }
 
     def give_up(self, operation: Operation, due_ns: int) -> None:
         """Record an operation that is too late to start, with the time that it has waited."""

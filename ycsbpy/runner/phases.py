@@ -229,6 +229,7 @@ class _PhaseRun:
                 batch=self._plan.batch,
                 keys=tuple(self._keys),
                 error_counts=self._state.errors.counts(),
+                calls=self._state.call_counts(),
             )
         )
 
@@ -302,6 +303,7 @@ class _PhaseRun:
             short_batch=self._short_batch(),
             windows=self._collector.windows,
             times=self._times,
+            calls=self._state.call_counts(),
             stores={} if self._counting is None else self._counting.addresses(),
         )
         service_ns = sum(part.service.sum_ns for name, part in summary.series.items() if name != TOTAL)

@@ -33,6 +33,7 @@ FOUND_IN_FIGURES = (
     "Gave up",
     "Load incomplete",
     "Records not found",
+    "Nothing found",
     "Operations failed",
     "Outcome unknown",
     TARGET_MISSED,
@@ -82,6 +83,7 @@ def problems_of(
         _wrong_data(summary),
         _stopped(plan, summary, seen),
         missing_records(plan, summary.by_kind),
+        _nothing_found(summary),
         failed_operations(plan, summary.accounting, summary.errors),
         _target_missed(summary, early_ns, seen),
         *(verdict.problem for verdict in summary.objectives),
@@ -102,6 +104,19 @@ def missing_records(plan: PhasePlan, by_kind: Mapping[str, Accounting]) -> Probl
         "table, its load was interrupted (load --resume continues it), recordcount is too large, or it was loaded with "
         f"another insertorder, keyprefix or profile{on_purpose}",
         RunError.exit_code,
+    )
+
+
+def _nothing_found(summary: Summary) -> Problem | None:
+    """A warning for the operations of a scenario that only read, and never find a key. One that also writes may ask
+    for absent keys on purpose."""
+    names = sorted(name for name, counts in summary.calls.items() if counts.finds_nothing and not counts.bytes_written)
+    if not names:
+        return None
+    return Problem(
+        "Nothing found",
+        f"in {', '.join(names)}, no read found its key, so the figures are those of absent keys; --dry-run shows the "
+        "keys",
     )
 
 

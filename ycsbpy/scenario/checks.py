@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any, cast
 
 from ycsbpy.config.values import printable
 from ycsbpy.errors import ClusterError, DataIntegrityError, RunError, UsageError, YcsbpyError
+from ycsbpy.scenario.awaits import noticing_awaits
 from ycsbpy.scenario.db import Db, check_calls, database_failure
 from ycsbpy.scenario.steps import exception_text, table_of, with_parameters
 
@@ -40,7 +41,9 @@ async def run_checks(scenario: Scenario, config: Config, driver: DriverBase, say
                     DataIntegrityError(f"the table {printable(config.text('table'))} is empty; load it first")
                 )
                 break
-            seen = await with_parameters(step, scenario, config)(db)
+            with noticing_awaits() as client:
+                client.db = db
+                seen = await with_parameters(step, scenario, config)(db)
             check_calls(db)
         except (Exception, SystemExit) as error:  # noqa: BLE001  the other checks still run
             if failure := database_failure(db):

@@ -1,32 +1,42 @@
-"""``Db``: the calls that the functions of a scenario make. It remembers what became of them."""
+"""``Db``: the calls that the functions of a scenario make. It remembers what became of them.
+
+The calls on single keys, the counting and the loop of a transaction are native (``ext/bindings/steps.pxi``).
+"""
 
 from __future__ import annotations
 
 import asyncio
 import random
-import time
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, TypeVar
 
+from ycsbpy._native.workload import DbCalls
 from ycsbpy.drivers.access import AccessError
 from ycsbpy.errors import UsageError
 from ycsbpy.ops import Outcome, Result
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Iterable, Mapping
+    from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine
 
-    from ycsbpy.drivers.access import Access, Calls, Pair
+    from ycsbpy.drivers.access import Access, Pair
 
-__all__ = ["Db", "MissingAwaitError", "Table", "check_calls", "committed", "database_failure"]
+__all__ = ["Db", "MissingAwaitError", "Table", "check_calls", "database_failure"]
 
 Answer = TypeVar("Answer")
 
 _PAGE = 1024
 _LONGEST_PAUSE_MS = 100
+_MOST_EVENTS = 100
+_LONGEST_EVENT = 60
+_LARGEST_AMOUNT = 10**12
 
 
 class MissingAwaitError(UsageError):
-    """A function has ended before one of its calls."""
+    """A function has ended before one of its calls. ``line`` is the file and the line of the call, if known."""
+
+    def __init__(self, text: str, line: tuple[str, int] | None = None) -> None:
+        super().__init__(text)
+        self.line = line
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,56 +51,16 @@ class Table:
     seconds: float
 
 
-class Db:
+class Db(DbCalls):
     """The table, as the functions of a scenario see it. Await each call; ``asyncio.gather`` makes several at once.
 
     Keys and values are ``bytes``, and no key leaves the table. An absent key is an answer. A call that fails raises an
     exception, and the operation counts as failed even if you catch it.
     """
 
-    __slots__ = ("_calls", "_failure", "_open", "_table", "_writes")
-
-    def __init__(self, table: Table, calls: Calls) -> None:
-        self._table = table
-        self._calls = calls
-        self._open = 0
-        self._writes = 0  # that may have taken effect
-        self._failure: AccessError | None = None
-
-    def get(self, key: bytes, *, lock: bool = True) -> Coroutine[Any, Any, bytes | None]:
-        """The value of a key, or ``None``. A pessimistic transaction locks the key, unless ``lock`` is false."""
-        call = self._calls.get(key, to_write=lock)
-        self._open += 1  # as in _begun, which would cost the two commonest calls a few per cent
-        return self._answer(call, 0)
-
-    def get_many(self, keys: Iterable[bytes], *, lock: bool = True) -> Coroutine[Any, Any, dict[bytes, bytes]]:
-        """The keys that exist, with their values."""
-        return self._begun(self._calls.get_many(keys, to_write=lock), 0)
-
-    def put(self, key: bytes, value: bytes, *, ttl: int | None = None) -> Coroutine[Any, Any, None]:
-        """Write a key. Raw data expire after ``ttl`` seconds; the default is ``tikv.ttl``."""
-        call = self._calls.put(key, value, ttl=ttl)
-        self._open += 1
-        return self._answer(call, 1)
-
-    def put_many(self, pairs: Mapping[bytes, bytes], *, ttl: int | None = None) -> Coroutine[Any, Any, None]:
-        """Write several keys. With raw data, this is not atomic."""
-        return self._begun(self._calls.put_many(pairs, ttl=ttl), 1)
-
-    def delete(self, key: bytes) -> Coroutine[Any, Any, None]:
-        """Delete a key, if it exists."""
-        return self._begun(self._calls.delete(key), 1)
-
-    def delete_many(self, keys: Iterable[bytes]) -> Coroutine[Any, Any, None]:
-        """Delete several keys. With raw data, this is not atomic."""
-        return self._begun(self._calls.delete_many(keys), 1)
-
-    def compare_and_swap(
-        self, key: bytes, expected: bytes | None, value: bytes, *, ttl: int | None = None
-    ) -> Coroutine[Any, Any, bool]:
-        """Write a key if it has the expected value (``None``: if it is absent), and say whether it had. This needs raw
-        data and ``Scenario(atomic=True)``."""
-        return self._begun(_swapped(self._table.access.compare_and_swap(key, expected, value, ttl=ttl)), 1)
+    __slots__ = ()
+    _table: Table
+    _failure: AccessError | None
 
     def scan(
         self,
@@ -106,12 +76,12 @@ class Db:
         ``limit``. ``reverse`` begins at the last one. With ``keys_only``, the values are empty. Scans lock nothing."""
         start, end = _range(start, end, prefix)
         if limit is None:
-            return self._begun(_listed(self.iterate(start, end, reverse=reverse, keys_only=keys_only)), 0)
+            return self._combined(_listed(self.iterate(start, end, reverse=reverse, keys_only=keys_only)), 0)
         if limit < 0:
             raise ValueError(f"limit must be 0 or more, not {limit}")
         if not limit or (end and start >= end):
-            return self._begun(asyncio.sleep(0, []), 0)
-        return self._begun(self._calls.scan(start, end, limit, reverse=reverse, keys_only=keys_only), 0)
+            return self._combined(asyncio.sleep(0, []), 0)
+        return self._scanned(self._calls.scan(start, end, limit, reverse=reverse, keys_only=keys_only))
 
     async def iterate(
         self,
@@ -141,28 +111,52 @@ class Db:
             raise UsageError("this is a transaction already")
         if not table.is_raw:
             locks = table.pessimistic if pessimistic is None else pessimistic
-            return self._begun(committed(table, work, arguments, locks), 1)
+            return self._combined(self._committed(work, arguments, locks), 1)
         if not table.has_transactions:
             raise UsageError("db.transaction needs transactional data; write Scenario(…, transactions=True)")
-        return self._begun(work(self, *arguments), 0)
+        return self._combined(work(self, *arguments), 0)
 
-    def _begun(self, call: Awaitable[Answer], writes: int) -> Coroutine[Any, Any, Answer]:
-        self._open += 1
-        return self._answer(call, writes)
+    def count(self, event: str, amount: int = 1) -> None:
+        """Count an event of your own, such as ``"out of stock"``, for this operation. It needs no ``await``. The events
+        of a transaction that is repeated count only once. An operation can have 100 different ones."""
+        known = self._tally.events if self._tally else {}
+        pending = self._events or {}
+        if not isinstance(event, str) or not (event in known or event in pending):
+            _check_new_event(event, len(known.keys() | pending.keys()))
+        if not isinstance(amount, int) or not 0 <= amount <= _LARGEST_AMOUNT:
+            raise UsageError(f"db.count: the amount must be a whole number from 0 to 10^12, not {amount!r:.40}")
+        if self._outer is None:
+            known[event] = known.get(event, 0) + amount
+        else:
+            pending[event] = pending.get(event, 0) + amount
+            self._events = pending
 
-    async def _answer(self, call: Awaitable[Answer], writes: int) -> Answer:
-        self._writes += writes
-        try:
-            return await call
-        except AccessError as error:
+    # -- called by the native part
+
+    def _note_failure(self, error: BaseException, writes: int) -> None:
+        if isinstance(error, AccessError):
             self._failure = self._failure or error
-            self._writes -= writes * (error.result.outcome is Outcome.FAILED)
-            raise
-        except asyncio.CancelledError:
+            if error.result.outcome is Outcome.FAILED:
+                self._writes -= writes
+        elif isinstance(error, asyncio.CancelledError):
             self._failure = self._failure or AccessError(Outcome.FAILED, "cancelled", "the scenario gave up a call")
-            raise
-        finally:
-            self._open -= 1
+
+    def _raise_overlooked(self) -> None:
+        check_calls(self)
+
+    async def _prepare_repetition(self, error: BaseException, conflicts: int, seconds: float) -> None:
+        """Roll this transaction back after an exception. Then pause, or raise if it is not repeated."""
+        if isinstance(error, Exception | asyncio.CancelledError | SystemExit):
+            await self._calls.rollback()
+        if not isinstance(error, Exception):
+            raise error
+        failure = self._failure or error  # the function may have wrapped it, as a TaskGroup does
+        if not isinstance(failure, AccessError):
+            raise error
+        if not failure.is_conflict or conflicts == self._table.retries or seconds > self._table.seconds:
+            raise failure from None
+        longest_ms = min((conflicts + 1) ** 2, _LONGEST_PAUSE_MS)
+        await asyncio.sleep(random.uniform(0, longest_ms) / 1000)  # noqa: S311  no secret
 
 
 # ruff: noqa: SLF001  the functions below are no methods, so that users see only the calls
@@ -174,6 +168,8 @@ def check_calls(db: Db) -> None:
         raise db._failure
     if db._open:
         raise MissingAwaitError("a call of db has no await")
+    if db._forgotten is not None:
+        raise db._forgotten
 
 
 def database_failure(db: Db) -> Result | None:
@@ -183,36 +179,11 @@ def database_failure(db: Db) -> Result | None:
     return db._failure.result._replace(outcome=Outcome.UNKNOWN) if db._writes else db._failure.result
 
 
-async def committed(
-    table: Table, work: Callable[..., Awaitable[Answer]], arguments: tuple[object, ...], pessimistic: bool
-) -> Answer:
-    """Do the work in a transaction, again after conflicts. Raises ``AccessError`` if a call or the commit fails."""
-    began, conflicts = time.monotonic(), 0
-    while True:
-        transaction = table.access.begin(pessimistic=pessimistic)
-        db = Db(table, transaction)
-        try:
-            answer = await work(db, *arguments)
-            check_calls(db)
-            await transaction.commit()
-        except (asyncio.CancelledError, SystemExit):
-            await transaction.rollback()
-            raise
-        except Exception as error:
-            await transaction.rollback()
-            failure = db._failure or error  # the function may have wrapped it, as a TaskGroup does
-            if not isinstance(failure, AccessError):
-                raise
-            if not failure.is_conflict or conflicts == table.retries or time.monotonic() - began > table.seconds:
-                raise failure from None
-        else:
-            return answer
-        conflicts += 1
-        await asyncio.sleep(random.uniform(0, min(conflicts**2, _LONGEST_PAUSE_MS)) / 1000)  # noqa: S311  no secret
-
-
-async def _swapped(call: Awaitable[tuple[bool, bytes | None]]) -> bool:
-    return (await call)[0]
+def _check_new_event(event: object, others: int) -> None:
+    if not isinstance(event, str) or not 0 < len(event) <= _LONGEST_EVENT or not event.isprintable():
+        raise UsageError(f"db.count: name the event with 1 to {_LONGEST_EVENT} printable characters, not {event!r:.70}")
+    if others >= _MOST_EVENTS:
+        raise UsageError(f"db.count: an operation can have at most {_MOST_EVENTS} events; leave keys out of the names")
 
 
 async def _listed(pairs: AsyncIterator[Pair]) -> list[Pair]:

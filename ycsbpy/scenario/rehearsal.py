@@ -12,7 +12,8 @@ from typing import TYPE_CHECKING, Any, NamedTuple, cast
 from ycsbpy.drivers.access import refusal
 from ycsbpy.drivers.memory import MemoryDriver
 from ycsbpy.ops import Operation, Outcome, Result
-from ycsbpy.scenario.steps import performer, table_of, with_parameters
+from ycsbpy.scenario.awaits import noticing_awaits
+from ycsbpy.scenario.steps import Performer, table_of, with_parameters
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
@@ -72,13 +73,14 @@ class Rehearsal:
             return thread.submit(asyncio.run, self._perform(step, phase, numbers)).result()
 
     async def _perform(self, step: Step, phase: Phase, numbers: Iterable[int]) -> list[Rehearsed]:
-        perform = performer(step, with_parameters(step, self._scenario, self._config), self._table, self._seed, phase)
+        performer = Performer(step, with_parameters(step, self._scenario, self._config), self._table, self._seed, phase)
         done, size, deadline = [], 0, time.monotonic() + _SECONDS
         for number in numbers:
             self._calls.clear()
             try:
-                async with asyncio.timeout(self._table.seconds):
-                    result = await perform(Operation(number, 0, b""))
+                with noticing_awaits():
+                    async with asyncio.timeout(self._table.seconds):
+                        result = await performer.perform(Operation(number, 0, b""))
             except TimeoutError:
                 result = Result(Outcome.FAILED, error="timeout", detail=f"{step.name} did not end within tikv.timeout")
             done.append(Rehearsed(step.name, number, self._calls.copy(), result))

@@ -3,25 +3,24 @@
 from __future__ import annotations
 
 from functools import partial
+from pathlib import Path
 from typing import TYPE_CHECKING
 
-from ycsbpy._native.workload import DrawSource
+from ycsbpy._native.workload import DrawSource, StepCall
 from ycsbpy.drivers.access import AccessError
 from ycsbpy.drivers.base import Driver
 from ycsbpy.errors import NotSupportedError, UsageError, did_you_mean
 from ycsbpy.ops import Outcome, Phase, Result
-from ycsbpy.scenario.db import Db, MissingAwaitError, Table, check_calls, committed, database_failure
+from ycsbpy.scenario.awaits import CLIENT
+from ycsbpy.scenario.db import Db, MissingAwaitError, Table, database_failure
 from ycsbpy.scenario.script import file_of, located, place_of
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable
-
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import DriverBase
-    from ycsbpy.ops import Operation
     from ycsbpy.scenario.definition import Function, Scenario, Step
 
-__all__ = ["exception_text", "performer", "table_of", "with_parameters"]
+__all__ = ["Performer", "exception_text", "table_of", "with_parameters"]
 
 _DONE = Result(Outcome.OK)
 
@@ -57,38 +56,23 @@ def with_parameters(step: Step, scenario: Scenario, config: Config) -> Function:
     return partial(step.function, **values) if values else step.function
 
 
-def performer(
-    step: Step, function: Function, table: Table, seed: int, phase: Phase
-) -> Callable[[Operation], Awaitable[Result]]:
-    """Return what does one operation of a step. ``function`` is that of ``with_parameters``."""
-    access, draw = table.access, DrawSource(seed, phase).draw
-    pessimistic = table.pessimistic if step.transaction is True else step.transaction == "pessimistic"
+class Performer(StepCall):
+    """Does the operations of a step, and counts their calls. ``function`` is that of ``with_parameters``."""
 
-    def raised(error: BaseException) -> Result:
-        return Result(Outcome.FAILED, error=f"raised_{type(error).__name__}", detail=exception_text(step, error))
+    def __init__(self, step: Step, function: Function, table: Table, seed: int, phase: Phase) -> None:
+        self._step = step
+        self._is_transaction = bool(step.transaction) and not table.is_raw
+        pessimistic = None
+        if self._is_transaction:
+            pessimistic = table.pessimistic if step.transaction is True else step.transaction == "pessimistic"
+        super().__init__(function, table, DrawSource(seed, phase), pessimistic, db_type=Db, client=CLIENT, done=_DONE)
 
-    async def perform(operation: Operation) -> Result:
-        db = Db(table, access)
-        try:
-            await function(db, draw(operation.number))
-            check_calls(db)
-        except (Exception, SystemExit) as error:  # noqa: BLE001  it is counted, and the run continues
-            return database_failure(db) or raised(error)
-        return _DONE
-
-    def attempt(db: Db, number: int) -> Awaitable[object]:
-        return function(db, draw(number))
-
-    async def transact(operation: Operation) -> Result:
-        try:
-            await committed(table, attempt, (operation.number,), pessimistic)
-        except AccessError as error:
+    def _failed(self, db: Db, error: BaseException) -> Result:
+        if self._is_transaction and isinstance(error, AccessError):
             return error.result
-        except (Exception, SystemExit) as error:  # noqa: BLE001  as above
-            return raised(error)
-        return _DONE
-
-    return transact if step.transaction and not table.is_raw else perform
+        return database_failure(db) or Result(
+            Outcome.FAILED, error=f"raised_{type(error).__name__}", detail=exception_text(self._step, error)
+        )
 
 
 def exception_text(step: Step, error: BaseException) -> str:
@@ -96,5 +80,6 @@ def exception_text(step: Step, error: BaseException) -> str:
     while isinstance(error, BaseExceptionGroup):
         error = error.exceptions[0]
     if isinstance(error, MissingAwaitError):
-        return f"{place_of(step.function)}: in {step.name}, {error}"
+        place = f"{Path(error.line[0]).name}:{error.line[1]}" if error.line else place_of(step.function)
+        return f"{place}: in {step.name}, {error}"
     return located(error, file_of(step.function))

@@ -2,19 +2,18 @@
 
 from __future__ import annotations
 
-import math
 import random
 from dataclasses import replace
 from functools import cached_property
 from typing import TYPE_CHECKING
 
-from ycsbpy._native.workload import DrawSource
+from ycsbpy._native.workload import StepSource
 from ycsbpy.config.shard import WHOLE, Shard
-from ycsbpy.ops import KIND_NAMES, Operation, Phase
+from ycsbpy.ops import KIND_NAMES, Phase
 from ycsbpy.scenario.checks import run_checks
 from ycsbpy.scenario.dry_run import dry_run_lines
 from ycsbpy.scenario.rehearsal import Rehearsal
-from ycsbpy.scenario.steps import performer, table_of, with_parameters
+from ycsbpy.scenario.steps import Performer, table_of, with_parameters
 from ycsbpy.workload.base import Workload
 
 if TYPE_CHECKING:
@@ -23,7 +22,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import DriverBase
-    from ycsbpy.ops import Result
+    from ycsbpy.ops import Operation, Result
     from ycsbpy.scenario.definition import Scenario
     from ycsbpy.scenario.rehearsal import Rehearsed
     from ycsbpy.scenario.script import Script
@@ -31,12 +30,11 @@ if TYPE_CHECKING:
 __all__ = ["ScenarioWorkload"]
 
 _FIRST_KIND = len(KIND_NAMES)
-_LOAD = Phase.LOAD  # looking it up takes as long as choosing an operation
 _SAMPLE_FOR_KEYS = 20_000
 _SAMPLE_FOR_SIZE = 200
 
 
-class ScenarioWorkload(Workload):
+class ScenarioWorkload(StepSource, Workload):
     """Each step is a kind of operation. The load step is the last one."""
 
     describes_table = True
@@ -49,33 +47,17 @@ class ScenarioWorkload(Workload):
         self._steps = [step for step in (*scenario.operations.values(), scenario.load_step) if step]
         self.kind_names = (*KIND_NAMES, *(step.name for step in self._steps))
         weights = list(self.weights.values()) if any(self.weights.values()) else [1]
-        self._draws = {phase: DrawSource(seed, phase, weights).draw for phase in Phase}
+        self._first = config.integer("insertstart")
+        super().__init__(seed, weights, _FIRST_KIND, len(self.kind_names) - 1, self._first)
         self.needs_load = scenario.load_step is not None
         self.checks_table = bool(scenario.checks)
-        self._first = self._next = config.integer("insertstart")
-        self._loading: set[int] = set()
-        self._first_failed = math.inf
-
-    def draw(self, phase: Phase, number: int) -> Operation:
-        if phase is not _LOAD:
-            return Operation(number, _FIRST_KIND + self._draws[phase](number).operation, b"")
-        record = self._first + number
-        self._loading.add(record)
-        self._next = record + 1
-        return Operation(record, len(self.kind_names) - 1, b"")
-
-    def completed(self, phase: Phase, operation: Operation, result: Result) -> None:
-        if phase is _LOAD:
-            self._loading.discard(operation.number)
-            if result.outcome:
-                self._first_failed = min(self._first_failed, operation.number)
 
     def loaded_operations(self) -> int:
         shard = Shard.parse(self.config.text("shard")) if self.config.value("shard") else WHOLE
-        return shard.share(int(min(self._next, self._first_failed, *self._loading)) - self._first)
+        return shard.share(self._loaded_records())
 
     def operation_names(self, phase: Phase) -> Sequence[str]:
-        if phase == _LOAD:
+        if phase == Phase.LOAD:
             return [self.scenario.load_step.name] if self.scenario.load_step else []
         return [name for name, weight in self.weights.items() if weight]
 
@@ -84,7 +66,8 @@ class ScenarioWorkload(Workload):
         calls = {}
         for kind, step in enumerate(self._steps, _FIRST_KIND):
             counted = replace(table, access=table.access.counted_as(kind))
-            calls[kind] = performer(step, with_parameters(step, self.scenario, self.config), counted, self.seed, phase)
+            function = with_parameters(step, self.scenario, self.config)
+            calls[kind] = Performer(step, function, counted, self.seed, phase).perform
         return calls
 
     async def check_table(self, driver: DriverBase, say: Callable[[str], None]) -> str:
@@ -113,7 +96,9 @@ class ScenarioWorkload(Workload):
         return size * len(self.records) // max(1, len(sample))
 
     def sets_ttl(self, phase: Phase) -> bool:
-        return phase is _LOAD and any(call.options.get("ttl") for each in self._small_sample for call in each.calls)
+        return phase is Phase.LOAD and any(
+            call.options.get("ttl") for each in self._small_sample for call in each.calls
+        )
 
     @cached_property
     def _small_sample(self) -> list[Rehearsed]:
@@ -129,4 +114,4 @@ class ScenarioWorkload(Workload):
         """What the load step does for some records."""
         step = self._stand_in.load_step
         numbers = random.Random(0).sample(self.records, min(most, len(self.records)))  # noqa: S311  no secret
-        return Rehearsal(self._stand_in, self.config, self.seed).perform(step, _LOAD, numbers) if step else []
+        return Rehearsal(self._stand_in, self.config, self.seed).perform(step, Phase.LOAD, numbers) if step else []

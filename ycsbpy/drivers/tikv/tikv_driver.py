@@ -24,6 +24,7 @@ from contextlib import closing, suppress
 from functools import lru_cache, partial
 from typing import TYPE_CHECKING, ClassVar
 
+from ycsbpy._native.workload import RowResults
 from ycsbpy.clock import NS_PER_SECOND, SystemClock
 from ycsbpy.config import TikvSettings
 from ycsbpy.config.tls import connection_problem
@@ -101,6 +102,7 @@ class TikvDriver(Driver):
         self.settings = settings
         self._table = table
         self._codec = RowCodec(fields, any_names=True)
+        self._row_read = RowResults(fields, found=_DONE, missing=_MISSING, bad_row=_bad_row).of
         self._is_txn = settings.type == "txn"
         self._access = lru_cache(maxsize=256)(lambda table, kind: self.access(table).counted_as(kind))
         self._clock = SystemClock() if clock is None else clock
@@ -422,14 +424,6 @@ class TikvDriver(Driver):
                 return results
             finally:
                 await transaction.rollback()
-
-    def _row_read(self, value: bytes | None, fields: Sequence[str] | None) -> Result:
-        if value is None:
-            return _MISSING
-        try:
-            return Result(_OK, self._codec.decode(value, fields))
-        except ValueError as error:
-            return _bad_row(error)
 
 
 def _bad_row(error: ValueError) -> Result:

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.windows import added
+from ycsbpy.report.call_counts import call_lines, call_rows, event_rows
 from ycsbpy.report.capacity_curve import answer
 from ycsbpy.report.details import details, notes
 from ycsbpy.report.document import write_whole
@@ -35,7 +36,7 @@ _MOST_EVENTS = 1000
 """If there are more, the page shows only the important ones."""
 _FEW = 12
 """A longer list of events is closed at first."""
-_SHOWN_ABOVE = ("Errors", "Objectives", "Proven")
+_SHOWN_ABOVE = ("Calls", "Errors", "Events", "Objectives", "Proven")
 _SLOW = 2.0
 """A store is marked if its p99 is this many times that of the median store."""
 
@@ -105,7 +106,7 @@ def verdict(document: Document, title: str) -> str:
 
 def _phase(summary: Summary, events: Sequence[ClusterEvent], number: int) -> str:
     name = f"-{number}" if number else ""
-    parts = [_operations(summary.glance(), summary.glances()), why_section(summary)]
+    parts = [_operations(summary.glance(), summary.glances()), why_section(summary), _calls(summary)]
     if rows := stage_rows(summary):
         parts.append(f"<h2>Stages</h2>\n{table(rows[0], rows[1:], kind='operations')}")
     if chart := time_figure(f"time{name}", summary, events):
@@ -138,6 +139,17 @@ def _operations(total: Glance, kinds: Sequence[Glance]) -> str:
     if len(kinds) > 1:
         rows.append(row(total, "All"))
     return table(["Operation", "ops/s", "p50", "p99", "p99.9", "max", "errors"], rows, kind="operations", rare=(5,))
+
+
+def _calls(summary: Summary) -> str:
+    if not summary.calls:
+        return ""
+    head, *rows = ([escape(cell) for cell in row] for row in call_rows(summary))
+    remarks = [f"<p>{escape(text)}.</p>" for title, text in call_lines(summary) if title == "Calls"]
+    parts = ["<h2>What the calls did</h2>", *remarks, table(head, rows)]
+    if events := [[escape(cell) for cell in row] for row in event_rows(summary)]:
+        parts.append(table(["Operation", "Event", "Count"], events, texts=2))
+    return "\n".join(parts)
 
 
 _REQUESTS = '<p class="soft">A failed request is repeated if possible, so its operation can still succeed.</p>'

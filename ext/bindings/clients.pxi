@@ -1,0 +1,160 @@
+# The loop of a client whose calls are coroutines. Part of workload.pyx. What is rare is in the subclasses, in
+# ycsbpy/runner/dispenser.py and ycsbpy/runner/coroutines.py.
+
+cdef int64_t YIELD_AFTER_NS = 1_000_000
+
+
+cdef class Turns:
+    cdef readonly object count
+    cdef readonly object shard
+    cdef readonly object schedule
+    cdef readonly object deadline_ns
+    cdef readonly uint64_t taken
+    cdef public uint64_t begun
+    cdef public uint64_t given_up
+    cdef readonly str stopped_by
+    cdef readonly object stopped_ns
+    cdef uint64_t _most
+    cdef uint64_t _first
+    cdef uint64_t _step
+    cdef str _catch_up
+    cdef object _late_start_ns
+
+    def __init__(self, count, schedule, deadline_ns, shard, str catch_up not None):
+        self.count = count
+        self.shard = shard
+        self.schedule = schedule
+        self.deadline_ns = deadline_ns
+        self.stopped_by = ""
+        self.stopped_ns = 0
+        self._most = UINT64_MAX if count is None or count > UINT64_MAX else count
+        self._first = shard.index
+        self._step = shard.count
+        self._catch_up = catch_up
+        self._late_start_ns = 0
+
+    cpdef take(self):
+        if self.stopped_by or self.taken == self._most:
+            return None
+        self.taken += 1
+        return self._first + (self.taken - 1) * self._step
+
+    cpdef start_ns(self, number, due_ns, now_ns):
+        if self._catch_up == "burst" or now_ns - due_ns <= kLateNs or self.stopped_by or self.is_over(now_ns):
+            return due_ns
+        if self._catch_up == "none":
+            self.given_up += 1
+            return None
+        gap = self.schedule.times.gap_before(number) * self._step
+        # Twice as fast as planned. What is lost by late timers is made up for.
+        self._late_start_ns = max(now_ns - kLateNs, self._late_start_ns + gap // 2)
+        return self._late_start_ns
+
+    cpdef bint begin(self, now_ns) except -1:
+        if self.stopped_by:
+            return False
+        if self.is_over(now_ns):
+            self.stop("time limit", self.deadline_ns)
+            return False
+        self.begun += 1
+        return True
+
+    def stop(self, str reason not None, now_ns):
+        if not self.stopped_by and self.begun + self.given_up != self._most:
+            self.stopped_by = reason
+            self.stopped_ns = now_ns
+
+    cdef bint is_over(self, now_ns) except -1:
+        return self.deadline_ns is not None and now_ns >= self.deadline_ns
+
+
+def record_calls(table, read, update, insert, scan, modify, delete):
+    return (
+        lambda op: read(table, op.key, op.fields),
+        lambda op: update(table, op.key, op.values or {}),
+        lambda op: insert(table, op.key, op.values or {}),
+        lambda op: scan(table, op.key, op.scan_length, op.fields),
+        lambda op: modify(table, op.key, op.fields, op.values or {}),
+        lambda op: delete(table, op.key),
+    )
+
+
+cdef class ClientLoop:
+    cdef readonly object ended_ns
+    cdef readonly set waiting
+    cdef object _shared
+    cdef tuple _methods
+    cdef object _completed
+    cdef object _check
+    cdef object _not_started
+    cdef int64_t _yielded_ns
+
+    def __init__(self, shared, tuple methods not None, completed, check, not_started):
+        self.ended_ns = self._yielded_ns = shared.origin_ns
+        self.waiting = set()
+        self._shared = shared
+        self._methods = methods
+        self._completed = completed
+        self._check = check
+        self._not_started = not_started
+
+    async def run(self, place):
+        from asyncio import CancelledError, current_task, sleep  # `ycsbpy --help` imports this module
+
+        cdef Turns turns = self._shared.dispenser
+        cdef uint64_t begun
+        cdef bint is_cancelled = False
+        phase, workload, clock = self._shared.plan.phase, self._shared.workload, self._shared.clock
+        draw, checks, now_ns, record = workload.draw, workload.checks, clock.now_ns, self._shared.recorder.record
+        task, result_type, intended = current_task(), type(self._not_started), 0
+        while not is_cancelled and (number := turns.take()) is not None:
+            operation = draw(phase, number)
+            if place is not None:
+                place.take(operation)
+            if turns.schedule is not None:
+                intended, start = turns.schedule.due_ns(number), now_ns()
+                begins = turns.start_ns(number, intended, start)
+                if begins is None:
+                    self._shared.give_up(operation, intended)
+                    self.complete(phase, operation, self._not_started)
+                    await sleep(0)
+                    continue
+                if begins > start:
+                    self.waiting.add(task)
+                    try:
+                        await clock.sleep_until_ns(begins)
+                    except CancelledError:
+                        self.complete(phase, operation, self._not_started)
+                        return
+                    finally:
+                        self.waiting.discard(task)
+            if place is not None and place.must_wait:
+                await place.wait()
+            start = now_ns()
+            if not turns.begin(start):
+                self.complete(phase, operation, self._not_started)
+                return
+            begun, kind = turns.begun, operation.kind
+            try:
+                result = await self._methods[kind](operation)
+                if type(result) is not result_type:
+                    result = self._checked(result)
+            except (CancelledError, Exception) as error:  # an error in a driver must not end the run
+                result = self._failed(kind, error)
+                is_cancelled = isinstance(error, CancelledError)
+            end = self.ended_ns = now_ns()
+            if checks or result.outcome:
+                result = self._check(workload, operation, result)
+            record(operation.kind, result.outcome, intended, start, end)
+            self.complete(phase, operation, result)
+            if turns.begun != begun:  # another client has run, so this one has waited
+                self._yielded_ns = end
+            elif <int64_t> end - self._yielded_ns >= YIELD_AFTER_NS and not is_cancelled:
+                await sleep(0)
+                if self._yielded_ns < <int64_t> end:  # otherwise another client has set it meanwhile
+                    self._yielded_ns = now_ns()
+
+    cdef int complete(self, phase, operation, result) except -1:
+        if self._completed is not None:
+            self._completed(phase, operation, result)
+        return 0

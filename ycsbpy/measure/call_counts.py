@@ -1,0 +1,47 @@
+"""What the calls of a scenario's operations did: an operation can succeed although they find nothing."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping  # noqa: TC003  reports are read by their annotations
+from dataclasses import dataclass, field, fields
+
+from ycsbpy.measure.windows import added
+
+__all__ = ["CallCounts"]
+
+
+@dataclass(frozen=True, slots=True)
+class CallCounts:
+    """The sums for all operations of one name, however they ended.
+
+    ``calls`` are those of ``db``, in all attempts. A scan has found each key that it returns; if it returns none, that
+    is one absent key. The bytes are those of keys and values, and written ones count when they are acknowledged or
+    committed. ``repeated_transactions`` are the attempts after a conflict, and ``lost_swaps`` those of the ``swaps``
+    that found another value.
+
+    ``own_ns`` is the time in which an operation waited for no call: the scenario's own code, or its sleep.
+    ``paused_ns`` is the time between a conflict and the next attempt. ``events`` are those of ``db.count``.
+    """
+
+    calls: int = 0
+    keys_found: int = 0
+    keys_absent: int = 0
+    bytes_read: int = 0
+    bytes_written: int = 0
+    transactions: int = 0
+    repeated_transactions: int = 0
+    swaps: int = 0
+    lost_swaps: int = 0
+    own_ns: int = 0
+    paused_ns: int = 0
+    events: Mapping[str, int] = field(default_factory=dict)
+
+    @property
+    def finds_nothing(self) -> bool:
+        """Whether there were reads, and none found its key."""
+        return self.keys_absent > 0 and self.keys_found == 0
+
+    def __add__(self, other: CallCounts) -> CallCounts:
+        names = [one.name for one in fields(self) if one.name != "events"]
+        sums = {name: getattr(self, name) + getattr(other, name) for name in names}
+        return CallCounts(**sums, events=added((self.events, other.events)))
