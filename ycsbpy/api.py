@@ -10,7 +10,8 @@
 Pass properties as keyword arguments, or in ``properties={"tikv.pd": "10.0.1.5:2379"}`` if their name contains a dot.
 Values can be Python values (``target=1000``) or text; ``None`` sets nothing. Invalid settings raise the
 exceptions of ``ycsbpy.errors``. Failed operations raise nothing; they are in the summary. Its ``problems`` tell what
-limits the figures. ``duration="30s"`` is the flag ``--duration``.
+limits the figures. Flags that set a property work as arguments too: ``threads=16``, ``pd="10.0.1.5:2379"``,
+``duration="30s"``, ``warmup=10``, ``allow_errors="1%"``.
 """
 
 from __future__ import annotations

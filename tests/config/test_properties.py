@@ -6,7 +6,7 @@ import re
 
 import pytest
 
-from ycsbpy.cli.cmd_load_run import load
+from ycsbpy.cli.cmd_load_run import load, run
 from ycsbpy.config.properties import PROPERTIES, PROPERTY_TABLE, find_property
 from ycsbpy.config.property_class import Property, Refusal, Section, Tool
 from ycsbpy.config.values import Kind
@@ -80,7 +80,7 @@ def test_an_entry_is_complete(entry: Property) -> None:
 
 
 def test_each_flag_of_a_property_is_on_the_command_line() -> None:
-    options = {option for parameter in load.params for option in parameter.opts}
+    options = {option for parameter in (*load.params, *run.params) for option in parameter.opts}
     assert {entry.flag for entry in PROPERTIES if entry.flag} <= options
 
 

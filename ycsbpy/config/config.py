@@ -243,7 +243,7 @@ def load_config(
         *_written_by_name(as_go_ycsb=as_go_ycsb),
         *_written_in_files(files, notes, as_go_ycsb=as_go_ycsb),
         *_written_as_options(overrides),
-        *_written_as_arguments(arguments or {}),
+        *_written_as_arguments(arguments or {}, extra),
         *_written_as_flags(flags or {}),
     ]
     paths = [user_file, *(path for path, _ in _found_files(files))]
@@ -357,10 +357,21 @@ def _written_as_options(overrides: Sequence[str]) -> Iterator[_Written]:
         yield _Written(name, text, place, Rank.OPTION)
 
 
-def _written_as_arguments(arguments: Mapping[str, object]) -> Iterator[_Written]:
+def _written_as_arguments(arguments: Mapping[str, object], extra: Sequence[Property]) -> list[_Written]:
+    """An argument has the name of a property, or else that of its flag, which then overrides it."""
+    taken = {*PROPERTY_TABLE, *(entry.name.lower() for entry in extra)}
+    by_flag = {entry.flag[2:].replace("-", "_"): entry.name for entry in PROPERTY_TABLE.values() if entry.flag}
+    properties, flags = [], []
     for name, value in arguments.items():
-        if value is not None:
-            yield _Written(name, _text_of(value), _ARGUMENT, Rank.OPTION)
+        if value is None:
+            continue
+        if name in taken or name not in by_flag:
+            properties.append(_Written(name, _text_of(value), _ARGUMENT, Rank.OPTION))
+        elif name.startswith("no_"):
+            flags.append(_Written(by_flag[name], _text_of(not value), _ARGUMENT, Rank.FLAG))
+        else:
+            flags.append(_Written(by_flag[name], _text_of(value), _ARGUMENT, Rank.FLAG))
+    return [*properties, *flags]
 
 
 def _written_as_flags(flags: Mapping[str, str]) -> Iterator[_Written]:

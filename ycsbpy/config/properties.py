@@ -464,6 +464,7 @@ _RUN_PROPERTIES = (
         _GO,
         minimum=0,
         maximum=1e9,
+        flag="--warmup",
     ),
     Property(
         "shard",
