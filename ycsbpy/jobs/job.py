@@ -139,9 +139,16 @@ class Job:
             return self.workload.describes_table and _OF_RECORDS(own) == _OF_RECORDS(named)
         return self.workload.describes_table and self.workload.table == self.config.text("table")
 
+    def chosen_properties(self) -> dict[str, str]:
+        """The properties that differ from their defaults, without a count of operations that a time has replaced."""
+        chosen = self.config.non_default()
+        if self.command == "run" and self.settings.operations is None:
+            chosen.pop("operationcount", None)
+        return chosen
+
     def shown_properties(self, *, all_of_them: bool = False) -> dict[str, str]:
         """The properties that differ from their defaults, the seed and the profile; or all properties."""
-        shown = self.config.everything() if all_of_them else self.config.non_default()
+        shown = self.config.everything() if all_of_them else self.chosen_properties()
         return {**shown, "command": self.command, "profile": self.config.text("profile"), "seed": str(self.seed)}
 
     def document(
@@ -160,7 +167,7 @@ class Job:
             database=self.database,
             profile=self.config.text("profile"),
             seed=self.seed,
-            config=self.config.non_default(),
+            config=self.chosen_properties(),
             everything=self.config.everything(),
             cluster=cluster or {},
             driver=driver or {},
