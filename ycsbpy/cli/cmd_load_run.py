@@ -17,6 +17,7 @@ from ycsbpy.cli.options import (
     fail_on_option,
     log_option,
     pre_split_option,
+    warmup_option,
     workers_option,
 )
 from ycsbpy.cli.output import output_may_be_lost
@@ -76,9 +77,9 @@ def load(arguments: BenchArguments, dry_run: bool, how: Perform | None, resume: 
 
     \b
     ycsbpy load -P workloada
-    ycsbpy load -P workloada -p recordcount=1000000 --threads 64 --pd 10.0.1.5:2379
-    ycsbpy load -P workloada -p recordcount=100000000 --threads 256 --pre-split auto
-    ycsbpy load memory -P workloada --json report.json
+    ycsbpy load -P workloada -p recordcount=1000000 --pd 10.0.1.5:2379
+    ycsbpy load -P workloada --threads 256 --pre-split auto
+    ycsbpy load mysql -P workloada -p mysql.port=4000
     """
     if dry_run:
         _dry_run("load", arguments)
@@ -93,6 +94,7 @@ def load(arguments: BenchArguments, dry_run: bool, how: Perform | None, resume: 
 
 @click.command()
 @bench_options
+@warmup_option
 @log_option
 @workers_option
 @gate_options
@@ -104,9 +106,9 @@ def run(
 
     \b
     ycsbpy run -P workloada
-    ycsbpy run -P workloadb --threads 64 --target 20000 -p operationcount=1000000 --interval 10
-    ycsbpy run -P workloada --threads 64 --stages '1m:20000, 5m:20000' --slo 'READ.p99<5ms'
-    ycsbpy run -P workloadc -p maxexecutiontime=60 --json report.json
+    ycsbpy run -P workloadb --threads 64 --target 20000 --duration 5m
+    ycsbpy run -P workloada --threads 64 --warmup 30s --slo 'READ.p99<5ms'
+    ycsbpy run mysql -P workloadc -p mysql.port=4000 --report report.html
     """
     if dry_run:
         _dry_run("run", arguments, baseline, junit_file)
@@ -136,7 +138,7 @@ def report(
     the ``baseline``."""
     job = with_reports(job, arguments.json_file, arguments.html_file, baseline, junit_file)
     line = live_line()
-    printer = printer_for(job, line, verbose=arguments.verbose)
+    printer = printer_for(job, line, verbose=arguments.verbose, summary=arguments.summary)
     for warning in job.warnings:
         printer.notify(f"warning: {warning}")
     stop, problems = StopSignal(last_resort=end_at_once), []

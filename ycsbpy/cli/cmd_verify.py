@@ -170,7 +170,7 @@ def data(arguments: BenchArguments, how: Perform | None, logs: tuple[str, ...]) 
     echo.show(f"data: {_verified(arguments.config(), arguments, logs, how)}")
 
 
-without_options(data, "html_file", "slo", "slo_abort", "stages", "catchup", "allow_errors", "exporter")
+without_options(data, "summary", "html_file", "slo", "slo_abort", "stages", "catchup", "allow_errors", "exporter")
 
 
 def check_logs(config: Config, arguments: BenchArguments, logs: Sequence[str]) -> str:

@@ -42,12 +42,13 @@ __all__ = [
     "record_options",
     "report_option",
     "set_help",
+    "warmup_option",
     "without_options",
     "workers_option",
 ]
 
 MEASURING = ("catchup", "interval", "shard", "start_at", "allow_errors", "slo", "slo_abort", "give_up_after",
-             "no_events", "no_diagnosis",
+             "no_events", "no_diagnosis", "summary",
              "html_file", "metrics_listen", "verbose", "exporter", "hlog", "hgrm", "history")  # fmt: skip
 """Flags of ``bench_options`` that have no effect in commands that send nothing."""
 FILES = "A file of properties, a shipped workload such as workloada, or a scenario (FILE.py). Can be repeated."
@@ -91,6 +92,7 @@ class BenchArguments:
     """The user's own properties file, which has the lowest rank."""
     as_go_ycsb: bool = False
     """Whether the program was started through a link named ``go-ycsb``."""
+    summary: bool = False
 
     def config(self) -> Config:
         """Read the files and build the configuration. Raises ``UsageError`` for invalid input."""
@@ -312,6 +314,7 @@ def bench_options(command: Callable[..., None]) -> Callable[..., None]:
         help="Write the full report, histograms included, as JSON.",
     )
     @report_option
+    @click.option("--summary", cls=SharedOption, is_flag=True, help="Print the terminal's summary also into a pipe.")
     @click.option(
         "--metrics-listen",
         metavar="HOST:PORT",
@@ -354,6 +357,7 @@ def bench_options(command: Callable[..., None]) -> Callable[..., None]:
         json_file: str | None = None,
         html_file: str | None = None,
         verbose: bool = False,
+        summary: bool = False,
         no_events: bool = False,
         no_diagnosis: bool = False,
         **rest: Any,
@@ -367,7 +371,7 @@ def bench_options(command: Callable[..., None]) -> Callable[..., None]:
             flags["diagnosis"] = placed("no_diagnosis", "false")
         if no_events:
             flags["events"] = placed("no_events", "false")
-        arguments = replace(arguments, flags={**arguments.flags, **flags}, verbose=verbose)
+        arguments = replace(arguments, flags={**arguments.flags, **flags}, verbose=verbose, summary=summary)
         command(replace(arguments, json_file=json_file or "", html_file=html_file or ""), **rest)
 
     return wrapped
@@ -400,6 +404,13 @@ def pre_split_option(command: Callable[..., None]) -> Callable[..., None]:
     )(command)
 
 
+def warmup_option(command: Callable[..., None]) -> Callable[..., None]:
+    """Add the flag ``--warmup`` to a command with ``bench_options``, which turns it into a property."""
+    return click.option(
+        "--warmup", cls=SharedOption, metavar="TIME", help="First run for this long without measuring. [default: 0]"
+    )(command)
+
+
 def log_option(command: Callable[..., None]) -> Callable[..., None]:
     """Add the flag ``--log`` to a command with ``bench_options``, which turns it into a property."""
     return click.option(
@@ -411,7 +422,7 @@ def log_option(command: Callable[..., None]) -> Callable[..., None]:
 
 
 def workers_option(command: Callable[..., None]) -> Callable[..., None]:
-    """Add the flag ``--workers``. The command is called with ``how``, for ``commands.bench.perform``."""
+    """Add the flag ``--workers``. The command is called with ``how``, for ``jobs.bench.perform``."""
 
     @click.option(
         "--workers",

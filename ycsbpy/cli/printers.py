@@ -13,6 +13,7 @@ import click
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.masking import safe_text
 from ycsbpy.config.values import Latency
+from ycsbpy.errors import UsageError
 from ycsbpy.report.capacity_curve import capacity_lines
 from ycsbpy.report.details import details, notes
 from ycsbpy.report.recording import final_figures
@@ -32,13 +33,17 @@ if TYPE_CHECKING:
 __all__ = ["ForPeople", "ForPrograms", "Printer", "printer_for"]
 
 _WARNING = "warning: "
+_LINES_IN_SIGHT = 20
 
 
-def printer_for(job: Job, line: LiveLine | None, *, verbose: bool) -> Printer:
-    """Choose ``ForPeople`` if standard output is a terminal and no other format is set."""
+def printer_for(job: Job, line: LiveLine | None, *, verbose: bool, summary: bool = False) -> Printer:
+    """Choose ``ForPeople`` if standard output is a terminal or the user asks for the ``summary``, and no other format
+    is set. Raises ``UsageError`` if the user asks for both."""
     outputs = job.outputs
     form_given = job.config.was_set("outputstyle") or outputs.stdout_is_data or not outputs.summary
-    kind = ForPrograms if form_given or not sys.stdout.isatty() else ForPeople
+    if summary and form_given:
+        raise UsageError("--summary: another format is set for standard output; leave one of them out")
+    kind = ForPeople if summary or (sys.stdout.isatty() and not form_given) else ForPrograms
     return kind(job, line, verbose=verbose)
 
 
@@ -107,8 +112,19 @@ class ForPeople(Printer):
 
     shows_problems = True
 
+    def __init__(self, job: Job, line: LiveLine | None, *, verbose: bool) -> None:
+        super().__init__(job, line, verbose=verbose)
+        self._lines_since: dict[str, int] = {}
+        """How many lines of figures have followed each message."""
+
     def interval(self, interval: Interval) -> None:
         self._out(self._figures(interval))
+        self._lines_since = {text: self._lines_since.get(text, 0) + 1 for text in self._told}
+
+    def _is_in_sight(self, warning: object) -> bool:
+        """Whether a warning was printed during the run, and has not scrolled away."""
+        text = safe_text(str(warning))
+        return text in self._told and self._lines_since.get(text, 0) < _LINES_IN_SIGHT
 
     def result(self, document: Document) -> None:
         from rich.console import Console
@@ -119,9 +135,9 @@ class ForPeople(Printer):
         if self._verbose:
             properties = properties_lines(self._job.shown_properties(all_of_them=True))
             console.print("\n".join(properties), soft_wrap=True)
-        problems = document.headlines
+        problems = [one for one in document.headlines if one.exit_code or not self._is_in_sight(one)]
         known = {safe_text(str(one)) for one in (*self._job.warnings, *problems)}
-        warnings = [text for text in document.warnings if safe_text(text) not in known]
+        warnings = [text for text in document.warnings if safe_text(text) not in known and not self._is_in_sight(text)]
         if document.capacity is not None:
             console.print(notices(problems, warnings))
             console.print(

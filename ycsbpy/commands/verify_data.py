@@ -82,6 +82,8 @@ def verify_data(
     if not logs:  # which have the deletes too
         with suppress(ClusterError, DriverError):  # perhaps only workers reach the database; else the job reports it
             config = undeleted(database, config, driver=driver)
+    for warning in config.warnings:
+        say(f"warning: {warning}")
     workload, config = expecting(logs, _reading_all(config)) if logs else (None, _reading_all(config))
     count = WorkloadSettings.from_config(config).insertcount
     config = config.with_value("operationcount", str(count), "verify data")
