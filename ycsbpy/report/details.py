@@ -70,7 +70,10 @@ def _origin(document: Document) -> list[tuple[str, str]]:
 
 def _operations(summary: Summary) -> str:
     done = summary.accounting
-    text = f"{done.done:,} in {seconds(summary.seconds)} by {counted(summary.clients, 'client')}"
+    count = f"{done.done:,}"
+    if done.planned > done.done:  # the endings add up to the first number
+        count = f"{done.planned:,} planned, {count} ended"
+    text = f"{count} in {seconds(summary.seconds)} by {counted(summary.clients, 'client')}"
     if summary.batch > 1:
         text += f", each a batch of up to {summary.batch} records"
     if summary.stopped_by:
