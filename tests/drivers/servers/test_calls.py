@@ -1,6 +1,7 @@
 """The pool and the time limit, with connections that are plain objects. Real servers are in ``integration``."""
 
 import asyncio
+import contextlib
 from types import SimpleNamespace
 
 import pytest
@@ -129,5 +130,22 @@ def test_a_server_without_room_for_all_clients_is_one_line():
             await pool.fill(50)
         pool.close()
         assert not any(one.open for one in pool.connector.made)
+
+    asyncio.run(main())
+
+
+@pytest.mark.parametrize("room", [0, 1])
+def test_the_limit_holds_if_a_library_swallows_the_cancellation(room):
+    class Swallowing(Objects):
+        async def connect(self):
+            with contextlib.suppress(asyncio.CancelledError):
+                await asyncio.Event().wait()
+            return await super().connect()
+
+    async def main():
+        pool = Pool(Swallowing())
+        pool.connector.room = room
+        result = await Calls(0.02, refusal).run(pool, WRITES, hang)
+        assert (result.outcome, result.error) == (Outcome.FAILED, "no_connection")
 
     asyncio.run(main())

@@ -67,7 +67,7 @@ class Calls:
         connection = connections.take_idle()
         try:
             if connection is None:
-                connection = await self._connection(connections)
+                connection = await self._connection(connections, task)
             answer = await work(connection, *arguments)
         except asyncio.CancelledError:
             if connection is not None:
@@ -122,9 +122,10 @@ class Calls:
             self._timer.cancel()
             self._timer = None
 
-    async def _connection(self, connections: Connections[C]) -> C:
-        pause = _FIRST_PAUSE_S
-        while True:
+    async def _connection(self, connections: Connections[C], task: asyncio.Task[Any]) -> C:
+        """Libraries connect with ``wait_for``, which can swallow a cancellation in Python 3.11. It is raised here."""
+        pause, cancellations = _FIRST_PAUSE_S, task.cancelling()
+        while task.cancelling() == cancellations:
             try:
                 connection = await connections.take()
             except ClusterError as error:
@@ -133,7 +134,10 @@ class Calls:
                 pause = min(2 * pause, _LONGEST_PAUSE_S)
             else:
                 self._why_unconnected = ""
-                return connection
+                if task.cancelling() == cancellations:
+                    return connection
+                connections.give_back(connection)
+        raise asyncio.CancelledError
 
     def _failure(self, connections: Connections[C], connection: C, error: Exception, if_lost: Outcome) -> Result:
         refusal = self._refusal(error)
