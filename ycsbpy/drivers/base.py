@@ -64,6 +64,10 @@ class DriverBase(ABC):
     """Whether the driver connects to the TiKV cluster of ``tikv.pd``. Without this property, a cluster is found or
     started."""
 
+    has_server: ClassVar[bool] = False
+    """Whether the database works in other processes, as TiKV does. A busy thread is then Python's fault, and the
+    result says so."""
+
     keeps_data: ClassVar[bool] = True
     """Whether records remain after the process ends. If not, a run first loads them, which is not measured."""
 

@@ -48,6 +48,7 @@ class DelayWatch:
 
     def __init__(self, begun: Callable[[], int], driver: DriverBase) -> None:
         self._driver = driver.unwrapped
+        self._has_server = self._driver.needs_tikv or self._driver.has_server
         self.load: ClientLoad | None = None
         self._begun = begun
         self._blocked_ns: Counter[str] = Counter()
@@ -65,7 +66,7 @@ class DelayWatch:
         self._elapsed_ns, cpu, waited = (now - then for now, then in zip(_thread_times(), self._before, strict=True))
         self._asleep_ns = self._elapsed_ns - cpu - waited
         self._answers_waited_ns += _answers_waited_ns(self._driver)
-        if self._driver.needs_tikv:  # otherwise the database itself may be what keeps the thread busy
+        if self._has_server:  # otherwise the database itself may be what keeps the thread busy
             self.load = ClientLoad.of([(self._elapsed_ns, cpu, waited)])
         self._over.set()
         self._thread.join()
@@ -80,7 +81,7 @@ class DelayWatch:
         """The problem if users' code has held up the thread."""
         elapsed, blocked = self._elapsed_ns, self._blocked_ns.total()
         # A database in this thread keeps it busy all the time, so even the lightest code has a notable share of it.
-        harmful = blocked if self._driver.needs_tikv else min(blocked, self._asleep_ns)
+        harmful = blocked if self._has_server else min(blocked, self._asleep_ns)
         often = harmful >= max(_LEAST_NS, _BLOCKED_SHARE * elapsed)
         if not often and self._stalled_ns < max(_LEAST_NS, _STALLED_SHARE * elapsed):
             return None

@@ -42,6 +42,7 @@ _CONTENDED = Result(Outcome.FAILED, error="write_conflict", detail="others chang
 class EtcdDriver(Driver):
     name = "etcd"
     batches = True
+    has_server = True
     data_limits = DataLimits(record_bytes=3 * 1536 * 1024 // 4)  # base64 needs four bytes for three
     properties = PROPERTIES
 

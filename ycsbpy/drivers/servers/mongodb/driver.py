@@ -40,6 +40,7 @@ _STATEMENTS = {"insert": "documents", "update": "updates", "delete": "deletes"}
 class MongoDriver(Driver):
     name = "mongodb"
     batches = True
+    has_server = True
     data_limits = DataLimits(any_bytes=False, record_bytes=16 * 2**20)
     properties = PROPERTIES
 

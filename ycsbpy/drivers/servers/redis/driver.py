@@ -35,6 +35,7 @@ _NO_FIELDS = Result(Outcome.FAILED, error="no_fields", detail="a hash cannot be 
 class RedisDriver(Driver):
     name = "redis"
     batches = True
+    has_server = True
     data_limits = DataLimits(scans=False)
     properties = PROPERTIES
 
