@@ -223,6 +223,10 @@ def _differences(runs: Sequence[NamedDocument]) -> Iterator[str]:
     is_same = len(clusters) == 1 and None not in clusters  # found in another way, for example with --pd
     kinds = ["" if is_same else each.document.cluster.get("kind", "") for each in runs]
     settings = [{**each.settings, "cluster": kind} for each, kind in zip(runs, kinds, strict=True)]
+    servers = dict.fromkeys(each.document.driver.get("server") or each.document.database for each in runs)
+    if len(servers) > 1 and any("server" in each.document.driver for each in runs):
+        yield f"the runs differ in the server: {', '.join(servers)}"
+        settings = [each.settings for each in runs]
     for name in differing(settings):
         values = dict.fromkeys(each[name] or "unset" for each in settings if name in each)
         yield f"the runs differ in {name}: {', '.join(values)}"
