@@ -14,8 +14,8 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.config.memory_limit import COPIES_IN_FLIGHT, lack_of_memory
 from ycsbpy.config.settings import RunSettings, WorkloadSettings
 from ycsbpy.config.stages import MAX_RATE, mean_rate
-from ycsbpy.drivers.registry import tikv_settings
-from ycsbpy.errors import UsageError
+from ycsbpy.drivers.registry import data_limits, tikv_settings
+from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.jobs.job import Job
 from ycsbpy.measure.problems import TARGET_MISSED, Problem, worst_first
 from ycsbpy.ops import OpKind
@@ -33,6 +33,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import DriverBase
+    from ycsbpy.drivers.data_limits import DataLimits
     from ycsbpy.jobs.job import Say
     from ycsbpy.measure.summary import Summary
     from ycsbpy.runner.plan import PhasePlan
@@ -96,7 +97,11 @@ def replay_job(
         rest = "; the rest is read during the run" * streams
         say(f"{reader.name}: {reader.format_name}; read {counted(store.count, 'operation')}{length}{rest}")
         with_ttls = can_expire and (streams or OpKind.INSERT in store.kinds_with_ttl)
-        workload = ReplayWorkload(store, config, with_ttls=with_ttls, stream=stream if streams else None)
+        holds = data_limits(database) if driver is None else driver.data_limits
+        workload = ReplayWorkload(
+            store, config, with_ttls=with_ttls, stream=stream if streams else None, as_text=not holds.any_bytes
+        )
+        config = _with_room(store, config, holds, database)
         warnings = _warnings(reader, store, config, can_expire=can_expire, is_sorted=not streams)
         workload.warnings = tuple(f"{reader.name}: {line}" for line in warnings)
         records = workload.plan_preload(keep_misses=keep_misses) if preload else 0
@@ -127,6 +132,19 @@ def _check_size(store: TraceStore, config: Config) -> None:
     in_flight = min(store.largest * config.integer("threadcount"), store.size)
     if lack := lack_of_memory("the values that so many clients send", in_flight * COPIES_IN_FLIGHT):
         raise config.error("threadcount", lack)
+
+
+def _with_room(store: TraceStore, config: Config, limits: DataLimits, database: str) -> Config:
+    """Refuse keys and values that the database cannot hold. Columns of text get the length of the longest value."""
+    if limits.any_bytes and limits.key_bytes is None and limits.record_bytes is None:
+        return config
+    key, value = store.longest()
+    for what, longest, most in (("keys", key, limits.key_bytes), ("values", value, limits.record_bytes)):
+        if most is not None and longest > most:
+            raise NotSupportedError(f"the trace has {what} of up to {longest:,} bytes, and {database} holds {most:,}")
+    if limits.any_bytes or value <= config.integer("fieldlength"):
+        return config
+    return config.with_value("fieldlength", str(value), "the trace")
 
 
 def _needed_part(reader: TraceReader, limits: RunSettings | None, speed: float | None, say: Say) -> Iterator[Request]:

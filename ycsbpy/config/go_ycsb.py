@@ -9,7 +9,15 @@ from ycsbpy.config.values import Kind
 if TYPE_CHECKING:
     from ycsbpy.config.property_class import Property
 
-__all__ = ["OTHER_DATABASES", "PROGRAM", "PROGRAM_VALUES", "WORKLOAD_VALUES", "means_default", "meant_text"]
+__all__ = [
+    "ONLY_IN_GO_YCSB",
+    "OTHER_DATABASES",
+    "PROGRAM",
+    "PROGRAM_VALUES",
+    "WORKLOAD_VALUES",
+    "means_default",
+    "meant_text",
+]
 
 PROGRAM = "go-ycsb"
 PROGRAM_VALUES = {"profile": "go-ycsb", "outputprofile": "go-ycsb", "outputstyle": "plain"}
@@ -26,6 +34,12 @@ OTHER_DATABASES = frozenset({
     "mysql", "pg", "redis", "rocksdb", "s3", "spanner", "sqlite", "tidb",
 })  # fmt: skip
 """The names of its other databases' properties, up to the first dot."""
+
+ONLY_IN_GO_YCSB = frozenset({
+    "aerospike", "badger", "boltdb", "cassandra", "dynamodb", "elastic", "fdb", "foundationdb", "minio", "pegasus",
+    "rocksdb", "s3", "scylla", "spanner", "sqlite",
+})  # fmt: skip
+"""Its databases that need a plugin here."""
 
 _OFF_AT_ZERO = {
     "target": "0",

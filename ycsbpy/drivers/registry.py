@@ -14,8 +14,10 @@ import importlib.metadata
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.config import PROPERTY_TABLE, TikvSettings
+from ycsbpy.config.go_ycsb import ONLY_IN_GO_YCSB
 from ycsbpy.deprecated import OLD_DRIVERS, current_driver
 from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver
+from ycsbpy.drivers.data_limits import DataLimits
 from ycsbpy.drivers.servers.names import SERVER_DRIVERS, missing_library
 from ycsbpy.errors import DriverError, NotSupportedError, UsageError, did_you_mean
 
@@ -31,6 +33,7 @@ __all__ = [
     "checked_driver",
     "choose_driver",
     "create_driver",
+    "data_limits",
     "driver_class",
     "driver_names",
     "driver_properties",
@@ -98,6 +101,11 @@ def has_catalog(driver: type[DriverBase]) -> bool:
     return driver.catalog is not DriverBase.catalog or (driver.needs_tikv and issubclass(driver, Driver))
 
 
+def data_limits(database: str) -> DataLimits:
+    """What the database of a command's DB argument cannot hold. Raises the errors of ``driver_class``."""
+    return DataLimits() if database == DATABASE_TIKV else driver_class(database).data_limits
+
+
 def tikv_settings(database: str, config: Config) -> TikvSettings | None:
     """The settings for TiKV, or ``None`` if the command's DB argument does not need TiKV. Raises the errors of
     ``driver_class``, and ``PropertyError`` for invalid settings."""
@@ -145,6 +153,11 @@ def driver_properties(database: str, tikv_driver: str | None = None) -> list[Pro
 
 def _unknown(name: str) -> UsageError:
     names = driver_names()
+    if name in ONLY_IN_GO_YCSB:
+        return NotSupportedError(
+            f"{name} is not built in: go-ycsb's embedded stores, cloud services and rarer databases need a plugin; "
+            "install one, or write one as the manual's page on plugins shows"
+        )
     if "=" in name:
         return UsageError(f"{name} is a property, not a database; write -p {name}")
     return UsageError(f'unknown database "{name}"; available: {", ".join(names)}{did_you_mean(name, names)}')

@@ -35,6 +35,7 @@ _MOST_SKIPPED_BYTES = 10**12
 _SAY_TIMES = 20
 _WRITES = frozenset((OpKind.UPDATE, OpKind.INSERT, OpKind.READ_MODIFY_WRITE))
 _NOISE_BYTES = 2**22
+_PRINTABLE = bytes(0x20 + byte % 64 for byte in range(256))
 _STRIDE = 2_592_223  # odd, and near the golden section of the noise, so that neighbours share no bytes
 
 
@@ -77,14 +78,23 @@ class ReplayWorkload(Workload):
     key_order: KeyOrder
 
     def __init__(
-        self, store: TraceStore, config: Config, *, with_ttls: bool = False, stream: TraceStream | None = None
+        self,
+        store: TraceStore,
+        config: Config,
+        *,
+        with_ttls: bool = False,
+        stream: TraceStream | None = None,
+        as_text: bool = False,
     ) -> None:
+        """With ``as_text``, the random bytes are printable, for databases that hold only text."""
         self.table = config.text("table")
         self.key_order = KeyOrder()
         self._store, self._operations, self._count = store, store.operations(), store.count
         self._fields, self._field_length = field_names(config), config.integer("fieldlength")
         self._with_ttls, self._stream = with_ttls, stream
         self._noise = random.Random(0).randbytes(_NOISE_BYTES + max(store.largest, self._field_length))  # noqa: S311
+        if as_text:
+            self._noise = self._noise.translate(_PRINTABLE)
         self._needed: Rows | list[tuple[bytes, int | None]] = []
         self._load_bytes = 0
 

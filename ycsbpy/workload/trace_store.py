@@ -53,6 +53,11 @@ class TraceStore:
         self.count, self.size, self.largest, self.misses = (figure or 0 for figure in figures)
         self.kinds, self.kinds_with_ttl = ({*map(int, one.split(","))} if one else set() for one in (kinds, with_ttl))
 
+    def longest(self) -> tuple[int, int]:
+        """The bytes of the longest key, and of the longest value of which the trace has only the size."""
+        [(key, size)] = self.query("SELECT max(length(key)), max(size) FROM trace")
+        return key or 0, size or 0
+
     def sort(self) -> None:
         """Sort by time. An operation is never due before one on its key that stands above it."""
         self.query("ALTER TABLE trace RENAME TO unsorted")
