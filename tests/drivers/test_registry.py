@@ -16,10 +16,13 @@ from ycsbpy.drivers import registry
 from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.memory import MemoryDriver
 from ycsbpy.drivers.registry import choose_driver, driver_class, driver_names, driver_properties
+from ycsbpy.drivers.servers.names import SERVER_DRIVERS
 from ycsbpy.errors import DriverError, NotSupportedError, PropertyError, UsageError
 
 if TYPE_CHECKING:
     from pathlib import Path
+
+NAMES = sorted(["memory", "native", "python", "tikv", "tikv-client", *SERVER_DRIVERS])
 
 
 class OtherDriver(MemoryDriver):
@@ -70,7 +73,7 @@ def without_tikv_client(monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest.mark.usefixtures("declared")
 def test_built_in_drivers_need_no_metadata() -> None:
-    assert driver_names() == ["memory", "native", "python", "tikv", "tikv-client"]
+    assert driver_names() == NAMES
     assert driver_class("memory") is MemoryDriver
     assert driver_class("python").name == "python"
 
@@ -92,24 +95,25 @@ def test_a_third_party_is_found_by_its_entry_point(declared: dict[str, Any]) -> 
     assert choose_driver("other", make_config()) == ("other", OtherDriver, "")
 
 
+def test_a_plugin_keeps_the_name_of_a_database_that_is_now_built_in(declared: dict[str, Any]) -> None:
+    declared["mysql"] = OtherDriver
+    assert driver_class("mysql") is OtherDriver
+
+
 def test_a_built_in_name_cannot_be_taken_over(declared: dict[str, Any]) -> None:
     declared.update({"memory": OtherDriver, "tikv": OtherDriver})
     assert driver_class("memory") is MemoryDriver
-    assert driver_names() == ["memory", "native", "python", "tikv", "tikv-client"]
+    assert driver_names() == NAMES
 
 
 @pytest.mark.usefixtures("declared")
 def test_an_unknown_name_is_answered_with_the_known_ones() -> None:
     with pytest.raises(UsageError) as caught:
         driver_class("pyton")
-    assert str(caught.value) == (
-        'unknown database "pyton"; available: memory, native, python, tikv, tikv-client; did you mean "python"?'
-    )
+    assert str(caught.value) == (f'unknown database "pyton"; available: {", ".join(NAMES)}; did you mean "python"?')
     with pytest.raises(UsageError) as caught:
         choose_driver("tikvv", make_config())
-    assert str(caught.value) == (
-        'unknown database "tikvv"; available: memory, native, python, tikv, tikv-client; did you mean "tikv"?'
-    )
+    assert str(caught.value) == (f'unknown database "tikvv"; available: {", ".join(NAMES)}; did you mean "tikv"?')
 
 
 @pytest.mark.parametrize(

@@ -30,6 +30,7 @@ if TYPE_CHECKING:
 PASSWORD = "p@ss:w/rd 1"
 """The password of secured servers. Its characters need care in a URL."""
 UP_S = 120.0
+NOBODY = 65534
 
 
 class Server(ABC):
@@ -347,5 +348,103 @@ class MongoDB(Server):
                 client.admin.command("createUser", "bench", pwd=PASSWORD, roles=["root"])
 
 
-SERVERS: tuple[type[Server], ...] = (Redis, RedisStrings, RedisCluster, Etcd, MongoDB)
+class MariaDB(Server):
+    name, database = "mariadb", "mysql"
+    programs = ("mariadbd", "mariadb-install-db", "mariadb")
+    libraries = ("asyncmy", "cryptography")
+    impatient: ClassVar = {"mysql.timeout": "1s"}
+    password_property = "mysql.password"
+    ca_property = "mysql.sslrootcert"
+
+    @property
+    def properties(self) -> dict[str, str]:
+        properties = {"mysql.port": str(self.port)}
+        if self.certificates:
+            properties |= {"mysql.user": "bench", "mysql.password": PASSWORD, "mysql.sslmode": "verify-full"}
+            properties |= {"mysql.sslrootcert": self.pem("ca")}
+            properties |= {"mysql.sslcert": self.pem("client"), "mysql.sslkey": self.pem("client-key")}
+        return properties
+
+    def prepare(self) -> None:
+        self._options: list[object] = ["--no-defaults", f"--datadir={self.folder}/data", "--skip-name-resolve"]
+        self._options += ["--innodb-log-file-size=16M", "--innodb-flush-log-at-trx-commit=2"]
+        self._options += ["--user=root"] if os.geteuid() == 0 else []
+        output_of("mariadb-install-db", *self._options, "--auth-root-authentication-method=normal", "--skip-test-db")
+
+    def commands(self) -> list[list[object]]:
+        command = ["mariadbd", *self._options, "--bind-address=127.0.0.1", f"--port={self.port}", "--socket=socket"]
+        if self.certificates:
+            command += [f"--ssl-ca={self.pem('ca')}", f"--ssl-cert={self.pem('server')}"]
+            command += [f"--ssl-key={self.pem('server-key')}"]
+        return [command]
+
+    def sql(self, statements: str) -> str:
+        login = ("--no-defaults", "--host=127.0.0.1", f"--port={self.port}", "--user=root", "--skip-ssl")
+        database = "CREATE DATABASE IF NOT EXISTS test; USE test;"
+        return output_of("mariadb", *login, "--batch", "--skip-column-names", "-e", database + statements).strip()
+
+    def is_ready(self) -> bool:
+        return super().is_ready() and self.sql("SELECT 1") == "1"
+
+    def set_up(self) -> None:
+        self.sql(f"CREATE USER bench IDENTIFIED BY '{PASSWORD}' REQUIRE X509; GRANT ALL ON test.* TO bench")
+
+
+class PostgreSQL(Server):
+    name, database = "postgresql", "pg"
+    programs = ("postgres", "initdb", "psql")
+    libraries = ("asyncpg",)
+    impatient: ClassVar = {"pg.timeout": "1s"}
+    password_property = "pg.password"
+    ca_property = "pg.sslrootcert"
+
+    @property
+    def properties(self) -> dict[str, str]:
+        properties = {"pg.port": str(self.port), "pg.db": "postgres"}
+        if self.certificates:
+            properties |= {"pg.user": "bench", "pg.password": PASSWORD, "pg.sslmode": "verify-full"}
+            properties |= {"pg.sslrootcert": self.pem("ca")}
+            properties |= {"pg.sslcert": self.pem("client"), "pg.sslkey": self.pem("client-key")}
+        return properties
+
+    def prepare(self) -> None:
+        """PostgreSQL refuses to run as root, and to read a key that belongs to somebody else."""
+        self._as_user: list[object] = []
+        for name in ("ca", "server", "server-key") if self.certificates else ():
+            shutil.copy(self.pem(name), self.folder)
+        rules = [
+            "host all root 127.0.0.1/32 trust",
+            "hostssl all bench 127.0.0.1/32 scram-sha-256 clientcert=verify-ca",
+        ]
+        (self.folder / "rules").write_text("\n".join(rules))
+        if os.geteuid() == 0:
+            self._as_user = ["setpriv", "--reuid", NOBODY, "--regid", NOBODY, "--clear-groups", "env", "-C", "/"]
+            for path in (self.folder, *self.folder.iterdir()):
+                os.chown(path, NOBODY, NOBODY)
+        output_of(
+            *self._as_user, "initdb", self.folder / "data", "-U", "root", "-E", "UTF8", "--no-locale", "--no-sync"
+        )
+
+    def commands(self) -> list[list[object]]:
+        (self.folder / "data" / "postmaster.pid").unlink(missing_ok=True)
+        settings = {"listen_addresses": "127.0.0.1", "port": self.port, "unix_socket_directories": "", "fsync": "off"}
+        settings |= {"hba_file": self.folder / "rules", "dynamic_shared_memory_type": "mmap"}
+        if self.certificates:
+            settings |= {"ssl": "on", "ssl_ca_file": "../ca.pem", "ssl_cert_file": "../server.pem"}
+            settings |= {"ssl_key_file": "../server-key.pem"}
+        options = [f"--{name}={value}" for name, value in settings.items()]
+        return [[*self._as_user, "postgres", "-D", self.folder / "data", *options]]
+
+    def sql(self, statements: str) -> str:
+        place = f"host=127.0.0.1 port={self.port} user=root dbname=postgres sslmode=disable"
+        return output_of("psql", place, "--no-psqlrc", "--quiet", "--no-align", "-t", "-c", statements).strip()
+
+    def is_ready(self) -> bool:
+        return super().is_ready() and self.sql("SELECT 1") == "1"
+
+    def set_up(self) -> None:
+        self.sql(f"CREATE USER bench PASSWORD '{PASSWORD}'; GRANT ALL ON SCHEMA public TO bench")
+
+
+SERVERS: tuple[type[Server], ...] = (MariaDB, PostgreSQL, Redis, RedisStrings, RedisCluster, Etcd, MongoDB)
 """The servers that the shared tests run on."""

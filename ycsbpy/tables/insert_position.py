@@ -73,7 +73,8 @@ async def exist(driver: Driver | SyncDriver, workload: Workload, numbers: Iterab
     """Whether each of these records exists. Raises ``ClusterError`` if a read fails."""
     keys = [workload.key(number) for number in numbers]
     if isinstance(driver, Driver):
-        results = await asyncio.gather(*(driver.read(workload.table, key, None) for key in keys))
+        fields = () if driver.has_server else None  # an SQL table may have other fields than are configured so far
+        results = await asyncio.gather(*(driver.read(workload.table, key, fields) for key in keys))
     else:
         given_up = threading.Event()
         results = await to_its_end(

@@ -25,6 +25,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import Driver
+    from ycsbpy.drivers.catalog import Catalog
     from ycsbpy.jobs.guard import Guard
     from ycsbpy.jobs.job import Say
     from ycsbpy.ops import Result
@@ -47,6 +48,7 @@ class Database:
         self._calls = ThreadPoolExecutor(1, thread_name_prefix="blocking driver")
         self._given_up = False
         self._unchecked: list[Guard] = []
+        self._existing: set[object] = set()
 
     def __enter__(self) -> Self:
         self._loop_task: asyncio.Task[None] | None = None
@@ -79,18 +81,29 @@ class Database:
             self._unchecked[0].check_writes()
             self._unchecked.clear()
         function: Callable[..., Any] = getattr(self._driver, method)
+        catalog = self._driver.catalog() if method == "insert" else None
         waiting: Future[Result]
         with _noted_interrupts() as interrupts:
             if isinstance(self._driver, SyncDriver):
                 waiting = self._calls.submit(function, *arguments)
             else:
-                waiting = asyncio.run_coroutine_threadsafe(_called(function, *arguments), self._loop)
+                waiting = asyncio.run_coroutine_threadsafe(self._called(catalog, function, *arguments), self._loop)
             _wait(waiting, interrupts)
             if interrupts:
                 waiting.cancel()
         if interrupts:
             raise KeyboardInterrupt
         return waiting.result()
+
+    async def _called(
+        self, catalog: Catalog | None, function: Callable[..., Awaitable[Result]], table: object, *arguments: object
+    ) -> Result:
+        """With a ``catalog``, a table that does not exist is created first."""
+        if catalog is not None and table not in self._existing:
+            if await catalog.is_empty(str(table)):
+                await catalog.create(str(table))
+            self._existing.add(table)
+        return await function(table, *arguments)
 
     def _give_up(self) -> None:
         """Cancel opening the database and wait until everything started for it has been cleaned up."""
@@ -121,10 +134,6 @@ class Database:
         async with connected(self._name, self._config, self._notify, on_open=self._unchecked.append) as driver:
             self._opened.set_result((driver, asyncio.get_running_loop(), closing))
             await closing.wait()
-
-
-async def _called(function: Callable[..., Awaitable[Result]], *arguments: object) -> Result:
-    return await function(*arguments)
 
 
 @contextmanager

@@ -17,7 +17,11 @@ class ServerEntry(NamedTuple):
     libraries: tuple[str, ...] = ()
 
 
+_MYSQL = ServerEntry("ycsbpy.drivers.servers.sql.mysql:MysqlDriver", ("asyncmy", "cryptography"))
+_POSTGRES = ServerEntry("ycsbpy.drivers.servers.sql.postgres:PostgresDriver", ("asyncpg",))
 SERVER_DRIVERS: dict[str, ServerEntry] = {
+    **dict.fromkeys(("mysql", "tidb", "mariadb"), _MYSQL),
+    **dict.fromkeys(("pg", "postgresql", "cockroach", "cdb"), _POSTGRES),
     "redis": ServerEntry("ycsbpy.drivers.servers.redis.driver:RedisDriver", ("hiredis",)),
     "etcd": ServerEntry("ycsbpy.drivers.servers.etcd.driver:EtcdDriver"),
     "mongodb": ServerEntry("ycsbpy.drivers.servers.mongodb.driver:MongoDriver", ("pymongo",)),

@@ -4,13 +4,14 @@ import pytest
 from processes import reserved_port
 from serverkit import driver_for, session_on
 
+from ycsbpy.ops import Outcome, Result
 from ycsbpy.testing.driver_contract import DriverContract, Session
 
 
 class TestContract(DriverContract):
     @pytest.fixture
     def driver(self, server):
-        return driver_for(server, fieldcount=len(self.fields), threadcount=4)
+        return driver_for(server, fieldcount=len(self.fields), fieldlength=100_000, threadcount=4)
 
     @pytest.fixture
     def session(self, driver, table, neighbours):
@@ -23,6 +24,13 @@ class TestContract(DriverContract):
     def unreachable_driver(self, server):
         with reserved_port() as port:
             yield driver_for(server, **server.properties_at(port), **server.impatient)
+
+
+def test_a_read_of_no_field_tells_whether_the_record_exists(server, table):
+    with session_on(server, table) as session:
+        session.insert(table, b"user1", {"field0": b"value"})
+        assert session.read(table, b"user1", ()) == Result(Outcome.OK, {})
+        assert session.read(table, b"user2", ()).outcome is Outcome.NOT_FOUND
 
 
 def test_notes_belong_to_their_table(server, table):

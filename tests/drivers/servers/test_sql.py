@@ -1,0 +1,100 @@
+"""What the SQL drivers refuse without a server, and what concerns servers that the tests do not have."""
+
+import importlib.util
+
+import pytest
+from click.testing import CliRunner
+from processes import reserved_port
+
+from ycsbpy.cli.app import app
+from ycsbpy.config import make_config
+from ycsbpy.drivers.registry import driver_class, driver_properties
+from ycsbpy.ops import Outcome
+
+asyncmy, asyncpg = pytest.importorskip("asyncmy"), pytest.importorskip("asyncpg")
+mysql = pytest.importorskip("ycsbpy.drivers.servers.sql.mysql")
+postgres = pytest.importorskip("ycsbpy.drivers.servers.sql.postgres")
+
+
+def load(words):
+    prefix = "pg" if words.startswith(("p", "c")) else "mysql"
+    with reserved_port() as port:
+        return CliRunner().invoke(app, f"load {words} -p {prefix}.port={port} -p recordcount=1")
+
+
+def dialect(name, **properties):
+    return driver_class(name).from_config(make_config(properties, extra=driver_properties(name)))._dialect
+
+
+@pytest.mark.parametrize(
+    ("words", "reason"),
+    [
+        ("tidb -p tidb.instances=a:b", '"a:b" is not an address'),
+        ("mysql -p mysql.db=test?tls=true", "for TLS, set mysql.sslmode"),
+        ("mariadb -p mysql.sslrootcert=ca.pem", "needs TLS; add -p mysql.sslmode=verify-full"),
+        ("pg -p pg.sslmode=require -p pg.sslrootcert=/no/ca.pem", "pg.sslrootcert: /no/ca.pem: No such file"),
+        (f"cdb --table {'t' * 64}", "at most 63 bytes"),
+        ("cockroach --table YCSBPY_notes", "has the descriptions of all tables"),
+        ("postgresql -p zeropadding=61", "keys have up to 65 bytes, and postgresql holds 64"),
+        ("sqlite", "need a plugin"),
+    ],
+)
+def test_bad_input_is_one_line(words, reason):
+    result = load(words)
+    assert (result.exit_code, len(result.stderr.splitlines())) == (2, 1), result.output
+    assert reason in result.stderr
+
+
+def test_a_missing_library_is_one_line_with_the_command(monkeypatch):
+    find = importlib.util.find_spec
+    monkeypatch.setattr(importlib.util, "find_spec", lambda name: None if name == "asyncmy" else find(name))
+    result = load("tidb")
+    (line,) = result.stderr.splitlines()
+    assert (result.exit_code, line.partition(";")[0], line.split()[-1]) == (1, "ycsbpy: tidb needs asyncmy", "asyncmy")
+
+
+@pytest.mark.parametrize(
+    ("module", "version", "name"),
+    [
+        (mysql, "8.0.11-TiDB-v8.5.1", "TiDB v8.5.1"),
+        (mysql, "10.11.6-MariaDB-0+deb12u1", "MariaDB 10.11.6"),
+        (mysql, "8.4.2", "MySQL 8.4.2"),
+        (postgres, "PostgreSQL 17.2 on x86_64-pc-linux-gnu, compiled by gcc", "PostgreSQL 17.2"),
+        (postgres, "CockroachDB CCL v24.3.1 (x86_64-pc-linux-gnu, built 2024/12/12)", "CockroachDB CCL v24.3.1"),
+    ],
+)
+def test_the_name_of_the_server(module, version, name):
+    assert module.server_name(version) == name
+
+
+@pytest.mark.parametrize(
+    ("number", "sqlstate", "outcome"),
+    [
+        (1213, "40001", Outcome.FAILED),  # deadlock
+        (9007, "HY000", Outcome.FAILED),  # TiDB's write conflict
+        (1105, "HY000", Outcome.UNKNOWN),  # any error of a proxy
+        (1317, "70100", Outcome.UNKNOWN),  # interrupted, perhaps while it waited for a replica
+        (1053, "08S01", None),  # shutdown
+        (2013, None, None),  # the library's own: no answer
+    ],
+)
+def test_what_an_error_of_mysql_proves(number, sqlstate, outcome):
+    error = asyncmy.errors.OperationalError(number, "text")
+    error.sqlstate = sqlstate
+    refusal = dialect("mysql").refusal(error)
+    assert (refusal and refusal.outcome) == outcome
+
+
+@pytest.mark.parametrize(
+    ("sqlstate", "outcome"), [("40001", Outcome.FAILED), ("40003", Outcome.UNKNOWN), ("57P01", None), ("08003", None)]
+)
+def test_what_an_error_of_postgresql_proves(sqlstate, outcome):
+    refusal = dialect("pg").refusal(asyncpg.PostgresError.new({"C": sqlstate, "M": "text"}))
+    assert (refusal and refusal.outcome) == outcome
+
+
+def test_the_files_of_tls_are_found_as_by_go_ycsb(certificates, monkeypatch, tmp_path):
+    monkeypatch.setenv("HOME", str(tmp_path))
+    assert dialect("pg", **{"pg.sslmode": "require"}).login.tls.get_ca_certs() == []
+    monkeypatch.setenv("PGSSLROOTCERT", str(certificates / "ca.pem"))
+    assert len(dialect("pg", **{"pg.sslmode": "require"}).login.tls.get_ca_certs()) == 1

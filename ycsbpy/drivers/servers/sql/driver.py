@@ -1,0 +1,245 @@
+"""The calls of all SQL drivers. As in go-ycsb, each client has a connection with prepared statements, and each
+statement commits by itself. A table that does not exist has no records."""
+
+from __future__ import annotations
+
+import asyncio
+import importlib.metadata
+from contextlib import suppress
+from typing import TYPE_CHECKING, Any, ClassVar
+
+from ycsbpy.drivers.base import Driver
+from ycsbpy.drivers.data_limits import DataLimits
+from ycsbpy.drivers.rowcodec import field_names
+from ycsbpy.drivers.servers.calls import READS, WRITES, Calls
+from ycsbpy.drivers.servers.connections import Pool
+from ycsbpy.drivers.servers.sql.catalog import SqlCatalog
+from ycsbpy.drivers.servers.sql.dialect import NO_TABLE
+from ycsbpy.drivers.servers.sql.settings import KEY_LENGTH, check_names, value_length
+from ycsbpy.drivers.servers.sql.statements import Statements
+from ycsbpy.ops import Outcome, Result
+
+if TYPE_CHECKING:
+    from collections.abc import Awaitable, Callable, Mapping, Sequence
+
+    from ycsbpy.config import Config
+    from ycsbpy.drivers.servers.sql.dialect import Dialect, SqlConnection
+    from ycsbpy.drivers.servers.sql.statements import Names
+    from ycsbpy.ops import Operation, Row
+
+__all__ = ["SqlDriver"]
+
+_OK = Outcome.OK
+_DONE, _MISSING = Result(_OK), Result(Outcome.NOT_FOUND)
+_NOT_TEXT = Result(Outcome.FAILED, error="not_text", detail="keys and values in SQL must be UTF-8")
+_NOT_SENT = Result(Outcome.FAILED, error="not_sent", detail="an earlier part of the batch got no answer")
+_NO_ANSWER = ("timeout", "no_connection")
+_GOODBYE_S = 1.0
+
+
+class SqlDriver(Driver):
+    batches: ClassVar[bool] = True
+    has_server: ClassVar[bool] = True
+    data_limits: ClassVar[DataLimits] = DataLimits(any_bytes=False, key_bytes=KEY_LENGTH)
+
+    def __init__(self, dialect: Dialect, config: Config) -> None:
+        check_names(config)
+        self._dialect = dialect
+        self._statements = Statements(dialect, field_names(config))
+        self._calls = Calls(dialect.login.seconds, self._refusal)
+        self._pool = Pool(dialect)
+        self._spare = Pool(dialect, 1)
+        """For the catalog, whose notes must neither wait for the clients nor delay them."""
+        self._catalog = SqlCatalog(dialect, self._calls, self._spare, self._statements.fields, value_length(config))
+        self._server = ""
+
+    async def open(self) -> None:
+        self._server = await self._calls.ask(self._spare, self._dialect.identify)
+
+    async def expect_clients(self, count: int) -> None:
+        await self._pool.fill(count)
+
+    async def close(self) -> None:
+        pools = (self._pool, self._spare)
+        goodbyes = [connection.leave() for pool in pools for connection in iter(pool.take_idle, None)]
+        try:
+            with suppress(TimeoutError):
+                await asyncio.wait_for(asyncio.gather(*goodbyes, return_exceptions=True), _GOODBYE_S)
+        finally:
+            self._calls.close()
+            for pool in pools:
+                pool.close()
+
+    def describe(self) -> Mapping[str, str]:
+        dialect = self._dialect
+        return {
+            "server": self._server,
+            "address": dialect.address,
+            "client": f"{dialect.library} {importlib.metadata.version(dialect.library)}",
+            "tls": "off" if dialect.login.tls is None else "on",
+        }
+
+    def catalog(self) -> SqlCatalog:
+        return self._catalog
+
+    def _refusal(self, error: Exception) -> Result | None:
+        return _NOT_TEXT if isinstance(error, UnicodeError) else self._dialect.refusal(error)
+
+    # -- one record
+
+    async def read(self, table: str, key: bytes, fields: Sequence[str] | None) -> Result:
+        sql, names = self._statements.read(table, fields if fields is None else tuple(fields))
+        result = await self._calls.run(self._pool, READS, _read, sql, names, key)
+        return _MISSING if result.error == NO_TABLE else result
+
+    async def scan(self, table: str, start_key: bytes, count: int, fields: Sequence[str] | None) -> Result:
+        sql, names = self._statements.scan(table, fields if fields is None else tuple(fields))
+        result = await self._calls.run(self._pool, READS, _scan, sql, names, start_key, count)
+        return Result(_OK, rows=[], keys=[]) if result.error == NO_TABLE else result
+
+    async def insert(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
+        return await self._calls.run(self._pool, WRITES, self._insert, table, {key: values})
+
+    async def update(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
+        result = await self._calls.run(self._pool, WRITES, self._update, table, key, values)
+        return _MISSING if result.error == NO_TABLE else result
+
+    async def delete(self, table: str, key: bytes) -> Result:
+        return (await self._delete_part(table, [key]))[0]
+
+    async def _insert(self, connection: SqlConnection, table: str, records: Mapping[bytes, Row]) -> Result:
+        """The rows are locked in the order of their keys, so two batches cannot wait for each other."""
+        names = self._statements.fields
+        if any(tuple(row) != names for row in records.values()):
+            names = self._statements.in_order([*names, *(name for row in records.values() for name in row)])
+        parameters: list[str | None] = []
+        for key in sorted(records):
+            row = records[key]
+            parameters.append(key.decode())
+            parameters += [row[name].decode() if name in row else None for name in names]
+        await connection.change(self._statements.insert(table, names, len(records)), parameters)
+        return _DONE
+
+    async def _update(self, connection: SqlConnection, table: str, key: bytes, values: Row) -> Result:
+        parameters = [*map(bytes.decode, values.values()), key.decode()]
+        matched = await connection.change(self._statements.update(table, tuple(values)), parameters)
+        return _DONE if matched else _MISSING
+
+    # -- several records
+
+    async def batch_read(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
+        return await _in_parts(table, rows, self._dialect.most_parameters, self._read_part)
+
+    async def batch_insert(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
+        size = max(1, self._dialect.most_parameters // (1 + len(self._statements.fields)))
+        return await _in_parts(table, rows, size, self._insert_part)
+
+    async def batch_update(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
+        """One statement for each row, as in go-ycsb."""
+        return await _in_parts(table, rows, 1, self._update_part)
+
+    async def batch_delete(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
+        return await _in_parts(table, [row.key for row in rows], self._dialect.most_parameters, self._delete_part)
+
+    async def _read_part(self, table: str, rows: Sequence[Operation]) -> list[Result]:
+        fields = None
+        if all(row.fields is not None for row in rows):
+            fields = self._statements.in_order(name for row in rows for name in row.fields or ())
+        sql, names = self._statements.read_many(table, fields, len(rows))
+        found = await self._calls.run(self._pool, READS, _read_many, sql, names, [row.key for row in rows])
+        if isinstance(found, Result):
+            return [_MISSING if found.error == NO_TABLE else found] * len(rows)
+        return [_answer(found.get(row.key), row.fields) for row in rows]
+
+    async def _insert_part(self, table: str, rows: Sequence[Operation]) -> list[Result]:
+        records = {row.key: row.values or {} for row in rows}
+        return [await self._calls.run(self._pool, WRITES, self._insert, table, records)] * len(rows)
+
+    async def _update_part(self, table: str, rows: Sequence[Operation]) -> list[Result]:
+        return [await self.update(table, row.key, row.values or {}) for row in rows]
+
+    async def _delete_part(self, table: str, keys: Sequence[bytes]) -> list[Result]:
+        """The server says only how many records were missing. They are taken to be the first ones, because workloads
+        delete the oldest records first."""
+        deleted = await self._calls.run(self._pool, WRITES, _delete, self._statements.delete(table, len(keys)), keys)
+        if isinstance(deleted, Result):
+            return [_MISSING if deleted.error == NO_TABLE else deleted] * len(keys)
+        return [_MISSING] * (len(keys) - deleted) + [_DONE] * deleted
+
+    # -- a transaction
+
+    async def change(
+        self, table: str, keys: Sequence[bytes], change: Callable[[Sequence[Row]], Sequence[Row]]
+    ) -> Result:
+        result = await self._calls.run(self._pool, WRITES, self._transaction, table, keys, change)
+        if isinstance(result, ValueError):
+            raise result
+        return _MISSING if result.error == NO_TABLE else result
+
+    async def _transaction(
+        self,
+        connection: SqlConnection,
+        table: str,
+        keys: Sequence[bytes],
+        change: Callable[[Sequence[Row]], Sequence[Row]],
+    ) -> Result | ValueError:
+        sql, names = self._statements.read(table, None)
+        await connection.command("BEGIN")
+        try:
+            reads = {key: await _read(connection, f"{sql} FOR UPDATE", names, key) for key in sorted(keys)}
+            if _MISSING in reads.values():
+                await connection.command("ROLLBACK")
+                return _MISSING
+            for key, row in zip(keys, change([reads[key].row or {} for key in keys]), strict=True):
+                await self._update(connection, table, key, row)
+        except Exception as error:
+            if connection.is_open():
+                await connection.command("ROLLBACK")
+            if type(error) is ValueError:  # of ``change``, so it is for the caller
+                return error
+            raise
+        await connection.command("COMMIT")
+        return _DONE
+
+
+async def _read(connection: SqlConnection, sql: str, names: Names, key: bytes) -> Result:
+    rows = await connection.rows(sql, (key.decode(),))
+    return Result(_OK, _record(names, rows[0])) if rows else _MISSING
+
+
+async def _scan(connection: SqlConnection, sql: str, names: Names, start_key: bytes, count: int) -> Result:
+    rows = await connection.rows(sql, (start_key.decode(), count))
+    return Result(_OK, rows=[_record(names, row) for row in rows], keys=[row[-1] for row in rows])
+
+
+async def _read_many(connection: SqlConnection, sql: str, names: Names, keys: Sequence[bytes]) -> dict[bytes, Row]:
+    return {row[-1]: _record(names, row) for row in await connection.rows(sql, [key.decode() for key in keys])}
+
+
+async def _delete(connection: SqlConnection, sql: str, keys: Sequence[bytes]) -> int:
+    return await connection.change(sql, [key.decode() for key in keys])
+
+
+def _record(names: Names, row: Sequence[Any]) -> Row:
+    """A field that was not written is NULL."""
+    if all(row):
+        return dict(zip(names, row))  # noqa: B905  a key may follow, and the keyword costs time
+    return {name: value for name, value in zip(names, row, strict=False) if value is not None}
+
+
+def _answer(row: Row | None, fields: Sequence[str] | None) -> Result:
+    if row is None:
+        return _MISSING
+    return Result(_OK, row if fields is None else {name: value for name, value in row.items() if name in fields})
+
+
+async def _in_parts(
+    table: str, rows: Sequence[Any], size: int, call: Callable[[str, Sequence[Any]], Awaitable[list[Result]]]
+) -> list[Result]:
+    """Send a batch in parts of ``size`` rows. If one exceeds the time limit, the rest does not wait as long again."""
+    results: list[Result] = []
+    for start in range(0, len(rows), size):
+        results += await call(table, rows[start : start + size])
+        if results[-1].error in _NO_ANSWER:
+            break
+    return results + [_NOT_SENT] * (len(rows) - len(results))
