@@ -65,6 +65,9 @@ def _origin(document: Document) -> list[tuple[str, str]]:
         version = f", {cluster['version']}" if cluster.get("version") else ""
         what = ", embedded stores: not a benchmark" if document.is_embedded else version
         return [("Cluster", f"{playground}PD {cluster['pd']}{what}"), *pairs]
+    if server := document.driver.get("server"):
+        address = document.driver.get("address")
+        return [("Server", f"{server} at {address}" if address else server), *pairs]
     return pairs
 
 

@@ -216,6 +216,7 @@ def environment_section(document: Document) -> str:
         versions = {"Python": around.get("python"), **around.get("versions", {})}
         pairs += [
             ("Driver", document.driver.get("name", "")),
+            ("Library", document.driver.get("client", "") if "server" in document.driver else ""),
             ("Machine", ", ".join(filter(None, (around.get("hostname"), cpus, around.get("system"))))),
             ("Versions", ", ".join(f"{name} {version}" for name, version in versions.items() if version)),
         ]
