@@ -297,5 +297,7 @@ def test_variants_can_differ_only_in_a_secret(scenario):
 
 @pytest.mark.parametrize(("name", "reload"), [("tokens", "always"), ("size", "changed")])
 def test_variants_with_other_records_share_no_table(scenario, name, reload):
-    plan = Plan.of(["s.py"], [(name, [1, 2])], lambda files, flags: configured(files, flags=flags), Options("memory"))
+    plan = Plan.of(
+        ["s.py"], [(name, [1, 2])], lambda _, files, flags: configured(files, flags=flags), Options("memory")
+    )
     assert plan.options.reload == reload

@@ -71,7 +71,7 @@ class _Printer(Silent):
     "--vary",
     multiple=True,
     metavar="NAME=A,B,…",
-    help="Values of a property, of workload (files or scripts), file, pd or env.NAME. Can be repeated.",
+    help="Values of a property, of workload (files or scripts), database, file, pd or env.NAME. Can be repeated.",
 )
 @click.option("--suite", is_flag=True, help="Vary the workload over YCSB's A to F.")
 @click.option("--repeat", type=click.IntRange(1), default=1, metavar="N", help="Runs of each variant. [default: 1]")
@@ -122,8 +122,9 @@ def sweep(
     ycsbpy sweep --suite --threads 32 --duration 30s
     """
 
-    def configure(files: Sequence[str], flags: Mapping[str, str]) -> Config:
-        return replace(arguments, property_files=tuple(files), flags={**arguments.flags, **flags}).config()
+    def configure(database: str, files: Sequence[str], flags: Mapping[str, str]) -> Config:
+        flags = {**arguments.flags, **flags}
+        return replace(arguments, database=database, property_files=tuple(files), flags=flags).config()
 
     shared = Options(arguments.database, **options)
     plan = Plan.of(arguments.property_files, map(parse_vary, vary), configure, shared, suite=suite)

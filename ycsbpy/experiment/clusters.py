@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import asyncio
 from typing import TYPE_CHECKING
 
 from ycsbpy.errors import ClusterError
 from ycsbpy.jobs.connection import driver_of
+from ycsbpy.jobs.existing_table import is_empty
 from ycsbpy.jobs.find_cluster import cluster_for
 from ycsbpy.jobs.guard import Guard
 
@@ -33,12 +35,13 @@ class Clusters:
         places, errors = {_place(case): case for case in cases}, []
         kinds: dict[str, str] = {}
         for place, case in places.items():
+            tikv = driver_of(case.job)[1]
             try:
-                cluster = await self._stack.enter_async_context(
-                    cluster_for(case.config, driver_of(case.job)[1], self._say)
-                )
+                cluster = await self._stack.enter_async_context(cluster_for(case.config, tikv, self._say))
+                if tikv is None and case.has_tables:  # only to see whether the server answers
+                    await asyncio.to_thread(is_empty, case.database, case.config)
             except ClusterError as error:
-                if not case.config.items("tikv.pd"):
+                if tikv is not None and not case.config.items("tikv.pd"):
                     raise
                 errors.append(error)
                 continue
@@ -69,4 +72,4 @@ class Clusters:
 
 
 def _place(case: Case) -> tuple[object, ...]:
-    return tuple(map(case.config.value, ("tikv.pd", "tikv.type", "tikv.apiversion", "tikv.cf")))
+    return (*case.server, *map(case.config.value, ("tikv.pd", "tikv.type", "tikv.apiversion", "tikv.cf")))

@@ -59,8 +59,8 @@ def sweep(
     values = {**(properties or {}), **more}
     time = {} if duration is None else {"maxexecutiontime": Placed(str(duration), "duration")}
 
-    def configure(names: Sequence[Any], flags: Mapping[str, str]) -> Config:
-        extra = driver_properties(database, str({**values, **flags}.get("tikv.driver")))
+    def configure(varied: str, names: Sequence[Any], flags: Mapping[str, str]) -> Config:
+        extra = driver_properties(varied, str({**values, **flags}.get("tikv.driver")))
         return configured(names, flags={**time, **flags}, arguments=values, extra=extra)
 
     def say(line: str) -> None:

@@ -10,7 +10,7 @@ import re
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
-from functools import cache
+from functools import cache, cached_property
 from itertools import product
 from typing import TYPE_CHECKING, Any, NamedTuple
 
@@ -19,6 +19,7 @@ from ycsbpy.config import Config, Placed
 from ycsbpy.config.masking import MASK, masked, remember
 from ycsbpy.config.shipped_workloads import shipped_workload
 from ycsbpy.config.values import printable
+from ycsbpy.drivers.registry import driver_properties, has_catalog
 from ycsbpy.errors import UsageError
 from ycsbpy.jobs.connection import driver_of
 from ycsbpy.jobs.job import Job
@@ -31,25 +32,31 @@ from ycsbpy.tables.description import description_of
 from ycsbpy.wording import counted, seconds
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
+    from collections.abc import Collection, Iterable, Iterator
 
 __all__ = ["RELOADS", "Before", "Case", "Options", "Plan", "Run", "checksum", "parse_vary"]
 
 Before = str | Callable[[dict[str, str]], object]
-Configure = Callable[[Sequence[Any], Mapping[str, str]], Config]
-"""Makes a configuration of these files, with values that override all others."""
+Configure = Callable[[str, Sequence[Any], Mapping[str, str]], Config]
+"""Makes a configuration for this database of these files, with values that override all others."""
 
 RELOADS = ("changed", "always", "never")
 _SUITE = ("a", "b", "c", "f", "d", "e")
 """The workloads that insert come last, so that the others share a table."""
-_FILE, _ENV = "file", "env."
-_ALIASES = {"threads": "threadcount", "pd": "tikv.pd", "cluster": "tikv.pd", "duration": "maxexecutiontime"}
+_DATABASE, _FILE, _ENV = "database", "file", "env."
+_ALIASES = {
+    "db": _DATABASE,
+    "threads": "threadcount",
+    "pd": "tikv.pd",
+    "cluster": "tikv.pd",
+    "duration": "maxexecutiontime",
+}
 _MOST_VARIANTS, _MOST_RUNS = 1000, 10_000
 
 
 @dataclass(frozen=True, slots=True)
 class Options:
-    """The arguments of ``ycsbpy.sweep`` that all variants share."""
+    """The arguments of ``ycsbpy.sweep`` that all variants share. ``database`` applies unless it is varied."""
 
     database: str
     repeat: int = 1
@@ -70,11 +77,9 @@ class Options:
             raise UsageError("--max-rate needs --capacity; --target limits the rate of a run")
         capacity_search(self.minutes, max_rate=self.max_rate)  # checks the rate
 
-    def job(self, config: Config) -> Job:
+    def job(self, database: str, config: Config) -> Job:
         """The job of one run. Raises ``UsageError``."""
-        return (
-            search_job(self.database, config, self.minutes) if self.capacity else Job.of("run", self.database, config)
-        )
+        return search_job(database, config, self.minutes) if self.capacity else Job.of("run", database, config)
 
 
 @dataclass(frozen=True, eq=False)
@@ -91,6 +96,25 @@ class Case:
     @property
     def name(self) -> str:
         return name_of(self.shown)
+
+    @property
+    def database(self) -> str:
+        return self.job.database
+
+    @cached_property
+    def server(self) -> tuple[str, ...]:
+        """A database other than TiKV, and the values of its driver's properties without secrets. Each of them can name
+        another server or another layout."""
+        choice, tikv = driver_of(self.job)
+        if tikv is not None:
+            return ()
+        values = self.config.everything()
+        return (self.database, *(values.get(entry.name, "") for entry in choice.driver_class.properties))
+
+    @property
+    def has_tables(self) -> bool:
+        """Whether the sweep can load and drop tables in its database."""
+        return has_catalog(driver_of(self.job)[0].driver_class)
 
     @property
     def seconds(self) -> float | None:
@@ -136,7 +160,8 @@ class Plan:
         if WORKLOAD in variables and (own := [file for file in files if shipped_workload(str(file))]):
             raise UsageError(f"-P {own[0]} would override each of the varied workloads; leave it out")
         combinations = (dict(zip(variables, values, strict=True)) for values in product(*variables.values()))
-        cases = _told_apart([_case(values, files, configure, options) for values in combinations])
+        of_drivers = {entry.name for name in variables.get(_DATABASE, ()) for entry in driver_properties(_text(name))}
+        cases = _told_apart([_case(values, files, configure, options, of_drivers) for values in combinations])
         by_settings: dict[str, Case] = {}
         for case in cases:
             if (same := by_settings.setdefault(_settings(case), case)) is not case:
@@ -159,7 +184,7 @@ class Plan:
         """Changes with the settings of a variant."""
         search = (float(self.options.minutes), float(self.options.max_rate or 0)) if self.options.capacity else ()
         return checksum(case.config.non_default(), case.config.everything().get("scenario.checksum"), case.shown,
-                        self.options.database, search, *case.hidden)  # fmt: skip
+                        case.database, search, *case.hidden)  # fmt: skip
 
     def lines(self, left: Sequence[Run]) -> Iterator[str]:
         """The plan for people, if these runs are not done yet."""
@@ -217,19 +242,27 @@ def _variables(vary: Iterable[tuple[str, Sequence[Any]]], options: Options) -> d
     return variables
 
 
-def _case(values: Mapping[str, Any], files: Sequence[Any], configure: Configure, options: Options) -> Case:
+def _case(
+    values: Mapping[str, Any], files: Sequence[Any], configure: Configure, options: Options, of_drivers: Collection[str]
+) -> Case:
+    """``of_drivers`` are the properties of all varied databases."""
     texts = {name: _text(value) for name, value in values.items()}
     flags = {
-        name: Placed(text, "--vary") for name, text in texts.items() if name != _FILE and not name.startswith(_ENV)
+        name: Placed(text, "--vary")
+        for name, text in texts.items()
+        if name not in (_DATABASE, _FILE) and not name.startswith(_ENV)
     }
     if WORKLOAD in values and (file := _workload_file(values[WORKLOAD])) is not None:
         files = [file, *files]
         del flags[WORKLOAD]
-    config = configure([*files, Placed(texts[_FILE], "--vary file")] if _FILE in texts else files, flags)
+    database = texts.get(_DATABASE, options.database)
+    config = configure(database, [*files, Placed(texts[_FILE], "--vary file")] if _FILE in texts else files, flags)
+    for_others = [f": {name}: " for name in config.unknown if name in of_drivers]
+    config = replace(config, warnings=tuple(text for text in config.warnings if not any(map(text.count, for_others))))
     secret = config.secret_names()
     shown = {name: MASK if name in secret else printable(masked(name, text)) for name, text in texts.items()}
     try:
-        return Case(texts, shown, config, _checked(config, options))
+        return Case(texts, shown, config, _checked(database, config, options))
     except UsageError as error:
         raise UsageError(f"{name_of(shown)}: {error}") from error
 
@@ -262,7 +295,7 @@ def _settings(case: Case) -> str:
     """All real values of a variant. Never show or store this."""
     config = case.config
     values = {name: config.value(name) for name, entry in config.properties.items() if not entry.ignored}
-    return ascii((values, {name: text for name, text in case.values.items() if name.startswith(_ENV)}))
+    return ascii((case.database, values, {name: text for name, text in case.values.items() if name.startswith(_ENV)}))
 
 
 def _undescribed(config: Config) -> tuple[object, ...]:
@@ -273,13 +306,13 @@ def _undescribed(config: Config) -> tuple[object, ...]:
     return tuple(config.value(name) for name in config.load_parameters() if name not in described)
 
 
-def _checked(config: Config, options: Options) -> Job:
+def _checked(database: str, config: Config, options: Options) -> Job:
     for name in ("shard", "startat", *(("target", "stages") if options.capacity else ())):
         if not config.is_default(name):
             raise config.error(name, f"cannot be set for a sweep{' with --capacity' * options.capacity}")
     if not config.integer("recordcount"):  # the description of the table may have it
         config = config.with_value("recordcount", "1000", "the sweep")
-    job = options.job(config)
+    job = options.job(database, config)
     driver_of(job)
     plan = phase_plans(job, load_first=False)[-1]
     if plan.count is None and not plan.seconds:

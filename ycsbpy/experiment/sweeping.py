@@ -16,7 +16,6 @@ from ycsbpy.experiment.clusters import Clusters
 from ycsbpy.experiment.folder import Folder, locked
 from ycsbpy.experiment.tables import Tables
 from ycsbpy.jobs.bench import perform_async
-from ycsbpy.jobs.connection import driver_of
 from ycsbpy.measure.problems import Problem
 from ycsbpy.report.capacity_curve import answer
 from ycsbpy.report.document import write_document
@@ -90,7 +89,7 @@ class _Sweep:
         await self._how()
         await self._clusters.check(self._plan.cases, may_be_down=bool(self._options.before))
         for case in self._tables.users.values():
-            if driver_of(case.job)[1] is not None and not self._options.before:
+            if case.has_tables and not self._options.before:
                 with suppress(ClusterError):  # its runs will fail, and the others go on
                     await asyncio.to_thread(self._tables.check, case, self._clusters.config(case))
         self._folder.save()
@@ -119,7 +118,7 @@ class _Sweep:
         if options.before:
             pd = ",".join(config.items("tikv.pd"))
             await self._stop.unless_requested(run_before(options.before, run, pd, options.before_timeout))
-        if not self._stop.reason and driver_of(case.job)[1] is not None:
+        if not self._stop.reason and case.has_tables:
             config = await self._tables.prepared(case, config)
         if self._stop.reason:
             return None
@@ -127,7 +126,7 @@ class _Sweep:
             config = config.with_value("label", case.name, "the sweep")
         how = await self._how()
         how = capacity_search(options.minutes, how, options.max_rate) if options.capacity else how
-        return await self._job(options.job(config), how)
+        return await self._job(options.job(case.database, config), how)
 
     async def _job(self, job: Job, how: Perform = perform_async) -> Document:
         stop = StopSignal()  # a job also stops itself, which must not end the sweep

@@ -42,7 +42,7 @@ class Tables:
         self._options = plan.options
         self._folder, self._state = folder, folder.state
         self._perform, self._say = perform, say
-        self.key = {case: checksum(_records(case.config), [*map(case.config.value, _PLACE)]) for case in plan.cases}
+        self.key = {case: checksum(_records(case.config), _place(case)) for case in plan.cases}
         self.users = {key: case for case, key in self.key.items()}
         """One variant for each table."""
         self._told: set[str] = set()
@@ -52,16 +52,16 @@ class Tables:
     def check(self, case: Case, config: Config) -> None:
         """Raise ``UsageError`` if neither the variant nor the user's table says how many records there are."""
         if not config.integer("recordcount") and case.job.workload.operation_names(Phase.LOAD):
-            config, fits = self._like_users_table(config)
+            config, fits = self._like_users_table(case.database, config)
             if not fits:
-                Job.of("load", self._options.database, _for_load(config))
+                Job.of("load", case.database, _for_load(config))
 
     async def prepared(self, case: Case, config: Config) -> Config:
         """Return the configuration of a run with its table, which is loaded. Raises ``YcsbpyError``."""
-        database, key = self._options.database, self.key[case]
+        database, key = case.database, self.key[case]
         grows = not _KEEP_THE_SIZE.issuperset(case.job.workload.operation_names(Phase.RUN))
         spoils = self._options.reload == "always" or (grows and self._options.reload == "changed")
-        config, fits = await asyncio.to_thread(self._like_users_table, config)
+        config, fits = await asyncio.to_thread(self._like_users_table, database, config)
         if fits and not spoils and not grows:
             if key not in self._told:
                 self._told.add(key)
@@ -79,7 +79,7 @@ class Tables:
         if (key := self.key[case]) in self._state.tables:
             own = self._at(config, self._mark(key, "changed"))
             self._say(f"dropping the table {own.text('table')}")
-            dropped = await asyncio.to_thread(drop, self._options.database, own, all_keys=True, say=self._say)
+            dropped = await asyncio.to_thread(drop, case.database, own, all_keys=True, say=self._say)
             for remark in dropped.remarks:
                 self._say(remark)
             self.forget(case)
@@ -89,10 +89,9 @@ class Tables:
         if self._state.tables.pop(self.key[case], None):
             self._folder.save()
 
-    def _like_users_table(self, config: Config) -> tuple[Config, bool]:
+    def _like_users_table(self, database: str, config: Config) -> tuple[Config, bool]:
         """Take what the user has not set from the table that ``run`` would use, and say whether that table fits. If
         the records vary, no variant uses it: an old table would compete with new ones."""
-        database = self._options.database
         stored = stored_description(database, config)
         if stored is None or not stored.applies_to(config):
             fits = stored is None and (config.was_set("table") or config.boolean("ignoremanifest"))
@@ -107,7 +106,7 @@ class Tables:
         return config, fits and self._are_alike and not is_empty(database, config)
 
     async def _load(self, case: Case, config: Config) -> None:
-        database, key = self._options.database, self.key[case]
+        database, key = case.database, self.key[case]
         can_resume = key in self._state.tables and case.job.follows_properties and not config.boolean("ignoremanifest")
         if key not in self._state.tables:
             self._state.loads += 1
@@ -129,6 +128,10 @@ class Tables:
 
     def _at(self, config: Config, table: OwnTable) -> Config:
         return config.with_value("table", self._state.table_name(table), _SWEEP)
+
+
+def _place(case: Case) -> list[object]:
+    return [*map(case.config.value, _PLACE), *case.server]
 
 
 def _records(config: Config) -> tuple[object, ...]:

@@ -136,8 +136,8 @@ class SweepResult:
             (name, warning), *more = found.items()
             yield Problem(f"{name}: {title}", warning.text + f" (also {', '.join(dict(more))})" * bool(more))
         found_out = differing([point.settings for point in self.points]) if self.is_sweep else []
-        for setting, variable in (("recordcount", "recordcount"), ("cluster", "tikv.pd")):
-            if setting in found_out and {variable, "file"}.isdisjoint(self.variants[0].values):
+        for setting, variables in (("recordcount", ["recordcount"]), ("cluster", ["tikv.pd", "database"])):
+            if setting in found_out and {*variables, "file"}.isdisjoint(self.variants[0].values):
                 yield Problem("Unequal runs", f"they differ in {setting}, which was not to vary")
         if any(point.is_embedded for point in self.points):
             yield Problem("Not a benchmark", "the stores were embedded ones")

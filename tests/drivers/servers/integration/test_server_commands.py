@@ -87,3 +87,15 @@ def test_a_killed_load_is_resumed(server, table):
     resumed = invoke(server, "load --resume --threads 32", **properties)
     assert re.search(r"--resume: the load begins at record [1-9]", resumed.stderr)
     assert "1,000 of 1,000 records are there" in invoke(server, "verify data --threads 8", table=table).stdout
+
+
+def test_a_sweep_over_databases_loads_and_drops_its_table(server, tmp_path, capsys):
+    arguments = {"properties": server.properties, "recordcount": 20, "operationcount": 50, "out": tmp_path}
+    result = ycsbpy.sweep("workloada", vary={"database": ["memory", server.database]}, repeat=2, **arguments)
+    assert result.exit_code == 0
+    assert [point.settings["cluster"] == "memory" for point in result.points] == [True, True, False, False]
+    assert not [problem for problem in result.problems if problem.title == "Unequal runs"]
+    told = capsys.readouterr().err
+    assert "another database" not in told
+    (loaded,) = re.findall(r"loading 20 records into the table (\w+)", told)
+    assert is_empty(server, loaded)
