@@ -32,7 +32,15 @@ class Result:
     p99_us: float
 
 
-def ycsbpy(driver: str, phase: str, properties: dict[str, object], *, confirmed: bool = True, file: str = "") -> Result:
+def ycsbpy(
+    driver: str,
+    phase: str,
+    properties: dict[str, object],
+    *,
+    confirmed: bool = True,
+    file: str = "",
+    database: str = "tikv",
+) -> Result:
     """Run one command of ycsbpy. All its operations must succeed. Without ``confirmed``, the outcome of writes may be
     unknown. ``file`` replaces the workload of the phase."""
     command, workload = PHASES[phase]
@@ -46,6 +54,7 @@ def ycsbpy(driver: str, phase: str, properties: dict[str, object], *, confirmed:
                 "-m",
                 "ycsbpy",
                 command,
+                database,
                 "-P",
                 file or workload,
                 *arguments,
@@ -70,20 +79,22 @@ def ycsbpy(driver: str, phase: str, properties: dict[str, object], *, confirmed:
     )
 
 
-def go_ycsb(binary: str, phase: str, properties: dict[str, object]) -> Result:
+def go_ycsb(binary: str, phase: str, properties: dict[str, object], database: str = "tikv") -> Result:
     """Run one command of go-ycsb, with its defaults except for the given properties."""
     command, workload = PHASES[phase]
     properties = {"debug.pprof": "127.0.0.1:0", **properties}  # by default, its profiler listens on all interfaces
     arguments = [part for name, value in properties.items() for part in ("-p", f"{name}={value}")]
     before = resource.getrusage(resource.RUSAGE_CHILDREN)
     done = subprocess.run(
-        [binary, command, "tikv", "-P", str(WORKLOADS / workload), *arguments],
+        [binary, command, database, "-P", str(WORKLOADS / workload), *arguments],
         capture_output=True, text=True, check=False,
     )  # fmt: skip
     after = resource.getrusage(resource.RUSAGE_CHILDREN)
     lines = re.findall(r"^TOTAL\s.*OPS: ([\d.]+).*50th\(us\): (\d+).*99th\(us\): (\d+)", done.stdout, re.MULTILINE)
     if done.returncode or not lines:
         raise SystemExit(f"go-ycsb, {phase}: {done.stdout[-500:]} {done.stderr[-500:]}")
+    if database != "tikv" and "_ERROR" in done.stdout:
+        raise SystemExit(f"go-ycsb, {phase}: operations failed: {done.stdout[-500:]}")
     rate, p50, p99 = (float(value) for value in lines[-1])
     cpu = after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
     count = int(str(properties["recordcount" if command == "load" else "operationcount"]))
