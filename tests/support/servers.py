@@ -253,11 +253,11 @@ class RedisCluster(Redis):
 
     def prepare(self) -> None:
         self.ports = [self.port, self.reserve_port(), self.reserve_port()]
-        self._bus_ports = {port: self.reserve_port() for port in self.ports}
+        self.bus_ports = {port: self.reserve_port() for port in self.ports}
         self._is_formed = False
 
     def command(self, port: int) -> list[object]:
-        command = [*super().command(port), "--cluster-enabled", "yes", "--cluster-port", self._bus_ports[port]]
+        command = [*super().command(port), "--cluster-enabled", "yes", "--cluster-port", self.bus_ports[port]]
         return [*command, "--tls-cluster", "yes"] if self.certificates else command
 
     def is_ready(self) -> bool:

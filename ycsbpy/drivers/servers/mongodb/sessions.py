@@ -15,9 +15,10 @@ from bson.errors import BSONError
 from pymongo import AsyncMongoClient
 from pymongo.asynchronous.client_session import AsyncClientSession
 from pymongo.errors import OperationFailure, PyMongoError, ServerSelectionTimeoutError
+from pymongo.uri_parser import split_options
 
 from ycsbpy.config.property_class import Property
-from ycsbpy.config.values import Kind
+from ycsbpy.config.values import Kind, printable
 from ycsbpy.drivers.servers.connections import Connector, one_line
 from ycsbpy.drivers.servers.settings import timeout_property
 from ycsbpy.drivers.servers.tls import tls_context
@@ -97,6 +98,7 @@ class MongoConnector(Connector[AsyncClientSession]):
 
     def __init__(self, config: Config) -> None:
         url = config.text(_URL)
+        _check_options(config)
         try:
             with warnings.catch_warnings(action="error", category=UserWarning):  # about options that it would ignore
                 self.client = AsyncMongoClient[Document](url, **_options(config))
@@ -116,6 +118,15 @@ class MongoConnector(Connector[AsyncClientSession]):
 
     def why_not(self, error: Exception) -> str:
         return _reason(error)
+
+
+def _check_options(config: Config) -> None:
+    """PyMongo's own message does not name the option."""
+    for option in filter(None, re.split("[&;]", config.text(_URL).partition("?")[2])):
+        try:
+            split_options(option)
+        except (PyMongoError, ValueError, TypeError, OSError) as error:
+            raise config.error(_URL, f"{printable(option.partition('=')[0])}: {one_line(error)}") from None
 
 
 def _options(config: Config) -> dict[str, Any]:

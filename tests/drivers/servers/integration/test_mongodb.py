@@ -1,0 +1,49 @@
+"""What only the driver for MongoDB does."""
+
+import pytest
+from serverkit import invoke, session_on
+from servers import MongoDB
+
+from ycsbpy.ops import Operation, OpKind, Outcome
+
+
+@pytest.fixture(scope="module")
+def mongodb():
+    MongoDB.require()
+    with MongoDB() as running:
+        yield running
+
+
+@pytest.fixture
+def database(mongodb):
+    import pymongo
+
+    with pymongo.MongoClient(mongodb.address) as client:
+        yield client.ycsb
+
+
+@pytest.mark.parametrize("document", [{"name": b"Ada"}, {"_id": "user1", "name": "Ada"}])
+def test_a_collection_with_documents_of_others_is_not_dropped(mongodb, database, table, document):
+    invoke(mongodb, "load --ignore-manifest", table=table, recordcount=5)
+    database[table].insert_one(dict(document))
+    assert "does not look like a table of YCSB" in invoke(mongodb, "drop --yes", 2, table=table).stderr
+    invoke(mongodb, "load", 2, table=table, recordcount=5, dropdata=True)
+    assert database[table].count_documents({}) == 6
+    invoke(mongodb, "drop --yes --all-keys", table=table)
+    assert table not in database.list_collection_names()
+
+
+def test_a_refused_record_fails_alone(mongodb, database, table):
+    database.create_collection(table, validator={"_id": {"$ne": "b"}})
+    rows = [Operation(0, OpKind.INSERT, key, values={"field0": b"value"}) for key in (b"a", b"b", b"c")]
+    with session_on(mongodb, table) as session:
+        results = session.finish(session.driver.batch_insert(table, rows))
+    assert [result.outcome for result in results] == [Outcome.OK, Outcome.FAILED, Outcome.OK]
+
+
+def test_a_scan_may_be_larger_than_one_reply(mongodb, table):
+    row = {"field0": b"v" * 6_000_000}
+    with session_on(mongodb, table) as session:
+        for key in (b"a", b"b", b"c"):
+            session.insert(table, key, row)
+        assert session.scan(table, b"a", 10).rows == [row] * 3
