@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.cli.shell.language import COMMANDS, canonical_name, quoted, words
 from ycsbpy.config.user_folders import state_folder
+from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
 
 if TYPE_CHECKING:
@@ -42,7 +43,7 @@ def prompt_lines(shell: Shell) -> Iterator[str]:
     try:
         while True:
             try:
-                line = input(f"{shell.table}> ")
+                line = input(f"{printable(shell.table)}> ")
             except KeyboardInterrupt:
                 print("^C")
                 continue

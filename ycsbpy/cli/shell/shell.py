@@ -10,6 +10,7 @@ import click
 from ycsbpy.cli.shell.language import Call, Help, Quit, Table, parse, quoted
 from ycsbpy.cli.shell.output import answer_json, help_lines, record_lines, records_lines
 from ycsbpy.config.masking import safe_text
+from ycsbpy.config.values import printable
 from ycsbpy.drivers.rowcodec import table_prefix
 from ycsbpy.errors import DriverError, RunError, UsageError, did_you_mean
 from ycsbpy.ops import Outcome
@@ -69,7 +70,7 @@ class Shell:
             table_prefix(name)  # raises an error if the name is not valid in TiKV's keys
             self.table = name
             self.tables[name] = None
-        _print([f"table {self.table}"])
+        _print([f"table {printable(self.table)}"])
 
     def _call(self, call: Call) -> None:
         method, key, arguments = call
@@ -103,7 +104,7 @@ class Shell:
 
     def _lines(self, method: str, key: bytes, result: Result) -> list[str]:
         if result.outcome is Outcome.NOT_FOUND:
-            return [f"no record {quoted(key)} in {self.table}"]
+            return [f"no record {quoted(key)} in {printable(self.table)}"]
         if result.rows is not None:
             return records_lines(result.rows, result.keys, self.width)
         if result.row is not None:
