@@ -19,7 +19,8 @@ from ycsbpy.config.values import Kind, printable
 from ycsbpy.errors import PropertyError, UsageError
 from ycsbpy.experiment.plan import Options, Plan
 from ycsbpy.scenario.config import configured
-from ycsbpy.tables.description import description_of
+from ycsbpy.tables.description import Description, completed, description_of
+from ycsbpy.tables.load_parts import Part
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -261,8 +262,22 @@ def test_a_dry_run_keeps_numbers_and_keys(scenario):
     assert "user:ann@example.com" in output
 
 
-def test_a_description_leaves_out_what_releases_left_out(scenario):
-    assert description_of(configured(["s.py"])).keys() - description_of(load_config()).keys() == {"size"}
+def test_a_description_has_amounts_but_no_secrets(scenario):
+    assert description_of(configured(["s.py"])).keys() - description_of(load_config()).keys() == {"size", "tokens"}
+
+
+@pytest.mark.parametrize(
+    ("files", "given", "stored", "progress"),
+    [
+        (["s.py"], "tokens=7", {"more": {"size": "1"}}, "load-f48a2545b809c520"),
+        ([], "keyprefix=a:b@", {"keyprefix": "a:***@"}, "load-1f4b9c82a60c629a"),
+    ],
+)
+def test_what_releases_stored_with_more_masks_still_matches(scenario, files, given, stored, progress):
+    config = configured(files, [given, "recordcount=2"])
+    text = json.dumps(json.loads(Description.of(config, seed=1).text()) | stored)
+    assert completed(config, text) == config
+    assert Part.of(config).name(config) == progress
 
 
 @pytest.mark.parametrize(
@@ -275,11 +290,12 @@ def test_a_description_leaves_out_what_releases_left_out(scenario):
         "sweep memory -P workloada --before true --vary env.{0}=1,2 --out {0}",
         "sweep memory -P workloada --before true --vary env.{0}=1,2 --dry-run",
         "report r.json -o {0}",
+        "shell memory --table {0}",
     ],
 )
 def test_no_escape_sequence_reaches_the_terminal(scenario, line):
     ycsbpy.load(database="memory", recordcount=1, save="r.json")
-    done = CliRunner().invoke(app, line.format("a\x1b[2J\x9b\x07").split(" "), color=True)
+    done = CliRunner().invoke(app, line.format("a\x1b[2J\x9b\x07").split(" "), input="table\n", color=True)
     assert "\ufffd" in done.output
     assert not {"\x1b", "\x9b", "\x07"} & set(done.output)
 
@@ -295,7 +311,7 @@ def test_variants_can_differ_only_in_a_secret(scenario):
         sweep(vary={"api_token": ["hunter4", "hunter3"]})
 
 
-@pytest.mark.parametrize(("name", "reload"), [("tokens", "always"), ("size", "changed")])
+@pytest.mark.parametrize(("name", "reload"), [("api_token", "always"), ("tokens", "changed")])
 def test_variants_with_other_records_share_no_table(scenario, name, reload):
     plan = Plan.of(
         ["s.py"], [(name, [1, 2])], lambda _, files, flags: configured(files, flags=flags), Options("memory")

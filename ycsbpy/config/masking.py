@@ -22,15 +22,15 @@ from urllib.parse import quote, quote_plus, unquote
 from ycsbpy.config.properties import PROPERTY_TABLE
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator, Sequence
+    from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 
 __all__ = [
     "MASK",
     "is_secret",
     "masked",
     "masked_arguments",
+    "masked_broadly",
     "remember",
-    "resembles_secret",
     "safe_data",
     "safe_text",
     "without_controls",
@@ -92,14 +92,6 @@ def is_secret(name: str, text: str = "") -> bool:
     return not (_AMOUNT.search(name) and _NUMBERS.fullmatch(text.strip()))
 
 
-def resembles_secret(name: str, text: str) -> bool:
-    """Whether a property has any sign of a secret, also if it is not masked. Releases keep these out of a table's
-    description, and the names of stored progress depend on that, so this rule must not change."""
-    if any(_SECRET.search(found["name"]) for found in _NAME.finditer(text)) or any(_passwords(text, _PART_OF_VALUE)):
-        return True
-    return bool(text and _SECRET.search(name))
-
-
 def remember(name: str, text: str, *, secret: bool = False) -> None:
     """Note the secrets in the value of a property. With ``secret``, the whole value is one, whatever its name is."""
     places = set(_places(text, name))
@@ -123,6 +115,14 @@ def masked(name: str, text: str) -> str:
     # The password "ycsb" must not hide profile=ycsb or mysql.user=ycsb, which would even give it away.
     is_setting = (name in PROPERTY_TABLE and name != "label") or _ACCOUNT_NAME.search(name) or _NUMBERS.fullmatch(text)
     return _without_places(text if is_setting else _without_known(text), name)
+
+
+def masked_broadly(name: str, text: str) -> str:
+    """Mask whatever has a sign of a secret, as earlier releases did. What they have stored must still be recognised, so
+    this rule must not change."""
+    if _SECRET.search(name):
+        return MASK if text else ""
+    return _without(text, [*_named_places(text, lambda one, _: _SECRET.search(one)), *_passwords(text, _PART_OF_VALUE)])
 
 
 def safe_text(text: str) -> str:
@@ -180,8 +180,12 @@ def _without_beginnings(text: str) -> str:
 
 
 def _without_places(text: str, name: str = "") -> str:
+    return _without(text, _places(text, name))
+
+
+def _without(text: str, places: Iterable[tuple[int, int]]) -> str:
     kept, position = [], 0
-    for begin, end in sorted(_places(text, name)):
+    for begin, end in sorted(places):
         if begin >= position:
             kept.append(text[position:begin])
         position = max(position, end)
@@ -191,7 +195,7 @@ def _without_places(text: str, name: str = "") -> str:
 def _places(text: str, name: str) -> Iterator[tuple[int, int]]:
     """Where secrets begin and end: in ``password=S``, ``Bearer S`` and ``user:S@host``. ``name`` is that of the
     property; it is empty for other text."""
-    yield from _named_places(text)
+    yield from _named_places(text, is_secret)
     yield from (token.span(1) for token in _BEARER.finditer(text))
     is_address = bool(name) and not _is_label(name) and bool(_ADDRESS_NAME.search(name) or _SCHEME_OR_DSN.search(text))
     for begin, end in _passwords(text, _PART_OF_VALUE if is_address else _PART_OF_TEXT):
@@ -210,14 +214,14 @@ def _is_label(name: str) -> bool:
     return not _ADDRESS_NAME.search(name) and (name in PROPERTY_TABLE or _LABEL_NAME.search(name) is not None)
 
 
-def _named_places(text: str) -> Iterator[tuple[int, int]]:
+def _named_places(text: str, is_hidden: Callable[[str, str], object]) -> Iterator[tuple[int, int]]:
     end = 0
     for name in _NAME.finditer(text):
-        if name.start() >= end and is_secret(name["name"]):
+        if name.start() >= end and is_hidden(name["name"], ""):
             before = text[max(0, name.start() - 2) : name.start()].rstrip()[-1:]
             form = {"?": _VALUE_IN_QUERY, "&": _VALUE_IN_QUERY, ";": _VALUE_IN_LIST}.get(before, _VALUE_IN_WORDS)
             value = form.match(text, name.end())
-            if value and is_secret(name["name"], value[value.lastindex or 0]):
+            if value and is_hidden(name["name"], value[value.lastindex or 0]):
                 begin, end = value.span(value.lastindex or 0)
                 yield begin, end
                 if (first := text.find(";", begin, end)) > begin:  # perhaps it begins a list

@@ -299,11 +299,11 @@ def _settings(case: Case) -> str:
 
 
 def _undescribed(config: Config) -> tuple[object, ...]:
-    """The values that a load step gets, but that the description of its table leaves out."""
+    """The secrets that a load step gets. The description of its table leaves them out."""
     if not isinstance(config, ScenarioConfig):
         return ()
     described = description_of(config)
-    return tuple(config.value(name) for name in config.load_parameters() if name not in described)
+    return tuple(config.value(name) for name in config.table_properties() if name not in described)
 
 
 def _checked(database: str, config: Config, options: Options) -> Job:

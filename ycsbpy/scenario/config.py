@@ -6,7 +6,6 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config.config import Config, Rank, Setting, load_config, make_config
-from ycsbpy.config.masking import resembles_secret
 from ycsbpy.config.property_class import Property, Section
 from ycsbpy.config.values import Kind, shown
 from ycsbpy.errors import PropertyError, UsageError
@@ -49,14 +48,6 @@ class ScenarioConfig(ConfigWithWorkload):
         return self.origin(name) == _DEFAULT
 
     def table_properties(self) -> Sequence[str]:
-        return [name for name in self.load_parameters() if not resembles_secret(name, self._written(name))]
-
-    def _written(self, name: str) -> str:
-        value = self.value(name)
-        return "" if value is None else shown(value)
-
-    def load_parameters(self) -> list[str]:
-        """The parameters of the load step, also those that a table's description leaves out."""
         step = self.scenario.load_step
         return [one.name for one in step.arguments if one.name in self.scenario.parameters] if step else []
 

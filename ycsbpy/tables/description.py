@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, NoReturn
 
 from ycsbpy.config import Rank
-from ycsbpy.config.masking import MASK
+from ycsbpy.config.masking import MASK, masked_broadly
 from ycsbpy.config.settings import PROPORTIONS
 from ycsbpy.config.values import printable
 from ycsbpy.formats import Format
@@ -23,7 +23,16 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
 
-__all__ = ["DELETES", "DESCRIPTION", "DROPPING", "Description", "completed", "description_of", "is_explicit"]
+__all__ = [
+    "DELETES",
+    "DESCRIPTION",
+    "DROPPING",
+    "Description",
+    "as_in_releases",
+    "completed",
+    "description_of",
+    "is_explicit",
+]
 
 DESCRIPTION, DROPPING, DELETES = "", "drop", "deletes"
 """The names of the notes that a table has only once."""
@@ -58,6 +67,12 @@ def description_of(config: Config) -> dict[str, str]:
     everything = config.everything()
     lengths = [name for name, usual in _KEY_LENGTHS.items() if everything[name] != usual]
     return {name: everything[name] for name in (*_PROPERTIES, *lengths, *_parameters(config))}
+
+
+def as_in_releases(description: Mapping[str, str]) -> dict[str, str]:
+    """A description as earlier releases made it. They took more values for secrets, such as ``tokens=500``."""
+    shown = {name: masked_broadly(name, text) for name, text in description.items()}
+    return {name: text for name, text in shown.items() if name in _PROPERTIES or MASK not in text}
 
 
 def _parameters(config: Config) -> list[str]:
@@ -136,7 +151,8 @@ class Description:
     def changed_parameters(self, config: Config) -> str:
         """Name the parameters that a scenario's load step has gained or lost since this load; empty if none."""
         then, now = self.properties.keys() - {*_PROPERTIES, *_KEY_LENGTHS}, set(_parameters(config))
-        changes = [f"without the parameter {name}" for name in sorted(now - then)]
+        gained = (now - then) & as_in_releases(description_of(config)).keys()
+        changes = [f"without the parameter {name}" for name in sorted(gained)]
         changes += [
             f"with {name}={self.properties[name]}, which the load step no longer has" for name in sorted(then - now)
         ]
@@ -165,7 +181,7 @@ class Description:
             if not is_explicit(config, name):
                 where = f"the description of the table {table}"
                 config = config if wanted[name] == stored else config.with_value(name, stored, where)
-            elif wanted[name] != stored:
+            elif stored not in (wanted[name], masked_broadly(name, wanted[name])):
                 _contradicts(config, name, f"was loaded with {printable(stored)}; {advice}")
         return config
 

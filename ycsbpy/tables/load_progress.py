@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.values import printable
 from ycsbpy.formats import Format
 from ycsbpy.measure.progress import Silent
-from ycsbpy.tables.description import DELETES, DESCRIPTION, DROPPING, Description
+from ycsbpy.tables.description import DELETES, DESCRIPTION, DROPPING, Description, as_in_releases
 from ycsbpy.tables.load_parts import PREFIX, Part, first_missing
 
 if TYPE_CHECKING:
@@ -75,7 +75,8 @@ class ProgressKeeper(Silent):
         outdated = [name for name in (DROPPING, DELETES) if name in table.notes]
         if DROPPING in outdated:
             warn(f"the drop of {table} was interrupted; records that this load does not replace may remain")
-        if old is not None and old.shape == new.shape and not outdated:  # the later records are still there
+        shapes = (new.shape, as_in_releases(new.shape))
+        if old is not None and old.shape in shapes and not outdated:  # the later records are still there
             new = replace(new, all_records=max(new.all_records, old.all_records))
         else:
             outdated += [name for name, each in parts.items() if each is None or DROPPING in outdated]
