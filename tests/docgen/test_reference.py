@@ -31,3 +31,10 @@ def test_the_python_page_has_what_the_package_exports() -> None:
     assert all(f"### {name}\n" in text for name in ("Glance", "Recovery"))  # parts of a Summary
     assert "`met: bool`" in text  # whether an objective is met
     assert ":::" not in (WRITTEN.parent / "api.md").read_text()
+
+
+def test_the_python_page_defines_the_types_that_it_names() -> None:
+    """Results and aliases of signatures, and the types of their fields."""
+    others = api_reference.page().partition("## Other types")[2]
+    assert all(f"### {name}\n" in others for name in ("Dropped", "Files", "Verification", "CapacityPoint"))
+    assert "### Summary\n" not in others

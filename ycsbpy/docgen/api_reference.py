@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import ast
+from copy import deepcopy
 from importlib import import_module
-from pathlib import Path
 from typing import TYPE_CHECKING
+
+from ycsbpy.docgen.named_types import definition_of, names_in, tree_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -16,6 +18,11 @@ HEAD = """# Python
 
 The public classes and functions. This page is generated from their docstrings by `python -m ycsbpy.docgen.reference`.
 Examples are in [the library](library.md) and in the folder `examples/`.
+"""
+OTHERS = """## Other types
+
+The signatures above name these too. Use the values that you get, but do not import or create the types: where they are defined, and
+what else they have, can change.
 """
 SECTIONS = (
     ("Load and run", ("ycsbpy.api", "ycsbpy.runner.stop")),
@@ -37,7 +44,7 @@ SECTIONS = (
     ),
     ("Operations", ("ycsbpy.ops", "ycsbpy._native.workload:Operation")),
     ("Workloads", ("ycsbpy.workload.compose", "ycsbpy.workload.base", "ycsbpy.workload.core")),
-    ("Drivers", ("ycsbpy.drivers.base", "ycsbpy.drivers.memory", "ycsbpy.testing.faulty")),
+    ("Drivers", ("ycsbpy.drivers.base", "ycsbpy.drivers.catalog", "ycsbpy.drivers.memory", "ycsbpy.testing.faulty")),
     ("Reports", ("ycsbpy.report.document",)),
     (
         "Clusters",
@@ -57,39 +64,75 @@ Function = ast.FunctionDef | ast.AsyncFunctionDef
 
 def page() -> str:
     """The page, as Markdown."""
-    parts = [HEAD]
+    parts, shown = [HEAD], list[tuple[str, ast.ClassDef | Function]]()
     for title, modules in SECTIONS:
         parts.append(f"## {title}\n")
         for module in modules:
-            parts += _module(module)
-    return "\n".join(parts)
+            parts += _module(module, shown)
+    return "\n".join([*parts, OTHERS, *_other_types(shown)])
 
 
-def _module(name: str) -> Iterator[str]:
+def _module(name: str, shown: list[tuple[str, ast.ClassDef | Function]]) -> Iterator[str]:
     name, _, only = name.partition(":")
-    module, tree = import_module(name), _tree(name)
+    module, tree = import_module(name), tree_of(name)
     if not only:
         yield f"`{name}`: {ast.get_docstring(tree)}\n"
     for node in tree.body:
         if isinstance(node, ast.ClassDef | Function) and node.name in ([only] if only else module.__all__):
+            shown.append((name, node))
             yield f"### {node.name}\n"
             if isinstance(node, ast.ClassDef):
-                yield from _class(_with_native_base(node, getattr(module, node.name)))
+                yield from _class(_with_native_base(deepcopy(node), getattr(module, node.name)))
             else:
                 yield from _function(node)
 
 
-def _tree(name: str) -> ast.Module:
-    file = Path(str(import_module(name).__file__))
-    stub = file.with_name(f"{file.name.partition('.')[0]}.pyi")  # compiled modules have a stub file
-    return ast.parse((stub if stub.exists() else file).read_text(encoding="utf-8"))
+def _other_types(shown: list[tuple[str, ast.ClassDef | Function]]) -> list[str]:
+    """The types that the page names without having shown them, and those that their fields name."""
+    known = {(module, node.name) for module, node in shown}
+    wanted = [(module, name) for module, node in shown for one in _annotations(node) for name in names_in(one)]
+    texts = []
+    while wanted:
+        module, name = wanted.pop()
+        found = definition_of(module, name)
+        if found is None or (found.module, name) in known:
+            continue
+        known.add((found.module, name))
+        if isinstance(found.node, ast.ClassDef):
+            node = deepcopy(found.node)
+            node.body = [one for one in node.body if not isinstance(one, Function)]
+            node.bases = []
+            lines, named = list(_class(node))[1:], list(_annotations(node))
+        else:
+            value = found.node.value
+            assert value is not None
+            if isinstance(value, ast.Call):  # a TypeVar
+                continue
+            text = value.value if isinstance(value, ast.Constant) else ast.unparse(value)
+            lines, named = [f"`{text!s}`\n"], [value]
+        wanted += [(found.module, each) for one in named for each in names_in(one)]
+        texts.append("\n".join([f"### {name}\n", *lines]))
+    return sorted(texts)
+
+
+def _annotations(node: ast.stmt) -> Iterator[ast.expr | None]:
+    """Those of a function, or of the public members and the bases of a class."""
+    if isinstance(node, ast.ClassDef):
+        yield from node.bases
+        for member in node.body:
+            yield from _annotations(member)
+    elif isinstance(node, Function) and not node.name.startswith("_"):
+        yield node.returns
+        yield from (one.annotation for one in ast.walk(node.args) if isinstance(one, ast.arg))
+    elif isinstance(node, ast.AnnAssign) and not ast.unparse(node.target).startswith("_"):
+        yield node.annotation
 
 
 def _with_native_base(node: ast.ClassDef, cls: type) -> ast.ClassDef:
     """A compiled base class is no part of the interface, but its methods are."""
     base = cls.__mro__[1]
     if base.__module__.startswith("ycsbpy._native."):
-        classes = {one.name: one for one in _tree(base.__module__).body if isinstance(one, ast.ClassDef)}
+        classes = {one.name: one for one in tree_of(base.__module__).body if isinstance(one, ast.ClassDef)}
         node.body[1:1] = classes[base.__name__].body[1:]  # behind the docstring
         node.bases = []
     return node

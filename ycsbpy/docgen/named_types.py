@@ -1,0 +1,59 @@
+"""Finds the definitions of the types that signatures name, so that the reference can show those that it lacks."""
+
+from __future__ import annotations
+
+import ast
+from functools import cache
+from importlib import import_module
+from pathlib import Path
+from typing import TYPE_CHECKING, NamedTuple
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+__all__ = ["Definition", "definition_of", "names_in", "tree_of"]
+
+
+class Definition(NamedTuple):
+    """A class or an alias, and the module that defines it."""
+
+    module: str
+    node: ast.ClassDef | ast.Assign | ast.AnnAssign
+
+
+@cache
+def tree_of(module: str) -> ast.Module:
+    """The source of a module; for a compiled one, its stub."""
+    file = Path(str(import_module(module).__file__))
+    stub = file.with_name(f"{file.name.partition('.')[0]}.pyi")
+    return ast.parse((stub if stub.exists() else file).read_text(encoding="utf-8"))
+
+
+def names_in(annotation: ast.expr | None) -> Iterator[str]:
+    """The names in an annotation, also if it is quoted."""
+    for node in ast.walk(annotation) if annotation is not None else ():
+        if isinstance(node, ast.Name):
+            yield node.id
+        elif isinstance(node, ast.Constant) and isinstance(node.value, str) and node is annotation:
+            yield from names_in(ast.parse(node.value, mode="eval").body)
+
+
+def definition_of(module: str, name: str) -> Definition | None:
+    """What a name in a module stands for; ``None`` if ycsbpy does not define it."""
+    for node in _statements(tree_of(module).body):
+        if isinstance(node, ast.ClassDef) and node.name == name:
+            return Definition(module, node)
+        if isinstance(node, ast.Assign) and ast.unparse(node.targets[0]) == name:
+            return Definition(module, node)
+        if isinstance(node, ast.AnnAssign) and ast.unparse(node.target) == name:
+            return Definition(module, node)
+        if isinstance(node, ast.ImportFrom) and (node.module or "").startswith("ycsbpy"):
+            for alias in node.names:
+                if (alias.asname or alias.name) == name:
+                    return definition_of(str(node.module), alias.name)
+    return None
+
+
+def _statements(body: list[ast.stmt]) -> Iterator[ast.stmt]:
+    for node in body:
+        yield from _statements(node.body) if isinstance(node, ast.If) else [node]
