@@ -44,7 +44,6 @@ nav:
       - security.md
       - load.md
       - core-workload.md
-      - replication.md
       - traces.md
       - machines.md
       - kubernetes.md
