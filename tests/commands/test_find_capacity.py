@@ -13,7 +13,7 @@ from phasekit import OK, SECOND, Numbered, Scripted
 
 from ycsbpy.commands.find_capacity import RateSearch, capacity_search, check_objectives
 from ycsbpy.config import make_config
-from ycsbpy.errors import UsageError
+from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.jobs.job import Job
 from ycsbpy.measure.capacity import Capacity, Limit
 from ycsbpy.measure.objectives import Objective
@@ -193,3 +193,17 @@ def test_no_step_is_above_the_highest_allowed_rate(most: float, limit: Limit) ->
 def test_a_step_within_the_limit_says_why_it_missed(more: list[str], reason: str) -> None:
     capacity = search("p99 < 100ms", *more, failing=lambda number: number % 5 == 0)[0].capacity
     assert capacity_lines(capacity)[-1].endswith(reason)
+
+
+def test_a_search_stays_within_the_connections_of_the_server():
+    class Limited(Scripted):
+        async def expect_clients(self, count):
+            if count > 20:
+                raise ClusterError("too many clients")
+
+    clock, lines = VirtualClock(), []
+    found = RateSearch([Objective.parse("p99<500ms")], 60, lines.append)
+    plan, driver = PhasePlan(Phase.RUN, None, clients=10), Limited(one_at_a_time(clock))
+    clock.run(found(plan, Numbered(), driver, clock, stop=StopSignal(), observer=Silent()))
+    assert lines[0] == "warning: too many clients; the search goes on with 10 clients (--threads)"
+    assert (found.capacity.clients, found.capacity.rate > 0) == (10, True)

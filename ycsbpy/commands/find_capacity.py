@@ -15,7 +15,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.stages import MAX_RATE
 from ycsbpy.config.values import AllowedErrors
 from ycsbpy.drivers.base import SyncDriver
-from ycsbpy.errors import Interrupted, ObjectiveMissed, RunError, UsageError
+from ycsbpy.errors import ClusterError, Interrupted, ObjectiveMissed, RunError, UsageError
 from ycsbpy.jobs.bench import perform_async
 from ycsbpy.jobs.existing_table import described
 from ycsbpy.jobs.job import Job
@@ -244,8 +244,12 @@ class _Steps:
         stop: StopSignal,
         observer: Observer,
         run: Callable[..., Coroutine[Any, Any, Summary]],
+        say: Say,
     ) -> None:
         self.stop = stop
+        self._say = say
+        self._accepted = plan.clients
+        """The most clients that the database has accepted, or those that the user asks for."""
         self._run = run
         self.clients = max(plan.clients, _FEWEST_CLIENTS)
         self._plan = replace(
@@ -298,9 +302,17 @@ class _Steps:
         return is_fast and total.service.sum_ns > _ALL_BUSY * self.clients * summary.elapsed_ns
 
     async def _phase(self, plan: PhasePlan, workload: Workload, stop: StopSignal, sinks: Sinks) -> Summary:
-        summary = await self._run(
-            plan, workload, self._driver, self._clock, stop=stop, observer=self._observer, sinks=sinks
-        )
+        try:
+            summary = await self._run(
+                plan, workload, self._driver, self._clock, stop=stop, observer=self._observer, sinks=sinks
+            )
+        except ClusterError as error:  # SQL servers limit their connections
+            if plan.clients <= self._accepted:
+                raise
+            self.clients = self._most_clients = self._accepted
+            self._say(f"warning: {error}; the search goes on with {counted(self.clients, 'client')} (--threads)")
+            return await self._phase(replace(plan, clients=self.clients), workload, stop, sinks)
+        self._accepted = plan.clients
         total = summary.series.get(TOTAL)
         if total is not None and total.service.total:
             mean_ns = total.service.sum_ns / total.service.total
@@ -348,7 +360,7 @@ class RateSearch:
         **_unused: object,
     ) -> Summary:
         """``run`` runs one phase. If it uses other machines, there is no driver here."""
-        steps = _Steps(workload, plan, driver, clock, stop, observer, run)
+        steps = _Steps(workload, plan, driver, clock, stop, observer, run, self._say)
         summary = await steps.probe(self._max_rate)
         if _is_worthless(summary):
             return summary
@@ -477,7 +489,7 @@ def _no_result(limit: Limit, client_rate: float) -> Problem:
 
 def _client_limit(rate: float) -> Problem:
     text = f"it can generate at most {rate:,.0f} operations a second, and the cluster may be able to do more"
-    advice = "use more clients (--threads), more cores or a machine of its own"
+    advice = "use more clients (--threads), more processes (--workers), more cores or a machine of its own"
     return Problem("This client is the limit", f"{text}; {advice}")
 
 

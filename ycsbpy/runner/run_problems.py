@@ -224,7 +224,7 @@ def _reason(summary: Summary, calls_a_second: float, early_ns: float, late_ns: f
     all_ns = sum(counts.sum_ns for counts in latencies)
     late_by_themselves = all_ns / summary.clients < late_ns / 2  # for longer than they waited for the cluster
     if client_is_limit(summary):
-        return "this client's CPU was the limit: give it more cores, or a machine of its own"
+        return "this client's CPU was the limit: give it more cores or a machine of its own, or use --workers"
     if late_by_themselves:
         return "this client sent late, not because of the cluster: it began late, was paused, or lacked a free core"
     count = sum(counts.total for counts in latencies)

@@ -128,7 +128,6 @@ def test_a_server_without_room_for_all_clients_is_one_line():
         pool.connector.room = 20
         with pytest.raises(ClusterError, match=r"server: no room \(50 clients need a connection each, and 20 got one"):
             await pool.fill(50)
-        pool.close()
         assert not any(one.open for one in pool.connector.made)
 
     asyncio.run(main())

@@ -110,15 +110,18 @@ class Pool(Connections[C]):
 
     async def fill(self, count: int) -> None:
         """Allow ``count`` connections, and make them now, so that no operation waits for a login. Raises
-        ``ClusterError``."""
-        self.size = max(self.size, count)
-        while (missing := count - len(self._all) - self._connecting) > 0:
+        ``ClusterError``, and then leaves the server's connections to others."""
+        size, before = self.size, len(self)
+        self.size = max(size, count)
+        while (missing := count - len(self) - self._connecting) > 0:
             some = min(missing, _OPENED_AT_ONCE)
-            for error in await asyncio.gather(*(self._add() for _ in range(some)), return_exceptions=True):
-                if isinstance(error, ClusterError):
-                    raise ClusterError(f"{error} ({count:,} clients need a connection each, and {len(self):,} got one)")
-                if error is not None:
-                    raise error
+            errors = await asyncio.gather(*(self._add() for _ in range(some)), return_exceptions=True)
+            if error := next(filter(None, errors), None):
+                reason = f"{error} ({count:,} clients need a connection each, and {len(self):,} got one)"
+                self.size = size
+                while self._idle and len(self) > before:
+                    self.discard(self._idle.pop())
+                raise ClusterError(reason) from error
 
     async def _add(self) -> None:
         self._connecting += 1
