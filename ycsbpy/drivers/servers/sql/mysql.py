@@ -42,9 +42,9 @@ _LIMITED = re.compile(rb"(?:var)?char\(([0-9]+)\)")
 
 
 class _Connection(SqlConnection):
-    def __init__(self, library: Connection) -> None:
+    def __init__(self, library: Any) -> None:
         self.library = library
-        self._transport = library._transport  # type: ignore[attr-defined]  # noqa: SLF001  close() waits for the server
+        self._transport = library._transport  # noqa: SLF001  close() waits for the server
         self._statements: dict[str, Any] = {}
 
     async def rows(self, sql: str, parameters: Sequence[object]) -> Sequence[Sequence[Any]]:
@@ -56,7 +56,7 @@ class _Connection(SqlConnection):
         return (await statement.execute(parameters)).affected_rows  # type: ignore[no-any-return]
 
     async def command(self, sql: str) -> None:
-        await self.query(sql)
+        await self.library.query(sql)  # a cursor would print the server's notes, which TiDB has for each ANALYZE
 
     async def query(self, sql: str) -> Sequence[Sequence[Any]]:
         async with self.library.cursor() as cursor:
@@ -100,7 +100,7 @@ class _Mysql(Dialect):
 
     async def connect(self) -> SqlConnection:
         login, (host, port) = self.login, next(self._instances)
-        library = Connection(
+        library = Connection(  # type: ignore[no-untyped-call]
             host=host,
             port=port,
             user=login.user,
