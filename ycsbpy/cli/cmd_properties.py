@@ -33,20 +33,25 @@ WIDTH = 100
 def properties(name: str | None, search: str | None, as_json: bool) -> None:
     """List all properties, describe one, or search for a text.
 
+    The name of a database lists the properties of its driver.
+
     \b
     ycsbpy properties
     ycsbpy properties requestdistribution
     ycsbpy properties --search scan
+    ycsbpy properties mysql
     """
     if name and search:
         raise UsageError("properties: use either a name or --search, not both")
-    if name:
-        entry = find_property(name)
+    own = _of_driver(name.partition(".")[0]) if name and find_property(name) is None else {}
+    if name and (not own or "." in name):
+        entry = find_property(name) or own.get(name)
         if entry is None:
-            raise UsageError(f'unknown property "{name}"{did_you_mean(name, [entry.name for entry in PROPERTIES])}')
+            known = [*own, *(entry.name for entry in PROPERTIES)]
+            raise UsageError(f'unknown property "{name}"{did_you_mean(name, known)}')
         click.echo(json.dumps(_shape(entry), indent=2) if as_json else "\n".join(_whole(entry)))
         return
-    entries = [entry for entry in PROPERTIES if search is None or _has(entry, search)]
+    entries = [entry for entry in own.values() or PROPERTIES if search is None or _has(entry, search)]
     if not entries:
         raise UsageError(f'no property has "{search}" in its name or meaning')
     if as_json:
@@ -56,6 +61,14 @@ def properties(name: str | None, search: str | None, as_json: bool) -> None:
     else:
         rows = [(entry.name, _default(entry), tools_text(entry), _first_sentence(entry)) for entry in entries]
         click.echo("\n".join(columns(("Property", "Default", "Known to", "Meaning"), rows)))
+
+
+def _of_driver(name: str) -> dict[str, Property]:
+    from ycsbpy.drivers.registry import DATABASE_TIKV, driver_class, driver_names
+
+    if name == DATABASE_TIKV or name not in driver_names():
+        return {}
+    return {entry.name: entry for entry in driver_class(name).properties}
 
 
 def listed(entries: Iterable[Property], width: int) -> list[str]:

@@ -16,7 +16,7 @@ from ycsbpy.cli.completion_scripts import NO_BLANK, SHELLS
 from ycsbpy.cli.userfile import user_file
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable
+    from collections.abc import Callable, Iterable, Sequence
 
     import click
 
@@ -64,14 +64,26 @@ def properties(ctx: click.Context, _parameter: click.Parameter, typed: str) -> l
 
     name, equals, value = typed.partition("=")
     if equals:
-        entry = find_property(name)
+        entry = find_property(name) or next((one for one in _of_driver(name) if one.name == name), None)
         values = [] if entry is None else _values(ctx, entry, value)
         return [CompletionItem(f"{name}={item.value}", type=item.type, help=item.help) for item in values]
     return [
         CompletionItem(f"{entry.name}=", type=NO_BLANK, help=_meaning(entry))
-        for entry in PROPERTIES
+        for entry in (*PROPERTIES, *_of_driver(typed))
         if entry.name.startswith(typed) and not entry.name.endswith(".*") and not entry.ignored
     ]
+
+
+def _of_driver(typed: str) -> Sequence[Property]:
+    """The properties of ``mysql`` for ``mysql.po``."""
+    from ycsbpy.drivers.servers.names import SERVER_DRIVERS, missing_library
+
+    name, dot, _ = typed.partition(".")
+    if not dot or name not in SERVER_DRIVERS or missing_library(name):
+        return ()
+    from ycsbpy.drivers.registry import driver_class
+
+    return driver_class(name).properties
 
 
 def property_names(_ctx: click.Context, _parameter: click.Parameter, typed: str) -> list[CompletionItem]:

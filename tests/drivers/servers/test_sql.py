@@ -6,6 +6,7 @@ import pytest
 from click.testing import CliRunner
 from processes import reserved_port
 
+from ycsbpy.cli import complete_words
 from ycsbpy.cli.app import app
 from ycsbpy.config import make_config
 from ycsbpy.drivers.registry import driver_class, driver_properties
@@ -98,3 +99,9 @@ def test_the_files_of_tls_are_found_as_by_go_ycsb(certificates, monkeypatch, tmp
     assert dialect("pg", **{"pg.sslmode": "require"}).login.tls.get_ca_certs() == []
     monkeypatch.setenv("PGSSLROOTCERT", str(certificates / "ca.pem"))
     assert len(dialect("pg", **{"pg.sslmode": "require"}).login.tls.get_ca_certs()) == 1
+
+
+def test_the_properties_of_a_driver_are_listed_and_completed():
+    assert "pg.sslmode" in CliRunner().invoke(app, "properties cockroach").stdout
+    assert "in turn" in CliRunner().invoke(app, "properties tidb.instances").stdout
+    assert [item.value for item in complete_words.properties(None, None, "mysql.po")] == ["mysql.port="]
