@@ -200,6 +200,11 @@ def test_a_password_hides_no_account_and_no_number():
     assert (masked("mysql.user", "root"), masked("pg.port", "5432")) == ("root", "5432")
 
 
+def test_a_password_that_a_parser_has_divided():
+    remember("mongodb.url", "mongodb://u:correct?horse@db/x")
+    assert safe_text("horse@db/x: options are key=value pairs") == "***@db/x: options are key=value pairs"
+
+
 def test_a_secret_that_was_cut_short():
     remember("db.password", "correct-horse-battery")
     assert safe_text(printable("denied: correct-horse-battery", 20)) == "denied: ***…"

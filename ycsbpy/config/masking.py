@@ -100,6 +100,7 @@ def remember(name: str, text: str, *, secret: bool = False) -> None:
             text[begin:end] for begin, end in _passwords(text, _PART_OF_TEXT) if (begin, end) not in places
         )
     found = [text[begin:end] for begin, end in places]
+    found += [piece for one in found for piece in re.split("[/?#@:&=,]", one)]  # parsers of addresses quote these
     for value in (*found, text.strip()) if secret or is_secret(name, text) else found:
         if len(value) >= _SHORTEST and value.lower() not in ("true", "false", "none"):
             raw = value.encode(errors="replace")
