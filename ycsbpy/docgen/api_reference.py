@@ -21,8 +21,8 @@ Examples are in [the library](library.md) and in the folder `examples/`.
 """
 OTHERS = """## Other types
 
-The signatures above name these too. Use the values that you get, but do not import or create the types: where they are defined, and
-what else they have, can change.
+The signatures above name these too. Use the values that you get, but do not import or create the types: where they are
+defined, and what else they have, can change.
 """
 SECTIONS = (
     ("Load and run", ("ycsbpy.api", "ycsbpy.runner.stop")),
