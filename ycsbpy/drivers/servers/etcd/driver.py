@@ -36,7 +36,7 @@ __all__ = ["EtcdDriver"]
 _MOST_BYTES = 1_400_000
 """Of one transaction. By default, etcd refuses requests above 1.5 MiB."""
 _NAMES = {RangeRequest: "range", PutRequest: "put", DeleteRangeRequest: "delete_range", TxnRequest: "txn"}
-_CONTENDED = Result(Outcome.FAILED, error="write_conflict", detail="others changed the record until the time was over")
+_CONTENDED = Result(Outcome.FAILED, error="contended", detail="others changed the record until the time was over")
 
 
 class EtcdDriver(Driver):
@@ -142,7 +142,7 @@ class EtcdDriver(Driver):
     async def _update(self, changes: Mapping[bytes, Row]) -> dict[bytes, Result]:
         deadline, results = monotonic() + self._calls.seconds, dict.fromkeys(changes, _CONTENDED)
         reads = dict(zip(changes, await self._send(READS, [RangeRequest(key=key) for key in changes]), strict=True))
-        while reads and monotonic() < deadline:
+        while reads:
             writes = {}
             for key, read in reads.items():
                 if isinstance(read, Result):
@@ -159,7 +159,7 @@ class EtcdDriver(Driver):
                     results[key] = answer
                 elif answer.succeeded:
                     results[key] = DONE
-                else:
+                elif monotonic() < deadline:
                     reads[key] = answer.responses[0].range
         return results
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from contextlib import suppress
 from itertools import cycle
 from typing import TYPE_CHECKING, Any
 
@@ -10,12 +11,15 @@ import grpc
 
 from ycsbpy.config.tls import connection_problem
 from ycsbpy.drivers.servers.connections import Connections, Connector, SharedConnection, one_line
+from ycsbpy.drivers.servers.settings import go_seconds
 from ycsbpy.errors import ClusterError
 from ycsbpy.ops import Outcome, Result
 from ycsbpy.proto import etcdpb_pb2 as etcdpb
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
+
+    from ycsbpy.config import Config
 
 __all__ = ["Channel", "EtcdConnector", "Members", "refusal"]
 
@@ -76,14 +80,15 @@ class Channel:
 
 
 class EtcdConnector(Connector[Channel]):
-    def __init__(self, address: str, credentials: grpc.ChannelCredentials | None, dial_s: float, call_s: float) -> None:
+    def __init__(self, address: str, credentials: grpc.ChannelCredentials | None, config: Config) -> None:
         self.address = address
         self.place = f"etcd at {address}"
-        self.seconds = dial_s
+        self.seconds = go_seconds(config, "etcd.dial_timeout")
         self.version = "unknown"
         self.closing: set[asyncio.Task[None]] = set()
         self._credentials = credentials
-        self._grace_s = 2 * call_s
+        self._grace_s = 2 * config.number("etcd.timeout")
+        self._probe = etcdpb.RangeRequest(key=b"ycsbpy", serializable=config.boolean("etcd.serializable_reads"))
 
     async def connect(self) -> Channel:
         target = f"dns:///{self.address}"
@@ -92,13 +97,21 @@ class EtcdConnector(Connector[Channel]):
         else:
             channel = Channel(self, grpc.aio.secure_channel(target, self._credentials, _OPTIONS))
         try:
-            self.version = (await channel.call(etcdpb.StatusRequest())).version
-        except grpc.aio.AioRpcError:
-            pass  # it has answered, but tells its status only to root
+            with suppress(grpc.aio.AioRpcError):  # it may tell its status only to root
+                self.version = (await channel.call(etcdpb.StatusRequest())).version
+            await self._check_reads(channel)
         except BaseException:
             self.abort(channel)
             raise
         return channel
+
+    async def _check_reads(self, channel: Channel) -> None:
+        """A member that has lost the others, or has just come back, tells its status long before it can read."""
+        try:
+            await channel.call(self._probe)
+        except grpc.aio.AioRpcError as error:
+            if error.code() is not grpc.StatusCode.PERMISSION_DENIED:
+                raise ConnectionError(error.details()) from None
 
     def abort(self, connection: Channel) -> None:
         """The other calls on the channel end first, each with its own answer or time limit."""
@@ -111,6 +124,8 @@ class EtcdConnector(Connector[Channel]):
 
     def why_not(self, error: Exception) -> str:
         _, reason = connection_problem(one_line(error), tls=self._credentials is not None)
+        if "user name is empty" in reason:
+            return "it needs a user; name one with a client certificate (etcd.cert_file)"
         return reason.replace("tikv.ca, --ca", "https:// in etcd.endpoints")
 
 

@@ -10,7 +10,7 @@ import grpc
 from ycsbpy.config.property_class import Property
 from ycsbpy.config.values import Kind
 from ycsbpy.drivers.servers.etcd.members import EtcdConnector
-from ycsbpy.drivers.servers.settings import address_text, go_seconds, go_time_property, host_and_port, timeout_property
+from ycsbpy.drivers.servers.settings import address_text, go_time_property, host_and_port, timeout_property
 from ycsbpy.drivers.servers.tls import tls_context
 
 if TYPE_CHECKING:
@@ -54,8 +54,7 @@ def connectors(config: Config) -> list[EtcdConnector]:
     else:
         for name in filter(config.text, (_CA, _CERT, _KEY)):
             raise config.error(name, f"has no effect unless {_ENDPOINTS} begins with https://")
-    limits = go_seconds(config, "etcd.dial_timeout"), config.number("etcd.timeout")
-    return [EtcdConnector(address, credentials, *limits) for address in addresses]
+    return [EtcdConnector(address, credentials, config) for address in addresses]
 
 
 def _content(config: Config, name: str) -> bytes | None:

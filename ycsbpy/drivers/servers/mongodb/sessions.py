@@ -8,13 +8,14 @@ from __future__ import annotations
 
 import re
 import warnings
+from collections.abc import Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from bson.errors import BSONError
 from pymongo import AsyncMongoClient
 from pymongo.asynchronous.client_session import AsyncClientSession
-from pymongo.errors import OperationFailure, PyMongoError, ServerSelectionTimeoutError
+from pymongo.errors import NotPrimaryError, OperationFailure, PyMongoError, ServerSelectionTimeoutError
 from pymongo.uri_parser import split_options
 
 from ycsbpy.config.property_class import Property
@@ -25,8 +26,6 @@ from ycsbpy.drivers.servers.tls import tls_context
 from ycsbpy.ops import Outcome, Result
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
-
     from ycsbpy.config import Config
 
 __all__ = ["DATABASE", "PROPERTIES", "Document", "MongoConnector", "failure", "refusal"]
@@ -84,8 +83,8 @@ def failure(error: Mapping[str, Any]) -> Result:
 
 
 def refusal(error: Exception) -> Result | None:
-    if isinstance(error, OperationFailure):
-        return failure(error.details or {"errmsg": str(error)})
+    if isinstance(error, OperationFailure | NotPrimaryError) and isinstance(error.details, Mapping):
+        return failure(error.details)
     if isinstance(error, ServerSelectionTimeoutError):
         return Result(Outcome.FAILED, error="no_connection", detail=_reason(error))
     if isinstance(error, BSONError):
