@@ -13,7 +13,6 @@ from __future__ import annotations
 import asyncio
 import json
 import platform
-import signal
 import zlib
 from contextlib import suppress
 from dataclasses import asdict, dataclass, replace
@@ -44,7 +43,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Interval, Summary
     from ycsbpy.runner.plan import PhasePlan
 
-__all__ = ["TOPIC", "Order", "deliver", "facts", "ignore_interrupts", "run_shard", "unpacked"]
+__all__ = ["TOPIC", "Order", "deliver", "facts", "run_shard", "unpacked"]
 
 TOPIC = "ycsbpy"
 BEAT_S = 1.0
@@ -68,11 +67,6 @@ class Order:
 def facts() -> dict[str, str]:
     """What the client needs to know about a worker before it sends a task."""
     return {"version": __version__, "host": platform.node()}
-
-
-def ignore_interrupts() -> None:
-    """Ctrl-C in a terminal also reaches the local workers. Only the client handles it."""
-    signal.signal(signal.SIGINT, signal.SIG_IGN)
 
 
 def deliver(key: str, message: int | str) -> bool:

@@ -35,7 +35,7 @@ from ycsbpy.fleet.live import Live
 from ycsbpy.fleet.member import Member
 from ycsbpy.fleet.merge import merge_shards
 from ycsbpy.fleet.search_phases import SearchPhases
-from ycsbpy.fleet.task import TOPIC, Order, deliver, facts, ignore_interrupts, run_shard
+from ycsbpy.fleet.task import TOPIC, Order, deliver, facts, run_shard
 from ycsbpy.jobs.find_cluster import cluster_for
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.plans import phase_plans
@@ -114,37 +114,27 @@ async def open_fleet(where: str) -> AsyncIterator[Fleet]:
     """Connect to the workers, or start local ones. Raises ``UsageError``, ``DriverError`` without Dask, and
     ``ClusterError`` if there are no usable workers."""
     try:
-        import dask
-        from distributed import Client, LocalCluster
+        from distributed import Client
+
+        from ycsbpy.fleet.local import local_workers, no_tls
     except ImportError as error:
         raise DriverError(f"--workers needs Dask; run python -m pip install distributed ({error})") from error
     logging.getLogger("distributed").setLevel(logging.CRITICAL)  # what happens to workers is in the report
     async with AsyncExitStack() as stack:
-        address: Any = where
+        address, security = where, None
         if where.isdecimal():
             if not 1 <= int(where) <= MAX_SHARDS:
                 raise UsageError(f"--workers {where}: there can be 1 to {MAX_SHARDS}")
-            stack.enter_context(dask.config.set({"distributed.worker.profile.enabled": False}))  # it costs CPU time
-            address = await stack.enter_async_context(
-                LocalCluster(
-                    n_workers=int(where),
-                    threads_per_worker=1,
-                    host="127.0.0.1",
-                    memory_limit=0,
-                    dashboard_address="127.0.0.1:0",
-                    silence_logs=logging.CRITICAL,
-                    asynchronous=True,
-                )
-            )
+            address, security = await stack.enter_async_context(local_workers(int(where))), no_tls()
         elif "://" not in where:
             raise UsageError(f"--workers {where}: write a number, or a scheduler's address like tcp://10.0.0.1:8786")
         try:
-            client = await Client(address, asynchronous=True, name="ycsbpy", set_as_default=False, timeout=CONNECT_S)
+            client = await Client(
+                address, security=security, asynchronous=True, name="ycsbpy", set_as_default=False, timeout=CONNECT_S
+            )
         except (OSError, ValueError, TypeError) as error:
             raise ClusterError(f"--workers {where}: no scheduler answers: {error}") from error
         stack.push_async_callback(_close, client)
-        if where.isdecimal():
-            await client.run(ignore_interrupts)
         yield Fleet(client, await _hosts(client, where))
 
 
