@@ -11,6 +11,8 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from ycsbpy.errors import RunError
+from ycsbpy.processes import reaper
+from ycsbpy.processes.child import ProcessSupervisor
 from ycsbpy.wording import seconds
 
 if TYPE_CHECKING:
@@ -19,6 +21,7 @@ if TYPE_CHECKING:
 __all__ = ["run_before"]
 
 _STDERR = 2
+_SHELL = "/bin/sh"
 
 
 async def run_before(command: Before, run: Run, pd: str, limit_s: float) -> None:
@@ -32,28 +35,47 @@ async def run_before(command: Before, run: Run, pd: str, limit_s: float) -> None
         return
     values = {"pd": pd, "repetition": str(run.repetition), **run.case.values}
     variables = {_variable(name): value for name, value in values.items()}
+    with ProcessSupervisor(reaper_grace_s=0) as supervisor:
+        process = _start(command, variables, supervisor)
+        try:
+            code = await asyncio.to_thread(process.wait, limit_s)
+        except subprocess.TimeoutExpired:
+            raise RunError(f"--before did not end within {seconds(limit_s)} (--before-timeout)") from None
+        finally:
+            _kill_if_running(process)
+    if code:
+        raise RunError(f"--before ended with exit code {code}")
+
+
+def _start(line: str, variables: dict[str, str], supervisor: ProcessSupervisor) -> subprocess.Popen[bytes]:
+    """The line runs only when the supervisor knows its process, because the sweep can be killed at any moment."""
     try:
-        process = subprocess.Popen(  # noqa: S602, ASYNC220  the user's own line
-            command,
-            shell=True,
+        process = subprocess.Popen(
+            [_SHELL, "-c", f'read -r _ && exec {_SHELL} -c "$0" </dev/null', line],
             env=os.environ | variables,
-            stdin=subprocess.DEVNULL,
+            stdin=subprocess.PIPE,
             stdout=_STDERR,
             start_new_session=True,
         )
     except (OSError, ValueError) as error:
         raise RunError(f"--before cannot be started: {error}") from error
-    try:
-        code = await asyncio.to_thread(process.wait, limit_s)
-    except subprocess.TimeoutExpired:
-        raise RunError(f"--before did not end within {seconds(limit_s)} (--before-timeout)") from None
-    finally:
-        if process.poll() is None:
-            with suppress(OSError):
-                os.killpg(process.pid, signal.SIGKILL)
-                process.wait()
-    if code:
-        raise RunError(f"--before ended with exit code {code}")
+    assert process.stdin is not None
+    with suppress(BrokenPipeError), process.stdin:
+        supervisor.watch(process.pid, session=True)
+        process.stdin.write(b"\n")
+    return process
+
+
+def _kill_if_running(process: subprocess.Popen[bytes]) -> None:
+    """Servers that a command has left running stay, but not the processes of one that is cut short. Programs such as
+    ``timeout`` leave its group, but stay in its session."""
+    if process.poll() is None:
+        others = reaper.session(process.pid)
+        with suppress(OSError):
+            os.killpg(process.pid, signal.SIGKILL)
+        for pid, start in others:
+            reaper.end(pid, start)
+        process.wait()
 
 
 def _variable(name: str) -> str:

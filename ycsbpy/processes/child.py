@@ -131,9 +131,10 @@ class ProcessSupervisor:
                 self._write({"starting": False})
         return child
 
-    def watch(self, pid: int) -> None:
-        """Let the reaper also kill this process, which a child has started, if the owner is killed."""
-        self._tell(_watched(pid))
+    def watch(self, pid: int, *, session: bool = False) -> None:
+        """Let the reaper also kill this process if the owner is killed; with ``session``, at once and with the session
+        that it leads."""
+        self._tell(_watched(pid, stop_signal=signal.SIGKILL, group=True) if session else _watched(pid))
 
     def ended(self, child: Child) -> None:
         """Stop tracking a child that has ended."""
