@@ -3,20 +3,20 @@
 from __future__ import annotations
 
 import inspect
-import sys
+import threading
 import traceback
 from dataclasses import dataclass
-from functools import lru_cache
 from hashlib import blake2b
 from pathlib import Path
 from types import ModuleType
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.config.masking import safe_data
 from ycsbpy.config.shipped_workloads import shipped_models
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError, YcsbpyError
 from ycsbpy.scenario.definition import Scenario
+from ycsbpy.scenario.own_modules import OwnModules
 
 if TYPE_CHECKING:
     from ycsbpy.scenario.definition import Function
@@ -37,10 +37,12 @@ class Script:
 
     path: str
     source: bytes
+    modules: str = ""
+    """The checksum of the modules that it imports from its folder."""
 
     @classmethod
     def read(cls, name: str) -> Script:
-        """Read a file or a shipped model. Raises ``UsageError``."""
+        """Read a file or a shipped model, and run it unless it is as it was before. Raises ``UsageError``."""
         models = shipped_models()
         try:
             path = models.get(name) or Path(name).expanduser().absolute()
@@ -51,37 +53,66 @@ class Script:
             raise UsageError(f"{printable(name)}: {getattr(error, 'strerror', None) or error}{hint}") from None
         if len(source) > _MOST_BYTES:
             raise UsageError(f"{printable(name)}: a scenario can have at most {_MOST_BYTES >> 20} MiB")
-        return cls(str(path), source)
+        with _lock:
+            known = _known.get((str(path), source))
+            if known is None or known.modules.have_changed():
+                known = _known[str(path), source] = _run(str(path), source)
+        return cls(str(path), source, known.modules.checksum)
 
     @property
     def checksum(self) -> str:
-        return blake2b(b"\n".join(self.source.splitlines()), digest_size=4).hexdigest()
+        return blake2b(b"\n".join(self.source.splitlines()) + self.modules.encode(), digest_size=4).hexdigest()
 
     def run(self) -> Scenario:
-        """Run the file as a new module, which can import those beside it. Raises ``UsageError`` if that fails."""
-        path = Path(self.path)
-        module = ModuleType(f"scenario_{self.checksum}")
-        module.__file__ = self.path
-        sys.modules.setdefault(module.__name__, module)  # dataclasses look there
-        sys.path.append(str(path.parent))
-        try:
-            code = compile(self.source, self.path, "exec", dont_inherit=True, optimize=0)  # checks need assert
+        """A second copy of the scenario and its modules, with variables of its own. Raises ``UsageError``."""
+        with _lock:
+            try:
+                return _run(self.path, self.source).scenario
+            finally:
+                scenario_in(self)
+
+
+class _Known(NamedTuple):
+    scenario: Scenario
+    modules: OwnModules
+
+
+_known: dict[tuple[str, bytes], _Known] = {}
+_lock = threading.RLock()
+
+
+def scenario_in(script: Script) -> Scenario:
+    """The scenario of a script, whose modules imports now find. Like an import, this runs it only once. Raises
+    ``UsageError``."""
+    with _lock:
+        known = _known.get((script.path, script.source))
+        if known is None or known.modules.checksum != script.modules:  # a worker can live longer than a command
+            known = _known[script.path, script.source] = _run(script.path, script.source)
+        if known.modules.checksum != script.modules:
+            name = printable(script.path)
+            raise UsageError(f"{name}: the modules beside it are not those with which the command has begun")
+        known.modules.use()
+        return known.scenario
+
+
+def _run(file: str, source: bytes) -> _Known:
+    """Run a file as a new module, which can import those beside it. Raises ``UsageError`` if that fails."""
+    path = Path(file)
+    module, modules = ModuleType(f"scenario_{Script(file, source).checksum}"), OwnModules(path.parent)
+    module.__file__ = file
+    try:
+        code = compile(source, file, "exec", dont_inherit=True, optimize=0)  # checks need assert
+        with modules.importing(module):
             exec(code, vars(module))  # noqa: S102  the user has named this file
-        except SyntaxError as error:
-            where = f"{Path(error.filename or path).name}:{error.lineno or 1}"
-            raise UsageError(f"{where}: {type(error).__name__}: {error.msg}") from None
-        except (Exception, SystemExit) as error:
-            raise UsageError(located(error, self.path)) from error
-        finally:
-            sys.path.remove(str(path.parent))
-        found = {value for value in vars(module).values() if isinstance(value, Scenario)}
-        if len(found) != 1:
-            raise UsageError(f'{path.name}: has {len(found)} scenarios; write one, as NAME = ycsbpy.Scenario("NAME")')
-        return found.pop()
-
-
-scenario_in = lru_cache(maxsize=16)(Script.run)
-"""The scenario of a script. Like an import, this runs it only once."""
+    except SyntaxError as error:
+        where = f"{Path(error.filename or path).name}:{error.lineno or 1}"
+        raise UsageError(f"{where}: {type(error).__name__}: {error.msg}") from None
+    except (Exception, SystemExit) as error:
+        raise UsageError(located(error, file)) from error
+    found = {value for value in vars(module).values() if isinstance(value, Scenario)}
+    if len(found) != 1:
+        raise UsageError(f'{path.name}: has {len(found)} scenarios; write one, as NAME = ycsbpy.Scenario("NAME")')
+    return _Known(found.pop(), modules)
 
 
 def file_of(function: Function) -> str:

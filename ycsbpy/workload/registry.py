@@ -23,8 +23,8 @@ __all__ = ["CLOSED_ECONOMY", "CORE_NAMES", "ConfigWithWorkload", "make_workload"
 CORE_NAMES = ("core", "site.ycsb.workloads.CoreWorkload", "com.yahoo.ycsb.workloads.CoreWorkload")
 CLOSED_ECONOMY = "closedeconomy"
 GROUP = "ycsbpy.workloads"
-COMMAND_LINE = "-p"
-"""The origin of properties that were set on the command line."""
+COMMAND_LINE = ("-p", "--vary")
+"""The origins of properties that were set on the command line."""
 
 
 class ConfigWithWorkload(Config, ABC):
@@ -79,7 +79,7 @@ def _load(name: str, where: str) -> type[Workload]:
     try:
         if ":" in name:
             module, _, attribute = name.partition(":")
-            with _current_folder() if where == COMMAND_LINE else nullcontext():
+            with _current_folder() if where in COMMAND_LINE else nullcontext():
                 workload = getattr(import_module(module), attribute)
         else:
             points = [point for point in entry_points(group=GROUP) if point.name == name]

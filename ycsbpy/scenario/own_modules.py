@@ -1,0 +1,147 @@
+"""The modules that a scenario imports from its folder. Two scenarios can each have a ``helpers.py``.
+
+Python has one table of modules, so it has those of one scenario at a time: the one that was used last. Installed
+packages are shared.
+"""
+
+from __future__ import annotations
+
+import importlib
+import site
+import sys
+import sysconfig
+from contextlib import contextmanager
+from hashlib import blake2b
+from importlib.machinery import EXTENSION_SUFFIXES, PathFinder
+from pathlib import Path
+from typing import TYPE_CHECKING, ClassVar
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterator
+    from types import ModuleType
+
+__all__ = ["OwnModules"]
+
+_SHARED = ("__main__", "ycsbpy")
+
+
+class OwnModules:
+    """Those of one scenario, also from folders that it adds to ``sys.path``."""
+
+    _current: ClassVar[OwnModules | None] = None
+
+    def __init__(self, folder: Path) -> None:
+        self._folder = str(folder)
+        self._paths: list[str] = []  # what it has added to sys.path
+        self._modules: dict[str, ModuleType] = {}
+        self._others: set[str] = set()  # the names in sys.modules when its turn began
+        self._files: list[str] = []
+        self.checksum = ""
+        """Of the files that it has imported at its start; empty if there are none."""
+
+    @contextmanager
+    def importing(self, script: ModuleType) -> Iterator[None]:
+        """Run the scenario's file in this block. Its folder comes after the installed packages, but before the folder
+        of the program and the current one, even if the program has imported a module of the same name from there."""
+        self._make_current()
+        path, keeps_bytecode = list(sys.path), sys.dont_write_bytecode
+        late = [entry for entry in path if _is_of_program(entry)]
+        importlib.invalidate_caches()
+        rivals = _loaded_from([entry for entry in late if Path(entry).resolve() != Path(self._folder).resolve()])
+        hidden = {name: sys.modules.pop(name) for name in rivals if self._has(name.partition(".")[0])}
+        self._others = set(sys.modules)
+        self._modules[script.__name__] = sys.modules[script.__name__] = script  # dataclasses and pickle look there
+        sys.path[:] = [*(entry for entry in path if entry not in late), self._folder, *late]
+        sys.dont_write_bytecode = True  # it would hide a change within the same second
+        try:
+            yield
+        finally:
+            sys.dont_write_bytecode = keeps_bytecode
+            self._paths = [entry for entry in dict.fromkeys(sys.path) if entry not in path]
+            sys.path[:] = [*path, *self._paths]
+            found = self._note([self._folder, *self._paths])
+            sys.modules.update(hidden)
+            self._files = [file for _, module in sorted(found.items()) if (file := vars(module).get("__file__"))]
+            self.checksum = _checksum(self._files)
+
+    def use(self) -> None:
+        """Let imports in the scenario's functions find its modules from now on."""
+        if OwnModules._current is not self:
+            self._make_current()
+            self._others = set(sys.modules)
+            sys.path += self._paths
+            for name, module in self._modules.items():
+                sys.modules.setdefault(name, module)
+
+    def have_changed(self) -> bool:
+        return _checksum(self._files) != self.checksum
+
+    def _has(self, name: str) -> bool:
+        spec = PathFinder.find_spec(name, [self._folder])
+        return spec is not None and spec.origin is not None
+
+    def _make_current(self) -> None:
+        last, OwnModules._current = OwnModules._current, self
+        if last is not None:
+            last._put_away()  # noqa: SLF001  of the same class
+
+    def _put_away(self) -> None:
+        self._note(self._paths)
+        for name, module in self._modules.items():
+            if sys.modules.get(name) is module:
+                del sys.modules[name]
+        for entry in self._paths:
+            if entry in sys.path:
+                sys.path.remove(entry)
+
+    def _note(self, folders: Collection[str]) -> dict[str, ModuleType]:
+        loaded = _loaded_from(folders)
+        found = {
+            name: module
+            for name, module in loaded.items()
+            if name.partition(".")[0] not in self._others or name.partition(".")[0] in self._modules
+        }
+        self._modules |= found
+        return found
+
+
+def _is_of_program(entry: str) -> bool:
+    """Whether this entry of ``sys.path`` is the current folder or that of the program."""
+    installed = [sysconfig.get_path("stdlib"), *site.getsitepackages(), site.getusersitepackages()]
+    folder = Path(entry).resolve()
+    if any(folder.is_relative_to(Path(one).resolve()) for one in installed):
+        return False
+    return entry in ("", sys.path[0]) or folder == Path.cwd()
+
+
+def _loaded_from(folders: Collection[str]) -> dict[str, ModuleType]:
+    """The modules that were found in these folders, with their submodules. Compiled ones cannot be loaded twice, so
+    their packages are left out."""
+    if not folders:
+        return {}
+    wanted, modules = {Path(folder).resolve() for folder in folders}, dict(sys.modules)
+    packages, compiled = set(), set(_SHARED)
+    for name, module in modules.items():
+        spec = getattr(module, "__dict__", {}).get("__spec__")
+        if spec is None:
+            continue
+        if (spec.origin or "").endswith(tuple(EXTENSION_SUFFIXES)):
+            compiled.add(name.partition(".")[0])
+        elif "." not in name and (spec.has_location or spec.submodule_search_locations):
+            places = spec.submodule_search_locations or [spec.origin]
+            if any(Path(place).parent.resolve() in wanted for place in places):
+                packages.add(name)
+    packages -= compiled
+    return {name: module for name, module in modules.items() if module and name.partition(".")[0] in packages}
+
+
+def _checksum(files: Collection[str]) -> str:
+    if not files:
+        return ""
+    digest = blake2b(digest_size=8)
+    for file in files:
+        try:
+            digest.update(b"\n".join(Path(file).read_bytes().splitlines()) + b"\0")
+        except OSError:  # it is gone, or in an archive
+            digest.update(b"\0")
+    return digest.hexdigest()
