@@ -120,6 +120,7 @@ def parse_value(kind: Kind, text: str, bounds: Bounds = Bounds()) -> Value:
 
     Surrounding white space is removed, except for texts.
     """
+    text = str.__str__(text)  # native code takes no subclass, such as Placed or a member of an enumeration
     return _PARSERS[kind](text if kind is Kind.TEXT else text.strip(), bounds)
 
 
@@ -274,16 +275,19 @@ def _text(text: str, bounds: Bounds) -> str:
         text.encode()
     except UnicodeEncodeError:  # a command-line argument in another encoding
         raise ValueError("is not UTF-8") from None
-    return _path(text, bounds)
+    _check_length(len(text), "characters", bounds)
+    return text
 
 
 def _path(text: str, bounds: Bounds) -> str:
+    if "\0" in text:
+        raise ValueError("cannot contain the character NUL")
     _check_length(len(text), "characters", bounds)
     return text
 
 
 def _items(text: str, bounds: Bounds) -> tuple[str, ...]:
-    items = tuple(item for part in text.split(",") if (item := part.strip()))
+    items = tuple(item for part in _text(text, Bounds()).split(",") if (item := part.strip()))
     _check_length(len(items), "items", bounds)
     return items
 
