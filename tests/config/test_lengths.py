@@ -55,7 +55,7 @@ HEAD = "the first line has to be BlockSize, a tab and a number of bytes"
         (b"BlockSize\t10\n0\tx\n", ':2: the count "x" is not a whole number'),
         (b"BlockSize\t10\n0\t1\n\n0\t2\n", ":4: bucket 0 comes twice"),
         (b"BlockSize\t10\n0\t%d\n1\t%d\n" % (2**60, 1), f": its counts sum to {2**60 + 1}; write 1 to {2**60}"),
-        (b"BlockSize\t1073741824\n1\t1\n", ": its longest value has 2147483648 bytes; the most is 1073741824"),
+        (b"BlockSize\t1073741824\n1\t1\n", ":2: its values have 2147483648 bytes; the most is 1073741824"),
         (b"\xff\xfe\x00", ": is not a text file"),
     ],
 )
@@ -65,6 +65,25 @@ def test_what_is_refused(tmp_path: Path, data: bytes, message: str) -> None:
     with pytest.raises(UsageError) as caught:
         read_length_histogram(path)
     assert str(caught.value) == f"{path}{message}"
+
+
+@pytest.mark.parametrize(
+    ("block_size", "buckets", "message"),
+    [
+        (1, range(1001), "has too many buckets; the limit is 1,000"),
+        (1, range(1, 1001), ":1001: the bucket 1000 is too large"),
+        (2**21, range(1000), ":1001: its values have"),
+    ],
+)
+def test_a_file_beyond_a_limit_is_refused_before_its_lines_are_parsed(
+    tmp_path, monkeypatch, block_size, buckets, message
+):
+    monkeypatch.setattr("ycsbpy.config.lengths._MAX_BUCKETS", 1000)
+    path = tmp_path / "hist.txt"
+    lines = [f"{bucket}\t{'not parsed' if bucket == 5 else 1}\n" for bucket in buckets]
+    path.write_text("".join([f"BlockSize\t{block_size}\n", *lines]))
+    with pytest.raises(UsageError, match=message):
+        read_length_histogram(path)
 
 
 def test_a_missing_file(tmp_path: Path) -> None:

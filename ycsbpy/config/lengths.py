@@ -42,19 +42,21 @@ class LengthHistogram:
 def read_length_histogram(path: Path) -> LengthHistogram:
     """Read a histogram file. Raises ``UsageError`` if it is missing or malformed."""
     lines = read_text(path, _MAX_SIZE).split("\n")
-    counts: dict[int, int] = {}
-    block_size = 0
-    for number, line in enumerate(lines, start=1):
-        if not _CELL.search(line) or line.startswith("#"):
-            continue
-        try:
-            if not block_size:
-                block_size = _block_size(line)
-            else:
-                bucket, count = _bucket(line, counts)
-                counts[bucket] = count
-        except ValueError as error:
-            raise UsageError(f"{path}:{number}: {error}") from None
+    numbers = [number for number, line in enumerate(lines, start=1) if _CELL.search(line) and line[0] != "#"]
+    if not numbers:
+        raise UsageError(f"{path}: is empty; the first line has to be BlockSize, a tab and a number of bytes")
+    if len(numbers) - 1 > _MAX_BUCKETS:
+        raise UsageError(f"{path}: has too many buckets; the limit is {_MAX_BUCKETS:,}")
+    number, counts = numbers[0], dict[int, int]()
+    try:
+        block_size = _block_size(lines[number - 1])
+        for number in numbers[1:][-1:]:  # most files end with their largest bucket, so this refuses them at once
+            _bucket(lines[number - 1], block_size, {})
+        for number in numbers[1:]:
+            bucket, count = _bucket(lines[number - 1], block_size, counts)
+            counts[bucket] = count
+    except ValueError as error:
+        raise UsageError(f"{path}:{number}: {error}") from None
     return _checked(path, block_size, counts)
 
 
@@ -65,17 +67,22 @@ def _block_size(line: str) -> int:
     return _whole(" ".join(size), "the block size", minimum=1, maximum=MAX_LENGTH)
 
 
-def _bucket(line: str, counts: dict[int, int]) -> tuple[int, int]:
+def _bucket(line: str, block_size: int, counts: dict[int, int]) -> tuple[int, int]:
     columns = _CELL.findall(line)
     if len(columns) != 2:
         raise ValueError("write a bucket, a tab and a count")
     bucket = _whole(columns[0], "the bucket", minimum=0, maximum=_MAX_BUCKETS - 1)
     if bucket in counts:
         raise ValueError(f"bucket {bucket} comes twice")
-    return bucket, _whole(columns[1], "the count", minimum=0, maximum=MAX_COUNT)
+    count = _whole(columns[1], "the count", minimum=0, maximum=MAX_COUNT)
+    if count and (length := (bucket + 1) * block_size) > MAX_LENGTH:
+        raise ValueError(f"its values have {length} bytes; the most is {MAX_LENGTH}")
+    return bucket, count
 
 
 def _whole(text: str, what: str, *, minimum: int, maximum: int) -> int:
+    if text.isascii() and text.isdigit() and len(text) < 20 and minimum <= (number := int(text)) <= maximum:
+        return number  # several times as fast, for a million lines
     try:
         value = parse_value(Kind.INT, text, Bounds(minimum=minimum, maximum=maximum))
     except ValueError as error:
@@ -85,12 +92,7 @@ def _whole(text: str, what: str, *, minimum: int, maximum: int) -> int:
 
 
 def _checked(path: Path, block_size: int, counts: dict[int, int]) -> LengthHistogram:
-    if not block_size:
-        raise UsageError(f"{path}: is empty; the first line has to be BlockSize, a tab and a number of bytes")
     if not 0 < sum(counts.values()) <= MAX_COUNT:
         raise UsageError(f"{path}: its counts sum to {sum(counts.values())}; write 1 to {MAX_COUNT}")
     last = max(bucket for bucket, count in counts.items() if count)
-    histogram = LengthHistogram(block_size, tuple(counts.get(bucket, 0) for bucket in range(last + 1)))
-    if histogram.longest > MAX_LENGTH:
-        raise UsageError(f"{path}: its longest value has {histogram.longest} bytes; the most is {MAX_LENGTH}")
-    return histogram
+    return LengthHistogram(block_size, tuple(counts.get(bucket, 0) for bucket in range(last + 1)))
