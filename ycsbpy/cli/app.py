@@ -120,8 +120,11 @@ class LazyGroup(click.Group):
         return name, command, rest
 
     def invoke(self, ctx: click.Context) -> Any:
+        from ycsbpy.config.memory_limit import memory_errors_in_one_line
+
         try:
-            return super().invoke(ctx)
+            with memory_errors_in_one_line():
+                return super().invoke(ctx)
         except YcsbpyError as error:
             raise ShownError(error) from error
         except click.UsageError as error:  # it can quote an argument

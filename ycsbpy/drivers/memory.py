@@ -10,7 +10,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, ClassVar
 
 from ycsbpy.drivers.base import Driver
-from ycsbpy.drivers.memory_access import MemoryAccess, MemoryPairs
+from ycsbpy.drivers.memory_access import MemoryAccess, MemoryPairs, count_growth
 from ycsbpy.drivers.rowcodec import field_names
 from ycsbpy.drivers.sorted_keys import SortedKeys
 from ycsbpy.ops import Outcome, Result, Row
@@ -82,6 +82,7 @@ class MemoryTables:
         return Result(Outcome.OK, rows=rows, keys=keys)
 
     def insert(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
+        count_growth(len(key), values.values())
         self._table(table).put(key, self._in_order(dict(values)))
         return _DONE
 
@@ -90,6 +91,7 @@ class MemoryTables:
         old = stored.rows.get(key)
         if old is None:
             return _MISSING
+        count_growth(0, values.values())
         new = {**old, **values}
         stored.rows[key] = new if len(new) == len(old) else self._in_order(new)
         return _DONE

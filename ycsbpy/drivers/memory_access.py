@@ -11,18 +11,27 @@ import time
 from itertools import islice, takewhile
 from typing import TYPE_CHECKING
 
+from ycsbpy.config.memory_limit import Growth
 from ycsbpy.drivers.access import AccessError, AutoCommit, OwnWrites, Transaction, refusal
 from ycsbpy.drivers.sorted_keys import SortedKeys
 from ycsbpy.ops import Outcome
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping
+    from collections.abc import Collection, Iterable, Mapping
 
     from ycsbpy.drivers.access import Pair
 
-__all__ = ["MemoryAccess", "MemoryPairs"]
+__all__ = ["MemoryAccess", "MemoryPairs", "count_growth"]
 
 _ABSENT = (None, math.inf)
+_PER_VALUE = 150
+"""About the bytes that Python's objects add."""
+_growth = Growth("the database memory")
+
+
+def count_growth(key_bytes: int, values: Collection[bytes]) -> None:
+    """Call this before values are kept. It ends the job if the memory is nearly full."""
+    _growth.add(key_bytes + sum(map(len, values)) + _PER_VALUE * (1 + len(values)))
 
 
 class MemoryPairs:
@@ -46,6 +55,7 @@ class MemoryPairs:
 
     def write(self, key: bytes, value: bytes | None, ttl: int | None = None) -> None:
         """``None`` deletes the key."""
+        _growth.add(len(key) + len(value or b"") + _PER_VALUE)
         for transaction in self.open:
             transaction.keep(key, self.get(key))
         if value is not None:
@@ -134,6 +144,7 @@ class _Transaction(Transaction):
         self._write(dict.fromkeys(map(_checked, keys)))
 
     def _write(self, values: Mapping[bytes, bytes | None]) -> None:
+        count_growth(sum(map(len, values)), [value or b"" for value in values.values()])
         self._own.update(values)
         self._known.update(values)
 

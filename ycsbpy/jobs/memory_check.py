@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.memory_limit import COPIES_IN_FLIGHT, lack_of_memory
+from ycsbpy.config.memory_limit import COPIES_IN_FLIGHT, lack_of_memory, room_left
 from ycsbpy.config.settings import clash
 from ycsbpy.drivers.memory import MemoryDriver
 
@@ -17,6 +17,7 @@ __all__ = ["check_memory"]
 
 _PER_RECORD, _PER_FIELD = 250, 55
 """The bytes that Python's objects add in the memory driver."""
+_SMALL = 8 * 2**20
 
 
 def check_memory(job: Job, choice: DriverChoice | None) -> None:
@@ -42,5 +43,9 @@ def check_memory(job: Job, choice: DriverChoice | None) -> None:
 
 def _check_kept(job: Job, records: int, record_bytes: int) -> None:
     size = records * (record_bytes + _PER_RECORD + _PER_FIELD * job.config.integer("fieldcount"))
-    if lack := lack_of_memory(f"{records:,} records in the database {job.database}", size):
+    what = f"{records:,} records in the database {job.database}"
+    if lack := lack_of_memory(what, size):
         raise job.config.error("recordcount", lack)
+    if size > _SMALL and size > (room := room_left()):
+        sizes = f"{size / 2**30:,.2f} GiB of memory, but only {max(0, room) / 2**30:,.2f} GiB are free"
+        raise job.config.error("recordcount", f"{what} would need about {sizes}")
