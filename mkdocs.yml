@@ -39,6 +39,7 @@ nav:
       - coming-from-ycsb.md
   - How to:
       - playground.md
+      - databases.md
       - tables.md
       - safety.md
       - security.md

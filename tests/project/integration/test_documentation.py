@@ -65,6 +65,7 @@ INSTEAD = {
 """What stands there → what is run."""
 
 ELSEWHERE = {
+    "docs/databases.md": "it needs database servers; tests/drivers/servers/integration starts them",
     "docs/scenarios.md": "tests/scenario/integration/test_scenario_commands.py runs them",
     "docs/kubernetes.md": "it needs a Kubernetes cluster",
     "docs/machines.md": "it needs machines; tests/fleet/integration/test_workers.py has a scheduler and workers",

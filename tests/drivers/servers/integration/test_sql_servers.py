@@ -87,7 +87,7 @@ def test_a_connection_that_the_server_has_closed_costs_no_operation(server, tabl
 def test_transfers_are_transactions(server, table):
     invoke(server, "load -P closedeconomy", table=table, recordcount=4)
     invoke(server, "run -P closedeconomy --threads 8", table=table, operationcount=100)
-    invoke(server, "verify data -P closedeconomy", table=table)
+    invoke(server, "verify economy -P closedeconomy", table=table)
 
 
 def test_the_shell_creates_its_table(server, table):
