@@ -1,10 +1,14 @@
 """Inputs beyond the limits are refused with one line, before any work."""
 
+import subprocess
+import sys
+
 import pytest
 from click.testing import CliRunner
 from hypothesis import given, seed, settings
 from hypothesis import strategies as st
 
+import ycsbpy
 from ycsbpy.cli.app import app
 from ycsbpy.config import PROPERTY_TABLE, RunSettings, WorkloadSettings, load_config, memory_limit
 from ycsbpy.errors import UsageError
@@ -44,6 +48,61 @@ def test_limits(folder, monkeypatch, line, message):
     assert result.exit_code == 2, result.output
     [error] = result.output.splitlines()
     assert message in error
+
+
+FILLS = """
+import asyncio, ycsbpy
+s = ycsbpy.Scenario("s")
+
+async def fill(db):
+    for number in range(10**9):
+        await db.put(b"%d" % number, bytes(10_000))
+
+@s.operation(transaction={})
+async def one(db, draw):
+    async with asyncio.TaskGroup() as tasks:
+        tasks.create_task(fill(db))
+"""
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "run memory -P workloada -p insertproportion=1 -p operationcount=0 --duration 1h -p recordcount=10 --threads 4",
+        "load memory -P workloada -p recordcount=1000000000 --duration 1h",
+        "replay large.csv memory",
+        "run memory -P single.py",
+        "run memory -P transaction.py",
+    ],
+)
+def test_a_full_memory_ends_the_command_in_one_line(tmp_path, monkeypatch, line):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(memory_limit, "room_left", lambda: 0)
+    (tmp_path / "large.csv").write_text("key,op,size\n" + "".join(f"k{n},SET,1000000\n" for n in range(30)))
+    (tmp_path / "single.py").write_text(FILLS.format(False))
+    (tmp_path / "transaction.py").write_text(FILLS.format(True))
+    result = CliRunner().invoke(app, line.split())
+    assert result.exit_code == 1
+    assert result.output.splitlines()[-1].startswith("ycsbpy: out of memory: the database memory is full; the limit")
+
+
+def test_a_full_memory_fails_only_its_run_of_a_sweep(monkeypatch):
+    monkeypatch.setattr(memory_limit, "room_left", lambda: 0)
+    monkeypatch.setattr("ycsbpy.drivers.memory_access._growth", memory_limit.Growth("it"))
+    small = {"database": "memory", "recordcount": 10, "insertproportion": 1, "quiet": True}
+    result = ycsbpy.sweep("workloada", vary={"operationcount": [10**9, 10]}, **small)
+    assert "out of memory" in result.problems[0].text
+    assert [point.failure is None for point in result.points] == [False, True]
+
+
+@pytest.mark.long
+@pytest.mark.skipif(sys.platform != "linux", reason="other systems do not enforce the limit")
+@pytest.mark.parametrize(("more", "code", "message"), [("", 2, "GiB are free"), ("--duration 1h", 1, "out of memory")])
+def test_a_load_that_nearly_fits_into_ulimit_does_not_crash(more, code, message):
+    line = f"ulimit -v 800000; exec {sys.executable} -m ycsbpy load memory -P workloada -p recordcount=7500 {more}"
+    done = subprocess.run(["sh", "-c", f"{line} -p fieldlength=10000"], capture_output=True, text=True, check=False)
+    [error] = done.stderr.splitlines()
+    assert (done.returncode, message in error) == (code, True)
 
 
 def test_explain_draws_fewer_records_if_they_are_large():

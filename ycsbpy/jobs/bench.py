@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 
 import uvloop
 
+from ycsbpy.config.memory_limit import memory_errors_in_one_line
 from ycsbpy.jobs.connection import chosen_for, driver_for
 from ycsbpy.jobs.event_loop import run_and_close, stopped_by_signals
 from ycsbpy.jobs.find_cluster import cluster_for
@@ -68,6 +69,12 @@ async def perform_async(
     progress."""
     observers = Observers(observer or Silent(), job.journal)
     running = RunningJob(job, observers, say, stop or StopSignal(), start or _own_start(job))
+    with memory_errors_in_one_line():
+        return await _performed(running, has_client=start is not None)
+
+
+async def _performed(running: RunningJob, *, has_client: bool) -> Document:
+    job, say = running.job, running.say
     choice, tikv = chosen_for(job)
     check_memory(job, choice)
     check_outputs(job.outputs)
@@ -76,7 +83,7 @@ async def perform_async(
         cluster_for(job.config, tikv, say, may_start=job.settings.shard.is_whole and not job.existing_data) as cluster,
         driver_for(running, choice, cluster) as driver,
         guarded(running, cluster, driver),
-        watched(running, cluster, has_client=start is not None) as files,
+        watched(running, cluster, has_client=has_client) as files,
     ):
         is_new = job.driver is None and (cluster.fresh or not driver.keeps_data)
         async with prepared_table(running, driver, is_new=is_new) as (workload, table):
