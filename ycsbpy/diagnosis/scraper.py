@@ -85,7 +85,8 @@ def flattened(config: Mapping[str, Any], prefix: str = "") -> dict[str, str]:
 
 def settings_of_store(address: str, advertised: str, tls: TlsFiles | None, seconds: float) -> dict[str, str]:
     """Ask one store for its settings, by their dotted names. They are empty if its status port does not answer."""
-    source = _Source(Store(0, address), status_address(address, advertised), tls and ssl_context(tls), 0)
+    context = None if tls is None else ssl_context(tls)
+    source = _Source(Store(0, address), status_address(address, advertised), context, 0)
     source.timeout_s = seconds
     return source.read_config()
 
