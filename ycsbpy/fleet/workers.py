@@ -36,9 +36,11 @@ from ycsbpy.fleet.member import Member
 from ycsbpy.fleet.merge import merge_shards
 from ycsbpy.fleet.search_phases import SearchPhases
 from ycsbpy.fleet.task import TOPIC, Order, deliver, facts, run_shard
+from ycsbpy.jobs.connection import connected
 from ycsbpy.jobs.find_cluster import cluster_for
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.plans import phase_plans
+from ycsbpy.jobs.prepare_table import asks_to_drop, drop_data
 from ycsbpy.jobs.running_job import not_written
 from ycsbpy.jobs.watchers import shown_by_playground, with_metrics
 from ycsbpy.measure.problems import Problem
@@ -192,7 +194,7 @@ class Fleet:
             cluster = await stack.enter_async_context(cluster_for(config, tikv, say, may_start=not job.existing_data))
             observers = await stack.enter_async_context(with_metrics(observer or Silent(), job, say))
             observers = stack.enter_context(shown_by_playground(observers, cluster))
-            job = replace(job, config=cluster.config)
+            job = await _after_dropdata(replace(job, config=cluster.config), say)
             if cluster.fresh and job.command == "run":
                 say("loading the records first, unmeasured")
                 load = Job.of("load", job.database, _seeded(job).with_value("allowerrors", "0", "--workers"))
@@ -218,6 +220,15 @@ class Fleet:
     async def run_shards(self, job: Job, live: Live, say: Say, stop: StopSignal) -> Document:
         """Run one shard of a job on each worker, and merge their documents."""
         return await _Run(self._client, self._hosts, job, live, say, stop).document()
+
+
+async def _after_dropdata(job: Job, say: Say) -> Job:
+    """Drop the table once, here. Each worker would also drop what the others have loaded."""
+    if job.command != "load" or not asks_to_drop(job.config):
+        return job
+    async with connected(job.database, job.config, say, may_start=False) as driver:
+        await drop_data(job, driver, say, say)
+    return replace(job, config=job.config.without("dropdata"))
 
 
 def _seeded(job: Job) -> Config:
@@ -388,6 +399,8 @@ class _Run:
         for member in members:
             if not member.is_ready:
                 self._stop_all()
+                if isinstance(member.error, DriverError):  # such as a library that only this worker lacks
+                    raise DriverError(f"worker {member.address} on {member.host}: {member.error}")
                 raise member.error or ClusterError(f"worker {member.address}: could not begin: {member.lost}")
         offsets = [
             await _offset_ns(self._client, member.address) for member in members

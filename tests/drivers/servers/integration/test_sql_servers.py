@@ -5,7 +5,7 @@ import json
 import pytest
 from click.testing import CliRunner
 from processes import reserved_port, until
-from serverkit import arguments, driver_for, invoke, session_on
+from serverkit import arguments, driver_for, invoke, session_on, started
 from servers import MariaDB, PostgreSQL
 
 from ycsbpy.cli.app import app
@@ -117,3 +117,14 @@ def test_instances_get_connections_in_turn(server, table):
                 session.finish(driver.expect_clients(4))
             reads = session.at_once([(OpKind.READ, table, b"key", None)] * 8)
     assert {read.outcome for read in reads} == {Outcome.NOT_FOUND}
+
+
+@pytest.mark.long
+def test_workers_load_after_one_drop(server, table):
+    pytest.importorskip("distributed")
+    if server.database != "pg":
+        pytest.skip("once is enough")
+    invoke(server, "load", table=table, recordcount=50, fieldcount=1)
+    with started(server, "load --workers 2 --threads 4", table=table, recordcount=20, dropdata=True) as load:
+        output, _ = load.communicate()
+    assert (load.returncode, server.sql(f"SELECT count(field9) FROM {table}")) == (0, "20"), output
