@@ -54,6 +54,20 @@ def test_a_sweep_runs_each_scenario_with_its_own_modules(tmp_path, design):
     assert (result.exit_code, (tmp_path / "seen").read_text()) == (0, "1212")
 
 
+@pytest.mark.long
+def test_a_worker_runs_each_scenario_with_its_own_modules(tmp_path):
+    pytest.importorskip("distributed")
+    design = {"top": f"{IN_LIB}; from helpers import SIZE", "helper": "lib/helpers.py"}
+    files = [write(tmp_path / "v1", 1), write(tmp_path / "v2", 2, **design), write(tmp_path / "v3", 3, **design)]
+    result = ycsbpy.sweep(vary={"workload": files}, workers=1, quiet=True, **SMALL)
+    assert (result.exit_code, (tmp_path / "seen").read_text()) == (0, "123")
+
+
+def test_a_scenario_leaves_the_path_of_the_program_as_it_was(tmp_path):
+    Script.read(write(tmp_path / "v1", 1))
+    assert str(tmp_path / "v1") not in sys.path
+
+
 def test_imports_in_functions_use_the_folders_that_their_scenario_has_added(tmp_path):
     design = {"top": IN_LIB, "inside": "from helpers import SIZE", "helper": "lib/helpers.py"}
     for file in [write(tmp_path / f"v{size}", size, **design) for size in (1, 2)] * 2:

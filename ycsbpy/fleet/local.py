@@ -23,6 +23,7 @@ from distributed import Scheduler, Security, Worker
 from ycsbpy.errors import ClusterError
 from ycsbpy.fleet.unix_sockets import SCHEME, sockets_in
 from ycsbpy.processes.child import ProcessSupervisor
+from ycsbpy.scenario.own_modules import OwnModules
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
@@ -117,7 +118,8 @@ def _start(folder: Path, number: int) -> BaseProcess:
     resource_tracker.ensure_running()  # its start would unblock the signal
     blocked = signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGINT])
     try:
-        process.start()
+        with OwnModules.set_aside():
+            process.start()
     finally:
         signal.pthread_sigmask(signal.SIG_SETMASK, blocked)
     return process

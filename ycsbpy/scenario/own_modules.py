@@ -57,8 +57,11 @@ class OwnModules:
             yield
         finally:
             sys.dont_write_bytecode = keeps_bytecode
-            self._paths = [entry for entry in dict.fromkeys(sys.path) if entry not in path]
-            sys.path[:] = [*path, *self._paths]
+            if self._folder in sys.path:
+                sys.path.remove(self._folder)
+            added = [entry for entry in dict.fromkeys(sys.path) if entry not in path]
+            self._paths = [entry for entry in added if not _is_installed(entry)]
+            sys.path[:] = [*path, *added]
             found = self._note([self._folder, *self._paths])
             sys.modules.update(hidden)
             self._files = [file for _, module in sorted(found.items()) if (file := vars(module).get("__file__"))]
@@ -72,6 +75,19 @@ class OwnModules:
             sys.path += self._paths
             for name, module in self._modules.items():
                 sys.modules.setdefault(name, module)
+
+    @classmethod
+    @contextmanager
+    def set_aside(cls) -> Iterator[None]:
+        """No scenario has its turn in this block, so a new process does not inherit the folders of one."""
+        last, cls._current = cls._current, None
+        if last is not None:
+            last._put_away()  # noqa: SLF001  of the same class
+        try:
+            yield
+        finally:
+            if last is not None:
+                last.use()
 
     def have_changed(self) -> bool:
         return _checksum(self._files) != self.checksum
@@ -105,13 +121,14 @@ class OwnModules:
         return found
 
 
+def _is_installed(entry: str) -> bool:
+    installed = [sysconfig.get_path("stdlib"), *site.getsitepackages(), site.getusersitepackages()]
+    return any(Path(entry).resolve().is_relative_to(Path(one).resolve()) for one in installed)
+
+
 def _is_of_program(entry: str) -> bool:
     """Whether this entry of ``sys.path`` is the current folder or that of the program."""
-    installed = [sysconfig.get_path("stdlib"), *site.getsitepackages(), site.getusersitepackages()]
-    folder = Path(entry).resolve()
-    if any(folder.is_relative_to(Path(one).resolve()) for one in installed):
-        return False
-    return entry in ("", sys.path[0]) or folder == Path.cwd()
+    return (entry in ("", sys.path[0]) or Path(entry).resolve() == Path.cwd()) and not _is_installed(entry)
 
 
 def _loaded_from(folders: Collection[str]) -> dict[str, ModuleType]:
