@@ -154,7 +154,7 @@ class _Shard:
         summary = await run_phase(plan, *arguments, sinks=replace(sinks, windows=(*sinks.windows, last)), **watchers)
         done, errors = summary.accounting.done, sum(error.count for error in summary.errors)
         ended = Progress(plan.phase, done, plan.operations, summary.elapsed_ns, plan.seconds, errors, None, done)
-        self.progress(replace(ended, target=summary.target))
+        self.progress(replace(ended, target=summary.target, calls=summary.calls))
         self._tell_window(last.end_ns, last.series, last.inner, last=True)
         return summary
 
@@ -176,6 +176,7 @@ class _Shard:
             errors=progress.errors,
             seconds=progress.seconds,
             target=progress.target,
+            calls={name: asdict(counts) for name, counts in progress.calls.items()},
         )
 
     def interval(self, interval: Interval) -> None:

@@ -26,6 +26,7 @@ def once(scenario, cluster, driver="native", api="V1"):
     options = {"database": "memory"} if driver == "memory" else {"properties": where}
     summary = ycsbpy.run(scenario, operationcount=1, **options)
     assert summary.accounting.ok == 1, summary.errors
+    return summary
 
 
 @pytest.mark.parametrize("driver", ["native", "python", "memory"])
@@ -53,7 +54,10 @@ def test_the_calls(cluster, monkeypatch, driver, mode):
         await db.delete_many(keys[2:])
         assert [key async for key, _ in db.iterate()] == [keys[1]]
 
-    once(scenario, cluster, driver)
+    counts = once(scenario, cluster, driver).calls["calls"]
+    assert (counts.keys_found, counts.bytes_written, counts.lost_swaps) == (
+        (18, 34, 1) if mode == "raw" else (18, 30, 0)
+    )
 
 
 DAMAGE = {
@@ -155,6 +159,7 @@ def test_workers_get_a_file_that_they_cannot_read(cluster, tmp_path):
     summary = ycsbpy.run(file, workers=2, operationcount=60, threadcount=2, properties=where)
     assert summary.by_kind["show"].ok + summary.by_kind["transfer"].ok == 60
     assert len(summary.load_generators) == 2
+    assert summary.calls["transfer"].transactions == summary.by_kind["transfer"].ok
 
 
 @pytest.mark.long
