@@ -21,6 +21,73 @@ namespace ycsbpy::engine {
 class RowUpdate {
   public:
     RowUpdate(std::string_view row, const std::vector<ValuePlan>& changes) {
+        if (changes.size() != 1 || !cut_at(row, changes.front())) {
+            take_apart(row, changes);
+        }
+    }
+
+    [[nodiscard]] std::size_t size() const noexcept { return _size; }
+
+    /// Write exactly `size()` bytes. `write_value(plan, out)` writes a changed value and returns its end.
+    template <class WriteValue>
+    void write(char* out, WriteValue&& write_value) const {
+        if (_only != nullptr) {
+            out = row::write_header(_only->field, _only->length, out + _before.copy(out, _before.size()));
+            _after.copy(write_value(*_only, out), _after.size());
+            return;
+        }
+        if (_parts.empty()) {
+            *out = row::kEmptyRow;
+        }
+        for (const Part& part : _parts) {
+            out = row::write_header(part.column, part.length(), out);
+            if (part.change != nullptr) {
+                out = write_value(*part.change, out);
+            } else if (!part.value.empty()) {
+                std::memcpy(out, part.value.data(), part.value.size());
+                out += part.value.size();
+            }
+        }
+    }
+
+  private:
+    static constexpr std::size_t kUsualFields = 16;
+
+    struct Part {
+        std::int64_t column;
+        std::span<const unsigned char> value;
+        const ValuePlan* change;
+        [[nodiscard]] std::size_t length() const noexcept { return change != nullptr ? change->length : value.size(); }
+    };
+
+    /// The usual case: the columns are in order, and the one that changes exists. Then the others are copied in two
+    /// pieces. Returns false otherwise.
+    [[nodiscard]] bool cut_at(std::string_view row, const ValuePlan& change) {
+        row::Reader reader(as_row(row));
+        std::int64_t last = -1;
+        std::size_t begin = 0;
+        bool is_found = false;
+        while (!reader.done()) {
+            const row::Field field = reader.next();
+            if (field.column <= last) {
+                return false;
+            }
+            if (field.column == static_cast<std::int64_t>(change.field)) {
+                _before = row.substr(0, begin);
+                _after = row.substr(reader.position());
+                is_found = true;
+            }
+            last = field.column;
+            begin = reader.position();
+        }
+        if (is_found) {
+            _only = &change;
+            _size = _before.size() + row::header_size(change.field, change.length) + change.length + _after.size();
+        }
+        return is_found;
+    }
+
+    void take_apart(std::string_view row, const std::vector<ValuePlan>& changes) {
         _parts.reserve(kUsualFields);
         row::Reader reader(as_row(row));
         while (!reader.done()) {
@@ -49,35 +116,9 @@ class RowUpdate {
         }
     }
 
-    [[nodiscard]] std::size_t size() const noexcept { return _size; }
-
-    /// Write exactly `size()` bytes. `write_value(plan, out)` writes a changed value and returns its end.
-    template <class WriteValue>
-    void write(char* out, WriteValue&& write_value) const {
-        if (_parts.empty()) {
-            *out = row::kEmptyRow;
-        }
-        for (const Part& part : _parts) {
-            out = row::write_header(part.column, part.length(), out);
-            if (part.change != nullptr) {
-                out = write_value(*part.change, out);
-            } else if (!part.value.empty()) {
-                std::memcpy(out, part.value.data(), part.value.size());
-                out += part.value.size();
-            }
-        }
-    }
-
-  private:
-    static constexpr std::size_t kUsualFields = 16;
-
-    struct Part {
-        std::int64_t column;
-        std::span<const unsigned char> value;
-        const ValuePlan* change;
-        [[nodiscard]] std::size_t length() const noexcept { return change != nullptr ? change->length : value.size(); }
-    };
-
+    std::string_view _before;
+    const ValuePlan* _only = nullptr;  ///< null: the row is in `_parts`
+    std::string_view _after;
     std::vector<Part> _parts;
     std::size_t _size = 0;
 };

@@ -72,8 +72,11 @@ class Reader {
 
     [[nodiscard]] bool done() const noexcept { return _done || _at == _row.size(); }
 
+    /// Where the next field begins.
+    [[nodiscard]] std::size_t position() const noexcept { return _at; }
+
     /// Decode the next field. Do not call this if `done()`.
-    [[nodiscard]] Field next() {
+    [[nodiscard, gnu::always_inline]] Field next() {
         // Fast path for columns below 64 and lengths below 8192, because decoding rows is the main cost of reads. All
         // other fields, and errors, are handled by `next_slowly`.
         const std::span<const unsigned char> rest = _row.subspan(_at);
@@ -94,7 +97,7 @@ class Reader {
   private:
     static constexpr std::size_t kShortHeader = 5;
 
-    [[nodiscard]] Field next_slowly() {
+    [[nodiscard, gnu::noinline]] Field next_slowly() {
         expect(kVarintFlag, "a column's number (0x08)");
         const std::int64_t column = varint();
         expect(kBytesFlag, "a value (0x02)");

@@ -17,11 +17,11 @@ namespace ycsbpy::kvproto {
 
 /// The response to one command. The command determines which fields are used.
 struct Answer {
-    std::uint32_t command = 0;      ///< field number in the oneof; 0: the store does not support the command
-    std::string_view region_error;  ///< an encoded errorpb.Error
+    std::uint32_t command = 0;  ///< field number in the oneof; 0: the store does not support the command
     bool has_region_error = false;
-    std::string_view error;  ///< error of the storage layer: a text, or an encoded KeyError of a transactional command
     bool not_found = false;
+    std::string_view region_error;  ///< an encoded errorpb.Error
+    std::string_view error;  ///< error of the storage layer: a text, or an encoded KeyError of a transactional command
     std::string_view value;  ///< value of a get
     std::string_view body;   ///< the complete response, for `each_pair`
 };

@@ -116,7 +116,7 @@ class Reader {
     [[nodiscard]] bool good() const noexcept { return _good; }
 
     /// Read a varint without a tag, for example in a packed field.
-    [[nodiscard]] std::uint64_t varint() noexcept {
+    [[nodiscard, gnu::always_inline]] std::uint64_t varint() noexcept {
         if (_at != _end && static_cast<unsigned char>(*_at) < 0x80) [[likely]] {
             return static_cast<unsigned char>(*_at++);
         }
@@ -127,7 +127,7 @@ class Reader {
 
   private:
     /// Not part of `varint`, so that the compiler inlines the usual case.
-    [[nodiscard]] std::uint64_t long_varint() noexcept {
+    [[nodiscard, gnu::noinline]] std::uint64_t long_varint() noexcept {
         std::uint64_t value = 0;
         for (unsigned shift = 0; shift < 64; shift += 7) {
             if (_at == _end) {

@@ -267,6 +267,10 @@ void test_row_update() {
     };
     const std::string old = row_of({{0, "zero"}, {1, ""}, {9, "kept"}});
     CHECK(changed(old, {{0, 0, 2}}) == row_of({{0, "NN"}, {1, ""}, {9, "kept"}}));
+    CHECK(changed(old, {{0, 1, 70}}) == row_of({{0, "zero"}, {1, std::string(70, 'N')}, {9, "kept"}}));
+    CHECK(changed(old, {{0, 9, 0}}) == row_of({{0, "zero"}, {1, ""}, {9, ""}}));
+    CHECK(changed(old, {{0, 5, 1}}) == row_of({{0, "zero"}, {1, ""}, {5, "N"}, {9, "kept"}}));
+    CHECK(changed(row_of({{9, "kept"}, {0, "zero"}}), {{0, 9, 1}}) == row_of({{0, "zero"}, {9, "N"}}));
     CHECK(changed(old, {{0, 5, 3}, {0, 1, 1}}) == row_of({{0, "zero"}, {1, "N"}, {5, "NNN"}, {9, "kept"}}));
     CHECK(changed(std::string(1, '\0'), {}) == std::string(1, '\0'));
     CHECK(changed(std::string(1, '\0'), {{0, 0, 1}}) == row_of({{0, "N"}}));
