@@ -4,13 +4,16 @@
 
 cimport cython
 from cpython.bytes cimport PyBytes_AS_STRING, PyBytes_FromStringAndSize, PyBytes_GET_SIZE
+from cpython.object cimport PyObject, PyTypeObject
 from cpython.pycapsule cimport PyCapsule_New
+from cpython.ref cimport Py_INCREF
 from libc.stdint cimport UINT32_MAX, UINT64_MAX, int64_t, uint16_t, uint32_t, uint64_t
 from libcpp.memory cimport make_shared, shared_ptr
 from libcpp.string cimport string
 from libcpp.string_view cimport string_view
 from libcpp.vector cimport vector
 
+from awaitable cimport PYGEN_ERROR, PYGEN_NEXT, PYGEN_RETURN, PySendResult, resume_with
 from cxx_calls cimport Call, CallKind, CallQueue, CallRow, CallTransaction, Change, now_ns
 
 import asyncio as _asyncio
@@ -89,13 +92,10 @@ cdef class _Pending:
     cdef int64_t ended_ns
 
     def __await__(self):
-        return NO_STEPS if self is DONE else self._steps()
+        return self
 
-    def _steps(self):
-        if not self.is_done:
-            self._asyncio_future_blocking = True
-            yield self
-        return self.result()
+    def __iter__(self):
+        return self
 
     def send(self, _):
         if self.is_done:
@@ -156,6 +156,22 @@ cdef class _Pending:
         return [(key_of(call, row), value_of(call, row)) for row in range(call.count)]
 
 
+cdef PySendResult send_to_pending(awaited, _, PyObject** given) except PYGEN_ERROR:
+    cdef _Pending pending = <_Pending> awaited
+    given[0] = NULL
+    if pending.is_done:
+        value = pending.result()
+    else:
+        pending._asyncio_future_blocking = True
+        value = pending
+    Py_INCREF(value)
+    given[0] = <PyObject*> value
+    return PYGEN_RETURN if pending.is_done else PYGEN_NEXT
+
+
+resume_with(<PyTypeObject*> _Pending, send_to_pending)
+
+
 cdef _Pending ready(value):
     cdef _Pending pending = _Pending.__new__(_Pending)
     pending.is_done = True
@@ -164,7 +180,6 @@ cdef _Pending ready(value):
 
 
 cdef _Pending DONE = ready(None)
-cdef object NO_STEPS = iter(())
 
 
 @cython.final
@@ -176,6 +191,7 @@ cdef class Caller:
     cdef set holders  # the transactions that have pessimistic locks
     cdef object renewal  # the timer for their heartbeats
     cdef object loop
+    cdef object go_on  # a finished future
     cdef object contract
     cdef object problem  # why it is closed
     cdef bint will_flush
@@ -188,6 +204,8 @@ cdef class Caller:
         self.running = []
         self.holders = set()
         self.loop = loop
+        self.go_on = _asyncio.Future(loop=loop)
+        self.go_on.set_result(None)
         self.contract = contract
         self.timeout_ns = timeout_ns
         loop.add_reader(self.queue.get().ended.fd(), self._receive)
@@ -232,7 +250,9 @@ cdef class Caller:
                     self.queue.get().sent.put(self.unsent)
                     flushed = now
                 self.waited_ns += now - pending.ended_ns
-                pending.context.run(callback, pending)
+                # A task only asks its future whether it has failed, and that is much faster with one of asyncio's own.
+                # The call gives its answer or its error when the task resumes it.
+                pending.context.run(callback, self.go_on)
         except BaseException:  # tasks pass on SystemExit and KeyboardInterrupt
             for pending in answered:
                 pending.end(None)

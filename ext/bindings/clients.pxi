@@ -1,6 +1,8 @@
 # The loop of a client whose calls are coroutines. Part of workload.pyx. What is rare is in the subclasses, in
 # ycsbpy/runner/dispenser.py and ycsbpy/runner/coroutines.py.
 
+from cpython.tuple cimport PyTuple_GET_ITEM
+
 cdef int64_t YIELD_AFTER_NS = 1_000_000
 
 
@@ -79,6 +81,16 @@ def record_calls(table, read, update, insert, scan, modify, delete):
     )
 
 
+cdef inline object kind_of(operation):
+    if type(operation) is Operation:
+        return (<Operation> operation).kind
+    return operation.kind
+
+
+cdef inline object outcome_of(result):
+    return <object> PyTuple_GET_ITEM(result, 0)
+
+
 cdef class ClientLoop:
     cdef readonly object ended_ns
     cdef readonly set waiting
@@ -134,7 +146,7 @@ cdef class ClientLoop:
             if not turns.begin(start):
                 self.complete(phase, operation, self._not_started)
                 return
-            begun, kind = turns.begun, operation.kind
+            begun, kind = turns.begun, kind_of(operation)
             try:
                 result = await self._methods[kind](operation)
                 if type(result) is not result_type:
@@ -143,9 +155,9 @@ cdef class ClientLoop:
                 result = self._failed(kind, error)
                 is_cancelled = isinstance(error, CancelledError)
             end = self.ended_ns = now_ns()
-            if checks or result.outcome:
+            if checks or outcome_of(result):
                 result = self._check(workload, operation, result)
-            record(operation.kind, result.outcome, intended, start, end)
+            record(kind_of(operation), outcome_of(result), intended, start, end)
             self.complete(phase, operation, result)
             if turns.begun != begun:  # another client has run, so this one has waited
                 self._yielded_ns = end

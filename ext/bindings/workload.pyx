@@ -1,7 +1,8 @@
 # cython: language_level=3
 # cython: binding=True, auto_pickle=False
-"""Python bindings of ``ext/generators``, ``ext/pacing`` and ``ext/integrity``, and the path of an operation whose client
-is a coroutine. Types and docstrings are in ``workload.pyi``. They are one module, which compiles faster than four.
+"""Python bindings of ``ext/generators``, ``ext/pacing`` and ``ext/integrity``, and the path of an operation whose
+client is a coroutine. Types and docstrings are in ``workload.pyi``. They are one module, which compiles faster than
+four.
 
 The C++ code draws operations; this module converts them to Python objects. Keys and values are written directly into
 the returned ``bytes`` objects, and all operations share the same ``str`` objects for field names.
@@ -319,6 +320,8 @@ cdef class OperationSource:
 
 include "draws.pxi"
 include "clients.pxi"
+include "relay.pxi"
+include "db.pxi"
 include "steps.pxi"
 
 
@@ -377,10 +380,12 @@ def decode_row(bytes data not None, names, fields=None, cbool any_names=False):
     return decoded(data, names if type(names) is list else list(names), fields, any_names)
 
 
+cdef inline ByteSpan span_of(bytes data) noexcept:
+    return ByteSpan(<const unsigned char*> PyBytes_AS_STRING(data), PyBytes_GET_SIZE(data))
+
+
 cdef dict decoded(bytes data, list names, fields, cbool any_names):
-    cdef unique_ptr[RowReader] reader = make_unique[RowReader](
-        ByteSpan(<const unsigned char*> PyBytes_AS_STRING(data), PyBytes_GET_SIZE(data))
-    )
+    cdef unique_ptr[RowReader] reader = make_unique[RowReader](span_of(data))
     cdef int64_t count = len(names)
     cdef int64_t last = -1
     cdef cbool in_order = True
@@ -409,6 +414,7 @@ cdef dict decoded(bytes data, list names, fields, cbool any_names):
 @cython.final
 cdef class RowResults:
     cdef list _names
+    cdef dict _whole  # with all names; to fill a copy is faster than to build a dict
     cdef tuple _found
     cdef object _result_type
     cdef object _missing
@@ -416,6 +422,7 @@ cdef class RowResults:
 
     def __cinit__(self, names, *, found, missing, bad_row):
         self._names = list(names)
+        self._whole = dict.fromkeys(self._names)
         self._found = tuple(found)
         self._result_type = type(found)
         self._missing = missing
@@ -425,11 +432,29 @@ cdef class RowResults:
         if value is None:
             return self._missing
         try:
-            row = decoded(value, self._names, fields, True)
+            row = self.whole_row(value) if fields is None else None
+            if row is None:
+                row = decoded(value, self._names, fields, True)
         except ValueError as error:
             return self._bad_row(error)
         outcome, _, rows, error_name, detail, keys = self._found
         return new_tuple(self._result_type, (outcome, row, rows, error_name, detail, keys))
+
+    cdef dict whole_row(self, bytes data):
+        """None unless the row has exactly the configured fields, in order."""
+        cdef unique_ptr[RowReader] reader = make_unique[RowReader](span_of(data))
+        cdef dict row = PyDict_Copy(self._whole)
+        cdef RowField field
+        cdef int64_t column = 0
+        for name in self._names:
+            if dereference(reader).done():
+                return None
+            field = dereference(reader).next()
+            if field.column != column:
+                return None
+            PyDict_SetItem(row, name, PyBytes_FromStringAndSize(<const char*> field.value.data(), field.value.size()))
+            column += 1
+        return row if dereference(reader).done() else None
 
 
 cdef object new_tuple = tuple.__new__  # the constructor of a named tuple is a function in Python

@@ -377,6 +377,12 @@ class Tally:
     sums: Final[dict[str, int]]
     events: Final[dict[str, int]]
 
+@final
+class Client:
+    """``db`` belongs to the operation that a task is doing now. The tasks that it starts share it."""
+
+    db: DbCalls | None
+
 class StepCall:
     """Calls the function of a step, with a new ``db_type`` and a draw. ``pessimistic`` is ``None`` if the step is no
     transaction. Meanwhile, the value of ``client`` has the ``db``. A subclass has ``_failed(db, error)``, which returns
@@ -392,7 +398,7 @@ class StepCall:
         pessimistic: bool | None,
         *,
         db_type: type[DbCalls],
-        client: ContextVar[Any],
+        client: ContextVar[Client | None],
         done: object,
     ) -> None: ...
     async def perform(self, operation: Operation) -> Any: ...

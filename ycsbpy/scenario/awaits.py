@@ -11,25 +11,16 @@ import sys
 import warnings
 from contextlib import contextmanager
 from contextvars import ContextVar
-from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
+from ycsbpy._native.workload import Client
 from ycsbpy.scenario.db import MissingAwaitError
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
     from types import CoroutineType
 
-    from ycsbpy.scenario.db import Db
-
-__all__ = ["CLIENT", "Client", "noticing_awaits"]
-
-
-@dataclass(slots=True)
-class Client:
-    """``db`` belongs to the operation that a task is doing now. The tasks that it starts share it."""
-
-    db: Db | None = None
+__all__ = ["CLIENT", "noticing_awaits"]
 
 
 CLIENT: ContextVar[Client | None] = ContextVar("client", default=None)

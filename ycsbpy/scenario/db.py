@@ -1,6 +1,6 @@
 """``Db``: the calls that the functions of a scenario make. It remembers what became of them.
 
-The calls on single keys, the counting and the loop of a transaction are native (``ext/bindings/steps.pxi``).
+The calls on keys, the counting and the loop of a transaction are native (``ext/bindings/db.pxi``).
 """
 
 from __future__ import annotations

@@ -1,0 +1,54 @@
+# What an extension type needs to be awaited without a generator in between. Cython has no special method for the slot
+# am_send, which passes a result on without an exception.
+
+from cpython.object cimport PyObject, PyTypeObject
+
+
+cdef extern from "Python.h":
+    ctypedef enum PySendResult:
+        PYGEN_RETURN
+        PYGEN_ERROR
+        PYGEN_NEXT
+
+    ctypedef PySendResult (*sendfunc)(object, object, PyObject**) except PYGEN_ERROR
+    PySendResult PyIter_Send(object, object, PyObject**) except PYGEN_ERROR
+
+
+cdef extern from *:
+    """
+    static PyObject* next_by_send(PyObject* self) {
+        PyObject* value = nullptr;
+        const PySendResult status = Py_TYPE(self)->tp_as_async->am_send(self, Py_None, &value);
+        if (status != PYGEN_RETURN) {
+            return value;
+        }
+        if (value != Py_None) {
+            if (PyObject* const stop = PyObject_CallOneArg(PyExc_StopIteration, value)) {
+                PyErr_SetObject(PyExc_StopIteration, stop);
+                Py_DECREF(stop);
+            }
+        }
+        Py_DECREF(value);
+        return nullptr;
+    }
+
+    static void resume_with(PyTypeObject* type, sendfunc send) {
+        type->tp_as_async->am_send = send;
+        type->tp_iternext = next_by_send;
+    }
+
+    [[maybe_unused]] static PyObject* steps_of(PyObject* awaitable) {
+        if (PyCoro_CheckExact(awaitable) || PyGen_CheckExact(awaitable)) {
+            return Py_NewRef(awaitable);
+        }
+        const PyAsyncMethods* const slots = Py_TYPE(awaitable)->tp_as_async;
+        if (slots == nullptr || slots->am_await == nullptr) {
+            return PyErr_Format(PyExc_TypeError, "%.100s cannot be awaited", Py_TYPE(awaitable)->tp_name);
+        }
+        return slots->am_await(awaitable);
+    }
+    """
+    # Make the objects of a type iterators. It must have __await__. `send` sets its last argument to NULL if it raises.
+    void resume_with(PyTypeObject*, sendfunc send)
+    # What `await` would send values to.
+    object steps_of(object awaitable)

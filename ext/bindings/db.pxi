@@ -1,0 +1,305 @@
+# The calls and transactions of a scenario, and their counts. Part of workload.pyx. What is rare is in
+# ycsbpy/scenario/db.py.
+
+from posix.time cimport CLOCK_MONOTONIC, clock_gettime, timespec
+
+
+cdef enum Asked:  # by a call
+    VALUE
+    VALUES
+    PAIRS
+    WRITE
+    SWAP
+    OTHER_CALLS  # it consists of calls that count by themselves
+
+
+cdef enum Doing:  # what a transaction is
+    WORKING
+    COMMITTING
+    PAUSING
+
+
+cdef struct Sums:
+    uint64_t calls
+    uint64_t keys_found
+    uint64_t keys_absent
+    uint64_t bytes_read
+    uint64_t bytes_written
+    uint64_t transactions
+    uint64_t repeated_transactions
+    uint64_t swaps
+    uint64_t lost_swaps
+    int64_t own_ns
+    int64_t paused_ns
+
+
+@cython.final
+cdef class Tally:
+    cdef readonly Sums sums
+    cdef readonly dict events
+
+    def __cinit__(self):
+        self.events = {}
+
+
+cdef inline int64_t monotonic_ns() noexcept:
+    cdef timespec now
+    clock_gettime(CLOCK_MONOTONIC, &now)
+    return <int64_t> now.tv_sec * 1_000_000_000 + now.tv_nsec
+
+
+cdef inline size_t size_of(data) noexcept:
+    """The drivers refuse what is not bytes."""
+    return PyBytes_GET_SIZE(data) if isinstance(data, bytes) else 0
+
+
+cdef size_t size_of_pairs(pairs) except? 0:
+    cdef size_t size = 0
+    for key, value in pairs.items():
+        size += size_of(key) + size_of(value)
+    return size
+
+
+cdef class DbCalls:
+    """DbCalls(table, calls)\n--\n\n"""
+
+    cdef readonly object _table
+    cdef readonly object _calls
+    cdef readonly Tally _tally
+    cdef readonly DbCalls _outer  # of a transaction: that of its operation
+    cdef readonly Py_ssize_t _open  # calls that were made and have not ended
+    cdef public Py_ssize_t _writes  # that may have taken effect
+    cdef public object _failure
+    cdef public object _forgotten  # the exception for a coroutine that nobody has awaited
+    cdef public dict _events  # of a transaction; they count unless it is repeated
+    cdef size_t _written  # bytes of a transaction; they count when it is committed
+    cdef Py_ssize_t _in_flight
+    cdef int64_t _own_since_ns
+
+    def __cinit__(self, table, calls):
+        self._table = table
+        self._calls = calls
+
+    def get(self, key, *, lock=True):
+        return self.begun(self._calls.get(key, to_write=lock), VALUE, key, 0)
+
+    def get_many(self, keys, *, lock=True):
+        keys = tuple(keys)
+        return self.begun(self._calls.get_many(keys, to_write=lock), VALUES, keys, 0)
+
+    def put(self, key, value, *, ttl=None):
+        return self.begun(self._calls.put(key, value, ttl=ttl), WRITE, size_of(key) + size_of(value), 1)
+
+    def put_many(self, pairs, *, ttl=None):
+        cdef dict plain = pairs if type(pairs) is dict else dict(pairs)
+        return self.begun(self._calls.put_many(plain, ttl=ttl), WRITE, size_of_pairs(plain), 1)
+
+    def delete(self, key):
+        return self.begun(self._calls.delete(key), WRITE, size_of(key), 1)
+
+    def delete_many(self, keys):
+        cdef dict different = dict.fromkeys(keys)
+        return self.begun(self._calls.delete_many(list(different)), WRITE, size_of_pairs(different), 1)
+
+    def compare_and_swap(self, key, expected, value, *, ttl=None):
+        call = self._table.access.compare_and_swap(key, expected, value, ttl=ttl)
+        return self.begun(call, SWAP, size_of(key) + size_of(value), 1)
+
+    def _scanned(self, call):
+        return self.begun(call, PAIRS, None, 0)
+
+    def _combined(self, calls, writes):
+        return self.begun(calls, OTHER_CALLS, None, writes)
+
+    def _committed(self, work, tuple arguments not None, pessimistic):
+        return transaction_of(self, work, arguments, pessimistic)
+
+    cdef _Call begun(self, awaitable, Asked asked, subject, int writes):
+        cdef _Call call = _Call.__new__(_Call)
+        call.db = self
+        call.awaitable = awaitable
+        call.asked = asked
+        call.subject = subject
+        call.writes = writes
+        self._open += 1
+        return call
+
+    cdef int count_answer(self, Asked asked, subject, answer) except -1:
+        cdef Sums* sums = &self._tally.sums
+        if asked == VALUE and answer is None:
+            sums.keys_absent += 1
+        elif asked == VALUE:
+            sums.keys_found += 1
+            sums.bytes_read += size_of(subject) + size_of(answer)
+        elif asked == VALUES:
+            sums.keys_found += len(answer)
+            sums.bytes_read += size_of_pairs(answer)
+            if len(answer) < len(subject):
+                sums.keys_absent += len(set(subject)) - len(answer)
+        elif asked == PAIRS:
+            sums.keys_found += len(answer)
+            sums.keys_absent += not answer
+            for key, value in answer:
+                sums.bytes_read += size_of(key) + size_of(value)
+        elif asked == SWAP:
+            sums.swaps += 1
+            if answer[0]:
+                sums.bytes_written += <size_t> subject
+            else:
+                sums.lost_swaps += 1
+        elif asked == WRITE and self._outer is not None:
+            self._written += <size_t> subject
+        elif asked == WRITE:
+            sums.bytes_written += <size_t> subject
+        return 0
+
+    cdef Tally tally(self):
+        if self._tally is None:  # nobody asks what a check has done
+            self._tally = Tally()
+        return self._tally
+
+    cdef void begin_waiting(self) noexcept:
+        """The operation's own time is that in which it waits for no call."""
+        cdef DbCalls whole = self if self._outer is None else self._outer
+        if whole._in_flight == 0 and whole._own_since_ns != 0:
+            whole._tally.sums.own_ns += monotonic_ns() - whole._own_since_ns
+        whole._in_flight += 1
+
+    cdef void end_waiting(self) noexcept:
+        cdef DbCalls whole = self if self._outer is None else self._outer
+        whole._in_flight -= 1
+        if whole._in_flight == 0:
+            whole._own_since_ns = monotonic_ns()
+
+    cdef int check(self) except -1:
+        if self._open or self._failure is not None or self._forgotten is not None:
+            self._raise_overlooked()
+        return 0
+
+
+@cython.final
+cdef class _Call(_Relay):
+    """A call of a scenario. `subject` is what a read asks for, or the size of a write."""
+
+    cdef DbCalls db
+    cdef object awaitable
+    cdef object subject
+    cdef Asked asked
+    cdef int writes
+
+    cdef object begin(self):
+        cdef Tally tally = self.db.tally()
+        self.db._writes += self.writes
+        if self.asked != OTHER_CALLS:
+            tally.sums.calls += 1
+            self.db.begin_waiting()
+        awaitable, self.awaitable = self.awaitable, None
+        return awaitable
+
+    cdef object answered(self, answer):
+        self.db.count_answer(self.asked, self.subject, answer)
+        if self.asked == SWAP:
+            answer = answer[0]
+        self.end()
+        return answer
+
+    cdef object failed(self, error):
+        self.end()
+        self.db._note_failure(error, self.writes)
+        raise error
+
+    cdef void end(self) noexcept:
+        self.db._open -= 1
+        if self.asked != OTHER_CALLS:
+            self.db.end_waiting()
+
+
+@cython.final
+cdef class _Transaction(_Relay):
+    """Calls `work` with the db of a new transaction and commits, again after conflicts."""
+
+    cdef DbCalls outer
+    cdef DbCalls db
+    cdef object work
+    cdef tuple arguments
+    cdef Draw draw  # instead of the arguments; it begins again with each attempt
+    cdef object pessimistic
+    cdef object answer
+    cdef Doing doing
+    cdef Py_ssize_t conflicts
+    cdef int64_t began_ns
+    cdef int64_t failed_ns
+
+    cdef object begin(self):
+        cdef Tally tally = self.outer.tally()
+        tally.sums.transactions += 1
+        self.began_ns = monotonic_ns()
+        return self.attempt()
+
+    cdef object attempt(self):
+        table = self.outer._table
+        self.doing = WORKING
+        self.db = None
+        self.db = type(self.outer)(table, self.outer._calls.begin(pessimistic=self.pessimistic))
+        self.db._outer = self.outer
+        self.db._tally = self.outer._tally
+        if self.draw is None:
+            return self.work(self.db, *self.arguments)
+        if self.conflicts:
+            self.draw._start()
+        return self.work(self.db, self.draw)
+
+    cdef object answered(self, answer):
+        cdef Sums* sums = &self.outer._tally.sums
+        if self.doing == WORKING:
+            self.db.check()
+            if self.outer._forgotten is not None:
+                raise self.outer._forgotten
+            self.answer = answer
+            self.doing = COMMITTING
+            self.outer.begin_waiting()
+            return self.wait_for(self.db._calls.commit())
+        self.outer.end_waiting()
+        if self.doing == COMMITTING:
+            sums.bytes_written += self.db._written
+            self.keep_events()
+            return self.answer
+        self.conflicts += 1
+        sums.repeated_transactions += 1
+        sums.paused_ns += monotonic_ns() - self.failed_ns
+        self.outer._forgotten = None  # the conflict may have come between making a coroutine and awaiting it
+        return self.wait_for(self.attempt())
+
+    cdef object failed(self, error):
+        if self.db is None:
+            raise error
+        if self.doing == PAUSING:
+            self.outer.end_waiting()
+            self.keep_events()
+            raise error
+        if self.doing == WORKING:
+            self.outer.begin_waiting()
+        self.doing = PAUSING
+        self.failed_ns = monotonic_ns()
+        seconds = (self.failed_ns - self.began_ns) / 1e9
+        return self.wait_for(self.db._prepare_repetition(error, self.conflicts, seconds))
+
+    cdef int keep_events(self) except -1:
+        cdef dict events = self.outer._tally.events
+        if self.db._events is not None:
+            for name, amount in self.db._events.items():
+                events[name] = events.get(name, 0) + amount
+        return 0
+
+
+cdef _Transaction transaction_of(DbCalls outer, work, tuple arguments, pessimistic):
+    cdef _Transaction transaction = _Transaction.__new__(_Transaction)
+    transaction.outer = outer
+    transaction.work = work
+    transaction.arguments = arguments
+    transaction.pessimistic = pessimistic
+    return transaction
+
+
+resume_with(<PyTypeObject*> _Call, send_to_relay)
+resume_with(<PyTypeObject*> _Transaction, send_to_relay)

@@ -1,0 +1,101 @@
+# The base of coroutines that only pass on what they await. Part of workload.pyx.
+#
+# An `async def` costs as much in Cython as in Python, about 1,400 instructions, and a call has several around it.
+
+from cpython.object cimport PyObject, PyTypeObject
+from cpython.ref cimport Py_DECREF, Py_INCREF
+
+from awaitable cimport PYGEN_ERROR, PYGEN_NEXT, PYGEN_RETURN, PyIter_Send, PySendResult, resume_with, steps_of
+
+
+cdef class _Relay:
+    """A subclass says what is awaited first, and gets the answer or the exception. It then returns the result, raises,
+    or goes on with `wait_for`. `failed` also gets the exceptions of `begin` and `answered`."""
+
+    cdef object steps  # of what is being awaited
+    cdef bint is_awaited
+    cdef bint has_begun
+
+    cdef object begin(self):
+        raise NotImplementedError
+
+    cdef object answered(self, answer):
+        raise NotImplementedError
+
+    cdef object failed(self, error):
+        raise NotImplementedError
+
+    @cython.final
+    cdef object wait_for(self, awaitable):
+        self.steps = steps_of(awaitable)
+
+    @cython.final
+    cdef object resume(self, value, thrown):
+        """Return what is yielded, or the result if `steps` is then None."""
+        cdef PyObject* given = NULL
+        cdef PySendResult status
+        if self.has_begun and self.steps is None:
+            raise RuntimeError("cannot reuse already awaited coroutine")
+        while True:
+            try:
+                if not self.has_begun:
+                    self.has_begun = True
+                    self.wait_for(self.begin())
+                if thrown is None:
+                    status = PyIter_Send(self.steps, value, &given)
+                    value = <object> given
+                    Py_DECREF(value)
+                    if status == PYGEN_NEXT:
+                        return value
+                elif hasattr(self.steps, "throw"):
+                    try:
+                        return self.steps.throw(thrown)
+                    except StopIteration as stop:
+                        value = stop.value
+                else:
+                    raise thrown
+                self.steps = None
+                value = self.answered(value)
+            except BaseException as error:
+                self.steps = None
+                value = self.failed(error)
+            if self.steps is None:
+                return value
+            value = thrown = None
+
+    def __await__(self):
+        if self.is_awaited or self.has_begun:
+            raise RuntimeError("coroutine is being awaited already")
+        self.is_awaited = True
+        return self
+
+    def __iter__(self):
+        if not self.is_awaited:
+            raise TypeError("a call is not iterable; await it first")
+        return self
+
+    def send(self, value):
+        return self.yielded(self.resume(value, None))
+
+    def throw(self, error, value=None, traceback=None):
+        return self.yielded(self.resume(None, error if value is None else value))
+
+    def close(self):
+        if self.steps is not None:
+            try:
+                self.resume(None, GeneratorExit())
+            except GeneratorExit:
+                pass
+
+    cdef object yielded(self, value):
+        if self.steps is None:
+            raise StopIteration(value)
+        return value
+
+
+cdef PySendResult send_to_relay(relay, sent, PyObject** given) except PYGEN_ERROR:
+    given[0] = NULL
+    value = (<_Relay> relay).resume(sent, None)
+    Py_INCREF(value)
+    given[0] = <PyObject*> value
+    return PYGEN_RETURN if (<_Relay> relay).steps is None else PYGEN_NEXT
