@@ -6,7 +6,7 @@ A driver offers this by returning a ``Catalog`` from ``catalog()``. Without one 
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from typing import TYPE_CHECKING, Protocol
+from typing import TYPE_CHECKING, ClassVar, Protocol
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Mapping, Sequence
@@ -44,6 +44,9 @@ class Catalog(ABC):
     stored outside their table, where all commands see them. Each method has a time limit, and raises ``ClusterError``
     with one line if the database fails.
     """
+
+    separator: ClassVar[str] = ":"
+    """What stands between a table's name and a record's key, for messages that show a stored key."""
 
     @abstractmethod
     async def notes(self, table: str) -> dict[str, str]:

@@ -132,7 +132,7 @@ class Deletion:
                     chosen.append(key)
                 else:
                     result.kept += 1
-                    result.example = result.example or _bytes(f"{self._table.name}:") + key
+                    result.example = result.example or _bytes(self._table.name + self._table.catalog.separator) + key
         result.deleted += len(chosen)
         return chosen
 

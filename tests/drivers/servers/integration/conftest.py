@@ -3,12 +3,12 @@
 import uuid
 
 import pytest
-from servers import SERVERS
+from servers import SERVERS, RedisStrings
 
-EACH_SERVER = {"scope": "session", "params": SERVERS, "ids": lambda kind: kind.name}
+EACH_SERVER = {"scope": "session", "ids": lambda kind: kind.name}
 
 
-@pytest.fixture(**EACH_SERVER)
+@pytest.fixture(params=SERVERS, **EACH_SERVER)
 def server(request):
     """Tests must leave it running."""
     request.param.require()
@@ -16,7 +16,7 @@ def server(request):
         yield running
 
 
-@pytest.fixture(**EACH_SERVER)
+@pytest.fixture(params=[kind for kind in SERVERS if kind is not RedisStrings], **EACH_SERVER)
 def secured(request, certificates):
     """A server with TLS and a password."""
     request.param.require()

@@ -24,7 +24,9 @@ def test_drop_keeps_the_keys_of_others(redis):
     redis.cli("hset", "a*/user1", "name", "Ada")
     redis.cli("set", "a*/user2", '{"name":"QWRh"}')
     redis.cli("rpush", "a*/user3", "item")
-    assert "dropped the table a*: 5 keys\nkept 8 keys" in invoke(redis, "drop --yes", table="a*").stdout
+    told = invoke(redis, "drop --yes", table="a*").stdout
+    assert "dropped the table a*: 5 keys\nkept 8 keys" in told
+    assert "the first: 'a*/" in told
     assert len(redis.cli("keys", "a*").split()) == 13
 
 

@@ -30,6 +30,8 @@ _PAGE = 2000
 
 
 class RedisCatalog(Catalog):
+    separator = "/"
+
     def __init__(self, router: Router, fields: Fields, keyprefix: str) -> None:
         self._router = router
         self._fields = fields

@@ -71,7 +71,7 @@ class RedisDriver(Driver):
         return {
             "client": f"hiredis {hiredis.__version__}",
             "server": self._server,
-            "address": ",".join(master.connector.place.rpartition(" at ")[2] for master in self._router.masters()),
+            "address": ",".join(master.connector.place.removeprefix("redis at ") for master in self._router.masters()),
             "connections": f"up to {size:,} to each server" if size else "one to each server, shared by all clients",
         }
 
