@@ -3,17 +3,23 @@
 from __future__ import annotations
 
 import re
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.property_class import Property
+from ycsbpy.config.property_class import Property, Tool
 from ycsbpy.config.values import Kind, parse_duration, printable
 
 if TYPE_CHECKING:
     from ycsbpy.config import Config
 
-__all__ = ["address_text", "go_seconds", "go_time_property", "host_and_port", "timeout_property"]
+__all__ = ["address_text", "go_seconds", "go_time_property", "host_and_port", "of_go_ycsb", "timeout_property"]
 
 _ADDRESS = re.compile(r"(?:\[(?P<ipv6>[0-9A-Fa-f:.]+)\]|(?P<host>[A-Za-z0-9._-]+))(?::(?P<port>[0-9]{1,5}))?")
+
+
+def of_go_ycsb(*properties: Property) -> tuple[Property, ...]:
+    """Mark properties that go-ycsb has too."""
+    return tuple(replace(entry, tools=(Tool.GO,)) for entry in properties)
 
 
 def timeout_property(prefix: str, *, differs: str = "go-ycsb waits forever") -> Property:

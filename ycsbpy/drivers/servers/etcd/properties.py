@@ -10,7 +10,7 @@ import grpc
 from ycsbpy.config.property_class import Property
 from ycsbpy.config.values import Kind
 from ycsbpy.drivers.servers.etcd.members import EtcdConnector
-from ycsbpy.drivers.servers.settings import address_text, go_time_property, host_and_port, timeout_property
+from ycsbpy.drivers.servers.settings import address_text, go_time_property, host_and_port, of_go_ycsb, timeout_property
 from ycsbpy.drivers.servers.tls import tls_context
 
 if TYPE_CHECKING:
@@ -21,7 +21,7 @@ __all__ = ["PROPERTIES", "connectors"]
 _ENDPOINTS = "etcd.endpoints"
 _CA, _CERT, _KEY = "etcd.cacert_file", "etcd.cert_file", "etcd.key_file"
 
-PROPERTIES = (
+_OF_GO_YCSB = of_go_ycsb(
     Property(
         _ENDPOINTS,
         Kind.LIST,
@@ -30,12 +30,12 @@ PROPERTIES = (
         minimum=1,
     ),
     go_time_property("etcd.dial_timeout", "2s", "Time limit for making a connection."),
-    timeout_property("etcd"),
     Property("etcd.serializable_reads", Kind.BOOL, "false", "Reads and scans ask only one member, so can be stale."),
     Property(_CA, Kind.TEXT, "", "The file of the CA's certificate."),
     Property(_CERT, Kind.TEXT, "", "The file of the client's certificate."),
     Property(_KEY, Kind.TEXT, "", "The file of its key."),
 )
+PROPERTIES = (*_OF_GO_YCSB, timeout_property("etcd"))
 
 
 def connectors(config: Config) -> list[EtcdConnector]:

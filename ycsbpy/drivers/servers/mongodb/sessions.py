@@ -21,7 +21,7 @@ from pymongo.uri_parser import split_options
 from ycsbpy.config.property_class import Property
 from ycsbpy.config.values import Kind, printable
 from ycsbpy.drivers.servers.connections import Connector, one_line
-from ycsbpy.drivers.servers.settings import timeout_property
+from ycsbpy.drivers.servers.settings import of_go_ycsb, timeout_property
 from ycsbpy.drivers.servers.tls import tls_context
 from ycsbpy.ops import Outcome, Result
 
@@ -36,7 +36,7 @@ DATABASE = "ycsb"
 _URL, _CA, _SKIP_VERIFY = "mongodb.url", "mongodb.tls_ca_file", "mongodb.tls_skip_verify"
 _USER, _PASSWORD = "mongodb.username", "mongodb.password"
 
-PROPERTIES = (
+_OF_GO_YCSB = of_go_ycsb(
     Property(
         _URL,
         Kind.TEXT,
@@ -49,10 +49,10 @@ PROPERTIES = (
     Property("mongodb.authdb", Kind.TEXT, "admin", "The database in which that user is defined.", minimum=1),
     Property(_CA, Kind.TEXT, "", "The file of the CA's certificate. It turns on TLS."),
     Property(_SKIP_VERIFY, Kind.BOOL, "false", "With TLS, accept any certificate of the server."),
-    timeout_property("mongodb"),
     Property("mongodb.uri", Kind.TEXT, None, "", ignored=f"go-ycsb ignores it too; the address is {_URL}"),
     Property("mongodb.namespace", Kind.TEXT, None, "", ignored="go-ycsb ignores it too; the collection is the table"),
 )
+PROPERTIES = (*_OF_GO_YCSB, timeout_property("mongodb"))
 
 _ASKS_FOR_TLS = re.compile(r"^mongodb\+srv://|[?&](tls|ssl)\w*=(?!false)", re.IGNORECASE)
 _SELECTION_S = 5.0

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Self
 
 from ycsbpy.config.property_class import Property, Refusal
 from ycsbpy.config.values import Kind
-from ycsbpy.drivers.servers.settings import go_seconds, go_time_property, host_and_port
+from ycsbpy.drivers.servers.settings import go_seconds, go_time_property, host_and_port, of_go_ycsb
 from ycsbpy.drivers.servers.tls import tls_context
 
 if TYPE_CHECKING:
@@ -32,7 +32,7 @@ def _refused(name: str, kind: Kind, default: str | None, why: str) -> Property:
     return Property(f"redis.{name}", kind, default, f"Not supported: {why}.", refused=(Refusal(why),))
 
 
-PROPERTIES = (
+PROPERTIES = of_go_ycsb(
     Property("redis.mode", Kind.CHOICE, "single", "One server, or a Redis Cluster.", choices=("single", "cluster")),
     Property(
         "redis.addr",
