@@ -41,7 +41,7 @@ def without_start(binary: str, database: str, phase: str, properties: dict[str, 
     return replace(whole, cpu_us=(whole.cpu_us * count - start.cpu_us * CLIENTS) / (count - CLIENTS))
 
 
-def measure(server: Server, binary: str, count: int, rounds: int) -> bool:
+def measure(server: Server, binary: str, count: int, rounds: int, more: dict[str, str]) -> bool:
     """Print the rows of one server. Return whether its ratios are within the limit."""
     shared: dict[str, object] = {"recordcount": RECORDS, "threadcount": CLIENTS, "requestdistribution": "uniform"}
     shared |= {name: text.removesuffix("&journal=true") for name, text in server.properties.items()}
@@ -52,7 +52,7 @@ def measure(server: Server, binary: str, count: int, rounds: int) -> bool:
     for phase in ("C", "A"):
         own, other = [], []
         for _ in range(rounds):
-            own.append(ycsbpy("auto", phase, {**ours, "operationcount": count}, database=database))
+            own.append(ycsbpy("auto", phase, {**ours, **more, "operationcount": count}, database=database))
             other.append(without_start(binary, database, phase, theirs, count))
         ratios = [mine.cpu_us / rival.cpu_us for mine, rival in zip(own, other, strict=True)]
         cells = [server.name, phase]
@@ -69,6 +69,7 @@ def main() -> int:
     parser.add_argument("--only", action="append", choices=[kind.name for kind in SERVERS], help="default: all")
     parser.add_argument("--operations", type=int, default=20_000, help="in each run (default: 20000)")
     parser.add_argument("--rounds", type=int, default=5, help="runs of each tool (default: 5)")
+    parser.add_argument("-p", action="append", default=[], metavar="NAME=VALUE", help="for the runs of ycsbpy")
     options = parser.parse_args()
     kinds = [kind for kind in SERVERS if not options.only or kind.name in options.only]
     if not (binary := os.environ.get("YCSBPY_GO_YCSB")):
@@ -78,10 +79,10 @@ def main() -> int:
     for reason in filter(None, (kind.missing() for kind in kinds)):
         parser.error(reason)
     print(*machine(), "", HEAD, sep="\n")
-    missed = []
+    missed, more = [], dict(text.partition("=")[::2] for text in options.p)
     for kind in kinds:
         with kind() as server:
-            if not measure(server, binary, options.operations, options.rounds):
+            if not measure(server, binary, options.operations, options.rounds, more):
                 missed.append(kind.name)
     if missed:
         print(f"\nabove the limit: {', '.join(missed)}", file=sys.stderr)
