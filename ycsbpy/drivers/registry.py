@@ -38,7 +38,6 @@ __all__ = [
     "driver_names",
     "driver_properties",
     "has_catalog",
-    "not_native",
     "tikv_settings",
 ]
 
@@ -205,17 +204,6 @@ def create_driver(chosen: type[DriverBase], config: Config, tikv: TikvSettings |
     driver = chosen.from_config(config)
     assert isinstance(driver, Driver | SyncDriver)  # driver_class has checked the class
     return driver
-
-
-def not_native(config: Config, *, natively_drawn: bool) -> str:
-    """Why the native engine cannot run a phase by itself; an empty string if it can."""
-    if not natively_drawn:
-        return "its engine does not draw a workload that is written in Python"
-    if config.integer("core_workload_insertion_retry_limit"):
-        return "its engine leaves retries of inserts to Python"
-    if config.boolean("tikv.pessimistic"):
-        return "its engine leaves the steps of pessimistic transactions to Python"
-    return ""
 
 
 def _refusals(chosen: type[DriverBase], tikv: TikvSettings | None) -> Mapping[str, str]:

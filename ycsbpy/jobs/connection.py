@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.settings import TikvSettings
 from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver
-from ycsbpy.drivers.registry import DriverChoice, checked_driver, create_driver, driver_class, not_native
+from ycsbpy.drivers.registry import DriverChoice, checked_driver, create_driver, driver_class
 from ycsbpy.errors import (
     DriverError,
 )
@@ -18,6 +18,7 @@ from ycsbpy.jobs.driver_limits import check_limits
 from ycsbpy.jobs.find_cluster import Cluster, cluster_for
 from ycsbpy.jobs.guard import Guard
 from ycsbpy.runner.blocking import to_its_end
+from ycsbpy.runner.native_choice import not_native
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable
@@ -72,9 +73,10 @@ def driver_of(job: Job) -> tuple[DriverChoice, TikvSettings | None]:
     choice, tikv = checked_driver(job.database, job.config)
     check_limits(job, choice.driver_class.data_limits)
     if job.workload.strict_data is not None:
-        why = not_native(job.config, natively_drawn=job.natively_drawn)
-        if why or choice.name != "native":
-            reason = f"strict needs the driver native, but {why or f'the driver is {choice.name}'}"
+        retries = job.config.integer("core_workload_insertion_retry_limit") > 0
+        pessimistic = tikv is not None and tikv.pessimistic
+        if why := not_native(choice.driver_class, job.workload, retries_inserts=retries, pessimistic=pessimistic):
+            reason = f"strict needs the driver native, but {why}"
             raise job.config.error("dataintegrity", reason)
     return choice, tikv
 

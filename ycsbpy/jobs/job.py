@@ -115,11 +115,6 @@ class Job:
         return replace(job, has_own_workload=is_own)
 
     @property
-    def natively_drawn(self) -> bool:
-        """Whether the native engine can draw the operations. It ignores what a subclass changes in Python."""
-        return self.workload.native_source is not None
-
-    @property
     def finds_all(self) -> bool:
         """Whether every record that a run reads must exist: no operation deletes records, and they do not expire."""
         return self.command == "run" and self.workload.finds_all and not self.config.integer("tikv.ttl")

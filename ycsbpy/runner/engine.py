@@ -39,7 +39,7 @@ if TYPE_CHECKING:
     from ycsbpy.runner.stop import StopSignal
     from ycsbpy.workload.base import Workload
 
-__all__ = ["CountingEngine", "ReadyEngine", "ready_engine", "runs_natively", "serving_engine"]
+__all__ = ["CountingEngine", "ReadyEngine", "ready_engine", "serving_engine"]
 
 _CONNECT_NS = 2_000_000_000
 """How long the phase waits for connections before it begins without them."""
@@ -50,13 +50,6 @@ _PING_S = 1.0
 _CLIENTS_PER_STORE = 8
 """How many clients each thread has for each store, if the engine chooses the number of threads. With fewer, messages
 carry few commands, and an operation needs several times as much CPU."""
-
-
-def runs_natively(driver: DriverBase, workload: Workload) -> bool:
-    """Whether the engine can run a phase of this workload by itself."""
-    if not isinstance(driver, TikvNativeDriver) or driver.settings.pessimistic:
-        return False
-    return workload.native_source is not None
 
 
 @asynccontextmanager

@@ -26,6 +26,7 @@ from ycsbpy.ops import TOTAL, Phase
 from ycsbpy.runner.client_estimate import ClientEstimate
 from ycsbpy.runner.coroutines import run_coroutines
 from ycsbpy.runner.live_objectives import LiveObjectives
+from ycsbpy.runner.native_choice import not_native
 from ycsbpy.runner.phase_state import PhaseState
 from ycsbpy.runner.run_monitor import Watch
 from ycsbpy.runner.run_problems import problems_of, started_late
@@ -69,7 +70,9 @@ async def run_phase(
     stop, observer, sinks = stop or StopSignal(), observer or Silent(), sinks or Sinks()
     async with AsyncExitStack() as stack:
         engine = None
-        if _runs_natively(driver, workload, plan):
+        pessimistic = getattr(getattr(driver, "settings", None), "pessimistic", False)
+        why = not_native(type(driver), workload, retries_inserts=plan.insert_retries.limit > 0, pessimistic=pessimistic)
+        if not why:
             from ycsbpy.runner.engine import ready_engine
 
             engine = await stack.enter_async_context(ready_engine(plan, workload, driver, stop, sinks))
@@ -324,12 +327,3 @@ async def _serving_engine(
     from ycsbpy.runner.engine import serving_engine
 
     return await serving_engine(driver.unwrapped, workload.table, stop, clients)
-
-
-def _runs_natively(driver: Driver | SyncDriver, workload: Workload, plan: PhasePlan) -> bool:
-    """Whether the native engine runs the phase. The engine is imported only for TiKV drivers; a build may lack it."""
-    if not driver.needs_tikv or plan.insert_retries.limit:
-        return False
-    from ycsbpy.runner.engine import runs_natively
-
-    return runs_natively(driver, workload)
