@@ -9,6 +9,7 @@ from typing import IO, TYPE_CHECKING, Any, NamedTuple
 
 import click
 
+from ycsbpy.cli.help_pages import SHORT, group_flags
 from ycsbpy.cli.variables import name_variables
 from ycsbpy.errors import DriverError, Interrupted, YcsbpyError
 
@@ -51,6 +52,13 @@ COMMANDS = {
         "ycsbpy.cli.cmd_completion:completion", "Print the completion script for bash, zsh or fish."
     ),
     "clean": _Command("ycsbpy.cli.cmd_playground:clean", "Stop playgrounds and remove their data."),
+}
+_GROUPS = {
+    "Run a benchmark": ("load", "run", "drop", "replay"),
+    "Answer a question": ("capacity", "sweep", "compare", "report", "merge"),
+    "Start and check a TiKV cluster": ("playground", "top", "verify", "chaos", "walk", "clean"),
+    "Look at a workload or a table": ("explain", "properties", "trace", "shell"),
+    "Set up this machine": ("doctor", "ceiling", "completion"),
 }
 
 
@@ -99,11 +107,18 @@ class LazyGroup(click.Group):
                 raise
             raise ShownError(DriverError(str(error))) from error
         name_variables(command, [cmd_name])
+        group_flags(command)
         return command
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        with formatter.section("Commands"):
-            formatter.write_dl([(name, command.summary) for name, command in COMMANDS.items()])
+        width = max(map(len, COMMANDS))
+        for title, names in _GROUPS.items():
+            with formatter.section(title):
+                formatter.write_dl([(name.ljust(width), COMMANDS[name].summary) for name in names])
+
+    def format_options(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
+        self.format_commands(ctx, formatter)
+        click.Command.format_options(self, ctx, formatter)
 
     def resolve_command(
         self, ctx: click.Context, args: list[str]
@@ -117,6 +132,7 @@ class LazyGroup(click.Group):
         for word in (word.partition("=")[0] for word in rest if not ctx.resilient_parsing):
             if word.startswith("-") and f"-{word}" in flags:  # Java YCSB's flags have one dash
                 ctx.fail(f'unknown flag "{word}"; did you mean "-{word}"?')
+        ctx.meta[SHORT] = "-h" in rest
         return name, command, rest
 
     def invoke(self, ctx: click.Context) -> Any:
@@ -162,17 +178,17 @@ def _version(ctx: click.Context, _parameter: click.Parameter, asked: bool) -> No
     help="Show the version and build information.",
 )
 def app(config_file: str | None) -> None:
-    """YCSB workloads for TiKV.
+    """YCSB workloads for TiKV, MySQL, PostgreSQL, Redis, etcd and MongoDB.
 
     \b
-    ycsbpy load -P workloada                            load 1,000 records
-    ycsbpy run  -P workloada                            run 1,000 operations on them
-    ycsbpy run  -P workloadb --pd 10.0.1.5:2379 -p recordcount=1000000 --threads 64 --target 20000
+    ycsbpy load -P workloada          load 1,000 records into TiKV
+    ycsbpy run -P workloada           run 1,000 operations on them
+    ycsbpy run redis -P workloadb --threads 64 --duration 1m
 
     Without --pd, the cluster is a running playground, or a PD on 127.0.0.1:2379, or else an embedded cluster
     that runs only during the command.
 
-    Flags can also be set by environment variables, which each command's --help lists.
+    After a command, -h shows its common flags, and --help all of them, with their environment variables.
 
     Exit codes: 0 success, 1 the run failed, 2 bad input, 3 wrong data, 4 cluster, 5 SLO missed, 130 interrupted.
     """

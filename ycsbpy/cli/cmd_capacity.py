@@ -42,7 +42,7 @@ def capacity(
 
     \b
     ycsbpy capacity -P workloada --slo 'READ.p99 < 5ms'
-    ycsbpy capacity -P workloadb --slo 'p99.9 < 20ms' --slo 'errors < 0.1%' --json capacity.json
+    ycsbpy capacity -P workloadb --slo 'p99.9 < 20ms' --slo 'errors < 0.1%'
     """
     search = capacity_search(minutes, how, max_rate)
     job = capacity_job(arguments.database, arguments.config(), minutes, on_workers=how is not None)

@@ -52,10 +52,10 @@ def chaos(
     total must not change. A SCENARIO runs instead of these workloads, and its own checks must hold.
 
     \b
-    ycsbpy chaos --backend minicluster                one minute on the embedded cluster
-    ycsbpy chaos --transactions                       the same with transactions
-    ycsbpy chaos shop.py                              your own operations and checks
-    ycsbpy chaos --backend binaries --seconds 600     with the real programs
+    ycsbpy chaos --backend minicluster    one minute on the embedded cluster
+    ycsbpy chaos --transactions           the same with transactions
+    ycsbpy chaos shop.py                  your own operations and checks
+    ycsbpy chaos --backend binaries       with the real programs
 
     The exit code is 3 if data were lost or answers contradict each other, and 4 if the cluster does not recover.
     """

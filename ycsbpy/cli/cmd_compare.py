@@ -55,7 +55,7 @@ def compare(files: tuple[str, ...], old: tuple[str, ...], new: tuple[str, ...], 
 
     \b
     ycsbpy compare old.json new.json
-    ycsbpy compare --old a1.json a2.json a3.json --new b1.json b2.json b3.json --fail-on 'p99 +5%'
+    ycsbpy compare --old a*.json --new b*.json --fail-on 'p99 +5%'
     """
     if len(files) == 2 and not old and not new:
         old, new = files[:1], files[1:]

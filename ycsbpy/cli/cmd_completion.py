@@ -21,8 +21,8 @@ def completion(ctx: click.Context, shell: str | None) -> None:
     """Print the shell script that completes commands, flags, properties and their values.
 
     \b
-    source <(ycsbpy completion bash)                            for this shell; in ~/.bashrc for all
-    source <(ycsbpy completion zsh)                             in ~/.zshrc, after compinit
+    source <(ycsbpy completion bash)    for this shell; in ~/.bashrc for all
+    source <(ycsbpy completion zsh)     in ~/.zshrc, after compinit
     ycsbpy completion fish > ~/.config/fish/completions/ycsbpy.fish
 
     Without an argument, the script is for your login shell ($SHELL).

@@ -15,6 +15,7 @@ from ycsbpy.cli.options import (
     bench_options,
     pre_split_option,
     set_help,
+    warmup_option,
     without_options,
 )
 from ycsbpy.config.stages import mean_rate
@@ -44,6 +45,7 @@ _SHOWN_SPLITS = 3
 
 @click.command("explain")
 @bench_options
+@warmup_option
 @pre_split_option
 def explain_command(arguments: BenchArguments) -> None:
     """Show what a load and a run would do: records, sizes, Regions, the mix of operations and the skew of the keys.

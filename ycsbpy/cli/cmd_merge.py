@@ -20,8 +20,8 @@ def merge(files: tuple[str, ...], output: str | None) -> None:
     exit code is that of the whole run.
 
     \b
-    ycsbpy run -P workloada --seed 1 --shard 0/2 --json 0.json      (on one machine)
-    ycsbpy run -P workloada --seed 1 --shard 1/2 --json 1.json      (on another one)
+    ycsbpy run -P workloada --seed 1 --shard 0/2 --json 0.json   (on one machine)
+    ycsbpy run -P workloada --seed 1 --shard 1/2 --json 1.json   (on another)
     ycsbpy merge 0.json 1.json -o all.json
     """
     from ycsbpy.fleet.merge_files import merge_files

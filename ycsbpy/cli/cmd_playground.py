@@ -56,11 +56,11 @@ def playground(ctx: click.Context, /, background: bool, without_monitor: bool, *
     """Start a TiKV cluster on this machine: a real one with TiUP or installed programs, or the embedded one.
 
     \b
-    ycsbpy playground                                   three stores, until Ctrl-C
-    ycsbpy playground v8.5.0 --backend tiup --kv 3      a real cluster, with TiUP
-    ycsbpy playground -T t1 --region-split-size 16MB -d in the background, with a name
-    ycsbpy playground scale-out --kv 2                  add two stores
-    ycsbpy playground display -v                        show the processes and their Regions
+    ycsbpy playground                         three stores, until Ctrl-C
+    ycsbpy playground v8.5.0 --backend tiup   a real cluster, with TiUP
+    ycsbpy playground -T t1 -d                in the background, with a name
+    ycsbpy playground scale-out --kv 2        add two stores
+    ycsbpy playground display -v              the processes and their Regions
 
     load and run use a running playground automatically.
     """

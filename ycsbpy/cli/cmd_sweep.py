@@ -11,7 +11,7 @@ import click
 import uvloop
 
 from ycsbpy.cli import echo
-from ycsbpy.cli.options import FILE, bench_options, pre_split_option, without_options
+from ycsbpy.cli.options import FILE, bench_options, pre_split_option, warmup_option, without_options
 from ycsbpy.cli.signals import end_at_once
 from ycsbpy.cli.time_flags import TimeRange
 from ycsbpy.cli.variables import SharedOption
@@ -108,6 +108,7 @@ class _Printer(Silent):
     help="Use all workers of a Dask scheduler, or N local processes.",
 )
 @bench_options
+@warmup_option
 @pre_split_option
 def sweep(
     arguments: BenchArguments, vary: tuple[str, ...], suite: bool, out: str | None, dry_run: bool, **options: Any
@@ -118,7 +119,7 @@ def sweep(
     the same command continues.
 
     \b
-    ycsbpy sweep -P workloada --vary threadcount=8,32,128,512 --duration 1m --repeat 3 --out results/
+    ycsbpy sweep -P workloada --vary threads=8,32,128 --duration 1m --repeat 3
     ycsbpy sweep --suite --threads 32 --duration 30s
     """
 
@@ -140,4 +141,6 @@ def sweep(
     raise click.exceptions.Exit(result.exit_code)
 
 
-without_options(sweep, "shard", "start_at", "json_file", "html_file", "verbose", "exporter", "hlog", "hgrm", "history")
+without_options(
+    sweep, "summary", "shard", "start_at", "json_file", "html_file", "verbose", "exporter", "hlog", "hgrm", "history"
+)

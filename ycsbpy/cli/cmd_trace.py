@@ -50,7 +50,7 @@ def trace(arguments: BenchArguments, phase: str, first: int, count: int) -> None
 
     \b
     ycsbpy trace -P workloada --seed 7 --from 1000000 --count 3
-    ycsbpy trace -P workloadf --seed 7 --count 100000 --target 5000 --arrivals poisson > workloadf.trace
+    ycsbpy trace -P workloadf --seed 7 --count 100000 --target 5000 > f.trace
     """
     job = Job.of("load" if phase == "load" else "run", arguments.database, arguments.config())
     if job.workload.own_calls(MemoryDriver(), _PHASES[phase]):

@@ -57,11 +57,11 @@ def verify() -> None:
     """Verify the replication, the balance, the data or the consistency of any TiKV cluster.
 
     \b
-    ycsbpy verify replication                          every Region has three voters on three stores, and a leader
-    ycsbpy verify balance --new-store 4 --new-store 5  PD has moved Regions to the new stores and has finished
-    ycsbpy verify data -P workloada                    every loaded record exists
-    ycsbpy verify economy -P closedeconomy             transfers have neither lost nor created money
-    ycsbpy verify history run.history                  the answers of a run are linearizable
+    ycsbpy verify replication              each Region has its voters and leader
+    ycsbpy verify balance --new-store 4    PD has moved Regions to the new store
+    ycsbpy verify data -P workloada        every loaded record exists
+    ycsbpy verify economy -P closedeconomy no money was lost or created
+    ycsbpy verify history run.history      the answers of a run are linearizable
     """
 
 

@@ -78,8 +78,8 @@ def walk(json_file: str | None, html_file: str | None, timeout: float, **flags: 
     that no record was lost, and clean up.
 
     \b
-    ycsbpy walk --more-records 200000 --region-split-size 8MB       one or two minutes on a laptop
-    ycsbpy walk --version v8.5.0 --backend tiup --report walk.html  with a real TiKV
+    ycsbpy walk --more-records 200000 --region-split-size 8MB
+    ycsbpy walk --version v8.5.0 --backend tiup --report walk.html
 
     The exit code is 4 if a step fails, and 3 if data are missing or wrong.
     """

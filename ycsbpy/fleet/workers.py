@@ -440,7 +440,7 @@ class _Run:
         return replace(
             merge_shards({member.shard: self._document(member) for member in self._members.values()}),
             seed=job.seed,
-            config=job.config.non_default(),
+            config=job.chosen_properties(),
             everything=job.config.everything(),
             environment=environment(job.config.secret_names()),
         )

@@ -1,0 +1,81 @@
+"""The help of the commands, with their flags in groups. ``-h`` shows the common flags, and ``--help`` all of them."""
+
+from __future__ import annotations
+
+from functools import partial
+
+import click
+
+__all__ = ["SHORT", "group_flags"]
+
+SHORT = "ycsbpy.short_help"
+"""The entry of a context's ``meta`` that is true if the user wrote ``-h``."""
+
+_OWN = "Options"
+_GROUPS = {
+    "Workload and table": "--property-file --prop --pd --table --dry-run --seed --ignore-manifest --lenient --force",
+    "Clients, rate and time": "--threads --target --duration --warmup --stages --arrivals --catchup --give-up-after",
+    "Results": "--report --json --summary --interval --verbose --exporter --hlog --hgrm --metrics-listen "
+    "--no-diagnosis --no-events",
+    "Objectives and CI": "--slo --allow-errors --baseline --fail-on --fail-inconclusive --slo-abort --junit",
+    "Several processes or machines": "--workers --shard --start-at",
+    "Logs for verify": "--log --history",
+    "Cluster to start": "--kv --backend --tag --version --bin-dir --data-dir --region-split-size --pd.port --kv.port "
+    "--pd.binpath --kv.binpath --pd.config --kv.config --tiup --wait",
+}
+"""Flags that are in no group are the command's own, and come first."""
+_RARE = (
+    "--seed --ignore-manifest --lenient --force --stages --arrivals --catchup --give-up-after --interval --verbose "
+    "--exporter --hlog --hgrm --metrics-listen --no-diagnosis --no-events --fail-inconclusive --slo-abort --junit "
+    "--shard --start-at --log --history --pd.port --kv.port --pd.binpath --kv.binpath --pd.config --kv.config --tiup "
+    "--wait --before-timeout --max-rate --conncount"
+)
+_FEW = 12
+"""Up to this many flags need neither groups nor a short form."""
+_FLAG_WIDTH = 22
+
+
+def group_flags(command: click.Command) -> None:
+    """Let a command and its subcommands show their flags in groups."""
+    command.format_options = partial(_format_options, command)  # type: ignore[method-assign]
+    if isinstance(command, click.Group):
+        for below in command.commands.values():
+            group_flags(below)
+
+
+def _format_options(command: click.Command, ctx: click.Context, formatter: click.HelpFormatter) -> None:
+    options = [one for one in command.params if isinstance(one, click.Option) and not one.hidden]
+    is_short = bool(ctx.meta.get(SHORT))
+    shown = options
+    if is_short and len(options) > _FEW:
+        shown = [one for one in options if _name(one) not in _RARE.split()]
+    groups = _in_groups(shown) if len(options) > _FEW else {_OWN: shown}
+    for title, members in groups.items():
+        if members:
+            with formatter.section(title):
+                formatter.write_dl([_row(one, ctx, is_short=is_short) for one in members], col_max=_FLAG_WIDTH)
+    if isinstance(command, click.Group):
+        command.format_commands(ctx, formatter)
+    if is_short and options:
+        more = f"{len(options) - len(shown)} more flags, and the" if len(shown) < len(options) else "the flags'"
+        formatter.write_paragraph()
+        formatter.write_text(f"--help shows {more} environment variables.")
+
+
+def _in_groups(options: list[click.Option]) -> dict[str, list[click.Option]]:
+    left = {_name(one): one for one in options}
+    groups = {title: [left.pop(name) for name in names.split() if name in left] for title, names in _GROUPS.items()}
+    first = next(iter(groups))
+    return {first: groups.pop(first), _OWN: list(left.values()), **groups}
+
+
+def _row(option: click.Option, ctx: click.Context, *, is_short: bool) -> tuple[str, str]:
+    option.show_envvar = not is_short
+    flags, text = option.get_help_record(ctx) or ("", "")
+    if is_short and len(option.opts) > 2:  # other spellings
+        flags = f"{option.opts[0]} {option.metavar}"
+    return flags, text
+
+
+def _name(option: click.Option) -> str:
+    return next((flag for flag in option.opts if flag.startswith("--")), option.opts[0])
