@@ -48,6 +48,11 @@ _ON_PURPOSE = {
     "READ": "; -p absentreadfraction=SHARE asks for misses",
     "UPDATE": "; -p blindupdates=true writes without a load",
 }
+_ADVICE = {
+    **dict.fromkeys(CONFLICTS, " (set txn.retries to repeat such transactions)"),
+    "ttl_not_enabled": " (times to live need a cluster with storage.enable-ttl = true)",
+    "disk_full": " (a store has less free space than its storage.reserve-space)",
+}
 _INSERTS = (OpKind.INSERT.name, OpKind.BATCH_INSERT.name)
 
 _ABSENT = {
@@ -148,8 +153,7 @@ def _most_frequent(errors: Sequence[ErrorCount]) -> str:
     names = [count.error for count in errors if count.error != INTERRUPTED]
     if not names:
         return ""
-    advice = " (set txn.retries to repeat such transactions)" if names[0] in CONFLICTS else ""
-    return f"; the most frequent error: {names[0]}{advice}"
+    return f"; the most frequent error: {names[0]}{_ADVICE.get(names[0], '')}"
 
 
 def _wrong_data(summary: Summary) -> Problem | None:
