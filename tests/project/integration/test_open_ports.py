@@ -34,7 +34,7 @@ LINES = [
         pytest.param(line, marks=RELEASE)
         for line in (
             f"load {SMALL}",
-            f"capacity {SMALL} --slo p99<10s --minutes 0.2 --max-rate 100",
+            f"capacity {SMALL} --slo p99<1s --minutes 0.5 --max-rate 100",
             f"sweep {RUN} --vary threads=1",
             f"sweep memory {RUN} --vary threads=1 --workers 1",
             "replay trace.csv",
@@ -57,6 +57,8 @@ LINES = [
         )
     ),
 ]
+ENOUGH = {"playground": "Dashboard:", "walk": "waiting: 1 Region"}
+"""These are stopped when they have written this."""
 NO_CLUSTER = ("verify", "drop", "top", "clean")
 """These end with an error."""
 
@@ -114,7 +116,7 @@ def opened(words, folder, metrics_port):
     try:
         while command.poll() is None:
             assert time.monotonic() < deadline, log.read_text()
-            is_ready = words[0] == "playground" and "Dashboard:" in log.read_text()
+            is_ready = words[0] in ENOUGH and ENOUGH[words[0]] in log.read_text()
             with contextlib.suppress(psutil.Error, FileNotFoundError):  # one has just ended
                 for process in (command, *command.children(recursive=True)):
                     for address in listeners(process):
@@ -127,7 +129,7 @@ def opened(words, folder, metrics_port):
         with contextlib.suppress(psutil.Error):
             command.terminate()
         code = command.wait()
-    assert code == 0 or words[0] in (*NO_CLUSTER, "playground", "doctor", "compare", "merge"), log.read_text()
+    assert code == 0 or words[0] in (*NO_CLUSTER, *ENOUGH, "capacity", "doctor", "compare", "merge"), log.read_text()
     return found
 
 
