@@ -86,3 +86,9 @@ def test_the_work_of_a_scan_does_not_grow_with_the_transaction(change, reverse):
         return len(rows) + own.values.looks
 
     assert asyncio.run(work(800)) < 2.4 * asyncio.run(work(400))
+
+
+def test_a_scan_need_not_go_beyond_enough_own_writes():
+    own = OwnWrites()
+    own.update({b"a": b"", b"b": None, b"c": b"", b"d": b""})
+    assert [own.end_for(b"a", b"z", count) for count in (1, 2, 3, 2**70)] == [b"c", b"d", b"z", b"z"]

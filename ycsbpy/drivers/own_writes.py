@@ -120,6 +120,11 @@ class OwnWrites:
             most_spare *= 2
         return found
 
+    def end_for(self, start: bytes, end: bytes, count: int) -> bytes:
+        """An end that is enough for a forward scan, for a library that looks at all writes in its range."""
+        keys = _Range(start, end or None, reverse=False).keys_of(self._sorted()[0])
+        return next(islice(keys, min(count, len(self.values)), None), end)
+
     def _sorted(self) -> tuple[SortedKeys, SortedKeys]:
         if self._order is None:
             present = sorted(key for key, value in self.values.items() if value is not None)

@@ -45,7 +45,7 @@ from typing import TYPE_CHECKING, Any, ClassVar
 
 from tikv_client.asynchronous import RawClient, TransactionClient
 
-from ycsbpy.drivers.access import CONFLICTS, Access, Pair
+from ycsbpy.drivers.access import CONFLICTS, Access, OwnWrites, Pair
 from ycsbpy.drivers.tikv.keyspace import KeyCodec
 from ycsbpy.drivers.tikv.library_access import RawAccess, TxnAccess
 from ycsbpy.drivers.tikv.raw_calls import CallFailed, RawCalls
@@ -319,7 +319,8 @@ class _Transaction:
         self._client = client
         self._transaction = transaction
         self._locks = is_pessimistic
-        self._written: dict[bytes, bytes | None] = {}
+        self._own = OwnWrites()
+        self._written = self._own.values
 
     async def get(self, key: bytes) -> bytes | None:
         value: bytes | None = await self._answer(self._transaction.get(key))
@@ -345,15 +346,16 @@ class _Transaction:
         if reverse:
             raise _lacks("reverse scans")
         count = min(count, MOST_SCANNED - len(self._written))  # the client adds its deletions
+        end = self._own.end_for(start, end, count)
         return list(await self._answer(_scan(self._transaction, start, end, count, keys_only=keys_only)))
 
     async def put(self, key: bytes, value: bytes) -> None:
         await self._answer(self._transaction.put(key, value))
-        self._written[key] = value
+        self._own.update({key: value})
 
     async def delete(self, key: bytes) -> None:
         await self._answer(self._transaction.delete(key))
-        self._written[key] = None
+        self._own.update({key: None})
 
     async def commit(self) -> None:
         try:
