@@ -1,5 +1,6 @@
 """Each property passes through ``--vary`` and the library: it runs, or it is refused in one line."""
 
+import contextlib
 import enum
 import os
 import pickle
@@ -12,6 +13,7 @@ from ycsbpy.cli.app import app
 from ycsbpy.config import PROPERTY_TABLE, Placed, load_config
 from ycsbpy.config.values import Kind
 from ycsbpy.errors import YcsbpyError
+from ycsbpy.jobs.job import Job
 
 SMALL = {"recordcount": "20", "operationcount": "20"}
 SAMPLES = {
@@ -84,6 +86,13 @@ def test_values_are_plain_whatever_has_carried_them():
             continue
         assert not any(isinstance(setting.value, Placed) for setting in config.settings.values()), name
         assert pickle.loads(pickle.dumps(config)) == config  # as workers get it
+
+
+def test_the_largest_and_smallest_numbers_make_a_job_or_are_refused():
+    for name, entry in PROPERTY_TABLE.items():
+        for limit in (entry.minimum, entry.maximum) if entry.kind in (Kind.INT, Kind.FLOAT) else ():
+            with contextlib.suppress(YcsbpyError):
+                Job.of("run", "memory", load_config(["workloada"], arguments=SMALL | {name: limit}))
 
 
 def test_a_text_for_native_code_is_varied():

@@ -71,7 +71,7 @@ def _share(name: str, default: str, meaning: str, tools: tuple[Tool, ...] = _BOT
 
 def _weight(name: str, default: str, meaning: str, tools: tuple[Tool, ...] = _BOTH) -> Property:
     """A part of the mix, which is scaled to a sum of 1."""
-    return Property(name, Kind.FLOAT, default, meaning, _OPERATIONS, tools, minimum=0, maximum=1e12)
+    return Property(name, Kind.FLOAT, default, meaning, _OPERATIONS, tools, minimum=0, maximum=1e9)
 
 
 def _switch(name: str, default: str, meaning: str, section: Section, tools: tuple[Tool, ...] = _BOTH) -> Property:

@@ -71,7 +71,7 @@ def sweep(
     fleet = None if workers is None else str(workers)
     plan = Plan.of(
         [file if isinstance(file, Scenario) else str(file) for file in given],
-        [(name, _listed(name, each)) for name, each in (vary or {}).items()],
+        [(str(name), _listed(name, each)) for name, each in (vary or {}).items()],
         configure,
         Options(database, repeat, capacity, minutes, max_rate, before, before_timeout, reload, fleet),
         suite=suite,
