@@ -20,7 +20,7 @@ from ycsbpy.drivers.servers.sql.statements import Statements
 from ycsbpy.ops import Outcome, Result
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable, Mapping, Sequence
+    from collections.abc import Awaitable, Callable, Coroutine, Mapping, Sequence
 
     from ycsbpy.config import Config
     from ycsbpy.drivers.servers.sql.dialect import Dialect, SqlConnection
@@ -32,6 +32,7 @@ __all__ = ["SqlDriver"]
 _OK = Outcome.OK
 _DONE, _MISSING = Result(_OK), Result(Outcome.NOT_FOUND)
 _NOT_TEXT = Result(Outcome.FAILED, error="not_text", detail="keys and values in SQL must be UTF-8")
+_NO_TABLE = Result(Outcome.FAILED, error=NO_TABLE, detail="the table does not exist")
 _NOT_SENT = Result(Outcome.FAILED, error="not_sent", detail="an earlier part of the batch got no answer")
 _NO_ANSWER = ("timeout", "no_connection")
 _GOODBYE_S = 1.0
@@ -83,26 +84,26 @@ class SqlDriver(Driver):
         return self._catalog
 
     def _refusal(self, error: Exception) -> Result | None:
-        return _NOT_TEXT if isinstance(error, UnicodeError) else self._dialect.refusal(error)
+        refusal = _NOT_TEXT if isinstance(error, UnicodeError) else self._dialect.refusal(error)
+        return _MISSING if refusal is not None and refusal.error == NO_TABLE else refusal
 
-    # -- one record
+    # -- one record; the most frequent calls pass a coroutine on, because each further one costs CPU time
 
-    async def read(self, table: str, key: bytes, fields: Sequence[str] | None) -> Result:
+    def read(self, table: str, key: bytes, fields: Sequence[str] | None) -> Coroutine[Any, Any, Result]:
         sql, names = self._statements.read(table, fields if fields is None else tuple(fields))
-        result = await self._calls.run(self._pool, READS, _read, sql, names, key)
-        return _MISSING if result.error == NO_TABLE else result
+        return self._calls.run(self._pool, READS, _read, sql, names, key)
+
+    def update(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Coroutine[Any, Any, Result]:
+        return self._calls.run(self._pool, WRITES, self._update, table, key, values)
 
     async def scan(self, table: str, start_key: bytes, count: int, fields: Sequence[str] | None) -> Result:
         sql, names = self._statements.scan(table, fields if fields is None else tuple(fields))
         result = await self._calls.run(self._pool, READS, _scan, sql, names, start_key, count)
-        return Result(_OK, rows=[], keys=[]) if result.error == NO_TABLE else result
+        return Result(_OK, rows=[], keys=[]) if result == _MISSING else result
 
     async def insert(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
-        return await self._calls.run(self._pool, WRITES, self._insert, table, {key: values})
-
-    async def update(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
-        result = await self._calls.run(self._pool, WRITES, self._update, table, key, values)
-        return _MISSING if result.error == NO_TABLE else result
+        result = await self._calls.run(self._pool, WRITES, self._insert, table, {key: values})
+        return _NO_TABLE if result == _MISSING else result
 
     async def delete(self, table: str, key: bytes) -> Result:
         return (await self._delete_part(table, [key]))[0]
@@ -148,12 +149,13 @@ class SqlDriver(Driver):
         sql, names = self._statements.read_many(table, fields, len(rows))
         found = await self._calls.run(self._pool, READS, _read_many, sql, names, [row.key for row in rows])
         if isinstance(found, Result):
-            return [_MISSING if found.error == NO_TABLE else found] * len(rows)
+            return [found] * len(rows)
         return [_answer(found.get(row.key), row.fields) for row in rows]
 
     async def _insert_part(self, table: str, rows: Sequence[Operation]) -> list[Result]:
         records = {row.key: row.values or {} for row in rows}
-        return [await self._calls.run(self._pool, WRITES, self._insert, table, records)] * len(rows)
+        result = await self._calls.run(self._pool, WRITES, self._insert, table, records)
+        return [_NO_TABLE if result == _MISSING else result] * len(rows)
 
     async def _update_part(self, table: str, rows: Sequence[Operation]) -> list[Result]:
         return [await self.update(table, row.key, row.values or {}) for row in rows]
@@ -163,7 +165,7 @@ class SqlDriver(Driver):
         delete the oldest records first."""
         deleted = await self._calls.run(self._pool, WRITES, _delete, self._statements.delete(table, len(keys)), keys)
         if isinstance(deleted, Result):
-            return [_MISSING if deleted.error == NO_TABLE else deleted] * len(keys)
+            return [deleted] * len(keys)
         return [_MISSING] * (len(keys) - deleted) + [_DONE] * deleted
 
     # -- a transaction
@@ -174,7 +176,7 @@ class SqlDriver(Driver):
         result = await self._calls.run(self._pool, WRITES, self._transaction, table, keys, change)
         if isinstance(result, ValueError):
             raise result
-        return _MISSING if result.error == NO_TABLE else result
+        return result
 
     async def _transaction(
         self,
