@@ -47,3 +47,10 @@ def test_a_scan_may_be_larger_than_one_reply(mongodb, table):
         for key in (b"a", b"b", b"c"):
             session.insert(table, key, row)
         assert session.scan(table, b"a", 10).rows == [row] * 3
+
+
+@pytest.mark.parametrize("name", ["_id", "a.b", "$a"])
+def test_a_field_that_mongodb_would_interpret_is_not_written(mongodb, database, table, name):
+    with session_on(mongodb, table) as session:
+        assert session.insert(table, b"key", {name: b"value"}).outcome is Outcome.FAILED
+    assert database[table].count_documents({}) == 0

@@ -22,7 +22,7 @@ from ycsbpy.drivers.servers.records import DONE, MISSING, NO_RECORD, Fields
 from ycsbpy.ops import Outcome, Result
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable, Mapping, Sequence
+    from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 
     from pymongo.asynchronous.client_session import AsyncClientSession
 
@@ -32,7 +32,11 @@ if TYPE_CHECKING:
 
 __all__ = ["MongoDriver"]
 
-_BAD_KEY = Result(Outcome.FAILED, error="bad_key", detail="a key in MongoDB must be UTF-8")
+_BAD_NAME = Result(
+    Outcome.FAILED,
+    error="bad_name",
+    detail="a key must be UTF-8, and the name of a field must not be _id, contain a dot or begin with $",
+)
 _AMBIGUOUS = Result(Outcome.UNKNOWN, error="ambiguous", detail="the server does not say which records were missing")
 _STATEMENTS = {"insert": "documents", "update": "updates", "delete": "deletes"}
 
@@ -52,7 +56,7 @@ class MongoDriver(Driver):
             self._database.get_collection(config.text("table"))
         except InvalidName as error:
             raise config.error("table", one_line(error)) from None
-        if "." in config.text("fieldnameprefix") or config.text("fieldnameprefix").startswith("$"):
+        if _name(b"", [f"{config.text('fieldnameprefix')}0"]) is None:
             raise config.error("fieldnameprefix", "must not contain a dot or begin with $, which MongoDB interprets")
         self._sessions = Pool(self._connector)
         self._calls = Calls(config.number("mongodb.timeout"), refusal)
@@ -91,7 +95,7 @@ class MongoDriver(Driver):
 
     async def read(self, table: str, key: bytes, fields: Sequence[str] | None) -> Result:
         if (name := _name(key)) is None:
-            return _BAD_KEY
+            return _BAD_NAME
         command = {"find": table, "filter": {"_id": name}, "limit": 1, "singleBatch": True, **self._read_concern}
         if fields:
             command["projection"] = dict.fromkeys(fields, True)
@@ -103,7 +107,7 @@ class MongoDriver(Driver):
 
     async def scan(self, table: str, start_key: bytes, count: int, fields: Sequence[str] | None) -> Result:
         if (name := _name(start_key)) is None:
-            return _BAD_KEY
+            return _BAD_NAME
         if count <= 0:  # MongoDB would take it for no limit
             return Result(Outcome.OK, rows=[])
         documents = await self._find(table, {"$gte": name}, fields, count, sort=[("_id", 1)])
@@ -117,13 +121,13 @@ class MongoDriver(Driver):
         return Result(Outcome.OK, rows=rows, keys=[document["_id"].encode() for document in documents])
 
     async def insert(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
-        return _BAD_KEY if (name := _name(key)) is None else (await self._insert(table, {name: values}))[name]
+        return _BAD_NAME if (name := _name(key, values)) is None else (await self._insert(table, {name: values}))[name]
 
     async def update(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
-        return _BAD_KEY if (name := _name(key)) is None else (await self._update(table, {name: values}))[name]
+        return _BAD_NAME if (name := _name(key, values)) is None else (await self._update(table, {name: values}))[name]
 
     async def delete(self, table: str, key: bytes) -> Result:
-        return _BAD_KEY if (name := _name(key)) is None else (await self._delete(table, {name: {}}))[name]
+        return _BAD_NAME if (name := _name(key)) is None else (await self._delete(table, {name: {}}))[name]
 
     async def batch_read(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
         names = [_name(row.key) for row in rows]
@@ -136,7 +140,7 @@ class MongoDriver(Driver):
         found = {document["_id"]: _values(document) for document in documents}
         results = []
         for name, row in zip(names, rows, strict=True):
-            absent = _BAD_KEY if name is None else MISSING
+            absent = _BAD_NAME if name is None else MISSING
             results.append(self._fields.result(found[name], row.fields) if name in found else absent)
         return results
 
@@ -218,20 +222,24 @@ async def _batch(
     merges: bool = False,
 ) -> list[Result]:
     """Write each key once, because the statements of a command have no order."""
-    names, changes = [_name(row.key) for row in rows], dict[str, "Row"]()
+    names, changes = [_name(row.key, row.values or ()) for row in rows], dict[str, "Row"]()
     for name, row in zip(names, rows, strict=True):
         if name is not None:
             earlier = changes.get(name, {}) if merges else {}
             changes[name] = {**earlier, **(row.values or {})}
     results = await write(table, changes) if changes else {}
-    return [_BAD_KEY if name is None else results[name] for name in names]
+    return [_BAD_NAME if name is None else results[name] for name in names]
 
 
 def _option(name: str, value: Document) -> Document:
     return {name: value} if value else {}
 
 
-def _name(key: bytes) -> str | None:
+def _name(key: bytes, fields: Iterable[str] = ()) -> str | None:
+    """The ``_id`` of a record; ``None`` if MongoDB cannot store its key, or would interpret the name of a field."""
+    for field in fields:
+        if field == "_id" or "." in field or field.startswith("$"):
+            return None
     try:
         return key.decode()
     except UnicodeDecodeError:

@@ -99,9 +99,9 @@ class MongoConnector(Connector[AsyncClientSession]):
         url = config.text(_URL)
         _check_options(config)
         try:
-            with warnings.catch_warnings(action="error", category=UserWarning):  # about options that it would ignore
+            with warnings.catch_warnings(action="ignore", category=UserWarning):  # about other makers' servers
                 self.client = AsyncMongoClient[Document](url, **_options(config))
-        except (PyMongoError, ValueError, TypeError, OSError, UserWarning) as error:
+        except (PyMongoError, ValueError, TypeError, OSError) as error:
             raise config.error(_URL, one_line(error)) from None
         if not self.client.write_concern.acknowledged:
             raise config.error(_URL, "with w=0, nobody knows whether a write was done; use w=1")
