@@ -40,7 +40,7 @@ def test_a_pool_has_its_size_and_uses_the_numbered_database(redis, table):
     with session_on(redis, table, **{"redis.pool_size": 3, "redis.db": 2}) as session:
         results = session.at_once([(OpKind.INSERT, table, b"%d" % number, ROW) for number in range(20)])
         assert {result.outcome for result in results} == {Outcome.OK}
-        assert redis.cli("client", "list").count(" db=2 ") == 3
+        assert redis.cli("client", "list").count(" db=2 ") == 3 + 1  # one for the notes
     assert redis.cli("-n", 2, "dbsize") == "20"
 
 

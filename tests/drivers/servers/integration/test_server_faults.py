@@ -1,5 +1,6 @@
 """A server that is dead or frozen gives no success, no call waits for it for long, and work goes on when it is back."""
 
+import asyncio
 import re
 import signal
 
@@ -41,6 +42,19 @@ def test_a_write_that_cannot_be_sent_has_failed(server, table):
             assert session.read(table, KEYS[0]).outcome is Outcome.FAILED
             assert until(lambda: session.delete(table, b"other").outcome is Outcome.FAILED)
         assert until(lambda: all_are_read(session, table))
+
+
+def test_a_note_that_is_given_up_costs_no_operation(server, table):
+    async def write_both(driver):
+        with server.frozen():
+            insert = asyncio.create_task(driver.insert(table, KEYS[0], ROW))
+            await asyncio.sleep(0.1)
+            with pytest.raises(TimeoutError):
+                await asyncio.wait_for(driver.catalog().write_note(table, "name", "text"), 0.1)
+        return await insert
+
+    with session_on(server, table, fieldcount=2, **dict.fromkeys(server.impatient, "60s")) as session:
+        assert session.finish(write_both(session.driver)).outcome is Outcome.OK
 
 
 def successes(run):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from contextlib import suppress
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Self
 
 import hiredis
@@ -42,9 +43,11 @@ class RedisDriver(Driver):
     def __init__(self, config: Config) -> None:
         self._settings = RedisSettings.from_config(config)
         self._router = Router(self._settings)
+        # A call that is given up closes its connection. The catalog's must not take operations with them.
+        self._for_catalog = Router(replace(self._settings, pool_size=0))
         fields = Fields(config)
         self._layout = Hashes(fields) if config.text("redis.datatype") == "hash" else Strings(fields)
-        self._catalog = RedisCatalog(self._router, fields, config.text("keyprefix"))
+        self._catalog = RedisCatalog(self._for_catalog, fields, config.text("keyprefix"))
         self._server = "unknown"
 
     @classmethod
@@ -53,6 +56,7 @@ class RedisDriver(Driver):
 
     async def open(self) -> None:
         await self._router.open()
+        await self._for_catalog.open()
         with suppress(ClusterError):  # a proxy or an ACL may refuse INFO
             info = await self._router.demand(self._router.masters()[0], "INFO", "server")
             versions = dict(re.findall(r"^(\w+)_version:(\S+)", info.decode(errors="replace"), re.MULTILINE))
@@ -65,6 +69,7 @@ class RedisDriver(Driver):
 
     async def close(self) -> None:
         await self._router.close()
+        await self._for_catalog.close()
 
     def describe(self) -> Mapping[str, str]:
         size = self._settings.pool_size
