@@ -2,6 +2,7 @@
 
 import pytest
 
+import ycsbpy
 from ycsbpy.measure.summary import ClientLoad
 from ycsbpy.runner.python_delays import busy_problem
 
@@ -18,3 +19,9 @@ from ycsbpy.runner.python_delays import busy_problem
 )
 def test_a_busy_thread(cpu, waiting, answers_waited, is_problem):
     assert ("--workers" in str(busy_problem(ClientLoad(1, cpu, waiting), answers_waited))) == is_problem
+
+
+@pytest.mark.parametrize("has_server", [True, False])
+def test_the_thread_is_watched_if_the_database_works_elsewhere(has_server):
+    driver = type("Driver", (ycsbpy.MemoryDriver,), {"has_server": has_server})()
+    assert (ycsbpy.load("workloada", driver=driver, recordcount=10).client_load is not None) == has_server

@@ -23,6 +23,8 @@ if TYPE_CHECKING:
 
 __all__ = ["CoreWorkload"]
 
+_LOAD, _INSERT, _OK = Phase.LOAD, OpKind.INSERT, Outcome.OK
+"""For code that runs for each operation: CPython 3.11 calls a function to look up a member of an enum."""
 _WRITER_BITS = 32
 _READ_ABSENT = "READ_ABSENT"
 _DONE_BY_ENGINE = ("draw", "draw_as", "completed", "check", "for_thread", "own_calls")
@@ -132,10 +134,10 @@ class CoreWorkload(Workload):
         return self._source.draw_as(kind, phase, number)
 
     def completed(self, phase: Phase, operation: Operation, result: Result) -> None:
-        if phase == Phase.LOAD:
-            self._source.acknowledge_loaded(operation.number, result.outcome == Outcome.OK)
-        elif operation.kind == OpKind.INSERT:
-            self._source.acknowledge(operation.key_number, result.outcome == Outcome.OK)
+        if phase == _LOAD:
+            self._source.acknowledge_loaded(operation.number, result.outcome == _OK)
+        elif operation.kind == _INSERT:
+            self._source.acknowledge(operation.key_number, result.outcome == _OK)
 
     def check(self, operation: Operation, result: Result) -> str:
         if operation.kind not in (OpKind.READ, OpKind.READ_MODIFY_WRITE):
