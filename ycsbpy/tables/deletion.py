@@ -6,6 +6,7 @@ and perhaps those of an application. Therefore a key is deleted only if it also 
 
 from __future__ import annotations
 
+import asyncio
 import json
 import re
 import time
@@ -80,11 +81,14 @@ class Deletion:
         self._is_numbered = re.compile(b"(?:%s)-?[0-9]+" % starts).fullmatch
         self._has_rows = not (stored or named).is_scenario
         self._is_loaded = stored is not None and self._has_rows
-        self._pattern = None if all_keys else key_pattern(config)
+        self._config = config
+        self._pattern = None if all_keys else key_pattern(config, of_load=True)
+        self._knows_operations = False
+        self._takes_any = False
         # Without a pattern, a scenario's keys are known only if its load found the table empty.
-        self._takes_any = stored is not None and stored.is_scenario and not stored.is_shared and self._pattern is None
+        self._may_take_any = stored is not None and stored.is_scenario and not stored.is_shared
         if named.is_scenario and stored is not None and stored.workload != named.workload:
-            self._takes_any = False
+            self._may_take_any = False
         self._table = table
         self.say = say
         self._told = time.monotonic()
@@ -121,9 +125,11 @@ class Deletion:
         self, keys: Sequence[bytes], rows: Callable[[Sequence[bytes]], Awaitable[Mapping[bytes, Row | None]]]
     ) -> list[bytes]:
         result, chosen, others = self.result, list[bytes](), list[bytes]()
-        if time.monotonic() > self._told + _PROGRESS_S:
+        if result.deleted and time.monotonic() > self._told + _PROGRESS_S:
             self._told = time.monotonic()
             self.say(f"deleted {counted(result.deleted, 'key')} …")
+        if not self._knows_operations and not all(map(self._owns_by_name, keys)):
+            await self._learn_operations()
         for key in keys:
             (chosen if self._owns_by_name(key) else others).append(key)
         for at in range(0, len(others), _VALUES):
@@ -135,6 +141,12 @@ class Deletion:
                     result.example = result.example or _bytes(self._table.name + self._table.catalog.separator) + key
         result.deleted += len(chosen)
         return chosen
+
+    async def _learn_operations(self) -> None:
+        """A scenario's operations may do more than call the database, so they are rehearsed only for unknown keys."""
+        self._pattern = await asyncio.to_thread(key_pattern, self._config)
+        self._takes_any = self._may_take_any and self._pattern is None
+        self._knows_operations = True
 
     def _owns_by_name(self, key: bytes) -> bool:
         if self.all_keys or (self._is_loaded and self._is_numbered(key)):

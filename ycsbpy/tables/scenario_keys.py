@@ -27,13 +27,13 @@ _WORD = re.compile(rb"[A-Za-z_.-]*")
 _WORD_AND_END = re.compile(rb"[A-Za-z_.-]{2,}[/:]")
 
 
-def key_pattern(config: Config) -> Callable[[bytes], bool] | None:
+def key_pattern(config: Config, *, of_load: bool = False) -> Callable[[bytes], bool] | None:
     """Return a test whether the scenario of a configuration writes keys like the given one. It is ``None`` without a
-    scenario, and if its keys begin with anything, as random tokens do."""
+    scenario, and if its keys begin with anything, as random tokens do. ``of_load`` leaves out its operations."""
     if not isinstance(config, ScenarioConfig):
         return None
     kinds = defaultdict(list)
-    for key in _examples(config):
+    for key in _examples(config, of_load=of_load):
         kinds[_kind(key)].append(key)
     if not kinds or len(kinds) > _MOST_KINDS:
         return None
@@ -47,13 +47,14 @@ def key_pattern(config: Config) -> Callable[[bytes], bool] | None:
     return lambda key: matches(key) is not None
 
 
-def _examples(config: ScenarioConfig) -> set[bytes]:
+def _examples(config: ScenarioConfig, *, of_load: bool) -> set[bytes]:
     scenario = config.scenario
     rehearsal, done = Rehearsal(scenario, config, 0), []
     if scenario.load_step:
         done += rehearsal.perform(scenario.load_step, Phase.LOAD, range(min(_EXAMPLES, config.integer("recordcount"))))
-    for step in scenario.operations.values():
-        done += rehearsal.perform(step, Phase.RUN, range(_EXAMPLES))
+    if not of_load:
+        for step in scenario.operations.values():
+            done += rehearsal.perform(step, Phase.RUN, range(_EXAMPLES))
     return {key for operation in done for key in operation.written}
 
 
