@@ -1,9 +1,11 @@
 """``ycsbpy drop`` leaves no version, no lock and no file of a table, and says what stays."""
 
 import asyncio
+from contextlib import suppress
 
 import pytest
 from click.testing import CliRunner
+from processes import until
 
 import ycsbpy
 from ycsbpy.cli.app import app
@@ -109,16 +111,41 @@ def test_a_table_without_records_loses_the_versions_of_its_notes(cluster):
     assert stored(cluster) == []
 
 
-@pytest.mark.real(only=True)
-@pytest.mark.parametrize("kind", ["raw", "txn"])
-def test_the_files_of_a_table_are_freed(cluster, kind):
-    def file_bytes():
-        return sum(file.stat().st_size for file in cluster.folder.glob("store-0/data/db/*.sst"))
+def test_a_scenario_whose_keys_are_known_from_its_load_does_no_operation(cluster):
+    scenario, done = ycsbpy.Scenario("quiet", recordcount=3), []
 
-    settings = settings_of(cluster, **{"tikv.type": kind})
-    succeeds(cluster, f"load --table large -p tikv.type={kind} -p recordcount=300 -p fieldlength=5000 --threads 8")
-    everything = deletion.Deleted(b"", b"\xff", stores={store.id: store.address for store in cluster.stores})
-    asyncio.run(leftovers._compact(everything, settings))  # from the memtables into files
-    assert file_bytes() > 10_000_000
-    assert "freed the table's files on 1 store" in succeeds(cluster, f"drop --table large -p tikv.type={kind} --yes")
-    assert file_bytes() < 100_000
+    @scenario.load()
+    async def fill(db, draw):
+        await db.put(b"k%d" % draw.number, b"v")
+
+    @scenario.operation()
+    async def order(db, draw):
+        done.append(draw.number)
+
+    ycsbpy.load(scenario, properties={"tikv.pd": cluster.pd_address})
+    assert ycsbpy.drop(scenario, properties={"tikv.pd": cluster.pd_address}).deleted == 3
+    assert not done
+
+
+@pytest.mark.real(only=True)
+@pytest.mark.parametrize(
+    ("kind", "records", "field", "is_flushed"),
+    [("raw", 500, 2500, True), ("txn", 500, 2500, False), ("txn", 250, 5000, True)],
+)
+def test_the_files_of_a_table_are_freed(cluster, kind, records, field, is_flushed):
+    """Values of 32 KiB and more go to Titan's files."""
+
+    def file_bytes():
+        with suppress(FileNotFoundError):
+            files = cluster.folder.glob("store-0/data/db/**/*")
+            return sum(file.stat().st_size for file in files if file.suffix in (".sst", ".blob", ".log"))
+        return file_bytes()
+
+    table = f"--table large{records} -p tikv.type={kind}"
+    succeeds(cluster, f"load {table} -p recordcount={records} -p fieldlength={field} --threads 8")
+    if is_flushed:
+        everything = deletion.Deleted(b"", b"\xff", stores={store.id: store.address for store in cluster.stores})
+        asyncio.run(leftovers._compact(everything, settings_of(cluster, **TXN)))
+    assert file_bytes() > 9_000_000
+    assert "compacted the table's range on 1 store" in succeeds(cluster, f"drop {table} --yes")
+    assert until(lambda: file_bytes() < 500_000, 60), file_bytes()

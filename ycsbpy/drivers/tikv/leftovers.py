@@ -9,13 +9,16 @@ the files that overlap the range.
 from __future__ import annotations
 
 import asyncio
+from contextlib import closing, suppress
 from typing import TYPE_CHECKING, Any
 
 import grpc
 
 from ycsbpy.drivers.tikv.pd_client import credentials
+from ycsbpy.drivers.tikv.pd_directory import PdDirectory
 from ycsbpy.drivers.tikv.region_calls import connect
 from ycsbpy.drivers.tikv.tikv_errors import failure_by_status
+from ycsbpy.errors import ClusterError
 from ycsbpy.proto import debugpb_pb2 as debugpb
 from ycsbpy.wording import counted
 
@@ -34,6 +37,9 @@ _WORTH_COMPACTING = 10_000_000
 _KEY_BYTES = 1000
 """What a key counts at least, because its tombstone slows down scans."""
 _QUIET_S = 1.0
+_NOTICEABLE = 0.01
+_REPORT_S = 12
+"""A store measures its disk once a second, and reports to PD every ten seconds."""
 
 
 async def cleaned_up(
@@ -45,9 +51,12 @@ async def cleaned_up(
         waiting = f"compacting the table's range on {counted(len(deleted.stores), 'store')} …"
         note = asyncio.get_running_loop().call_later(_QUIET_S, say, waiting)
         try:
-            lines += _about_space(await _compact(deleted, settings))
+            failures = await _compact(deleted, settings)
         finally:
             note.cancel()
+        lines += _about_space(failures)
+        if "" in failures.values():
+            await _let_pd_learn(deleted.keys * value_bytes, settings, say)
     if deleted.with_versions:
         reason = "API V2 keeps them" if settings.type == "raw" else "other keys or locks were between them"
         lines.append(
@@ -65,6 +74,14 @@ async def cleaned_up(
     return lines
 
 
+async def _let_pd_learn(size: int, settings: TikvSettings, say: Callable[[str], None]) -> None:
+    """Wait for the next reports of the stores if the freed space matters, so that a load can count on it at once."""
+    with closing(PdDirectory(settings)) as directory, suppress(ClusterError):
+        if any(size > disk.available * _NOTICEABLE for disk in await asyncio.to_thread(directory.disks)):
+            say(f"waiting {_REPORT_S} s until PD knows the free space …")
+            await asyncio.sleep(_REPORT_S)
+
+
 def _about_space(failures: dict[int, str]) -> list[str]:
     lines = []
     for store, failure in failures.items():
@@ -74,27 +91,30 @@ def _about_space(failures: dict[int, str]) -> list[str]:
             lines.append(f"store {store} keeps the table's space ({failure}); tikv-ctl compact frees it")
     if done := sum(not failure for failure in failures.values()):
         lines.append(
-            f"freed the table's files on {counted(done, 'store')}; Raft logs stay up to raft-engine.purge-threshold, "
-            "and write-ahead logs up to rocksdb.max-total-wal-size"
+            f"compacted the table's range on {counted(done, 'store')}; "
+            "Raft logs stay up to raft-engine.purge-threshold, and write-ahead logs until other data are flushed"
         )
     return lines
 
 
 async def _compact(deleted: Deleted, settings: TikvSettings) -> dict[int, str]:
     """Return for each store the name of its failure, or an empty string. After a ``timeout``, the store goes on."""
-    families = ("default", "write", "lock") if settings.type == "txn" else (settings.cf,)
+    families = ("default", "write") if settings.type == "txn" else (settings.cf,)
+    ranges = dict.fromkeys(families, (_DATA + deleted.start, _DATA + deleted.end))
+    # These two are small, but write-ahead logs stay until they are flushed too.
+    ranges |= dict.fromkeys(("lock", "raft"), (b"", b""))
 
     async def on_store(address: str) -> str:
         async with connect(address, credentials(settings)) as channel:
-            failures = await asyncio.gather(*(of_family(channel, family) for family in families))
+            failures = await asyncio.gather(*(of_family(channel, family) for family in ranges))
         return max(failures)
 
     async def of_family(channel: grpc.aio.Channel, family: str) -> str:
         request = debugpb.CompactRequest(
             db=debugpb.KV,
             cf=family,
-            from_key=_DATA + deleted.start,
-            to_key=_DATA + deleted.end,
+            from_key=ranges[family][0],
+            to_key=ranges[family][1],
             threads=1,
             bottommost_level_compaction=debugpb.Force,
         )
