@@ -79,23 +79,34 @@ class Reader {
     [[nodiscard, gnu::always_inline]] Field next() {
         // Fast path for columns below 64 and lengths below 8192, because decoding rows is the main cost of reads. All
         // other fields, and errors, are handled by `next_slowly`.
-        const std::span<const unsigned char> rest = _row.subspan(_at);
-        if (rest.size() > kShortHeader && rest[0] == kVarintFlag && rest[1] < 0x80 && rest[2] == kBytesFlag &&
-            rest[3] % 2 == 0 && (rest[3] < 0x80 || rest[4] < 0x80)) [[likely]] {
-            const bool is_long = rest[3] >= 0x80;
-            const std::size_t length =
-                is_long ? (rest[3] & std::size_t{0x7F}) >> 1 | std::size_t{rest[4]} << 6 : std::size_t{rest[3]} >> 1;
-            const std::size_t header = is_long ? kShortHeader : kShortHeader - 1;
-            if (length <= rest.size() - header) [[likely]] {
-                _at += header + length;
-                return {unzigzag(rest[1]), rest.subspan(header, length)};
+        const unsigned char* const at = _row.data() + _at;
+        if (_row.size() - _at > kShortHeader) [[likely]] {
+            const std::uint32_t head = std::uint32_t{at[0]} | std::uint32_t{at[1]} << 8 | std::uint32_t{at[2]} << 16 |
+                                       std::uint32_t{at[3]} << 24;
+            std::size_t length = head >> 25;
+            std::size_t header = kShortHeader - 1;
+            if (at[3] >= 0x80) {
+                length = (length & 0x3F) | std::size_t{at[4]} << 6;
+                header = kShortHeader;
+            }
+            const std::size_t end = _at + header + length;
+            if ((head & kHeadMask) == kHead && length < kShortLengths && end <= _row.size()) [[likely]] {
+                _at = end;
+                return {at[1] >> 1, {at + header, length}};
             }
         }
-        return next_slowly();
+        Reader copy = *this;  // so that this one can stay in registers
+        const Field field = copy.next_slowly();
+        _at = copy._at;
+        return field;
     }
 
   private:
     static constexpr std::size_t kShortHeader = 5;
+    static constexpr std::size_t kShortLengths = 8192;
+    /// The first four bytes of a field, the first one lowest: both flags, a column of one byte, and no negative number.
+    static constexpr std::uint32_t kHeadMask = 0x01FF81FF;
+    static constexpr std::uint32_t kHead = kVarintFlag | std::uint32_t{kBytesFlag} << 16;
 
     [[nodiscard, gnu::noinline]] Field next_slowly() {
         expect(kVarintFlag, "a column's number (0x08)");

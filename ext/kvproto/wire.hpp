@@ -126,19 +126,21 @@ class Reader {
     [[nodiscard]] bool done() const noexcept { return _at == _end || !_good; }
 
   private:
+    static constexpr std::ptrdiff_t kLongestVarint = 10;
+
     /// Not part of `varint`, so that the compiler inlines the usual case.
     [[nodiscard, gnu::noinline]] std::uint64_t long_varint() noexcept {
+        const char* at = _at;  // a local can stay in a register
+        const char* const end = _end - at > kLongestVarint ? at + kLongestVarint : _end;
         std::uint64_t value = 0;
-        for (unsigned shift = 0; shift < 64; shift += 7) {
-            if (_at == _end) {
-                break;
-            }
-            const auto byte = static_cast<unsigned char>(*_at++);
-            if (shift == 63 && byte > 1) {
-                break;
-            }
+        for (unsigned shift = 0; at != end; shift += 7) {
+            const auto byte = static_cast<unsigned char>(*at++);
             value |= static_cast<std::uint64_t>(byte & 0x7F) << shift;
             if (byte < 0x80) {
+                if (shift == 63 && byte > 1) {
+                    break;
+                }
+                _at = at;
                 return value;
             }
         }
