@@ -8,12 +8,13 @@ from typing import TYPE_CHECKING, TypeVar
 
 from ycsbpy.config import make_config
 from ycsbpy.drivers.registry import DATABASE_TIKV, driver_class, has_catalog
-from ycsbpy.errors import ClusterError, DriverError, NoClusterError, NotSupportedError
+from ycsbpy.errors import ClusterError, DriverError, NoClusterError, NotSupportedError, PropertyError
 from ycsbpy.jobs.connection import connected, settings_of
 from ycsbpy.jobs.event_loop import run_blocking
 from ycsbpy.jobs.job import Job
 from ycsbpy.tables.description import DELETES, DESCRIPTION, DROPPING, Description, completed, is_explicit
 from ycsbpy.tables.extent import end_of_records, records_of, remaining
+from ycsbpy.tables.insert_position import exist
 from ycsbpy.tables.resume import rest_of_load
 from ycsbpy.tables.table import Table
 from ycsbpy.workload.core import CoreWorkload
@@ -40,6 +41,7 @@ __all__ = [
 Answer = TypeVar("Answer")
 Other = TypeVar("Other")
 
+_SAMPLE = 16
 _ADVICE = "Load can continue: --resume starts at the first missing record"
 
 
@@ -81,12 +83,28 @@ def described(database: str, config: Config, *, driver: DriverBase | None = None
     if not _is_described(database, config, driver):
         return config
     try:
-        return _ask(database, config, driver, lambda opened, table: _as_it_is(opened, table, config), config)
+        return _ask(database, config, driver, lambda opened, table: _unless_replaced(opened, table, config), config)
     except (ClusterError, DriverError) as error:
         if not on_workers:
             raise
         reason = f"this machine cannot read the description of the table ({error})"
         return config.with_warning(f"{reason}, so set recordcount as for the load")
+
+
+async def _unless_replaced(driver: Driver | SyncDriver, table: Table, config: Config) -> Config:
+    """The notes stay if go-ycsb drops a table and loads it anew. They do not count then, because the records with the
+    user's keys are there, and the described ones are not."""
+    try:
+        return await _as_it_is(driver, table, config)
+    except PropertyError:
+        if (stored := table.description) is None or not driver.has_server:
+            raise
+        first = range(min(_SAMPLE, stored.all_records, config.integer("recordcount") or _SAMPLE))
+        wanted = await exist(driver, _keys_of(Description.of(config), table.name), first)
+        if not all(wanted) or all(await exist(driver, _keys_of(stored, table.name), first)):
+            raise
+    config = config.with_warning(f"another tool has loaded {table} anew, so its description is not used")
+    return config.with_value("ignoremanifest", "true", f"the records of {table}")
 
 
 async def _as_it_is(driver: Driver | SyncDriver, table: Table, config: Config) -> Config:
