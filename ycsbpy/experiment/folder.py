@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
+from ycsbpy.experiment.other_settings import other_settings
 from ycsbpy.experiment.plan import Run
 from ycsbpy.jobs.job_files import inputs_of, measurement_files
 from ycsbpy.report.distinct_files import check_distinct, named
@@ -37,13 +38,15 @@ class Folder:
         self.state = state = SweepState.read(path) if STATE_FILE in files else SweepState(secrets.randbits(32))
         of_case = {case: plan.checksum(case) for case in plan.cases}
         checksums = {run.file: of_case[run.case] for run in plan.runs}
-        foreign = [file for file, own in checksums.items() if state.checksums.get(file) != own]
-        if STATE_FILE not in files:
-            foreign += [CSV_FILE, PAGE_FILE]
-        elif list(state.variants[0].values) != list(plan.cases[0].shown):
-            foreign += state.checksums
-        if found := sorted(files.intersection(foreign)):
-            raise UsageError(f"{printable(str(path / found[0]))}: is a result of other settings; write another --out")
+        if found := sorted(files.intersection(state.checksums)):
+            before, now = (", ".join(each) or "nothing" for each in (state.variants[0].values, plan.cases[0].shown))
+            if before != now:
+                raise _refusal(path / found[0], f"--vary was {printable(before)} and is {printable(now)} now")
+        for run in plan.runs:
+            if run.file in files and (stored := state.checksums.get(run.file, "")) != checksums[run.file]:
+                raise _refusal(path / run.file, other_settings(path / run.file, stored, run.case, plan))
+        if STATE_FILE not in files and (found := sorted(files & {CSV_FILE, PAGE_FILE})):
+            raise _refusal(path / found[0], f"the folder has no {STATE_FILE}")
         numbers = range(1, plan.options.repeat + 1)
         state.variants = tuple(
             PlannedVariant(case.shown, tuple(Run(case, n).file for n in numbers)) for case in plan.cases
@@ -55,6 +58,11 @@ class Folder:
     def save(self) -> None:
         """Write the state. Raises ``RunError``."""
         self.state.write(self.path)
+
+
+def _refusal(file: Path, difference: str) -> UsageError:
+    which = f" ({difference})" if difference else ""
+    return UsageError(f"{printable(str(file))}: is a result of other settings{which}; write another --out")
 
 
 def _check_files(path: Path, plan: Plan) -> None:

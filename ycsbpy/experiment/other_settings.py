@@ -1,0 +1,86 @@
+"""Names the settings in which a report in the folder of a sweep differs from the run that would write it now.
+
+The folder's state has only a checksum of the settings. The report has their values, but also those that the sweep has
+filled in: the label, the cluster that it has found, its own table, and the description of the user's table.
+"""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from ycsbpy.config.values import printable
+from ycsbpy.errors import UsageError
+from ycsbpy.report.document import read_document
+from ycsbpy.tables.description import Description, is_explicit
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from ycsbpy.experiment.plan import Case, Plan
+    from ycsbpy.report.document import Document
+
+__all__ = ["other_settings"]
+
+_MOST_VALUES = 3
+_LONGEST_VALUE = 40
+_SCRIPT = "scenario.checksum"
+
+
+def other_settings(report: Path, checksum: str, case: Case, plan: Plan) -> str:
+    """Such as ``fieldlength was 100 and is 10 now``. ``checksum`` is the one that the state has for the report. The
+    text is empty if the report cannot be read, or shows no difference."""
+    try:
+        document = read_document(str(report))
+    except UsageError:
+        return ""
+    before, now = document.everything, case.config.everything()
+    if document.database != case.database:
+        return _change("the database", document.database, case.database)
+    if plan.options.capacity != (document.command == "capacity"):
+        return f"it was made {'without' if plan.options.capacity else 'with'} --capacity"
+    if before.get("workload") != now["workload"]:
+        return _change("workload", before.get("workload", ""), now["workload"])
+    if before.get(_SCRIPT) != now.get(_SCRIPT):
+        return "the scenario's file has changed"
+    return _other_properties(document, checksum, case, plan)
+
+
+def _other_properties(document: Document, checksum: str, case: Case, plan: Plan) -> str:
+    before, now = document.everything, case.config.everything()
+    names = dict.fromkeys([*case.config.non_default(), *document.config, "operationcount"])
+    differing = [name for name in names if before.get(name, "") != now.get(name, "")]
+    if before.get("label") == case.name and not now["label"]:
+        differing = [name for name in differing if name != "label"]
+    doubtful = [name for name in differing if _may_be_filled_in(name, document, case)]
+    certain = [name for name in differing if name not in doubtful]
+    for name in doubtful:
+        with suppress(UsageError):
+            earlier = replace(case, config=case.config.with_value(name, before.get(name, ""), "its report"))
+            if plan.checksum(earlier) == checksum:
+                certain = [name]
+    if certain:
+        texts = [_change(name, before.get(name, ""), now.get(name, "")) for name in certain[:_MOST_VALUES]]
+        if rest := certain[_MOST_VALUES:]:
+            texts.append(f"also {printable(', '.join(rest))}")
+        return "; ".join(texts)
+    if case.hidden:  # no report has these
+        doubtful.append("a varied secret")
+    if plan.options.capacity:
+        doubtful += ["--minutes", "--max-rate"]
+    return f"{' or '.join(doubtful)} has changed" if doubtful else ""
+
+
+def _may_be_filled_in(name: str, document: Document, case: Case) -> bool:
+    if name == "table":
+        return document.everything.get(name, "").startswith("sweep_")
+    if name == "tikv.pd":
+        return not case.config.items(name)
+    described = Description.of(case.config)
+    return name in {*described.properties, *described.of_load} and not is_explicit(case.config, name)
+
+
+def _change(name: str, before: str, now: str) -> str:
+    before, now = (printable(text, _LONGEST_VALUE) or "unset" for text in (before, now))
+    return f"{printable(name)} was {before} and is {now} now"
