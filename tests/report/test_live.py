@@ -97,3 +97,15 @@ def test_a_warning_is_above_the_line(monkeypatch: pytest.MonkeyPatch) -> None:
         observer.problem(Problem("Records not found", "5 of 9"))
         observer.progress(progress())
     assert re.search(r"\x1b\[2Kwarning: Records not found: 5 of 9\n", terminal.getvalue())
+
+
+def test_a_cleared_line_does_not_show_the_figures_of_the_run_before(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("TERM", "xterm")
+    terminal = Terminal()
+    with LiveLine(terminal) as line:
+        line.progress(progress())
+        line.clear()
+        line.print("the next run")
+        assert "ops/s" not in terminal.getvalue().partition("the next run")[2]
+        line.progress(progress())
+        assert "ops/s" in terminal.getvalue().partition("the next run")[2]

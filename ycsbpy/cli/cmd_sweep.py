@@ -50,6 +50,7 @@ class _Printer(Silent):
             if self.line is None:
                 click.echo(text, err=True)
             else:
+                self.line.clear()  # its figures may be those of a run that has ended
                 self.line.print(text)
 
     def progress(self, progress: Progress) -> None:

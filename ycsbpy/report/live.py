@@ -92,6 +92,14 @@ class LiveLine:
         )
         self._bars.refresh()
 
+    def clear(self) -> None:
+        """Show nothing until the next progress."""
+        if self._task is not None:
+            self._bars.remove_task(self._task)
+            self._task = self._phase = None
+            self._lines.clear()
+            self._bars.refresh()
+
     def print(self, text: str, *, whole: bool = False) -> None:
         """Print text above the live line. With ``whole``, the terminal wraps long lines."""
         self._bars.console.print(text, soft_wrap=whole)
