@@ -22,10 +22,11 @@ from ycsbpy.measure.objectives import Objective
 from ycsbpy.measure.problems import Problem
 from ycsbpy.ops import Outcome, Phase, Result
 from ycsbpy.report.compare_documents import NamedDocument, compare_documents
-from ycsbpy.report.comparison_rows import change_text
+from ycsbpy.report.comparison_rows import change_text, interval_text
 from ycsbpy.report.document import Document, read_document, write_document
 from ycsbpy.report.junit import write_junit
 from ycsbpy.runner.plan import PhasePlan
+from ycsbpy.statistics.comparison import Change, Speed
 from ycsbpy.testing import VirtualClock
 
 if TYPE_CHECKING:
@@ -84,9 +85,10 @@ def test_one_bad_run_fails_the_gate(folder: Path, old: list[str]) -> None:
     assert "gate 'p99 +5%': failed" in text
 
 
-def test_large_changes_are_factors() -> None:
-    texts = [change_text(each).replace("\N{MULTIPLICATION SIGN}", "x") for each in (-0.001, 0.5, 1.5, 620.2, -0.999)]
-    assert texts == ["+0%", "+50%", "2.5x", "621x", "1/1,000"]
+def test_all_changes_are_percentages() -> None:
+    texts = [change_text(each) for each in (-0.001, 0.5, 1.5, 620.2, -0.996, -0.99999)]
+    assert texts == ["+0%", "+50%", "+150%", "+62,020%", "-99.6%", "-99.9%"]
+    assert interval_text(Change(27, 4, 1 / 27 - 1, -0.24, 0.5, Speed.FASTER)) == "-96% to -24%"
 
 
 def test_labels_stay_text_and_fit(tmp_path: Path) -> None:
@@ -146,7 +148,7 @@ def test_a_baseline_without_seconds_shows_large_changes(folder: Path) -> None:
 
 def test_a_condition_for_a_percentile_with_a_decimal_point(folder: Path) -> None:
     code, text = compare(folder, "old", "bad", "--fail-on", "p99.5 +10%")
-    assert (code, "Got slower: READ.p99.5 5.0" in text) == (5, True)
+    assert (code, "Got slower: READ.p99.5 +40" in text) == (5, True)
 
 
 def test_records_that_are_not_found_do_not_lower_the_rate() -> None:

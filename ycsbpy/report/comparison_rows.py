@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import math
 import re
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Literal, NamedTuple
@@ -21,7 +20,6 @@ _FAIL_ON = re.compile(
     r"(?P<name>rate|capacity|([^\W\d]\w*\.)?p[1-9][0-9]?(\.[0-9]{1,4})?)"
     r"\s*(?P<sign>[+-])\s*(?P<share>[0-9]{1,6}(\.[0-9]+)?)\s*%"
 )
-_TIMES = "\N{MULTIPLICATION SIGN}"
 _WIDEST = 100
 """An interval whose ends have a larger ratio says nothing."""
 
@@ -91,8 +89,10 @@ class Check(NamedTuple):
 
 
 def change_text(change: float) -> str:
-    """A change in percent, or as a factor if it is large."""
-    return f"{change:+z.0%}" if _is_small(change) else _factor(change)
+    """A change in percent, like the limits of a gate. Nothing that is left is rounded to -100 %."""
+    if -1 < change < -0.99:
+        return f"{max(change, -0.999):+.1%}"
+    return f"{change:+z,.0%}"
 
 
 def interval_text(change: Change) -> str:
@@ -100,15 +100,4 @@ def interval_text(change: Change) -> str:
     low, high = change.low, change.high
     if 1 + high > _WIDEST * (1 + low):
         return f"{change_text(low)} or more" if low > 0 else f"{change_text(high)} or less" if high < 0 else ""
-    return " to ".join(map(change_text if _is_small(low) and _is_small(high) else _factor, (low, high)))
-
-
-def _is_small(change: float) -> bool:
-    return -0.9 < change < 0.995
-
-
-def _factor(change: float) -> str:
-    ratio = 1 + change
-    if ratio < 0.1:
-        return f"1/{1 / ratio:,.0f}"
-    return f"{ratio:,.{max(0, 1 - math.floor(math.log10(ratio)))}f}{_TIMES}"
+    return f"{change_text(low)} to {change_text(high)}"
