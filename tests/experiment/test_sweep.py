@@ -29,10 +29,35 @@ def test_variants_take_turns_and_only_missing_runs_are_repeated(tmp_path) -> Non
     assert (first.exit_code, first.table()[2][-1]) == (1, "1 failed")
     second = sweep("workloadc", **arguments)
     assert (seen[4:], second.exit_code, len(second.points)) == (["2"], 0, 4)
-    with pytest.raises(UsageError, match="other settings"):
+    with pytest.raises(UsageError, match=r"other settings \(readproportion was 1 and is 0.5 now; updateprop"):
         sweep("workloada", **arguments)
     with locked(tmp_path), pytest.raises(UsageError, match="another sweep"):
         sweep("workloadc", **arguments)
+
+
+@pytest.mark.parametrize(
+    ("change", "named"),
+    [
+        ({"fieldlength": 10}, "fieldlength was 50 and is 10 now"),
+        ({"fieldlength": None}, "fieldlength was 50 and is 100 now"),
+        ({"operationcount": None}, "operationcount was 50 and is 1000 now"),
+        ({"label": "new"}, "label was threadcount=1 and is new now"),
+        ({"vary": {"fieldcount": [1]}}, "--vary was threadcount and is fieldcount now"),
+        ({"capacity": True, "slo": "p99<1s"}, "it was made without --capacity"),
+    ],
+)
+def test_a_folder_of_other_settings_is_refused_with_their_names(tmp_path, change, named) -> None:
+    arguments = {"vary": {"threads": [1]}, "fieldlength": 50, "out": tmp_path, **SMALL}
+    sweep("workloadc", **arguments)
+    with pytest.raises(UsageError, match=re.escape(f"is a result of other settings ({named}); ")):
+        sweep("workloadc", **arguments | change)
+
+
+def test_the_page_says_what_was_measured_and_has_a_chart_before_the_table(tmp_path) -> None:
+    sweep(suite=True, vary={"threads": [1, 2]}, out=tmp_path, **SMALL)
+    page = (tmp_path / "sweep.html").read_text()
+    assert "<title>Workloads A, B, C, D, E and F on memory, by threadcount</title>" in page
+    assert page.index("Best rate for workload a") < page.index('id="values-rate"') < page.index("<table")
 
 
 def test_values_stay_text(tmp_path, monkeypatch) -> None:

@@ -42,6 +42,19 @@ def test_the_heading_of_a_failed_run_is_its_worst_problem(document: Document) ->
     assert html.count("90 of 1,000") == 2  # the title of the document too, but no second line
 
 
+@pytest.mark.parametrize(
+    ("properties", "work"),
+    [
+        ({"requestdistribution": "zipfian", "readproportion": "0.5", "updateproportion": "0.5"}, "Workload A"),
+        ({"requestdistribution": "uniform", "readproportion": "0.95", "updateproportion": "0.05"}, "READ and UPDATE"),
+        ({"workload": "scenario <shop>"}, "Scenario &lt;shop&gt;"),
+    ],
+)
+def test_the_title_says_what_was_measured(document: Document, properties: dict[str, str], work: str) -> None:
+    html = run_report(replace(document, everything={"threadcount": "64", **properties}))
+    assert f"<title>{work} on TiKV, 64 clients · {heading(html)}</title>" in html
+
+
 def test_warnings_and_objectives_follow(document: Document) -> None:
     lines = re.findall(r'<li class="(\w+)">(.*?)</li>', run_report(document))
     assert [kind for kind, _ in lines] == ["warn", "good", "good"]

@@ -35,7 +35,12 @@ def walk_report(proof: Proof) -> str:
     if during is not None:
         parts.append(_during(during, proof.timeline))
     parts += [_steps(proof), _regions(proof), _made()]
-    return file_page("Replication and Rebalancing", "\n".join(parts))
+    return file_page(_title(proof), "\n".join(parts))
+
+
+def _title(proof: Proof) -> str:
+    stores = proof.plan.spec.kv
+    return f"Replication and rebalancing from {stores} to {counted(stores + proof.plan.add, 'store')}"
 
 
 def _head(proof: Proof) -> str:
@@ -53,7 +58,7 @@ def _head(proof: Proof) -> str:
         f"{plan.threads} clients on {plan.conncount} connections per store; then {plan.add} more under load. "
         f"Backend {backend}."
     )
-    return f'<h1>Replication and Rebalancing</h1>\n{outcome}\n<p class="soft">{escape(sentence)}</p>'
+    return f'<h1>{_title(proof)}</h1>\n{outcome}\n<p class="soft">{escape(sentence)}</p>'
 
 
 def _steps(proof: Proof) -> str:

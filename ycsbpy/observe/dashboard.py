@@ -61,7 +61,7 @@ def _page(name: str, picture: str) -> str:
         '<p id="away" role="status">The playground does not answer. This is its last known state.</p>\n'
         f'<main data-refresh="/dashboard/picture">{picture}</main>'
     )
-    return page(f"Playground {name}", body, head=head)
+    return page(f"Playground {name}: benchmarks, Regions and leaders", body, head=head)
 
 
 def _answer(text: str, kind: str) -> Answer:

@@ -13,6 +13,7 @@ from ycsbpy.measure.problems import Problem
 from ycsbpy.ops import TOTAL
 from ycsbpy.report.comparison_rows import change_text
 from ycsbpy.report.measured import differing
+from ycsbpy.report.subject import Subject
 from ycsbpy.statistics.comparison import RATE, Speed, compare, typical
 
 if TYPE_CHECKING:
@@ -22,7 +23,7 @@ if TYPE_CHECKING:
     from ycsbpy.report.measured import NamedDocument
     from ycsbpy.statistics.comparison import Estimate, Range
 
-__all__ = ["WORKLOAD", "Point", "Variant", "best_variants", "grouped", "name_of"]
+__all__ = ["WORKLOAD", "Point", "Variant", "best_variants", "deciding_figure", "grouped", "name_of"]
 
 WORKLOAD = "workload"
 _RANKS = (50.0, 99.0, 99.9)
@@ -50,6 +51,7 @@ class Point:
     capacity: Capacity | None = None
     is_embedded: bool = False
     is_private: bool = False
+    subject: Subject | None = field(default=None, repr=False)
 
     @classmethod
     def of(cls, named: NamedDocument) -> Point:
@@ -67,6 +69,7 @@ class Point:
             capacity=document.capacity,
             is_embedded=document.is_embedded,
             is_private=document.is_private,
+            subject=Subject.of(document),
         )
         if not named.has_figures or (failure and failure.exit_code != ObjectiveMissed.exit_code):
             return point
@@ -178,15 +181,18 @@ def best_variants(variants: Sequence[Variant]) -> Iterator[tuple[Variant | None,
             yield _best(rivals, workload)
 
 
-def _best(rivals: Sequence[Variant], workload: str) -> tuple[Variant | None, str]:
+def deciding_figure(variants: Sequence[Variant]) -> str:
     """The highest rate wins; at one target rate, the lowest p99."""
+    targets = {point.target for variant in variants for point in variant.points if point.figures}
+    return "p99" if len(targets) == 1 and None not in targets else RATE
 
+
+def _best(rivals: Sequence[Variant], workload: str) -> tuple[Variant | None, str]:
     def name(variant: Variant) -> str:
         return name_of({name: value for name, value in variant.values.items() if not workload or name != WORKLOAD})
 
-    targets = {point.target for variant in rivals for point in variant.points}
-    by_rate = len(targets) > 1 or None in targets
-    figure, where = RATE if by_rate else "p99", f" for workload {workload}" * bool(workload)
+    figure, where = deciding_figure(rivals), f" for workload {workload}" * bool(workload)
+    by_rate = figure == RATE
     first, *others = sorted(rivals, key=lambda variant: variant.figures[figure].value, reverse=by_rate)
     level = 2 * _LEVEL / len(rivals)  # any of them could be ahead by chance
     changes = [

@@ -9,9 +9,10 @@ from ycsbpy.report.chart import Line, Panel, figure
 from ycsbpy.report.comparison_rows import interval_text
 from ycsbpy.report.comparison_text import cells, gate, head, headline
 from ycsbpy.report.page.capacity_chart import overlaid_curves
-from ycsbpy.report.page.parts import table, verdict_list
+from ycsbpy.report.page.parts import heading, page_title, table, verdict_list
 from ycsbpy.report.page.spectrum_chart import spectrum
 from ycsbpy.report.page.template import file_page
+from ycsbpy.report.subject import Subject, subject_text
 from ycsbpy.statistics.comparison import Speed
 
 if TYPE_CHECKING:
@@ -37,9 +38,10 @@ def comparison_report(
     lines = [(_KINDS.get(speed, "warn"), text) for text, speed in more]
     lines += [(_RESULTS[result], text) for text, result in gate(comparison)]
     before, now = (escape(", ".join(names)) for names in (comparison.old, comparison.new))
+    subject, kind = subject_text(Subject.of(each.document) for each in (*old, *new)), _KINDS.get(speed, "good")
     parts = [
         f'<p class="soft">ycsbpy compare: {now} against {before}</p>',
-        f'<h1 class="{_KINDS.get(speed, "good")}">{escape(title)}</h1>',
+        heading(subject, title, kind),
         verdict_list(lines + [("warn", text) for text in comparison.warnings]),
         table([*map(escape, head(comparison))], map(_cells, comparison.rows), kind="comparison"),
         *(f'<p class="soft">{escape(note)}</p>' for note in comparison.notes),
@@ -48,7 +50,7 @@ def comparison_report(
         parts.append(f"<h2>Latencies of each run</h2>\n{chart}")
     if chart := _changes(comparison):
         parts.append(f'<h2>Change of each percentile</h2>\n<p class="soft">{_NOTE}</p>\n{chart}')
-    return file_page(title, "\n".join(parts))
+    return file_page(page_title(subject, title, kind), "\n".join(parts))
 
 
 def _cells(row: ComparisonRow) -> list[str]:

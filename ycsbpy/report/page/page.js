@@ -8,7 +8,7 @@ const LEFT = 52; // at least; longer labels get more room
 const RIGHT = 10;
 const TOP = 7;
 const HEIGHT = 132;
-const HEIGHT_ALONE = 260; // of a figure with a single panel
+const HEIGHT_ALONE = 300; // of a figure with a single panel
 const AXIS_HEIGHT = 22;
 const LANE_HEIGHT = 25;
 const CHARACTER = 6.6; // the average width in pixels of a character in a chart
@@ -16,9 +16,10 @@ const WIDE_CHARACTER = 8; // of digits in wide fonts
 const SHORTEST_DRAG = 6;
 const MOST_EVENTS = 3;
 const REFRESH_MS = 2000;
-const HINT = matchMedia("(hover: none)").matches
-  ? "Touch a chart to read its values."
-  : "Point at a chart to read its values. Drag to zoom, click a name to hide its line.";
+// The first one that fits is shown.
+const HINTS = matchMedia("(hover: none)").matches
+  ? ["Touch a chart to read its values."]
+  : ["Point at a chart to read its values. Drag to zoom, click a name to hide its line.", "Point to read values, drag to zoom."];
 
 // ---- numbers and text ----
 
@@ -44,7 +45,7 @@ function change(percent) {
   return `${percent > 0 ? "+" : percent < 0 ? "−" : ""}${grouped(Math.abs(percent))} %`;
 }
 
-const factor = (ratio) => `${grouped(ratio)}×`;
+const factor = (ratio) => change(Number((100 * (ratio - 1)).toPrecision(4)));
 
 function clock(seconds) {
   const whole = Math.max(0, Math.floor(seconds + 1e-6));
@@ -472,13 +473,13 @@ class Chart {
     });
     const moment = this.plots.querySelector(".moment span");
     moment.textContent = this.momentText(at);
-    moment.classList.toggle("hint", moment.textContent === HINT);
+    moment.classList.toggle("hint", HINTS.includes(moment.textContent));
   }
 
   momentText(at) {
     if (this.view.drag) return `${this.axis.text(Math.min(...this.view.drag))} to ${this.axis.text(Math.max(...this.view.drag))}`;
     if (at === null && this.view.range) return this.view.range.map(this.axis.text).join(" to ");
-    if (at === null) return HINT;
+    if (at === null) return HINTS.find((hint) => WIDE_CHARACTER * hint.length <= this.width) ?? HINTS.at(-1);
     const words = [this.axis.text(at)];
     if (this.data.wall) {
       const time = new Date((this.data.wall + at) * 1000);

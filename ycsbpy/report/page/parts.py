@@ -8,7 +8,19 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Sequence
 
-__all__ = ["table", "verdict_list"]
+__all__ = ["heading", "page_title", "table", "verdict_list"]
+
+
+def heading(subject: str, answer: str, kind: str) -> str:
+    """What was measured, and below it the answer, whose kind is ``bad`` or ``good``."""
+    above = f"<p><b>{escape(subject)}</b></p>\n" if subject and subject != answer else ""
+    return f'{above}<h1 class="{kind}">{escape(answer)}</h1>'
+
+
+def page_title(subject: str, answer: str, kind: str) -> str:
+    """The same for a browser's tab, which shows only the beginning. So a bad answer comes first."""
+    parts = (answer, subject) if kind == "bad" else (subject, answer)
+    return " · ".join(filter(None, dict.fromkeys(parts)))
 
 
 def verdict_list(lines: Iterable[tuple[str, str]]) -> str:

@@ -13,12 +13,13 @@ from ycsbpy.report.capacity_curve import answer
 from ycsbpy.report.details import details, notes
 from ycsbpy.report.document import write_whole
 from ycsbpy.report.page.capacity_chart import capacity_section
-from ycsbpy.report.page.parts import table, verdict_list
+from ycsbpy.report.page.parts import heading, page_title, table, verdict_list
 from ycsbpy.report.page.spectrum_chart import spectrum_figure
 from ycsbpy.report.page.template import file_page
 from ycsbpy.report.page.time_charts import IMPORTANT, time_figure
 from ycsbpy.report.page.why_section import key_map_section, store_settings, why_section
 from ycsbpy.report.stages import stage_rows
+from ycsbpy.report.subject import Subject, subject_text
 from ycsbpy.wording import clock, counted, duration
 
 if TYPE_CHECKING:
@@ -53,7 +54,8 @@ def run_report(document: Document) -> str:
     if problems:
         title = str(problems[0]) if len(str(problems[0])) <= _LONGEST_HEADLINE else problems[0].title
     kind = "bad" if problems else "good"
-    parts = [f'{_origin(document)}\n<h1 class="{kind}">{escape(title)}</h1>\n{verdict(document, title)}']
+    subject = subject_text([Subject.of(document)])
+    parts = [_origin(document), heading(subject, title, kind), verdict(document, title)]
     if document.capacity is not None:
         parts.append(capacity_section(document.capacity))
     events = document.events
@@ -61,7 +63,7 @@ def run_report(document: Document) -> str:
         events = tuple(event for event in events if event.kind in IMPORTANT)[:_MOST_EVENTS]
     parts += [_phase(summary, events, number) for number, summary in enumerate(document.phases)]
     parts += [environment_section(document)]
-    return file_page(title, "\n".join(parts))
+    return file_page(page_title(subject, title, kind), "\n".join(parts))
 
 
 def write_page(document: Document, path: str) -> None:
@@ -144,9 +146,12 @@ def _operations(total: Glance, kinds: Sequence[Glance]) -> str:
 def _calls(summary: Summary) -> str:
     if not summary.calls:
         return ""
-    head, *rows = ([escape(cell) for cell in row] for row in call_rows(summary))
+    cells = [[escape(cell) for cell in row] for row in call_rows(summary)]
+    if len(cells) < len(cells[0]):  # a column for each operation fits a phone better
+        cells = [list(column) for column in zip(*cells, strict=True)]
+    head, *rows = cells
     remarks = [f"<p>{escape(text)}.</p>" for title, text in call_lines(summary) if title == "Calls"]
-    parts = ["<h2>What the calls did</h2>", *remarks, table(head, rows)]
+    parts = ["<h2>What the calls did</h2>", *remarks, table(head, rows, kind="operations")]
     if events := [[escape(cell) for cell in row] for row in event_rows(summary)]:
         parts.append(table(["Operation", "Event", "Count"], events, texts=2))
     return "\n".join(parts)

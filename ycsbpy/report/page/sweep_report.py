@@ -1,4 +1,4 @@
-"""The page of a sweep, or of several reports: the best variant, a table, and charts over the variants or the dates."""
+"""The page of a sweep, or of several reports: the best variant and its chart, a table, and more charts."""
 
 from __future__ import annotations
 
@@ -8,9 +8,10 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.report.chart import Line, Panel, figure
 from ycsbpy.report.page.capacity_chart import overlaid_curves
-from ycsbpy.report.page.parts import table, verdict_list
+from ycsbpy.report.page.parts import heading, page_title, table, verdict_list
 from ycsbpy.report.page.template import file_page
-from ycsbpy.report.variants import Variant, name_of
+from ycsbpy.report.subject import listed, subject_text
+from ycsbpy.report.variants import WORKLOAD, Variant, deciding_figure, name_of
 from ycsbpy.statistics.comparison import RATE
 from ycsbpy.wording import counted
 
@@ -26,67 +27,92 @@ __all__ = ["sweep_report"]
 
 _INTERVALS = "Bars are 95 % intervals; more runs make them narrower. A hollow dot has a failed run."
 _LONGEST_TITLE = 90
+_FIGURES = {RATE: "Operations a second", "p99": "p99", "p50": "p50"}
+_FAR_APART = 4
+"""If the rates of lines differ by this factor, their axis is logarithmic. Otherwise the slow ones would overlap."""
 _COLOURS = (0, 1, 2, 3, 4, 6, 7, 5)
 """The second blue comes last."""
 
 
 def sweep_report(result: SweepResult) -> str:
     """The HTML document."""
-    size = counted(len(result.points), "run") + f" of {counted(len(result.variants), 'variant')}" * (
-        not result.is_trend
-    )
+    size = counted(len(result.points), "run")
+    if not result.is_trend:
+        size += f" of {counted(len(result.variants), 'variant')}"
+    subject, kind = _subject(result) or size, "bad" if result.exit_code else "good"
     lines = [("bad" if problem.exit_code else "warn", str(problem)) for problem in result.problems]
-    title, verdicts = size, result.verdicts
+    answer, verdicts = subject, result.verdicts
     if failed := sum(bool(point.failure) for point in result.points):
-        title = f"{failed} of {counted(len(result.points), 'run')} failed"
+        answer = f"{failed} of {counted(len(result.points), 'run')} failed"
     elif result.exit_code:
-        title = "Unfinished sweep"
+        answer = "Unfinished sweep"
     elif len(verdicts) == 1 and len(verdicts[0]) <= _LONGEST_TITLE:
-        title, verdicts = verdicts[0], []
+        answer, verdicts = verdicts[0], []
     head, *rows = ([escape(cell) for cell in row] for row in result.table())
     parts = [
-        f'<p class="soft">ycsbpy {"sweep" if result.is_sweep else "report"}{f": {size}" * (title != size)}</p>',
-        f'<h1 class="{"bad" if result.exit_code else "good"}">{escape(title)}</h1>',
+        f'<p class="soft">ycsbpy {"sweep" if result.is_sweep else "report"}: {size}</p>',
+        heading(subject, answer, kind),
         verdict_list(lines) if lines else "",
         *(f"<p>{escape(text)}</p>" for text in verdicts),
     ]
     figures = table(head, rows, kind="operations variants", rare=(1, 4))
-    if result.is_trend:
-        parts += [_over_dates(result.variants), "<h2>Each run</h2>", figures]
-    elif not result.variants[0].values:
-        parts += [figures, _over_dates(result.variants)]
-    else:
+    if not result.variants[0].values:
         parts += [
-            "<h2>Each variant</h2>",
+            _over_dates(result.variants),
+            "<h2>Each run</h2>" if result.is_trend else "<h2>All runs</h2>",
             figures,
-            _over_values(result.variants),
-            "" if result.is_sweep else _over_dates(result.variants),
         ]
-    return file_page(title, "\n".join(filter(None, [*parts, _limits(result.rows)])))
+    else:
+        charts = _over_values(result.variants)
+        parts += [*charts[:1], "<h2>Each variant</h2>", figures, *charts[1:]]
+        if not result.is_sweep:
+            parts.append(_over_dates(result.variants))
+    return file_page(page_title(subject, answer, kind), "\n".join(filter(None, [*parts, _limits(result.rows)])))
 
 
-def _over_values(variants: Sequence[Variant]) -> str:
-    """The axis has the numeric variable with the most values. Each combination of the others is a line."""
+def _subject(result: SweepResult) -> str:
+    """``Workload A on TiKV, by threadcount``; empty if no run has a report."""
+    subjects = [point.subject for point in result.points if point.subject]
+    named = set()
+    if len({each.work for each in subjects}) > 1:
+        named.add(WORKLOAD)
+    if len({each.database for each in subjects}) > 1:
+        named.add("database")
+    varied = [name for name in result.variants[0].values if name not in named]
+    if subjects and varied:
+        return f"{subject_text(subjects)}, by {listed(varied, 'setting')}"
+    return subject_text(subjects)
+
+
+def _over_values(variants: Sequence[Variant]) -> list[str]:
+    """The charts, beginning with the figure that decides. The axis has the numeric variable with the most values. Each
+    combination of the others is a line."""
+    if not any(variant.figures for variant in variants):
+        return []
     values = {name: list(dict.fromkeys(each.values[name] for each in variants)) for name in variants[0].values}
     is_numeric = {name: all(value[:1].isdecimal() and ":" not in value for value in values[name]) for name in values}
     axis = max(values, key=lambda name: (len(values[name]) > 1, is_numeric[name], len(values[name])))
+    names = values[axis]
     groups: dict[str, list[Variant]] = {}
     for variant in variants:
         others = {name: value for name, value in variant.values.items() if name != axis}
         groups.setdefault(name_of(others) if others else "", []).append(variant)
-    if not any(variant.figures for variant in variants):
-        return ""
-    step = min(0.008 * len(values[axis]), 0.4 / len(groups))  # so that intervals do not hide each other
+    step = min(0.02 * len(names), 0.5 / len(groups))  # so that intervals do not hide each other
     series = {
-        name: [(values[axis].index(each.values[axis]) + step * (at - (len(groups) - 1) / 2), each) for each in group]
+        name: [(names.index(each.values[axis]) + step * (at - (len(groups) - 1) / 2), each) for each in group]
         for at, (name, group) in enumerate(groups.items())
     }
-    title, panels = f"Rate and latency against {axis}", _panels(series, apart=not is_numeric[axis])
-    chart = figure("values", title, panels, begin=-0.5, end=len(values[axis]) - 0.5, axis="names", names=values[axis])
+    charts: list[str] = []
+    for name in dict.fromkeys([deciding_figure(variants), *_FIGURES]):
+        panel, title = _panel(series, name, apart=not is_numeric[axis]), f"{_FIGURES[name]} against {axis}"
+        notes = [] if charts else [_INTERVALS]
+        if panel.log and name == RATE:
+            notes.append("The scale is logarithmic.")
+        note = f'<p class="soft">{" ".join(notes)}</p>\n' if notes else ""
+        chart = figure(f"values-{name}", title, [panel], begin=-0.5, end=len(names) - 0.5, axis="names", names=names)
+        charts.append(f"<h2>{escape(title)}</h2>\n{note}{chart}")
     curves = _over_rates(groups if is_numeric[axis] else {variant.name: [variant] for variant in variants})
-    return (
-        f'<h2>{escape(title)}</h2>\n<p class="soft">{_INTERVALS}</p>\n{chart}\n<h2>Latency against rate</h2>\n{curves}'
-    )
+    return [*charts, f"<h2>Latency against rate</h2>\n{curves}"]
 
 
 def _over_rates(groups: Mapping[str, Sequence[Variant]]) -> str:
@@ -113,16 +139,18 @@ def _over_dates(variants: Sequence[Variant]) -> str:
     if not dates:
         return ""
     margin = max(1.0, (max(dates) - min(dates)) / 30)
-    chart = figure("trend", "Trend", _panels(series), begin=min(dates) - margin, end=max(dates) + margin, axis="date")
+    panels = [_panel(series, name) for name in _FIGURES]
+    chart = figure("trend", "Trend", panels, begin=min(dates) - margin, end=max(dates) + margin, axis="date")
     return f'<h2>Trend</h2>\n<p class="soft">Each dot is a run, with its 95 % interval.</p>\n{chart}'
 
 
-def _panels(series: _Series, *, apart: bool = False) -> list[Panel]:
-    ordered = {name: sorted(points, key=lambda point: point[0]) for name, points in series.items()}
-    return [
-        Panel("Operations a second", _lines(ordered, RATE), dots=True, apart=apart),
-        *(Panel(name, _lines(ordered, name), unit="us", log=True, dots=True, apart=apart) for name in ("p99", "p50")),
-    ]
+def _panel(series: _Series, name: str, *, apart: bool = False) -> Panel:
+    lines = _lines({title: sorted(points, key=lambda point: point[0]) for title, points in series.items()}, name)
+    if name != RATE:
+        return Panel(name, lines, unit="us", log=True, dots=True, apart=apart)
+    rates = [rate for line in lines for _, rate in line.points if rate]
+    is_wide = len(lines) > 1 and bool(rates) and max(rates) > _FAR_APART * min(rates)
+    return Panel(_FIGURES[name], lines, log=is_wide, dots=True, apart=apart)
 
 
 def _lines(series: _Series, name: str) -> list[Line]:

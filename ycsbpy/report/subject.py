@@ -1,0 +1,93 @@
+"""Says what reports have measured, for the titles of pages: ``Workload A on TiKV, 64 clients``."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, NamedTuple
+
+from ycsbpy.config.values import printable
+from ycsbpy.ops import Phase
+from ycsbpy.wording import counted
+from ycsbpy.workload.registry import CORE_NAMES
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from ycsbpy.report.document import Document
+
+__all__ = ["Subject", "listed", "subject_text"]
+
+_MOST_NAMES = 6
+_LONGEST_NAME = 60
+_KINDS = ("read", "update", "insert", "scan", "readmodifywrite", "delete")
+_YCSB = {
+    "A": ("zipfian", {"read": "0.5", "update": "0.5"}),
+    "B": ("zipfian", {"read": "0.95", "update": "0.05"}),
+    "C": ("zipfian", {"read": "1"}),
+    "D": ("latest", {"read": "0.95", "insert": "0.05"}),
+    "E": ("zipfian", {"scan": "0.95", "insert": "0.05"}),
+    "F": ("zipfian", {"read": "0.5", "readmodifywrite": "0.5"}),
+}
+"""A report has the properties of its workload, but not the name of their file."""
+
+
+class Subject(NamedTuple):
+    """What one report has measured."""
+
+    work: str
+    database: str
+    clients: str
+
+    @classmethod
+    def of(cls, document: Document) -> Subject:
+        work, database = (printable(text, _LONGEST_NAME) for text in (_work(document), _database(document)))
+        clients = document.everything.get("threadcount", "")
+        if document.capacity is not None or not clients.isdecimal():  # a search chooses its own number
+            return cls(work, database, "")
+        return cls(work, database, counted(int(clients), "client"))
+
+
+def subject_text(subjects: Iterable[Subject]) -> str:
+    """What these reports have measured together; empty if there are none."""
+    found = list(subjects)
+    if not found:
+        return ""
+    works = sorted({each.work for each in found})
+    work = listed(works, "workload")
+    if 1 < len(works) <= _MOST_NAMES and all(each.startswith("workload ") for each in works):
+        work = "workloads " + listed((each.removeprefix("workload ") for each in works), "workload")
+    text = f"{work[:1].upper()}{work[1:]} on {listed((each.database for each in found), 'database')}"
+    clients = {each.clients for each in found}
+    if len(clients) == 1 and found[0].clients:
+        text += f", {found[0].clients}"
+    return text
+
+
+def listed(names: Iterable[str], noun: str) -> str:
+    """``a, b and c``, or their number if they are many."""
+    *first, last = dict.fromkeys(names)
+    if len(first) >= _MOST_NAMES:
+        return counted(len(first) + 1, noun)
+    return f"{', '.join(first)} and {last}" if first else last
+
+
+def _work(document: Document) -> str:
+    properties = document.everything
+    workload = properties.get("workload", CORE_NAMES[0])
+    if document.phases and document.phases[-1].phase is Phase.LOAD:
+        return "a load" if workload in CORE_NAMES else f"the load of {workload}"
+    if workload not in CORE_NAMES:
+        return workload if workload.startswith("scenario ") else f"workload {workload}"
+    shares = {kind: share for kind in _KINDS if (share := properties.get(f"{kind}proportion", "0")) != "0"}
+    for letter, definition in _YCSB.items():
+        if definition == (properties.get("requestdistribution"), shares):
+            return f"workload {letter}"
+    kinds = sorted(glance.name for phase in document.phases[-1:] for glance in phase.glances())
+    return listed(kinds, "operation") if kinds else "a run"
+
+
+def _database(document: Document) -> str:
+    if document.is_embedded:
+        return "the embedded cluster"
+    if document.database == "tikv":
+        return "TiKV"
+    return document.driver.get("server") or document.database
