@@ -8,6 +8,7 @@ import pytest
 import reportkit
 
 from ycsbpy._native.recording import LatencyCounts
+from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.measure.events import ClusterEvent
 from ycsbpy.measure.recovery import COMPLETE, PD_ANSWERS, Recovery, recovery_of
 from ycsbpy.measure.summary import ErrorCount, Summary
@@ -129,6 +130,12 @@ def test_conflicting_transactions_are_no_fault() -> None:
     assert recovery is not None
     assert "first error after 2.5 s" in recovery.text
     assert "no operation failed" in recovery.text
+
+
+def test_an_exception_is_no_fault_if_it_is_the_scenarios_own() -> None:
+    summary = replace(with_conflicts(3), errors=(ErrorCount("READ", "FAILED", "raised_KeyError", 3),))
+    assert with_recovery(summary, []).recovery is not None  # of a driver
+    assert with_recovery(replace(summary, calls={"READ": CallCounts(calls=3)}), []).recovery is None
 
 
 def test_conflicts_hide_when_other_operations_failed() -> None:

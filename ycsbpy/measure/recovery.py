@@ -89,8 +89,8 @@ def recovery_of(
     """Describe how a phase recovered from its first fault; ``None`` if there was none, or if its time is not known.
 
     ``started_wall_ns`` is the time at which the phase began. Events after its end are ignored. ``conflicts`` is how
-    many operations failed because another transaction had changed the same record. They are no fault. With conflicts,
-    the fault is when the first store did not answer, because windows do not tell conflicts from other failures.
+    many operations failed because of another transaction or the scenario's own code. They are no fault. With such, the
+    fault is when the first store did not answer, because windows do not tell them from other failures.
     Unless the target ``is_steady``, a low rate after the first dip may be intended, and is not the worst one.
     """
     if not windows:

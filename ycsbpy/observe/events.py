@@ -14,7 +14,7 @@ from contextlib import contextmanager
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ycsbpy.drivers.tikv.tikv_errors import WRITE_CONFLICT
+from ycsbpy.drivers.access import CONFLICTS
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.events import ClusterEvent
 from ycsbpy.measure.progress import Observers
@@ -43,16 +43,17 @@ _LATEST = 3
 
 def with_recovery(summary: Summary, events: Sequence[ClusterEvent]) -> Summary:
     """Add to a phase how it recovered, if a store did not answer, or an operation failed for another reason than a
-    conflict with another transaction."""
-    conflicts = sum(
+    conflict with another transaction or an exception in a scenario's own code."""
+    harmless = sum(
         count.count
         for count in summary.errors
-        if count.error == WRITE_CONFLICT and count.outcome == Outcome.FAILED.name
+        if count.outcome == Outcome.FAILED.name
+        and (count.error in CONFLICTS or (count.kind in summary.calls and count.error.startswith("raised_")))
     )
-    bad = summary.accounting.failed + summary.accounting.unknown - conflicts
+    bad = summary.accounting.failed + summary.accounting.unknown - harmless
     if not bad and not any(event.kind == "lost" for event in events):
         return summary  # without reading all windows
-    recovery = recovery_of(summary.windows, summary.started_wall_ns, events, conflicts, is_steady=not summary.targets)
+    recovery = recovery_of(summary.windows, summary.started_wall_ns, events, harmless, is_steady=not summary.targets)
     return replace(summary, recovery=recovery)
 
 
