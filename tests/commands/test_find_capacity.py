@@ -15,7 +15,7 @@ from ycsbpy.commands.find_capacity import RateSearch, capacity_search, check_obj
 from ycsbpy.config import make_config
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.jobs.job import Job
-from ycsbpy.measure.capacity import Capacity, Limit
+from ycsbpy.measure.capacity import Capacity, CapacityPoint, Limit
 from ycsbpy.measure.objectives import Objective
 from ycsbpy.measure.progress import Silent
 from ycsbpy.ops import Outcome, Phase, Result
@@ -92,6 +92,22 @@ def test_finds_the_highest_rate_of_a_database() -> None:
     assert "operations a second meet READ.p99 < 100ms" in lines[0]
 
 
+@pytest.mark.parametrize(
+    ("missed", "reason"),
+    [
+        (82, "88.0 a second met the objectives for 10 s, but is not reliable: the lower rate 82.0 missed them."),
+        (88, "88.0 a second met the objectives for 10 s, but missed them in another step."),
+        (95, "88.0 a second met the objectives for 10 s, which is too short to rely on so near the limit."),
+    ],
+)
+def test_says_why_a_higher_rate_that_was_met_is_not_the_answer(missed: int, reason: str) -> None:
+    rates = ((77, True), (88, True), (missed, False))
+    points = tuple(CapacityPoint(rate, 10, met, 0.0, {50.0: 1000, 99.0: 2000}) for rate, met in rates)
+    capacity = Capacity(77, 70, 90, Limit.CLUSTER, ("p99 < 5ms",), "p99 < 5ms", "TOTAL", points, held=True)
+    assert reason in " ".join(line.strip() for line in capacity_lines(capacity))
+    assert "met the objectives for" not in " ".join(capacity_lines(replace(capacity, rate=88)))
+
+
 def test_says_if_no_rate_is_low_enough() -> None:
     found, _ = search("p99 < 10ms")
     assert found.capacity is not None
@@ -127,7 +143,10 @@ def test_all_operations_fail() -> None:
     found, _ = search("p99 < 100ms", failing=lambda _: True)
     assert found.capacity is None
     assert [str(problem) for problem in found.problems] == [
-        "Operations failed: none succeeded in 2 s; the most frequent error: write_conflict"
+        (
+            "Operations failed: none succeeded in 2 s; the most frequent error: write_conflict "
+            "(set txn.retries to repeat such transactions)"
+        )
     ]
     assert found.problems[0].exit_code == 1
 

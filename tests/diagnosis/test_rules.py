@@ -8,6 +8,7 @@ from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.diagnosis.figures import Figures
 from ycsbpy.diagnosis.metrics import POOLS
 from ycsbpy.diagnosis.rules import findings
+from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.measure.diagnosis import Breakdown, KeyMap
 from ycsbpy.measure.store_facts import Store, StorePoint
 from ycsbpy.measure.summary import Accounting, Attempts, ClientLoad, Series, Summary
@@ -55,6 +56,7 @@ def timer(name, rate, ms):
 QUEUED = {"parts": {"read_queue": 9}, "first": {"cpu.read": 3.9}, "shares": (18, 1, 1), "slower": 10}
 MISSES = {"cache_misses": 2900, "cache_hits": 100, "cpu.read": 0.6}
 LOAD = {"phase": "load", "clients": 1, "target": None, "elapsed_ns": 500 * MS}
+ALL_BUSY = {"clients": 5, "target": None}
 CASES = {
     "healthy": ({}, []),
     "clients without a target": ({"clients": 5, "target": None}, ["few_clients"]),
@@ -63,6 +65,26 @@ CASES = {
     "a larger load": ({**LOAD, "operations": 1001}, ["few_clients"]),
     "clients that keep up": ({"clients": 5}, []),
     "clients in a queue": ({"clients": 90, "target": None, "parts": {"rest": 10}}, []),
+    "clients on full machines": ({"clients": 5, "target": None, "every": {"cpu": 15}}, []),
+    "clients that lose swaps": ({**ALL_BUSY, "calls": {"READ": CallCounts(swaps=100, lost_swaps=40)}}, ["conflicts"]),
+    "clients that lose few swaps": (
+        {**ALL_BUSY, "calls": {"READ": CallCounts(swaps=1000, lost_swaps=20)}},
+        ["few_clients"],
+    ),
+    "clients that repeat transactions": (
+        {**ALL_BUSY, "calls": {"READ": CallCounts(transactions=100, repeated_transactions=50)}},
+        ["conflicts"],
+    ),
+    "clients that sleep beside a hot key": (
+        {
+            "clients": 450,
+            "target": None,
+            "parts": {"scenario": 49.5},
+            "calls": {"READ": CallCounts(own_ns=RATE * SECONDS * 49 * MS)},
+            "keys": sampled(0.8, 0.85),
+        },
+        ["few_clients"],
+    ),
     "client's CPU": ({"client_load": ClientLoad(1, 0.97, 0), "clients": 5, "target": None}, ["client_cpu"]),
     "slow store": ({"slower": 8}, ["slow_store"]),
     "store with all writes": (

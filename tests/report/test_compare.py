@@ -202,7 +202,11 @@ def test_only_differences_that_matter_are_told() -> None:
 
     threads = "the runs differ in threadcount: 2, 3"
     assert warnings(kind="given", cluster_id="7") == (threads,)
-    assert warnings(kind="embedded") == ("the runs differ in cluster: playground, embedded", threads)
+    assert warnings(kind="embedded") == (
+        "the stores of new were embedded ones: this is not a benchmark",
+        "the runs differ in cluster: playground, embedded",
+        threads,
+    )
 
 
 def test_a_search_for_the_capacity_is_no_run(folder: Path, tmp_path: Path) -> None:

@@ -155,7 +155,39 @@ def test_a_missed_target_says_how_many_clients_are_needed() -> None:
     summary = go(clock, PhasePlan(Phase.RUN, 5000, clients=2, target=5000), taking(clock, 2 * MS))
     (problem,) = summary.problems
     assert (problem.title, problem.exit_code) == ("Target missed", 0)
-    assert "1,000 of 5,000 a second; 2 clients are too few at 2.0 ms an operation: use 22 or more" in problem.text
+    assert problem.text == (
+        "1,000 of 5,000 a second; the clients are too few: 2 clients at 2.0 ms an operation can reach 1,000 a second. "
+        "Try --threads 22"
+    )
+
+
+@pytest.mark.parametrize("clients", [3, 8, 64])
+def test_clients_that_queue_in_the_database_are_not_too_few(clients: int) -> None:
+    clock, told, free_ns = VirtualClock(), Told(), 0
+
+    async def one_at_a_time(_: int) -> Result:
+        nonlocal free_ns
+        free_ns = max(free_ns, clock.now_ns()) + 2 * MS
+        await clock.sleep_until_ns(free_ns)
+        return OK
+
+    plan = PhasePlan(Phase.RUN, None, clients=clients, target=1000, seconds=4)
+    (problem,) = go(clock, plan, one_at_a_time, observer=told).problems
+    assert "the fastest 2.0 ms, so they may queue in the cluster" in problem.text
+    assert told.lines == []
+
+
+def test_clients_that_compete_for_keys_are_not_too_few() -> None:
+    clock, told = VirtualClock(), Told()
+
+    async def answer(number: int) -> Result:
+        await clock.sleep_ns(2 * MS)
+        return Result(Outcome.FAILED, error="write_conflict") if number % 2 else OK
+
+    plan = PhasePlan(Phase.RUN, 3000, clients=2, target=5000, allowed_errors=AllowedErrors(percent=100))
+    (problem,) = go(clock, plan, answer, observer=told).problems
+    assert "; contention: 3,000 operations met 1,500 locks and conflicts" in problem.text
+    assert told.lines == []
 
 
 def test_too_few_clients_are_reported_after_two_seconds() -> None:

@@ -135,10 +135,13 @@ def test_latencies_count_from_the_due_time():
     assert (series.service.max_ns, series.response.max_ns) == (30_000_000, 210_000_000)
 
 
-def test_an_exception_is_shown_once_with_its_line_and_counted(command):
+def test_an_exception_is_counted_and_shown_with_its_line(command):
     result = command(HEAD + READ + "    import json; json.loads('')\n")
     assert result.exit_code == 1
-    assert result.output.count("s.py:6: JSONDecodeError: Expecting value") == 1
+    errors, headline = (line for line in result.output.splitlines() if "s.py:6: JSONDecodeError: Expecting" in line)
+    assert errors.startswith("Errors: ")
+    assert "Operations failed: " in headline
+    assert "Recovery" not in result.output
     assert "1,000 of 1,000" in result.output
 
 

@@ -14,12 +14,14 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.masking import safe_text
 from ycsbpy.config.values import Latency
 from ycsbpy.errors import UsageError
-from ycsbpy.report.capacity_curve import capacity_lines
+from ycsbpy.measure.problems import FEW_CLIENTS_AT_TIMES, TOO_FEW_CLIENTS
+from ycsbpy.report.capacity_curve import search_lines
 from ycsbpy.report.details import details, notes
 from ycsbpy.report.recording import final_figures
 from ycsbpy.report.stages import stage_lines
 from ycsbpy.report.text import headlines, interval_lines, properties_lines
 from ycsbpy.report.why import why_lines
+from ycsbpy.runner.run_problems import after_early_warning
 from ycsbpy.wording import per_second
 
 if TYPE_CHECKING:
@@ -58,6 +60,8 @@ class Printer(ABC):
         self._line = line
         self._verbose = verbose
         self._told: set[str] = set()
+        self._about_clients: Problem | None = None
+        """The early warning that the clients are too few."""
 
     @abstractmethod
     def interval(self, interval: Interval) -> None:
@@ -84,14 +88,30 @@ class Printer(ABC):
 
     def problem(self, problem: Problem) -> None:
         """Print a problem as soon as it occurs."""
+        if problem.title in (TOO_FEW_CLIENTS, FEW_CLIENTS_AT_TIMES):
+            if self._about_clients is not None:  # a warm-up and each worker have their own
+                return
+            self._about_clients = problem
         self.notify(f"{_WARNING}{problem}")
 
     def warnings(self, document: Document) -> None:
         """Print the remaining warnings, except the problem that the command itself reports as its error."""
         problems = document.headlines[1:] if document.exit_code else document.headlines
-        for text in (*map(str, problems), *document.warnings):
-            if safe_text(text) not in self._told:
-                self.notify(f"{_WARNING}{text}")
+        final = {str(problem): str(self._final(problem)) for problem in problems}
+        for text in (*final, *document.warnings):
+            shown = final.get(text, text)
+            if safe_text(shown) not in self._told:
+                self.notify(f"{_WARNING}{shown}")
+
+    def _final(self, problem: Problem) -> Problem:
+        """A problem of the result, so that it neither repeats nor contradicts the early warning about clients."""
+        if self._about_clients is None or not self._is_in_sight(self._about_clients):
+            return problem
+        return after_early_warning(problem)
+
+    def _is_in_sight(self, warning: object) -> bool:
+        """Whether a warning was printed during the run."""
+        return safe_text(str(warning)) in self._told
 
     def _out(self, text: str) -> None:
         """Print to standard output, above the live line if both are on the terminal."""
@@ -138,11 +158,10 @@ class ForPeople(Printer):
         problems = [one for one in document.headlines if one.exit_code or not self._is_in_sight(one)]
         known = {safe_text(str(one)) for one in (*self._job.warnings, *problems)}
         warnings = [text for text in document.warnings if safe_text(text) not in known and not self._is_in_sight(text)]
+        problems = [self._final(one) for one in problems]
         if document.capacity is not None:
             console.print(notices(problems, warnings))
-            console.print(
-                "\n" * bool(problems) + "\n".join(capacity_lines(document.capacity, document.phases)), soft_wrap=True
-            )
+            console.print("\n" * bool(problems) + "\n".join(search_lines(document)), soft_wrap=True)
             return
         console.print()
         for phase in document.phases:
@@ -184,7 +203,7 @@ class ForPrograms(Printer):
         outputs, show = self._outputs, self._job.settings.shown_latency
         self._begin()
         if document.capacity is not None:
-            self._echo(capacity_lines(document.capacity, document.phases))
+            self._echo(search_lines(document))
             return
         for phase in document.phases:
             self._echo(headlines(phase))

@@ -14,6 +14,7 @@ from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.stages import MAX_RATE
 from ycsbpy.config.values import AllowedErrors
+from ycsbpy.diagnosis.conclusion import diagnose
 from ycsbpy.drivers.base import SyncDriver
 from ycsbpy.errors import ClusterError, Interrupted, ObjectiveMissed, RunError, UsageError
 from ycsbpy.jobs.bench import perform_async
@@ -28,7 +29,7 @@ from ycsbpy.measure.sinks import Sinks
 from ycsbpy.measure.summary import TOTAL
 from ycsbpy.runner.client_estimate import needed
 from ycsbpy.runner.phases import run_phase
-from ycsbpy.runner.run_problems import client_is_limit, failed_operations
+from ycsbpy.runner.run_problems import client_is_limit, failed_operations, most_frequent
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.statistics.capacity_search import CapacitySearch, Ending
 from ycsbpy.tables.extent import after_deletes
@@ -42,6 +43,7 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import Driver, DriverBase
     from ycsbpy.jobs.job import Perform, Say
+    from ycsbpy.measure.diagnosis import Diagnosis
     from ycsbpy.measure.objectives import Objective
     from ycsbpy.measure.progress import Observer, Progress
     from ycsbpy.measure.summary import Series, Summary
@@ -62,6 +64,7 @@ _WIDE = 1.12
 """An interval whose ends have a larger ratio gets a warning."""
 _LONGEST_LIMIT_NS = NS_PER_SECOND
 """In an overloaded cluster, the waiting time grows during the whole step. It has to exceed the limit soon."""
+_NOTHING_TESTED = Problem("Interrupted", "no rate was tested to its end", Interrupted.exit_code)
 
 
 def capacity_job(
@@ -121,7 +124,7 @@ def _without_result(document: Document) -> Document:
     result."""
     problems = document.headlines
     if document.exit_code == Interrupted.exit_code:
-        problems = (_no_result(Limit.INTERRUPT, 0),)
+        problems = (_NOTHING_TESTED,)
     return replace(document, phases=(), problems=problems)
 
 
@@ -389,14 +392,22 @@ class RateSearch:
         if limit is not Limit.CLUSTER:
             search.repeat_step()  # forget the counts of the last step, which say nothing about the cluster
         if not self._done:
-            self.problems = (_no_result(limit, client_rate),)
+            self.problems = (_no_result(limit, summary),)
             return summary
         answer = search.answer()
         self.capacity = self._result(answer, limit, client_rate, steps.clients)
-        self.problems = tuple(_problems(self.capacity, answer, self._seconds / 60))
+        self.problems = tuple(_problems(self.capacity, answer, self._seconds / 60, summary))
         limiting = summary if limit is Limit.CLIENT else self._lowest_missed(answer.rate)
         nearest = self._nearest_step(answer.rate, plan)
-        return nearest if limiting is None else replace(nearest, diagnosis=limiting.diagnosis)
+        return nearest if limiting is None else replace(nearest, diagnosis=self._diagnosis(limiting))
+
+    def _diagnosis(self, step: Summary) -> Diagnosis | None:
+        """The diagnosis of a step, about the operations that missed their objectives. The step did not know these."""
+        known = step.diagnosis
+        if known is None or not known.breakdowns:
+            return known
+        judged = replace(step, objectives=tuple(objective.judge(step) for objective in self._objectives))
+        return replace(diagnose(judged, known.stores, known.keys), gap=known.gap)
 
     def _lowest_missed(self, rate: float) -> Summary | None:
         """The step above the result that shows what limits it."""
@@ -476,25 +487,27 @@ def _is_worthless(summary: Summary) -> bool:
 
 
 def _nothing_succeeded(summary: Summary) -> Problem:
-    error = f"; the most frequent error: {summary.errors[0].error}" if summary.errors else ""
-    return Problem("Operations failed", f"none succeeded in {_PROBE_SECONDS} s{error}", RunError.exit_code)
+    text = f"none succeeded in {_PROBE_SECONDS} s{most_frequent(summary.errors)}"
+    return Problem("Operations failed", text, RunError.exit_code)
 
 
-def _no_result(limit: Limit, client_rate: float) -> Problem:
+def _no_result(limit: Limit, last: Summary) -> Problem:
     """Why no rate was tested to its end."""
     if limit is Limit.CLIENT:
-        return replace(_client_limit(client_rate), exit_code=RunError.exit_code)
-    return Problem("Interrupted", "no rate was tested to its end", Interrupted.exit_code)
+        return replace(_client_limit(last), exit_code=RunError.exit_code)
+    return _NOTHING_TESTED
 
 
-def _client_limit(rate: float) -> Problem:
-    text = f"it can generate at most {rate:,.0f} operations a second, and the cluster may be able to do more"
-    advice = "use more clients (--threads), more processes (--workers), more cores or a machine of its own"
+def _client_limit(step: Summary) -> Problem:
+    text = f"it can generate at most {step.throughput:,.0f} operations a second, and the cluster may be able to do more"
+    advice = "use more processes (--workers), more cores or a machine of its own"
+    if not client_is_limit(step):
+        advice = f"all {step.clients:,} clients were busy and no slower than at low load: use more (--threads)"
     return Problem("This client is the limit", f"{text}; {advice}")
 
 
-def _problems(capacity: Capacity, answer: Answer, minutes: float) -> Iterator[Problem]:
-    """What the user has to know before the result."""
+def _problems(capacity: Capacity, answer: Answer, minutes: float, last: Summary) -> Iterator[Problem]:
+    """What the user has to know before the result. ``last`` is the last step."""
     longer = f"--minutes {3 * minutes:g}"
     if capacity.limit is Limit.INTERRUPT:
         found = "the result is the best rate found before the interruption"
@@ -509,7 +522,7 @@ def _problems(capacity: Capacity, answer: Answer, minutes: float) -> Iterator[Pr
             ObjectiveMissed.exit_code,
         )
     elif capacity.limit is Limit.CLIENT:
-        yield _client_limit(capacity.client_rate)
+        yield _client_limit(last)
     elif capacity.limit is Limit.CLUSTER:
         if answer.ending is Ending.NOT_HELD:
             text = "the last rate that was held missed the objectives"

@@ -6,6 +6,7 @@ otherwise from the stores' metrics. Metrics that contradict the client are not u
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.diagnosis.metrics import READS, WRITES
@@ -20,7 +21,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.store_facts import Store
     from ycsbpy.measure.summary import Series, Summary
 
-__all__ = ["breakdowns"]
+__all__ = ["breakdown_of", "breakdowns"]
 
 Parts = dict[str, float]
 
@@ -41,11 +42,7 @@ _USUAL = {
 
 def breakdowns(summary: Summary, stores: Sequence[Store]) -> tuple[Breakdown, ...]:
     """One for each kind of operation, or one for all if it is not known which kind sent which requests."""
-    series = {
-        name: [summary.series[name + end] for end in _ENDINGS if name + end in summary.series]
-        for name, ended in sorted(summary.by_kind.items())
-        if ended.done
-    }
+    series = {name: _series(summary, name) for name, ended in sorted(summary.by_kind.items()) if ended.done}
     if not series:
         return ()
     times = summary.times
@@ -57,15 +54,39 @@ def breakdowns(summary: Summary, stores: Sequence[Store]) -> tuple[Breakdown, ..
     used = [kind for kind in (*READS, *WRITES) if any(each.get(f"{kind}.count") for each in sums.values())]
     current = [store for store in stores if _is_current(store, used)]
     stages = {kind: _from_metrics(kind, current, used) for kind in used}
-    return tuple(_breakdown(name, each, sums.get(name, {}), stages) for name, each in series.items() if each)
+    return tuple(
+        _breakdown(name, each, sums.get(name, {}), stages, _outside_of_calls(summary, name))
+        for name, each in series.items()
+        if each
+    )
+
+
+def breakdown_of(summary: Summary, name: str, known: Sequence[Breakdown]) -> Breakdown:
+    """That of one kind of operation. If only all kinds together are ``known``, the time of its calls is not divided."""
+    if found := next((each for each in known if each.operation == name), None):
+        return found
+    whole = _breakdown(name, _series(summary, name), {}, {}, _outside_of_calls(summary, name))
+    return replace(whole, parts_ns={"calls" if part == "rest" else part: ns for part, ns in whole.parts_ns.items()})
+
+
+def _series(summary: Summary, name: str) -> list[Series]:
+    return [summary.series[name + end] for end in _ENDINGS if name + end in summary.series]
+
+
+def _outside_of_calls(summary: Summary, name: str) -> Parts:
+    """The time that a scenario has spent by itself, and in pauses after conflicts."""
+    counts = [each for operation, each in summary.calls.items() if name in (operation, TOTAL)]
+    return {"scenario": sum(each.own_ns for each in counts), "locks": sum(each.paused_ns for each in counts)}
 
 
 def _breakdown(
-    name: str, series: Sequence[Series], sums: Mapping[str, float], stages: Mapping[str, Parts]
+    name: str, series: Sequence[Series], sums: Mapping[str, float], stages: Mapping[str, Parts], outside: Parts
 ) -> Breakdown:
     count, service = sum(one.count for one in series), sum(one.service.sum_ns for one in series)
     response = count * sum(one.latencies().sum_ns for one in series) / sum(one.latencies().total for one in series)
-    waits = _within({part: sums.get(f"{part}_ns", 0) for part in ("timestamps", "locks", "retries")}, service)
+    outside = _within(outside, service)
+    waits = {part: sums.get(f"{part}_ns", 0) for part in ("timestamps", "locks", "retries")}
+    waits = added([outside, _within(waits, service - sum(outside.values()))])
     left = service - sum(waits.values())
     requests = []
     for kind, from_metrics in stages.items():

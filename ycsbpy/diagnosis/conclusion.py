@@ -5,17 +5,18 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ycsbpy.diagnosis.breakdown import breakdowns
+from ycsbpy.diagnosis.breakdown import breakdown_of, breakdowns
 from ycsbpy.diagnosis.figures import Figures
 from ycsbpy.diagnosis.metrics import POOLS, READS, WRITES
 from ycsbpy.diagnosis.rules import findings
 from ycsbpy.measure.diagnosis import Diagnosis
+from ycsbpy.ops import TOTAL
 from ycsbpy.wording import counted
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
 
-    from ycsbpy.measure.diagnosis import Finding, KeyMap
+    from ycsbpy.measure.diagnosis import Breakdown, Finding, KeyMap
     from ycsbpy.measure.store_facts import Store
     from ycsbpy.measure.summary import Summary
 
@@ -38,9 +39,12 @@ def diagnose(
 ) -> Diagnosis:
     """``is_whole`` is false for one shard of a phase, and ``problem`` says why there are no stores."""
     parts = breakdowns(summary, stores)
-    run = Figures(summary, parts, stores, keys, is_whole)
-    diagnosis = Diagnosis(summary.throughput, (), parts, tuple(stores), keys)
-    if run.operations < _FEWEST_OPERATIONS or summary.seconds < _SHORTEST_S or not run.service_ns:
+    late = _late_kinds(summary)
+    missed = tuple(breakdown_of(summary, name, parts) for name in late if name != TOTAL)
+    run = Figures(summary, parts, stores, keys, is_whole, () if TOTAL in late else _focus(missed))
+    diagnosis = Diagnosis(summary.throughput, (), parts, tuple(stores), keys, missed=missed)
+    samples = max(run.operations, sum(counts.calls for counts in summary.calls.values()))
+    if samples < _FEWEST_OPERATIONS or not parts or summary.seconds < _SHORTEST_S or not run.service_ns:
         return replace(diagnosis, is_short=True, gap=problem or _unreachable(stores))
     found = findings(run)
     gap = problem or _unreachable(stores) or _missing(run)
@@ -66,6 +70,22 @@ def diagnose_merged(merged: Summary, shards: Collection[Summary], *, is_wanted: 
         for store in stores
     ]
     return diagnose(merged, later, keys, problem="" if stores else first.diagnosis.gap)
+
+
+def _late_kinds(summary: Summary) -> list[str]:
+    """The kinds of operations that were too slow for an objective. One for the rate is about ``TOTAL``."""
+    missed = [each.objective for each in summary.objectives if not each.met and each.value is not None]
+    kinds = {objective.kind.upper() for objective in missed if objective.figure != "errors"}
+    ended = [name for name, accounting in summary.by_kind.items() if accounting.done]
+    return [name for name in (*sorted(ended), TOTAL) if name.upper() in kinds]
+
+
+def _focus(missed: Sequence[Breakdown]) -> list[str]:
+    """The kinds that the findings have to explain. One that mostly waits for a free client is late because of whatever
+    keeps the clients busy, so then all kinds count."""
+    if any(each.of("client") > each.service_ns for each in missed):
+        return []
+    return [each.operation for each in missed]
 
 
 def _ruled_out(run: Figures, found: Sequence[Finding]) -> str:

@@ -60,13 +60,15 @@ def pool_size(store: Store, pool: str) -> int:
 
 @dataclass(frozen=True)
 class Figures:
-    """All that a rule may look at. ``is_whole`` is false for one shard of a phase."""
+    """All that a rule may look at. ``is_whole`` is false for one shard of a phase. ``focus`` names the
+    kinds of operations that have to be explained; all, if it is empty."""
 
     summary: Summary
     breakdowns: Sequence[Breakdown]
     stores: Sequence[Store] = ()
     keys: KeyMap | None = None
     is_whole: bool = True
+    focus: Collection[str] = ()
 
     @cached_property
     def operations(self) -> int:
@@ -79,14 +81,15 @@ class Figures:
 
     @property
     def in_flight(self) -> float:
-        """How many operations were in flight on average, by Little's law."""
-        return self.service_ns * self.operations / self.summary.elapsed_ns
+        """How many operations waited for the cluster on average, by Little's law."""
+        return (self.service_ns - self.time_in("scenario").ns) * self.operations / self.summary.elapsed_ns
 
     def time(self, part: Callable[[Breakdown], float]) -> Time:
         """The time that a function finds in each kind of operation."""
         mean = sum(part(each) * each.count for each in self.breakdowns) / self.operations
         frequent = [each for each in self.breakdowns if each.count >= self.operations / 100] or self.breakdowns
-        return Time(mean, *max((part(each) / max(1.0, each.service_ns), each.operation) for each in frequent))
+        asked = [each for each in self.breakdowns if each.operation in self.focus] or frequent
+        return Time(mean, *max((part(each) / max(1.0, each.service_ns), each.operation) for each in asked))
 
     def time_in(self, *parts: str) -> Time:
         return self.time(lambda each: each.of(*parts))

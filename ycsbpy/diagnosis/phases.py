@@ -20,6 +20,7 @@ from ycsbpy.diagnosis.keys import KeySamples
 from ycsbpy.measure.diagnosis import Diagnosis
 from ycsbpy.measure.progress import Observers, Silent
 from ycsbpy.measure.store_facts import stores_from_json
+from ycsbpy.runner.run_problems import with_diagnosis
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Mapping, Sequence
@@ -53,7 +54,7 @@ async def run_diagnosed(
         diagnosis = await asyncio.to_thread(watcher.diagnosis, summary, is_whole=plan.shard.is_whole)
     finally:
         watcher.close()
-    return replace(summary, diagnosis=diagnosis)
+    return with_diagnosis(summary, diagnosis)
 
 
 class _Watcher(Silent):

@@ -6,18 +6,20 @@ traffic and compaction debt are reported without, because they say that the rate
 
 from __future__ import annotations
 
+from dataclasses import replace
 from statistics import fmean, median
 from typing import TYPE_CHECKING
 
 from ycsbpy.diagnosis.figures import pool_size
 from ycsbpy.diagnosis.metrics import POOLS, READS, SLOW_SYNC_S
-from ycsbpy.drivers.tikv.tikv_errors import WRITE_CONFLICT
-from ycsbpy.measure.diagnosis import Finding
+from ycsbpy.measure.diagnosis import FEW_CLIENTS, Finding
+from ycsbpy.measure.problems import TARGET_MISSED
 from ycsbpy.ops import TOTAL
-from ycsbpy.runner.client_estimate import needed
+from ycsbpy.runner.client_estimate import too_few_clients
+from ycsbpy.runner.contention import conflicts_met, failed_by_conflicts, lost_attempts
 from ycsbpy.runner.python_delays import PYTHON_DELAYS
 from ycsbpy.runner.run_problems import client_is_limit
-from ycsbpy.wording import counted, duration, per_second, seconds
+from ycsbpy.wording import counted, duration, seconds
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -36,7 +38,6 @@ _SMALL_LOAD = 1000
 _MS = 1_000_000
 _MIB = 1 << 20
 _QUEUES = ("read_queue", "scheduler", "raft_queue", "apply_queue", "grpc")
-_CONTENTION = (WRITE_CONFLICT, "locked", "deadlock")
 
 
 def findings(run: Figures) -> tuple[Finding, ...]:
@@ -53,7 +54,7 @@ def _follows_from(finding: Finding, other: Finding, run: Figures) -> bool:
         return False
     if finding.rule == "other_programs":  # how much time they cost is a guess, so any measured cause is preferred
         return True
-    if finding.rule == "few_clients":  # all clients are busy whenever something else is the limit
+    if finding.rule == FEW_CLIENTS:  # all clients are busy whenever something else is the limit
         return other.rule in ("client_cpu", "full_host", "one_stream") or other.explains_ns >= 0.4 * run.service_ns
     if finding.rule == "slow_store":
         return other.stores == finding.stores and other.explains_ns >= finding.explains_ns / 2
@@ -73,23 +74,14 @@ def few_clients(run: Figures) -> Finding | None:
         and run.operations * summary.batch <= _SMALL_LOAD
     ):
         return None
-    if run.in_flight < FULL * summary.clients or (summary.target and waited.ns < run.service_ns):
+    is_behind = waited.ns >= run.service_ns or any(problem.title == TARGET_MISSED for problem in summary.problems)
+    if (summary.target and not is_behind) or any(host.used >= FULL * host.cores for host in run.hosts):
         return None
-    successful = [summary.series[name].service for name in summary.by_kind if name in summary.series]
-    spread = 6 if run.hosts or summary.clients <= 8 else 2  # without metrics, only the latencies can show a queue
-    is_quick = all(counts.value_at_percentile(50) <= spread * counts.min_ns for counts in successful)
-    has_queues = not is_quick or run.time_in(*_QUEUES).ns > run.service_ns / 2
-    if not successful or (has_queues and summary.clients > len(run.served)):
-        return None
-    most = summary.clients * summary.batch * 1e9 / run.service_ns
-    enough = 4 * summary.clients
-    if summary.target:
-        enough = max(needed(summary.target / summary.batch, run.service_ns), summary.clients + 1)
-    evidence = (
-        f"at {duration(run.service_ns)} an operation, {counted(summary.clients, 'client')} cannot do more than "
-        f"{per_second(most)} a second"
-    )
-    return Finding("few_clients", "Too few clients", evidence, f"Try --threads {enough}", waited.ns)
+    has_room = True if run.hosts else None
+    if run.time_in(*_QUEUES).ns > run.service_ns / 2:
+        has_room = False
+    finding = too_few_clients(summary, len(run.served), has_room=has_room)
+    return finding and replace(finding, explains_ns=waited.ns)
 
 
 def client_cpu(run: Figures) -> Finding | None:
@@ -102,7 +94,8 @@ def client_cpu(run: Figures) -> Finding | None:
     elif load := run.summary.client_load:
         evidence = f"its busiest thread runs {load.cpu:.0%} of the time, and waits for a core {load.waiting:.0%}"
     advice = "Give it more cores or a machine of its own, or use --workers"
-    return Finding("client_cpu", "Client's CPU", evidence, advice, run.time_in("client", "timestamps", "rest").ns)
+    time = run.time_in("client", "scenario", "timestamps", "rest")
+    return Finding("client_cpu", "Client's CPU", evidence, advice, time.ns)
 
 
 def slow_timestamps(run: Figures) -> Finding | None:
@@ -129,23 +122,26 @@ def other_traffic(run: Figures) -> Finding | None:
 
 
 def conflicts(run: Figures) -> Finding | None:
-    """Operations wait for each other, or fail, because they need the same keys."""
-    failed = run.summary.attempts.failed if run.summary.attempts else {}
-    repeated = sum(failed.get(name, 0) for name in _CONTENTION)
-    lost = sum(error.count for error in run.summary.errors if error.error in _CONTENTION)
+    """Operations wait for each other, fail or have to try again, because they need the same keys."""
+    met, failed = conflicts_met(run.summary), failed_by_conflicts(run.summary)
+    lost = [each for each in lost_attempts(run.summary) if not run.focus or each.operation in run.focus]
     time = run.time_in("latch", "locks")
-    if time.share < NOTABLE and lost < run.operations / 10:
+    if time.share < NOTABLE and failed < run.operations / 10 and not lost:
         return None
-    facts = [f"latches, locks and retries take {_share(time)}"] if time.share >= NOTABLE else []
-    if repeated or lost:
-        facts.append(f"{run.operations:,} operations met {max(repeated, lost):,} locks and conflicts")
     keys = _hot_keys(run)
+    title = "Conflicts on hot keys" if keys else "Conflicts and latches"
+    facts = [f"latches, locks and retries take {_share(time)}"] if time.share >= NOTABLE else []
+    if lost:
+        title, facts = "Contention", [lost[0].text, *facts]
+    elif met:
+        facts.append(f"{run.operations:,} operations met {met:,} locks and conflicts")
+    wasted_ns = max(run.service_ns * failed, sum(each.wasted_ns for each in lost)) / run.operations
     return Finding(
         "conflicts",
-        "Conflicts on hot keys" if keys else "Conflicts and latches",
+        title,
         "; ".join(filter(None, (*facts, keys))),
         "Spread the writes over more keys, or use fewer clients",
-        max(time.ns, run.service_ns * lost / run.operations),
+        max(time.ns, min(wasted_ns, run.service_ns)),
         tuple(store for store in run.served if run.share_of_time([store]) > 0.5),
     )
 
@@ -193,7 +189,7 @@ def slow_store(run: Figures) -> Finding | None:
     if served.latencies is not None and served.stalled_ns > NOTABLE * served.mean_ns:
         evidence += f"; it stalls for up to {duration(served.latencies.max_ns)}"
     advice = "Check its machine for pauses, CPU limits, its disk and its network"
-    ns = excess * (run.service_ns - run.time_in("timestamps").ns)
+    ns = excess * (run.service_ns - run.time_in("scenario", "timestamps").ns)
     return Finding("slow_store", "Slow store", evidence, advice, ns, (store,))
 
 
@@ -342,7 +338,7 @@ def _waits_for_syncs(run: Figures) -> Time:
 
 def _needs_cpu(run: Figures) -> float:
     """The part of the mean service time that grows if the stores lack CPU."""
-    other_ns = run.time_in("timestamps", "locks", "retries", "latch", "throttle", "block_read").ns
+    other_ns = run.time_in("scenario", "timestamps", "locks", "retries", "latch", "throttle", "block_read").ns
     return max(0.0, run.service_ns - other_ns - _waits_for_syncs(run).ns)
 
 

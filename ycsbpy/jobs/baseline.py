@@ -13,10 +13,13 @@ from ycsbpy.report.compared_runs import conditions_of, name_for_failed, old_runs
 from ycsbpy.report.comparison_text import comparison_lines
 from ycsbpy.report.distinct_files import NamedFile, is_same_file, named
 from ycsbpy.report.sources import folders_in, read_reports
+from ycsbpy.runner.run_problems import without_more_clients
+from ycsbpy.statistics.comparison import Speed
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from ycsbpy.report.compare_documents import Comparison
     from ycsbpy.report.document import Document
     from ycsbpy.report.sources import Sources
 
@@ -57,6 +60,7 @@ class Baseline:
             problems, lines = [Problem("Not compared", str(error), exit_code)], []
         else:
             problems, lines = condition_problems(comparison, self.conditions), comparison_lines(comparison)
+            document = self._without_false_advice(document, comparison)
         return replace(document, problems=(*document.problems, *problems)), lines
 
     def kept_from(self, document: Document, json_file: str) -> tuple[Document, str]:
@@ -67,6 +71,17 @@ class Baseline:
         beside = name_for_failed(json_file)
         kept = Problem("Baseline kept", f"this run has failed, so it is saved as {beside} instead of {json_file}")
         return replace(document, problems=(*document.problems, kept)), beside
+
+    def _without_false_advice(self, document: Document, comparison: Comparison) -> Document:
+        """If earlier runs were faster without more clients, their number is not why this one is slow."""
+        is_slower = comparison.behind or any(row.change.speed is Speed.SLOWER for row in comparison.rows)
+        if not is_slower or any(each.run.clients > document.phases[-1].clients for each in self.old):
+            return document
+        *earlier, run = document.phases
+        revised = without_more_clients(run, "the baseline was faster without more clients")
+        texts = {str(before): str(now) for before, now in zip(run.problems, revised.problems, strict=True)}
+        warnings = tuple(texts.get(text, text) for text in document.warnings)
+        return replace(document, phases=(*earlier, revised), warnings=warnings)
 
     def _includes(self, path: str) -> bool:
         if any(is_same_file(file.path, path) for file in self.files):

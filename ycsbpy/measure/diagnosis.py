@@ -10,7 +10,10 @@ from ycsbpy.measure.store_facts import Store, stores_from_json, stores_to_json
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-__all__ = ["IN_STORES", "PARTS", "Breakdown", "Diagnosis", "Finding", "KeyMap"]
+__all__ = ["FEW_CLIENTS", "IN_STORES", "PARTS", "Breakdown", "Diagnosis", "Finding", "KeyMap"]
+
+FEW_CLIENTS = "few_clients"
+"""The rule that advises more clients."""
 
 IN_STORES = {
     "read_queue": "queue of the read pool",
@@ -31,11 +34,13 @@ IN_STORES = {
 
 PARTS = {
     "client": "waiting in the client",
+    "scenario": "the scenario's own code or sleep",
     "timestamps": "timestamps from PD",
     "locks": "locks and conflicts",
     "retries": "other retries",
     **IN_STORES,
     "rest": "network and unexplained",
+    "calls": "waiting for its calls",
 }
 """All parts of an operation's time."""
 
@@ -110,6 +115,8 @@ class Diagnosis:
     gap: str = ""
     is_short: bool = False
     """Whether the phase was too short for findings."""
+    missed: tuple[Breakdown, ...] = ()
+    """The kinds of operations that missed an objective for their latency. The findings are then about these."""
 
     def to_json(self) -> dict[str, Any]:
         return {
@@ -119,6 +126,7 @@ class Diagnosis:
             "gap": self.gap,
             "is_short": self.is_short,
             "breakdowns": [asdict(each) | {"mean_ns": each.mean_ns} for each in self.breakdowns],
+            "missed": [asdict(each) | {"mean_ns": each.mean_ns} for each in self.missed],
             **stores_to_json(self.stores),
             "keys": None if self.keys is None else _with_lists(asdict(self.keys)),
         }
@@ -135,6 +143,7 @@ class Diagnosis:
             ruled_out=str(data["ruled_out"]),
             gap=str(data["gap"]),
             is_short=bool(data["is_short"]),
+            missed=tuple(map(_breakdown, data.get("missed", ()))),
         )
 
 

@@ -15,17 +15,26 @@ if TYPE_CHECKING:
 
     from ycsbpy.measure.capacity import Capacity, CapacityPoint
     from ycsbpy.measure.summary import Summary
+    from ycsbpy.report.document import Document
 
-__all__ = ["answer", "capacity_lines", "rounded_rate"]
+__all__ = ["answer", "capacity_lines", "higher_rate", "rounded_rate", "search_lines"]
 
 _BAR = 24
+
+
+def search_lines(document: Document) -> list[str]:
+    """The ``capacity_lines`` of a search that has a result, after a warning if its stores were embedded ones."""
+    assert document.capacity is not None
+    lines = capacity_lines(document.capacity, document.phases)
+    return ["The stores were embedded ones: this is not a benchmark.", *lines] if document.is_embedded else lines
 
 
 def capacity_lines(capacity: Capacity, phases: Sequence[Summary] = ()) -> list[str]:
     """Return the result in lines of at most 80 characters: a sentence, its interval, a table with a bar chart, and
     what limits the rate according to the ``phases`` of its document."""
     why = [line for phase in phases for title, text in why_lines(phase) for line in wrapped(f"{title}: {text}")]
-    return [*answer(capacity), "", *_curve(capacity), *[""] * bool(why), *why]
+    higher = [line for text in higher_rate(capacity) for line in wrapped(text)]
+    return [*answer(capacity), *higher, "", *_curve(capacity), *[""] * bool(why), *why]
 
 
 def rounded_rate(rate: float) -> str:
@@ -53,6 +62,20 @@ def answer(capacity: Capacity) -> list[str]:
         return [sentence, f"Measured with {clients}."]
     between = f"between {rounded_rate(capacity.low)} and {rounded_rate(capacity.high)}"
     return [sentence, f"The limit is {between}{' (95 % sure)' * is_estimate}; {clients}."]
+
+
+def higher_rate(capacity: Capacity) -> list[str]:
+    """A sentence that says why the highest rate that met the objectives is not the answer; none if it is."""
+    met = max((point for point in capacity.points if point.met), key=lambda point: point.rate, default=None)
+    if met is None or met.rate <= capacity.rate or rounded_rate(met.rate) == rounded_rate(capacity.rate):
+        return []
+    text = f"{rounded_rate(met.rate)} a second met the objectives for {met.seconds} s"
+    missed = [point.rate for point in capacity.points if not point.met and point.rate <= met.rate]
+    if not missed:
+        return [f"{text}, which is too short to rely on so near the limit."]
+    if rounded_rate(min(missed)) == rounded_rate(met.rate):
+        return [f"{text}, but missed them in another step."]
+    return [f"{text}, but is not reliable: the lower rate {rounded_rate(min(missed))} missed them."]
 
 
 def _curve(capacity: Capacity) -> list[str]:

@@ -87,6 +87,7 @@ def compare_documents(
     failed = tuple(failure for failure in now if failure.exit_code)
     warnings = [str(each) for each in (*before, *now) if each not in failed]
     warnings += _limits_of_searches(runs) if is_search else _limits_of_runs(runs)
+    warnings += _embedded(runs)
     labels = _label(old), _label(new)
     return Comparison(
         tuple(each.name for each in old),
@@ -216,6 +217,14 @@ def _limits_of_searches(runs: Sequence[NamedDocument]) -> Iterator[str]:
     for each in runs:
         if (capacity := each.document.capacity) is not None and capacity.high is None:
             yield f"{each.name}: the search ended below the cluster's limit, so the capacity may be higher"
+
+
+def _embedded(runs: Sequence[NamedDocument]) -> Iterator[str]:
+    names = [each.name for each in runs if each.document.is_embedded]
+    if len(names) == len(runs):
+        yield "the stores were embedded ones: this is not a benchmark"
+    elif names:
+        yield f"the stores of {', '.join(names)} were embedded ones: this is not a benchmark"
 
 
 def _differences(runs: Sequence[NamedDocument]) -> Iterator[str]:

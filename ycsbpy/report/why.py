@@ -5,21 +5,25 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.masking import safe_text
-from ycsbpy.measure.diagnosis import IN_STORES
+from ycsbpy.measure.diagnosis import FEW_CLIENTS, IN_STORES
+from ycsbpy.measure.problems import TARGET_MISSED
 from ycsbpy.ops import TOTAL
 from ycsbpy.wording import duration, per_second
 
 if TYPE_CHECKING:
+    from ycsbpy.measure.diagnosis import Breakdown, Finding
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["where_time_went", "why_lines"]
+__all__ = ["shown_findings", "where_time_went", "why_lines"]
 
 _PLACES = {
     "waiting in the client": ("client",),
+    "in the scenario's own code or sleep": ("scenario",),
     "for timestamps": ("timestamps",),
     "in locks and retries": ("locks", "retries"),
     "in the stores": tuple(IN_STORES),
     "in the network or unexplained": ("rest",),
+    "waiting for its calls": ("calls",),
 }
 _SHOWN = 0.05
 
@@ -29,24 +33,39 @@ def why_lines(summary: Summary) -> list[tuple[str, str]]:
     diagnosis = summary.diagnosis
     if diagnosis is None:
         return []
-    lines = [where_time_went(summary), *map(str, diagnosis.findings)]
+    lines = [where_time_went(summary), *map(str, shown_findings(summary))]
     if diagnosis.gap:
         lines.append(f"Not measured: {diagnosis.gap}.")
     return [("Why", safe_text(line)) for line in lines if line]
 
 
+def shown_findings(summary: Summary) -> list[Finding]:
+    """The findings, without the advice of more clients if the headline of a missed target has given it."""
+    is_told = any(problem.title == TARGET_MISSED for problem in summary.problems)
+    return [finding for finding in summary.findings if not (is_told and finding.rule == FEW_CLIENTS)]
+
+
 def where_time_went(summary: Summary) -> str:
-    """Sentences about the kind of operation that took the most time; empty if the phase was too short."""
+    """Sentences about the kinds of operations that missed an objective, or else about the one that took the most time;
+    empty if the phase was too short."""
     diagnosis = summary.diagnosis
     if diagnosis is None or diagnosis.is_short or not diagnosis.breakdowns:
         return ""
-    most = max(diagnosis.breakdowns, key=lambda each: each.count * each.mean_ns)
-    name = "An operation" if most.operation == TOTAL else most.operation
-    text = f"{name} takes {duration(most.mean_ns)} on average"
-    if diagnosis.rate != summary.throughput:  # a search for the capacity explains the step that was too much
-        text += f" at {per_second(diagnosis.rate)} ops/s"
-    if most.of("rest") < (1 - _SHOWN) * most.mean_ns or most.of(*IN_STORES):
-        places = sorted(((most.of(*parts), place) for place, parts in _PLACES.items()), reverse=True)
-        text += ": " + ", ".join(f"{duration(ns)} {place}" for ns, place in places if ns >= _SHOWN * most.mean_ns)
-    sentences = (text, diagnosis.ruled_out, "" if diagnosis.findings else "No cause stands out")
+    shown = list(diagnosis.missed)
+    if not shown or any(each.of("calls") > each.mean_ns / 2 for each in shown):  # only all calls together are divided
+        shown.append(max(diagnosis.breakdowns, key=lambda each: each.count * each.mean_ns))
+    # A search for the capacity explains the step that was too much.
+    rate = "" if diagnosis.rate == summary.throughput else f" at {per_second(diagnosis.rate)} ops/s"
+    sentences = [*(_sentence(each, rate) for each in shown), diagnosis.ruled_out]
+    if not diagnosis.findings and not any(each.of("scenario") > each.mean_ns / 2 for each in shown):
+        sentences.append("No cause stands out")
     return " ".join(f"{sentence}." for sentence in sentences if sentence)
+
+
+def _sentence(time: Breakdown, rate: str) -> str:
+    name = "An operation" if time.operation == TOTAL else time.operation
+    text = f"{name} takes {duration(time.mean_ns)} on average{rate}"
+    if time.of("rest", "calls") >= (1 - _SHOWN) * time.mean_ns and not time.of(*IN_STORES):
+        return text
+    places = sorted(((time.of(*parts), place) for place, parts in _PLACES.items()), reverse=True)
+    return f"{text}: " + ", ".join(f"{duration(ns)} {place}" for ns, place in places if ns >= _SHOWN * time.mean_ns)

@@ -1,4 +1,8 @@
-"""Estimates how many clients a target rate needs, from the service times of the first seconds.
+"""Decides whether more clients would help, and how many. The early warning, the reason of a missed target and the
+diagnosis all ask here.
+
+That all clients are busy is no evidence: they are whenever anything else is the limit. More of them help only if
+operations would not get slower by it, which means that they neither compete for keys nor queue in the cluster.
 
 By Little's law, ``rate * service time`` clients are busy on average. A few more are needed for random arrivals: with
 the number that ``needed`` returns, all clients are busy for at most 0.15 % of Poisson arrivals (Erlang's C formula).
@@ -7,26 +11,42 @@ Service times grow with the load, so the number is a lower bound."""
 from __future__ import annotations
 
 import math
+from itertools import islice
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.measure.problems import Problem
+from ycsbpy.measure.diagnosis import FEW_CLIENTS, Finding
+from ycsbpy.measure.problems import FEW_CLIENTS_AT_TIMES, TOO_FEW_CLIENTS, Problem
 from ycsbpy.ops import TOTAL
+from ycsbpy.runner.contention import contention
 from ycsbpy.wording import counted, duration, per_second
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Callable
 
+    from ycsbpy._native.recording import LatencyCounts
     from ycsbpy.measure.progress import Observer
-    from ycsbpy.measure.summary import Series
+    from ycsbpy.measure.summary import Summary
+    from ycsbpy.measure.windows import Window
     from ycsbpy.runner.plan import PhasePlan
 
-__all__ = ["ClientEstimate", "needed"]
+__all__ = ["ClientEstimate", "is_unsteady", "needed", "too_few_clients"]
 
 _ENOUGH = 20
 """Operations in a window from which its mean service time is used."""
+_EARLY_WINDOWS = 60
 _STALL_NS = NS_PER_SECOND
 """With an operation that took this long, the mean says little about the usual time."""
+_SLOWER = 1.5
+"""If the mean service time is above this multiple of that at the start, the cluster has become slower."""
+_ALL_BUSY = 0.8
+_MOSTLY_OWN = 0.75
+"""If a scenario's own code or sleep has this share of the time, its clients hardly load the cluster."""
+_BEHIND_NS = 100_000_000
+_SPREAD, _SPREAD_WITH_ROOM = 2, 6
+"""Operations queue if the usual one takes this multiple of the fastest. The second is for stores that show no queue."""
+_WITHOUT_TARGET = 4
+"""The multiple of the clients that is advised if there is no rate to compute their number from."""
 
 
 def needed(rate: float, service_ns: float) -> int:
@@ -35,42 +55,124 @@ def needed(rate: float, service_ns: float) -> int:
     return math.ceil(busy + 3 * math.sqrt(busy) + 2)
 
 
-class ClientEstimate:
-    """A sink of windows. It warns once if the clients of a phase are too few for its highest rate."""
+def too_few_clients(summary: Summary, stores: int = 1, *, has_room: bool | None = None) -> Finding | None:
+    """The advice of more clients, if there is evidence that they would help. ``has_room`` says whether the metrics of
+    the ``stores`` show that requests do not queue there; ``None`` if there are none. The caller has ruled out the
+    client's CPU, and that the phase kept its target."""
+    mean_ns, rate = _mean_ns(summary), _highest_rate(summary)
+    if not mean_ns or contention(summary):
+        return None
+    busy = rate * mean_ns / NS_PER_SECOND if rate else _in_flight(summary)
+    if busy < _ALL_BUSY * summary.clients:
+        return None
+    if not _is_mostly_own(summary) and (is_unsteady(summary) or _may_queue(summary, stores, has_room=has_room)):
+        return None
+    enough = max(needed(rate, mean_ns), summary.clients + 1) if rate else _WITHOUT_TARGET * summary.clients
+    evidence = _reach(summary.clients, mean_ns, summary.batch)
+    return Finding(FEW_CLIENTS, TOO_FEW_CLIENTS, evidence, f"Try --threads {enough}")
 
-    def __init__(self, plan: PhasePlan, observer: Observer) -> None:
-        self.service_ns = 0.0
-        """The mean service time at the start of the phase; 0 if it is not known."""
+
+def is_unsteady(summary: Summary) -> bool:
+    """Whether the clients would have been enough for the target, had the cluster not stalled or become slower."""
+    rate, mean_ns, latencies = _highest_rate(summary), _mean_ns(summary), _service_times(summary)
+    if not rate or not mean_ns:
+        return False
+    count = sum(counts.total for counts in latencies)
+    usual_ns = sum(counts.value_at_percentile(50) * counts.total for counts in latencies) / count
+    if rate * usual_ns / NS_PER_SECOND < _ALL_BUSY * summary.clients:
+        return True
+    if max(counts.max_ns for counts in latencies) >= _STALL_NS and mean_ns > 2 * usual_ns:
+        return True
+    early_ns = next(filter(None, map(_steady_mean_ns, islice(summary.windows, _EARLY_WINDOWS))), math.inf)
+    return mean_ns > _SLOWER * early_ns
+
+
+class ClientEstimate:
+    """Warns once, early in a phase, if its clients are too few for its highest rate."""
+
+    def __init__(self, plan: PhasePlan, observer: Observer, so_far: Callable[[], Summary]) -> None:
+        """``so_far`` returns the figures of the phase up to now."""
         self._plan = plan
         self._observer = observer
+        self._so_far = so_far
+        self._is_decided = False
 
-    def begin(self, started_wall_ns: int) -> None:
-        """The phase begins."""
-
-    def window(self, start_ns: int, end_ns: int, series: Mapping[str, Series], inner: Mapping[str, Series]) -> None:
-        """Use the first window with enough operations and without a stall, except the very first, which includes the
-        warm-up of caches."""
-        if self.service_ns or not start_ns or TOTAL not in series:
+    def look(self, window: Window) -> None:
+        """Decide with the first window whose mean service time is known."""
+        if self._is_decided or not (service_ns := _steady_mean_ns(window)):
             return
-        service = series[TOTAL].service
-        if service.total < _ENOUGH or service.max_ns >= _STALL_NS:
-            return
-        self.service_ns = max(1.0, service.sum_ns / service.total)
-        problem = self._problem()
-        if problem is not None:
+        self._is_decided = True
+        problem = self._problem(service_ns)
+        if problem is not None and self._would_help(window):
             self._observer.problem(problem)
 
-    def _problem(self) -> Problem | None:
+    def _problem(self, service_ns: float) -> Problem | None:
         plan, shards = self._plan, self._plan.shard.count  # the user sets the clients of all load generators
         highest = max([rate for _, rate in plan.target_points], default=plan.own_target or 0.0)
-        rate, each = highest / plan.batch, duration(self.service_ns)
-        most = plan.clients * NS_PER_SECOND / self.service_ns
-        enough = f"{per_second(highest * shards)} a second need {needed(rate, self.service_ns) * shards:,} (--threads)"
-        if rate > most:
-            clients = f"{counted(plan.clients * shards, 'client')} at {each} an operation"
-            text = f"{clients} can reach {per_second(most * plan.batch * shards)} a second; {enough}"
-            return Problem("Too few clients", text)
-        if plan.arrival_seed is not None and plan.clients < needed(rate, self.service_ns):
-            text = f"at {each} an operation, there will not always be a free client for random arrivals"
-            return Problem("Few clients", f"{text}; {enough}")
+        rate = highest / plan.batch
+        enough = f"{per_second(highest * shards)} a second need {needed(rate, service_ns) * shards:,} (--threads)"
+        if rate * service_ns > plan.clients * NS_PER_SECOND:
+            return Problem(TOO_FEW_CLIENTS, f"{_reach(plan.clients * shards, service_ns, plan.batch)}; {enough}")
+        if plan.arrival_seed is not None and plan.clients < needed(rate, service_ns):
+            text = f"at {duration(service_ns)} an operation, there will not always be a free client for random arrivals"
+            return Problem(FEW_CLIENTS_AT_TIMES, f"{text}; {enough}")
         return None
+
+    def _would_help(self, window: Window) -> bool:
+        so_far = self._so_far()
+        service_ns = sum(part.service.sum_ns for part in window.series.values())
+        if service_ns >= _ALL_BUSY * self._plan.clients * (window.end_ns - window.start_ns):
+            return too_few_clients(so_far) is not None
+        # With free clients, the cluster is not full yet. If operations wait all the same, the client lacks CPU time.
+        waited_ns = sum(part.latencies().sum_ns for part in window.series.values()) - service_ns
+        return waited_ns < _BEHIND_NS * sum(part.count for part in window.series.values()) and not contention(so_far)
+
+
+def _reach(clients: int, service_ns: float, batch: int) -> str:
+    most = per_second(clients * batch * NS_PER_SECOND / service_ns)
+    return f"{counted(clients, 'client')} at {duration(service_ns)} an operation can reach {most} a second"
+
+
+def _may_queue(summary: Summary, stores: int, *, has_room: bool | None) -> bool:
+    """Whether the operations may wait for each other in the cluster. The first ones of a phase meet no queue."""
+    if summary.clients <= max(1, stores):
+        return False
+    successful = [summary.series[name].service for name in summary.by_kind if name in summary.series]
+    if not successful or has_room is False:
+        return True
+    spread = _SPREAD_WITH_ROOM if has_room else _SPREAD
+    return any(counts.value_at_percentile(50) >= spread * counts.min_ns for counts in successful if counts.total)
+
+
+def _steady_mean_ns(window: Window) -> float:
+    """The mean service time; 0 for a window with few operations or a stall, and for the very first, which includes the
+    warm-up of caches."""
+    total = window.get() if window.start_ns and window.has_histograms else None
+    if total is None or total.count < _ENOUGH or total.service.max_ns >= _STALL_NS:
+        return 0.0
+    return max(1.0, total.service.sum_ns / total.count)
+
+
+def _service_times(summary: Summary) -> list[LatencyCounts]:
+    return [part.service for name, part in summary.series.items() if name != TOTAL]
+
+
+def _service_ns(summary: Summary) -> int:
+    return sum(counts.sum_ns for counts in _service_times(summary))
+
+
+def _mean_ns(summary: Summary) -> float:
+    return _service_ns(summary) / max(1, sum(counts.total for counts in _service_times(summary)))
+
+
+def _in_flight(summary: Summary) -> float:
+    return _service_ns(summary) / max(1, summary.elapsed_ns)
+
+
+def _is_mostly_own(summary: Summary) -> bool:
+    return sum(counts.own_ns for counts in summary.calls.values()) >= _MOSTLY_OWN * _service_ns(summary)
+
+
+def _highest_rate(summary: Summary) -> float:
+    """The most calls that were due in a second; 0 without a target."""
+    return max((rate for _, rate in summary.targets), default=summary.target or 0.0) / summary.batch

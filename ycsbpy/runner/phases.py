@@ -127,9 +127,8 @@ class _PhaseRun:
         unreachable = state.driver.unreachable_stores if state.driver.needs_tikv else None
         self._watch = Watch(state.plan, state.stop, observer, state.origin_ns, unreachable)
         self._objectives = LiveObjectives(state.plan, state.stop, self._target_at)
-        self._clients = ClientEstimate(state.plan, observer)
+        self._clients = ClientEstimate(state.plan, observer, self._so_far)
         followers: list[WindowSink] = [self._objectives] if state.plan.objectives else []
-        followers += [self._clients] if state.dispenser.schedule else []
         self._lost_stores: Sequence[LostStore] = ()
         """Stores that the engine cannot reach."""
         self._stores: Mapping[int, StoreWindow] = {}
@@ -212,6 +211,8 @@ class _PhaseRun:
     def _show(self, now: int) -> None:
         self._collect_counts()
         window = self._collector.take(now, stores=self._stores)
+        if self._dispenser.schedule:
+            self._clients.look(window)
         self._watch.look(
             now, self._collector.accounting(), self._dispenser.begun, self._state.errors.counts(), self._lost_stores
         )
@@ -273,40 +274,50 @@ class _PhaseRun:
         last = -(-plan.count // plan.batch) - 1
         return (last + 1) * plan.batch - plan.count if last % plan.shard.count == plan.shard.index else 0
 
+    def _so_far(self) -> Summary:
+        """The figures of the operations that have ended."""
+        state, by_kind = self._state, self._collector.accounting()
+        return Summary(
+            phase=Phase(self._plan.phase).name.lower(),
+            started_wall_ns=state.started_wall_ns,
+            elapsed_ns=state.clock.now_ns() - state.origin_ns,
+            cpu_ns=0,
+            clients=self._plan.clients,
+            target=self._plan.own_target,
+            targets=self._plan.target_points,
+            accounting=sum(by_kind.values(), Accounting()),
+            by_kind=by_kind,
+            series=self._collector.series(),
+            inner=self._collector.inner(),
+            errors=state.errors.counts(),
+            batch=self._plan.batch,
+            windows=self._collector.windows,
+            times=self._times,
+            calls=state.call_counts(),
+        )
+
     def _summary(self, result: ClientsResult, cpu_ns: int) -> Summary:
         retries = self._state.retries
         never = self._dispenser.not_begun()
-        by_kind = self._collector.accounting()
-        done = sum(by_kind.values(), Accounting())
+        so_far = self._so_far()
+        done = so_far.accounting
         accounting = Accounting(
             never.planned, done.ok, done.not_found, done.failed, done.unknown, never.dropped, never.not_started
         )
         if not accounting.adds_up:  # a bug in ycsbpy: report no wrong numbers
             raise AssertionError(f"operations do not add up: {accounting}")
-        summary = Summary(
-            phase=Phase(self._plan.phase).name.lower(),
-            started_wall_ns=self._state.started_wall_ns,
+        summary = replace(
+            so_far,
             elapsed_ns=self._end_ns(result.ended_ns) - self._state.origin_ns,
             cpu_ns=cpu_ns,
-            clients=self._plan.clients,
-            target=self._plan.own_target,
-            targets=self._plan.target_points,
             scheduled_ns=self._scheduled_ns() if self._has_own_times() else 0,
             accounting=accounting,
-            by_kind=by_kind,
-            series=self._collector.series(),
-            inner=self._collector.inner(),
-            errors=self._state.errors.counts(),
             stopped_by=self._dispenser.stopped_by,
             integrity_violations=result.violations,
             integrity_example=result.violation_example,
             attempts=result.attempts if retries is None else retries.attempts(done.done),
             client_load=result.client_load,
-            batch=self._plan.batch,
             short_batch=self._short_batch(),
-            windows=self._collector.windows,
-            times=self._times,
-            calls=self._state.call_counts(),
             stores={} if self._counting is None else self._counting.addresses(),
         )
         service_ns = sum(part.service.sum_ns for name, part in summary.series.items() if name != TOTAL)
@@ -316,7 +327,7 @@ class _PhaseRun:
         seen = [*self._watch.lost_stores(self._state.clock.now_ns()), *self._collector.problems()]
         if self._objectives.problem is not None:
             seen.append(self._objectives.problem)
-        return replace(summary, problems=problems_of(self._plan, summary, seen, self._clients.service_ns))
+        return replace(summary, problems=problems_of(self._plan, summary, seen))
 
 
 async def _serving_engine(

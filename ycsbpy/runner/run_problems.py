@@ -5,27 +5,45 @@ The problems are derived from the plan and the summary only, so they are the sam
 
 from __future__ import annotations
 
+import re
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.config.values import printable
 from ycsbpy.drivers.access import CONFLICTS
 from ycsbpy.errors import DataIntegrityError, Interrupted, RunError
+from ycsbpy.measure.diagnosis import FEW_CLIENTS
 from ycsbpy.measure.problems import TARGET_MISSED, Problem, worst_first
 from ycsbpy.measure.summary import TOTAL, Accounting
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.runner.calls import INTERRUPTED
-from ycsbpy.runner.client_estimate import needed
+from ycsbpy.runner.client_estimate import is_unsteady, too_few_clients
+from ycsbpy.runner.contention import contention
 from ycsbpy.runner.python_delays import PYTHON_DELAYS
 from ycsbpy.runner.stop import INTERRUPT, NO_PROGRESS
-from ycsbpy.wording import duration, per_second
+from ycsbpy.wording import counted, duration, per_second
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
+    from ycsbpy._native.recording import LatencyCounts
+    from ycsbpy.measure.diagnosis import Diagnosis
     from ycsbpy.measure.summary import ErrorCount, Summary
     from ycsbpy.runner.plan import PhasePlan
 
-__all__ = ["FOUND_IN_FIGURES", "client_is_limit", "failed_operations", "missing_records", "problems_of", "started_late"]
+__all__ = [
+    "FOUND_IN_FIGURES",
+    "after_early_warning",
+    "client_is_limit",
+    "failed_operations",
+    "missing_records",
+    "most_frequent",
+    "problems_of",
+    "started_late",
+    "with_diagnosis",
+    "without_more_clients",
+]
 
 FOUND_IN_FIGURES = (
     "Wrong data",
@@ -67,22 +85,17 @@ LATE_SHARE = 0.02
 LATE_NS = 100_000_000
 """A target is missed if the phase exceeded its scheduled time by more than both of these."""
 
-STANDSTILL_NS = NS_PER_SECOND
-"""If an operation took this long, and the mean is above twice the median, the cluster stalled. More clients would not
-help."""
-
-SLOWER = 1.5
-"""If the mean service time is above this multiple of that at the start, the cluster has become slower."""
+_TOO_FEW = "the clients are too few"
+_PLACE = re.compile(r"[^:]+:\d+: ")
+"""How the example of an exception in a scenario begins."""
+_LONGEST_EXCEPTION = 160
 
 BUSY_SHARE = 0.9
 """If the clients in Python use more than this share of one core, CPU time is the limit: they share one interpreter."""
 
 
-def problems_of(
-    plan: PhasePlan, summary: Summary, seen: Sequence[Problem] = (), early_ns: float = 0.0
-) -> tuple[Problem, ...]:
-    """Return the problems, the worst first. ``seen`` are problems that were detected while the phase ran. ``early_ns``
-    is the mean service time at its start, or 0."""
+def problems_of(plan: PhasePlan, summary: Summary, seen: Sequence[Problem] = ()) -> tuple[Problem, ...]:
+    """Return the problems, the worst first. ``seen`` are problems that were detected while the phase ran."""
     problems = (
         *(problem for problem in summary.problems if problem.title == PYTHON_DELAYS),
         _wrong_data(summary),
@@ -90,7 +103,7 @@ def problems_of(
         missing_records(plan, summary.by_kind),
         _nothing_found(summary),
         failed_operations(plan, summary.accounting, summary.errors),
-        _target_missed(summary, early_ns, seen),
+        _target_missed(summary, seen),
         *(verdict.problem for verdict in summary.objectives),
     )
     return worst_first([*(problem for problem in problems if problem is not None), *seen])
@@ -136,7 +149,7 @@ def failed_operations(plan: PhasePlan, ended: Accounting, errors: Sequence[Error
         more = f", and {ended.unknown:,} with an unknown outcome"
     return Problem(
         title,
-        f"{count:,} of {ended.done:,}{more}{_most_frequent(errors)}; "
+        f"{count:,} of {ended.done:,}{more}{most_frequent(errors)}; "
         f"--allow-errors sets how many may fail (now {plan.allowed_errors})",
         RunError.exit_code,
     )
@@ -148,12 +161,15 @@ def started_late(late_ns: int) -> Problem:
     return Problem("Started late", f"{text}; choose a later --start-at")
 
 
-def _most_frequent(errors: Sequence[ErrorCount]) -> str:
-    """Name the most frequent error, except interruptions by the user, and say what helps."""
-    names = [count.error for count in errors if count.error != INTERRUPTED]
-    if not names:
+def most_frequent(errors: Sequence[ErrorCount]) -> str:
+    """Name the most frequent error, except interruptions by the user, and say what helps or where it was raised."""
+    first = next((count for count in errors if count.error != INTERRUPTED), None)
+    if first is None:
         return ""
-    return f"; the most frequent error: {names[0]}{_ADVICE.get(names[0], '')}"
+    text = first.error + _ADVICE.get(first.error, "")
+    if first.error.startswith("raised_") and _PLACE.match(first.example):
+        text = printable(first.example, _LONGEST_EXCEPTION)
+    return f"; the most frequent error: {text}"
 
 
 def _wrong_data(summary: Summary) -> Problem | None:
@@ -169,7 +185,7 @@ def _stopped(plan: PhasePlan, summary: Summary, seen: Sequence[Problem]) -> Prob
     if summary.stopped_by == INTERRUPT:
         return Problem("Interrupted", "the figures cover only the time before the interruption", Interrupted.exit_code)
     if summary.stopped_by == NO_PROGRESS:
-        why = f"; {seen[0].text}" if seen else _most_frequent(summary.errors)
+        why = f"; {seen[0].text}" if seen else most_frequent(summary.errors)
         text = f"nothing succeeded for {plan.give_up_after:g} s{why}"
         return Problem("Gave up", text, RunError.exit_code)
     if summary.stopped_by and plan.phase == Phase.LOAD:
@@ -183,7 +199,42 @@ def _stopped(plan: PhasePlan, summary: Summary, seen: Sequence[Problem]) -> Prob
 # ---- the target
 
 
-def _target_missed(summary: Summary, early_ns: float, seen: Sequence[Problem]) -> Problem | None:
+def with_diagnosis(summary: Summary, diagnosis: Diagnosis) -> Summary:
+    """Add the diagnosis to a phase. It knows the stores, so it can change the reason of a missed target."""
+    diagnosed = replace(summary, diagnosis=diagnosis)
+    before, now = _target_missed(summary), _target_missed(diagnosed)
+    if now is None:
+        return diagnosed
+    return replace(diagnosed, problems=tuple(now if one == before else one for one in summary.problems))
+
+
+def without_more_clients(summary: Summary, reason: str) -> Summary:
+    """Take the advice of more clients out of a phase, and give another reason if it has missed its target."""
+    problems = tuple(_with_reason(one, reason) if _asks_for_clients(one) else one for one in summary.problems)
+    diagnosis = summary.diagnosis
+    if diagnosis is not None:
+        diagnosis = replace(diagnosis, findings=tuple(one for one in diagnosis.findings if one.rule != FEW_CLIENTS))
+    return replace(summary, problems=problems, diagnosis=diagnosis)
+
+
+def after_early_warning(problem: Problem) -> Problem:
+    """A problem for a reader who was told during the run that the clients are too few."""
+    if _asks_for_clients(problem):
+        return _with_reason(problem, "see the warning about the clients above")
+    if problem.title == TARGET_MISSED:
+        return replace(problem, text=f"{problem.text}; this replaces the warning about the clients above")
+    return problem
+
+
+def _asks_for_clients(problem: Problem) -> bool:
+    return problem.title == TARGET_MISSED and _TOO_FEW in problem.text
+
+
+def _with_reason(missed: Problem, reason: str) -> Problem:
+    return replace(missed, text=f"{missed.text.partition(';')[0]}; {reason}")
+
+
+def _target_missed(summary: Summary, seen: Sequence[Problem] = ()) -> Problem | None:
     """Return a problem, with its reason, if a phase with a target fell behind its schedule."""
     ended, total = summary.accounting, summary.series.get(TOTAL)
     if not summary.target or not summary.due_rate or total is None or not summary.elapsed_ns:
@@ -197,9 +248,8 @@ def _target_missed(summary: Summary, early_ns: float, seen: Sequence[Problem]) -
         return None
     reached = (ended.done * summary.batch - summary.short_batch) / summary.seconds
     target = f"{per_second(summary.target)} a second{' on average' * bool(summary.targets)}"
-    highest = max((rate / summary.batch for _, rate in summary.targets), default=calls_a_second)
     absent = next((_ABSENT[problem.title] for problem in seen if problem.title in _ABSENT), "")
-    reason = absent or _reason(summary, highest, early_ns, late_ns)
+    reason = absent or _reason(summary, late_ns)
     return Problem(TARGET_MISSED, f"{per_second(reached)} of {target}; {reason}")
 
 
@@ -216,12 +266,8 @@ def _is_delayed_by_python(summary: Summary) -> bool:
     return any(problem.title == PYTHON_DELAYS for problem in summary.problems)
 
 
-def _reason(summary: Summary, calls_a_second: float, early_ns: float, late_ns: float) -> str:
-    """Return why the clients fell behind: too little CPU time, too few clients, or a slow cluster.
-
-    By Little's law, ``rate * service time`` clients are busy on average. If the clients would have been enough for the
-    median service time, some slow operations were the cause: the cluster stalled at times. If operations took longer
-    than at the start, the cluster became slower."""
+def _reason(summary: Summary, late_ns: float) -> str:
+    """Return why the clients fell behind: too little CPU time, contention, too few clients, or a slow cluster."""
     if _is_delayed_by_python(summary):
         return "Python was the limit"
     latencies = [series.service for name, series in summary.series.items() if name != TOTAL]
@@ -231,20 +277,26 @@ def _reason(summary: Summary, calls_a_second: float, early_ns: float, late_ns: f
         return "this client's CPU was the limit: give it more cores or a machine of its own, or use --workers"
     if late_by_themselves:
         return "this client sent late, not because of the cluster: it began late, was paused, or lacked a free core"
-    count = sum(counts.total for counts in latencies)
-    mean_ns = all_ns / count
-    usual_ns = sum(counts.value_at_percentile(50) * counts.total for counts in latencies) / count
-    busy = calls_a_second * mean_ns / NS_PER_SECOND
-    slowest_ns = max(counts.max_ns for counts in latencies)
-    enough = calls_a_second * usual_ns / NS_PER_SECOND <= summary.clients
-    stalled = slowest_ns >= STANDSTILL_NS and mean_ns > 2 * usual_ns
-    slower = bool(early_ns) and mean_ns > SLOWER * early_ns
-    if enough or busy <= summary.clients or stalled or slower:
-        took = f"operations took {duration(mean_ns)} on average and up to {duration(slowest_ns)}"
-        return f"the cluster was the limit: {took}"
-    clients = f"{summary.clients} clients are" if summary.clients > 1 else "1 client is"
-    enough_clients = f"use {needed(calls_a_second, mean_ns):,} or more (--threads)"
+    if evidence := contention(summary):
+        return f"contention: {evidence}, and more clients would compete more"
+    return _clients_or_cluster(summary, latencies)
+
+
+def _clients_or_cluster(summary: Summary, latencies: Sequence[LatencyCounts]) -> str:
+    """The reason if the clients were waiting for answers. If there is a diagnosis, it decides."""
+    diagnosis = summary.diagnosis
+    if diagnosis is not None and diagnosis.breakdowns and not diagnosis.is_short:
+        advice = next((finding for finding in diagnosis.findings if finding.rule == FEW_CLIENTS), None)
+    else:
+        advice = too_few_clients(summary)
+    if advice is not None:
+        return f"{_TOO_FEW}: {advice.evidence}. {advice.advice}"
+    mean = duration(sum(counts.sum_ns for counts in latencies) / sum(counts.total for counts in latencies))
+    if summary.findings or is_unsteady(summary):
+        slowest = duration(max(counts.max_ns for counts in latencies))
+        return f"the cluster was the limit: operations took {mean} on average and up to {slowest}"
+    fastest = duration(min(counts.min_ns for counts in latencies if counts.total))
     return (
-        f"{clients} too few at {duration(mean_ns)} an operation: {enough_clients}; "
-        "if that does not help, the cluster is the limit"
+        f"operations took {mean} on average with {counted(summary.clients, 'client')}, and the fastest {fastest}, so "
+        "they may queue in the cluster; ycsbpy capacity finds its limit"
     )

@@ -5,7 +5,7 @@ from __future__ import annotations
 from html import escape
 from typing import TYPE_CHECKING
 
-from ycsbpy.report.capacity_curve import answer, rounded_rate
+from ycsbpy.report.capacity_curve import answer, higher_rate, rounded_rate
 from ycsbpy.report.chart import Band, Level, Line, Panel, figure
 
 if TYPE_CHECKING:
@@ -19,7 +19,7 @@ __all__ = ["capacity_section", "overlaid_curves"]
 def capacity_section(capacity: Capacity) -> str:
     """How certain the answer is, and the chart."""
     reasons = [f"{rounded_rate(each.rate)} ops/s missed: {each.reason}." for each in capacity.points if each.reason]
-    notes = "\n".join(f"<p>{escape(line)}</p>" for line in (*answer(capacity)[1:], *reasons))
+    notes = "\n".join(f"<p>{escape(line)}</p>" for line in (*answer(capacity)[1:], *higher_rate(capacity), *reasons))
     return f"<h2>Latency at each rate</h2>\n{notes}\n{_figure(capacity)}\n<h2>The run at this rate</h2>"
 
 

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.measure.diagnosis import PARTS
 from ycsbpy.measure.store_facts import overview
 from ycsbpy.report.page.parts import table
-from ycsbpy.report.why import where_time_went
+from ycsbpy.report.why import shown_findings, where_time_went
 from ycsbpy.wording import clock, counted, duration, per_second
 
 if TYPE_CHECKING:
@@ -32,13 +32,14 @@ def why_section(summary: Summary) -> str:
     lead = "The run was too short to name a cause." if diagnosis.is_short else where_time_went(summary)
     findings = "".join(
         f"<li><b>{escape(each.title)}:</b> {escape(each.evidence)}. <span class=soft>{escape(each.advice)}.</span></li>"
-        for each in diagnosis.findings
+        for each in shown_findings(summary)
     )
+    bars = {each.operation: each for each in (*diagnosis.missed, *diagnosis.breakdowns)}
     parts = [
         f"<h2>Why</h2>\n<p>{escape(lead)}</p>",
         findings and f'<ol class="findings">{findings}</ol>',
         diagnosis.gap and f'<p class="warn">Not measured: {escape(diagnosis.gap)}.</p>',
-        *(_bar(each) for each in diagnosis.breakdowns if each.mean_ns),
+        *(_bar(each) for each in bars.values() if each.mean_ns),
     ]
     return "\n".join(filter(None, parts))
 

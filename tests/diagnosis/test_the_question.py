@@ -1,0 +1,137 @@
+"""The cause is about what the user asked, and its advice is given once."""
+
+import asyncio
+from dataclasses import replace
+from types import SimpleNamespace
+
+import pytest
+from phasekit import MS, go, taking
+from recordings import recorded
+
+import ycsbpy
+from ycsbpy.cli.printers import ForPrograms
+from ycsbpy.config import make_config
+from ycsbpy.diagnosis.conclusion import diagnose
+from ycsbpy.jobs.baseline import Baseline
+from ycsbpy.jobs.job import Job
+from ycsbpy.measure.capacity import Capacity, Limit
+from ycsbpy.measure.diagnosis import Diagnosis
+from ycsbpy.measure.objectives import Objective
+from ycsbpy.measure.problems import Problem
+from ycsbpy.ops import TOTAL, Phase
+from ycsbpy.report.capacity_curve import search_lines
+from ycsbpy.report.compare_documents import compare_documents
+from ycsbpy.report.measured import NamedDocument
+from ycsbpy.report.why import why_lines
+from ycsbpy.runner.plan import PhasePlan
+from ycsbpy.runner.run_problems import with_diagnosis
+from ycsbpy.testing import VirtualClock
+
+
+def explained(summary, *objectives):
+    summary = replace(summary, objectives=tuple(Objective.parse(text).judge(summary) for text in objectives))
+    return with_diagnosis(summary, diagnose(summary, summary.diagnosis.stores if summary.diagnosis else ()))
+
+
+def why(summary):
+    return " ".join(text for _, text in why_lines(summary))
+
+
+def paced(ms):
+    clock = VirtualClock()
+    return go(clock, PhasePlan(Phase.RUN, None, clients=2, target=500, seconds=6), taking(clock, ms * MS))
+
+
+def document_of(summary):
+    return replace(recorded("light"), phases=(summary,), warnings=tuple(map(str, summary.problems)))
+
+
+def test_the_operation_that_missed_its_objective_is_explained():
+    slow_disks = recorded("slow-sync").phases[0]
+    reads = explained(slow_disks, "READ.p99 < 1us", "UPDATE.p99 < 10s")
+    assert why(reads).startswith("READ takes")
+    assert "UPDATE" not in why(reads)
+    assert Diagnosis.from_json(reads.diagnosis.to_json()).missed == reads.diagnosis.missed
+    for objectives in (["READ.p99 < 10s"], ["UPDATE.p99 < 1us"], ["p99 < 1us"], ["READ.p99 < 1us", "UPDATE.p50 < 1us"]):
+        assert "UPDATE takes" in why(explained(slow_disks, *objectives))
+        assert "Slow disks" in why(explained(slow_disks, *objectives))
+
+
+def test_a_scenarios_sleep_is_its_own_time():
+    scenario = ycsbpy.Scenario("s")
+
+    @scenario.operation
+    async def think(db, draw):
+        await db.put(b"k", b"v")
+        await asyncio.sleep(0.05)
+
+    @scenario.operation
+    async def look(db, draw):
+        await db.get(b"k")
+
+    summary = ycsbpy.run(scenario, database="memory", operationcount=80, threadcount=40, seed=1)
+    summary = replace(summary, elapsed_ns=1000 * MS, times={TOTAL: {}})  # the calls of all operations together
+    (whole,) = explained(summary).diagnosis.breakdowns
+    assert whole.of("scenario") > 0.9 * whole.mean_ns
+    assert "in the scenario's own code or sleep" in why(explained(summary))
+    assert "No cause" not in why(explained(summary))
+    assert why(explained(summary, "look.max < 1ns")).startswith("look takes")
+
+
+def test_the_headline_of_an_exception_has_its_line():
+    scenario = ycsbpy.Scenario("s")
+
+    @scenario.operation
+    async def visit(db, draw):
+        raise KeyError("price")
+
+    summary = ycsbpy.run(scenario, database="memory", operationcount=5)
+    assert "the most frequent error: test_the_question.py:" in summary.problems[0].text
+    assert "KeyError: 'price'" in summary.problems[0].text
+    assert summary.recovery is None
+
+
+def test_a_missed_target_and_the_diagnosis_advise_once():
+    summary = explained(paced(8))
+    (finding,) = summary.findings
+    assert summary.problems[0].text.endswith(finding.advice)
+    assert "--threads" not in why(summary)
+
+
+def test_a_build_that_is_slower_than_its_baseline_does_not_lack_clients():
+    slower = document_of(explained(paced(8)))
+    document, _ = Baseline((NamedDocument("old", document_of(paced(2))),)).compare(slower)
+    assert document.phases[0].findings == ()
+    assert document.warnings == ("Target missed: 250 of 500 a second; the baseline was faster without more clients",)
+    assert Baseline((NamedDocument("old", slower),)).compare(slower)[0].phases == slower.phases
+
+
+@pytest.mark.parametrize(
+    ("reason", "last"),
+    [
+        ("the clients are too few: …. Try --threads 9", "see the warning about the clients above"),
+        ("the cluster was the limit", "the cluster was the limit; this replaces the warning about the clients above"),
+    ],
+)
+def test_the_result_neither_repeats_nor_contradicts_the_early_warning(reason, last, capsys):
+    printer = ForPrograms(
+        Job.of("run", "memory", make_config({"recordcount": 1, "operationcount": 1})), None, verbose=False
+    )
+    printer.problem(Problem("Too few clients", "need 8"))
+    printer.problem(Problem("Too few clients", "need 9"))
+    missed = Problem("Target missed", f"1 of 2 a second; {reason}")
+    printer.warnings(SimpleNamespace(headlines=(missed,), exit_code=0, warnings=(str(missed),)))
+    assert capsys.readouterr().err.splitlines() == [
+        "warning: Too few clients: need 8",
+        f"warning: Target missed: 1 of 2 a second; {last}",
+    ]
+
+
+def test_searches_and_comparisons_of_embedded_stores_are_no_benchmarks():
+    real = recorded("light")
+    embedded = replace(real, cluster={"kind": "embedded"})
+    capacity = Capacity(77, 70, 90, Limit.CLUSTER, ("p99 < 5ms",), "p99 < 5ms", TOTAL, ())
+    for document in (real, embedded):
+        comparison = compare_documents([NamedDocument("a", real)], [NamedDocument("b", document)])
+        assert ("not a benchmark" in " ".join(comparison.warnings)) == (document is embedded)
+        assert ("not a benchmark" in search_lines(replace(document, capacity=capacity))[0]) == (document is embedded)

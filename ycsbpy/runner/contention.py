@@ -1,0 +1,75 @@
+"""Finds out whether the clients of a phase competed for the same keys. More clients would then lose more often."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, NamedTuple
+
+from ycsbpy.drivers.access import CONFLICTS
+from ycsbpy.ops import TOTAL
+from ycsbpy.wording import counted
+
+if TYPE_CHECKING:
+    from ycsbpy.measure.summary import Summary
+
+__all__ = ["Lost", "conflicts_met", "contention", "failed_by_conflicts", "lost_attempts"]
+
+_NOTABLE = 0.1
+_FEWEST = 5
+_RARE = 0.01
+"""Lost attempts with a smaller share of all time do not limit the rate."""
+_ERRORS = CONFLICTS | {"locked"}
+
+
+class Lost(NamedTuple):
+    """The attempts that an operation of a scenario has lost to other clients, and about how long they took in all."""
+
+    operation: str
+    wasted_ns: float
+    text: str
+
+
+def contention(summary: Summary) -> str:
+    """The evidence that the clients competed; empty if there is none."""
+    if summary.clients < 2:
+        return ""
+    all_ns = sum(part.service.sum_ns for name, part in summary.series.items() if name != TOTAL)
+    for lost in lost_attempts(summary):
+        if lost.wasted_ns >= _RARE * all_ns:
+            return lost.text
+    met, done = conflicts_met(summary), summary.accounting.done
+    if met >= max(_FEWEST, _NOTABLE * done):
+        return f"{done:,} operations met {met:,} locks and conflicts"
+    locks_ns = sum(sums.get("locks_ns", 0) for sums in summary.times.values())
+    if locks_ns > _NOTABLE * all_ns > 0:
+        return f"locks and conflicts took {min(1.0, locks_ns / all_ns):.0%} of the time"
+    return ""
+
+
+def lost_attempts(summary: Summary) -> list[Lost]:
+    """The operations that lose many swaps or repeat many transactions; the one that wastes the most time is first."""
+    if summary.clients < 2:  # its swaps lose on purpose, for example to insert only what is absent
+        return []
+    found = []
+    for name, counts in summary.calls.items():
+        parts = (part for series, part in summary.series.items() if series.partition("-")[0] == name)
+        calls_ns = max(0, sum(part.service.sum_ns for part in parts) - counts.own_ns)
+        attempts = counts.transactions + counts.repeated_transactions
+        for lost, tried, what, ending in (
+            (counts.lost_swaps, counts.swaps, "swap", "were lost"),
+            (counts.repeated_transactions, attempts, "transaction attempt", "had a conflict and were repeated"),
+        ):
+            if lost >= max(_FEWEST, _NOTABLE * tried):
+                text = f"{lost / tried:.0%} of {name}'s {counted(tried, what)} {ending}"
+                found.append(Lost(name, calls_ns * lost / tried, text))
+    return sorted(found, key=lambda lost: -lost.wasted_ns)
+
+
+def failed_by_conflicts(summary: Summary) -> int:
+    """How many operations failed because of another transaction."""
+    return sum(error.count for error in summary.errors if error.error in _ERRORS)
+
+
+def conflicts_met(summary: Summary) -> int:
+    """How often operations met another transaction, whether they were repeated or failed."""
+    failed = summary.attempts.failed if summary.attempts else {}
+    return max(sum(failed.get(name, 0) for name in _ERRORS), failed_by_conflicts(summary))
