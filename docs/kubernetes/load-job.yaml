@@ -1,4 +1,4 @@
-# One run, divided over 8 Pods. START_AT is replaced when the Job is created: see docs/machines.md.
+# One run, divided over 8 Pods. START_AT is replaced when the Job is created: see docs/kubernetes.md.
 apiVersion: batch/v1
 kind: Job
 metadata:
