@@ -44,6 +44,7 @@ nav:
       - safety.md
       - security.md
       - load.md
+      - workloads.md
       - core-workload.md
       - traces.md
       - machines.md
