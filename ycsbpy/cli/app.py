@@ -136,7 +136,7 @@ class LazyGroup(click.Group):
         return name, command, rest
 
     def invoke(self, ctx: click.Context) -> Any:
-        from ycsbpy.config.memory_limit import memory_errors_in_one_line
+        from ycsbpy.processes.memory_limit import memory_errors_in_one_line
 
         try:
             with memory_errors_in_one_line():

@@ -11,7 +11,6 @@ from itertools import chain, islice
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.config.memory_limit import COPIES_IN_FLIGHT, lack_of_memory
 from ycsbpy.config.settings import RunSettings, WorkloadSettings
 from ycsbpy.config.stages import MAX_RATE, mean_rate
 from ycsbpy.drivers.registry import data_limits, tikv_settings
@@ -19,6 +18,7 @@ from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.jobs.job import Job
 from ycsbpy.measure.problems import TARGET_MISSED, Problem, worst_first
 from ycsbpy.ops import OpKind
+from ycsbpy.processes.memory_limit import COPIES_IN_FLIGHT, lack_of_memory
 from ycsbpy.report.distinct_files import named
 from ycsbpy.runner.phases import run_phase
 from ycsbpy.runner.recorded_times import RecordedTimes

@@ -11,10 +11,10 @@ import time
 from itertools import islice, takewhile
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.memory_limit import Growth
 from ycsbpy.drivers.access import AccessError, AutoCommit, OwnWrites, Transaction, refusal
 from ycsbpy.drivers.sorted_keys import SortedKeys
 from ycsbpy.ops import Outcome
+from ycsbpy.processes.memory_limit import Growth
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping

@@ -15,10 +15,10 @@ from typing import TYPE_CHECKING, Any, NamedTuple, TextIO
 
 from ycsbpy.config.input_files import MIB, file_name, numbered_lines
 from ycsbpy.config.json_lines import json_object, member, word
-from ycsbpy.config.memory_limit import memory_limit
 from ycsbpy.errors import UsageError
 from ycsbpy.formats import Format
 from ycsbpy.ops import Outcome
+from ycsbpy.processes.memory_limit import memory_limit
 
 if TYPE_CHECKING:
     from pathlib import Path

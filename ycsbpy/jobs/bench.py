@@ -11,7 +11,6 @@ from typing import TYPE_CHECKING
 
 import uvloop
 
-from ycsbpy.config.memory_limit import memory_errors_in_one_line
 from ycsbpy.jobs.connection import chosen_for, driver_for
 from ycsbpy.jobs.event_loop import run_and_close, stopped_by_signals
 from ycsbpy.jobs.find_cluster import cluster_for
@@ -21,6 +20,7 @@ from ycsbpy.jobs.prepare_table import check_inserts_of_shard, guarded, prepared_
 from ycsbpy.jobs.running_job import RunningJob
 from ycsbpy.jobs.watchers import watched, with_metrics
 from ycsbpy.measure.progress import Observer, Observers, Silent
+from ycsbpy.processes.memory_limit import memory_errors_in_one_line
 from ycsbpy.report.recording import check_outputs
 from ycsbpy.runner.common_start import CommonStart, start_text
 from ycsbpy.runner.stop import StopSignal

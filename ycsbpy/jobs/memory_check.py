@@ -5,9 +5,9 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.memory_limit import COPIES_IN_FLIGHT, lack_of_memory, room_left
 from ycsbpy.config.settings import clash
 from ycsbpy.drivers.memory import MemoryDriver
+from ycsbpy.processes.memory_limit import COPIES_IN_FLIGHT, lack_of_memory, room_left
 
 if TYPE_CHECKING:
     from ycsbpy.drivers.registry import DriverChoice
