@@ -45,4 +45,4 @@ def test_a_random_seed_survives_tools_that_read_numbers_as_floats():
 
 def test_the_operations_are_those_that_ran():
     summary = ycsbpy.run("workloadc", database="memory", operationcount=2**31 - 1, duration="20ms")
-    assert dict(details(summary))["Operations"].startswith(f"{summary.accounting.done:,} in ")
+    assert dict(details(summary))["Operations"].startswith(f"2,147,483,647 planned, {summary.accounting.done:,} ended ")
