@@ -9,7 +9,7 @@ dev: ## install ycsbpy and all tools for development
 	$(PYTHON) -m venv .venv
 	$(RUN) pip install -e '.[test,check,docs]'
 
-test: ## run the tests that belong before every commit (4 minutes); T=tests/runner for a part
+test: ## run the quick tests; T=tests/runner for all but the long ones of a part
 	$(RUN) pytest $(T)
 
 test-all: ## run every test, also the long ones

@@ -149,6 +149,8 @@ def pytest_collection(session: pytest.Session) -> None:
         return
     gc.disable()  # collecting the tests makes hardly any garbage
     files = sorted(Path(__file__).parent.rglob("test_*.py"))
+    if _only_quick(session.config):
+        files = list(filter(_is_quick, files))
     for path in files[int(worker["workerid"].removeprefix("gw")) :: worker["workercount"]]:
         with contextlib.suppress(Exception, pytest.skip.Exception):  # the collection reports it
             import_path(path, root=session.config.rootpath, consider_namespace_packages=False)
@@ -160,7 +162,25 @@ def pytest_collection_finish() -> None:
     gc.enable()
 
 
+def _is_quick(file: Path) -> bool:
+    """The quick tests need no cluster and no server, except those of the main job."""
+    return "integration" not in file.relative_to(Path(__file__).parent).parts or file.name == "test_main_job.py"
+
+
+def _only_quick(config: pytest.Config) -> bool:
+    """Whether pytest was started without a choice of tests."""
+    has_usual_marks = config.getoption("markexpr") == "not long and not ondemand"
+    has_no_paths = config.args_source is pytest.Config.ArgsSource.TESTPATHS
+    return has_no_paths and has_usual_marks and not config.getoption("keyword")
+
+
+def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter, config: pytest.Config) -> None:
+    if _only_quick(config):
+        terminalreporter.line("These were the quick tests. `pytest tests` adds those with clusters and servers.")
+
+
 def pytest_addoption(parser: pytest.Parser) -> None:
+    parser.addoption("--not-quick", action="store_true", help="leave out what pytest runs without arguments")
     parser.addoption("--real", action="store_true", help="give tests real clusters; .ci/real passes this")
     parser.addoption("--tiup-version", default="", help="with --real: let TiUP start playgrounds of this version")
 
@@ -170,7 +190,9 @@ def pytest_configure(config: pytest.Config) -> None:
 
 
 def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
-    """With ``--real``, import only the files that have such tests."""
+    """Import only the files that have quick tests, or with ``--real`` those that have such tests."""
+    if _only_quick(config) and collection_path.match("test_*.py"):
+        return not _is_quick(collection_path) or None
     if config.getoption("real") and collection_path.match("test_*.py"):
         return "mark.real" not in collection_path.read_text() or None
     return None
@@ -178,6 +200,8 @@ def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool 
 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
     """Give long tests more time than the limit in ``pyproject.toml``, and skip those that lack real programs."""
+    if config.getoption("not_quick"):
+        items[:] = [item for item in items if item.get_closest_marker("long") or not _is_quick(item.path)]
     missing = ".ci/real runs this test"
     if config.getoption("real"):
         from realcluster import missing_programs
