@@ -10,6 +10,7 @@ from ycsbpy.diagnosis.metrics import POOLS
 from ycsbpy.diagnosis.rules import findings
 from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.measure.diagnosis import Breakdown, KeyMap
+from ycsbpy.measure.objectives import Objective, Verdict
 from ycsbpy.measure.store_facts import Store, StorePoint
 from ycsbpy.measure.summary import Accounting, Attempts, ClientLoad, Series, Summary
 from ycsbpy.measure.windows import StoreWindow, Window
@@ -49,6 +50,10 @@ def sampled(key, region):
     return KeyMap(1000, (), (), (), (("user1", key),), ((7, 1, region),))
 
 
+def missing(objective):
+    return (Verdict(Objective.parse(objective), 9000, met=False, text=""),)
+
+
 def timer(name, rate, ms):
     return {f"{name}.count": rate, f"{name}.sum": rate * ms / 1000}
 
@@ -65,6 +70,8 @@ CASES = {
     "a larger load": ({**LOAD, "operations": 1001}, ["few_clients"]),
     "clients that keep up": ({"clients": 5}, []),
     "clients in a queue": ({"clients": 90, "target": None, "parts": {"rest": 10}}, []),
+    "clients that miss a latency": ({**ALL_BUSY, "objectives": missing("READ.p99 < 1us")}, []),
+    "clients that miss a rate": ({**ALL_BUSY, "objectives": missing("rate > 20000")}, ["few_clients"]),
     "clients on full machines": ({"clients": 5, "target": None, "every": {"cpu": 15}}, []),
     "clients that lose swaps": ({**ALL_BUSY, "calls": {"READ": CallCounts(swaps=100, lost_swaps=40)}}, ["conflicts"]),
     "clients that lose few swaps": (

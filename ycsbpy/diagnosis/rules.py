@@ -74,6 +74,9 @@ def few_clients(run: Figures) -> Finding | None:
         and run.operations * summary.batch <= _SMALL_LOAD
     ):
         return None
+    missed = {verdict.objective.figure for verdict in summary.objectives if not verdict.met}
+    if not summary.target and missed and "rate" not in missed:  # more clients make no operation faster
+        return None
     is_behind = waited.ns >= run.service_ns or any(problem.title == TARGET_MISSED for problem in summary.problems)
     if (summary.target and not is_behind) or any(host.used >= FULL * host.cores for host in run.hosts):
         return None
