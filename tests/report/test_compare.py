@@ -249,7 +249,7 @@ def test_an_inconclusive_gate_says_what_is_needed(folder: Path) -> None:
     assert code == 0
     assert text.startswith("same.json: inconclusive")
     assert "no difference" not in text
-    assert "to decide 5% of rate, take about" in text
+    assert "to tell whether rate changed by 5%, take about" in text
     assert compare(folder, "old", "same", "--fail-on", "rate -5%", "--fail-inconclusive")[0] == 5
     assert compare(folder, "old", "same", "--fail-on", "rate -20%", "--fail-inconclusive")[0] == 0
 

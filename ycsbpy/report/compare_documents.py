@@ -269,7 +269,7 @@ def _notes(
     if not goals:
         return
     row, share = (max if conditions else min)(goals, key=lambda goal: goal[0].change.runs_to_show(goal[1]))
-    runs, goal = row.change.runs_to_show(share), f"to decide {100 * share:g}% of {row.name}"
+    runs, goal = row.change.runs_to_show(share), f"to tell whether {row.name} changed by {100 * share:g}%"
     if math.isinf(row.change.noise):
         yield f"{goal}, the runs need more operations"
     elif math.isinf(row.change.high) or row.change.low <= -1:
@@ -278,9 +278,10 @@ def _notes(
         needed = max(math.ceil(runs), min(len(old), len(new)) + 1)
         yield f"{goal}, take about {needed} runs of each build, in turns (--old A B C --new D E F)"
     else:
-        five = change_text(row.change.shown_by(5)).removeprefix("+")
-        advice = "take longer runs on a quieter cluster"
-        yield f"{goal}, {advice}" + f"; 5 runs like these of each build would show {five}" * (row.change.noise < 1)
+        yield f"{goal}, take longer runs on a quieter cluster"
+        if row.change.noise < 1:
+            least = change_text(row.change.shown_by(5)).removeprefix("+")
+            yield f"{row.name} varies so much that even 5 runs of each build could miss a change below {least}"
     shortest = min(each.run.seconds for each in (*old, *new))
     if shortest < 0.9 * _RECOMMENDED_S and row.name != CAPACITY:
         yield f"the shortest run took {seconds(shortest)}; runs of 2 minutes show more (--duration 2m)"
