@@ -87,7 +87,9 @@ async def write_each(client: TxnClient, *keys: bytes, value: bytes) -> None:
 
 async def read(client: TxnClient, *keys: bytes) -> list[bytes | None]:
     transaction = await client.begin(soon())
+    names = [pair for key in keys for pair in await transaction.scan(key, key + b"\0", 1, keys_only=True)]
     found = await transaction.get_many(keys)
+    assert dict(names) == dict.fromkeys(found, b"")
     scanned = dict([pair for key in keys for pair in await transaction.scan(key, key + b"\0", 1)])
     assert scanned == found == {key: value for key in keys if (value := await transaction.get(key)) is not None}
     return [found.get(key) for key in keys]

@@ -85,6 +85,8 @@ class Snapshot:
                 last = _key(answer.pairs[-1])
                 rest = (start, last) if reverse else (last + b"\0", end)
             start, end = rest
+        if keys_only:  # those that were locked were read with their values
+            return [(key, b"") for key, _ in pairs]
         return pairs
 
     def _context(self) -> kvrpcpb.Context:
