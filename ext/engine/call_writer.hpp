@@ -14,9 +14,9 @@
 
 namespace ycsbpy::engine {
 
-/// How many rows the next request of a scan asks for. The limit is that of TiKV's Go client.
+/// How many rows the next request of a scan asks for.
 [[nodiscard]] inline std::uint64_t page_of(const Call& call) noexcept {
-    return std::min<std::uint64_t>(call.limit - call.count, 10'240);
+    return std::min<std::uint64_t>(call.limit - call.count, kPageRows);
 }
 
 /// Where the next request of a scan begins. It ends at `call.bound`.

@@ -1,6 +1,7 @@
 // One client of the workload: its current operation and the progress of that operation.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -19,6 +20,10 @@ enum class Outcome : std::uint8_t { ok = 0, not_found = 1, failed = 2, unknown =
 inline constexpr std::size_t kOutcomes = 4;
 /// A read-modify-write consists of two inner operations: a read and an update.
 inline constexpr std::size_t kInnerKinds = 2;
+
+/// The most rows that one request of a scan asks for, as in TiKV's Go client. For a transactional scan, a store
+/// allocates room for all of them at once, and ends if it cannot.
+inline constexpr std::uint64_t kPageRows = 10'240;
 
 /// The current request of an operation: a raw command, or the one after the slash in a transaction.
 enum class Stage : std::uint8_t {
@@ -78,6 +83,8 @@ struct Client {
     std::string last_detail;
     TimeAccount times;
 
+    /// How many rows the next request of a drawn scan asks for.
+    [[nodiscard]] std::uint64_t page() const noexcept { return std::min(op.scan_length - scanned, kPageRows); }
     [[nodiscard]] bool is_part() const noexcept { return owner != kNoClient; }
     [[nodiscard]] bool writes() const noexcept {
         return stage == Stage::write || stage == Stage::remove || stage == Stage::commit;

@@ -39,8 +39,7 @@ class CommandWriter {
                 commands::raw_key(out, kvproto::Command::raw_delete, context, key, _options);
                 break;
             case Stage::scan:
-                commands::raw_scan(out, context, {client.key, {}}, client.op.scan_length - client.scanned,
-                                   _plan.key_end, _options);
+                commands::raw_scan(out, context, {client.key, {}}, client.page(), _plan.key_end, _options);
                 break;
             case Stage::commit:  // only in transactions
             case Stage::lock:

@@ -43,8 +43,10 @@ class RowReads {
     void scan_done(Client& client, std::uint32_t index, const kvproto::Answer& answer, std::int64_t now) {
         std::string problem;
         std::uint64_t rows = 0;
+        std::string_view last;
         const bool good = kvproto::each_pair(answer, [&](const kvproto::Pair& pair) {
             ++rows;
+            last = pair.key;
             if (pair.has_error) {
                 problem = "the store could not read a row";
             } else if (problem.empty()) {
@@ -58,6 +60,10 @@ class RowReads {
         client.scanned += rows;
         if (client.scanned >= client.op.scan_length) {
             return self().finish(client, index, Outcome::ok, {}, {}, now);
+        }
+        if (rows >= kPageRows) {  // the Region may have more
+            client.key.assign(last).push_back('\0');
+            return self().next_stage(client, index, Stage::scan);
         }
         const tikv::CachedRegion* const region = self()._regions.find(client.key);
         if (region == nullptr || region->revision != client.revision) {

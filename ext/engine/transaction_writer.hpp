@@ -64,8 +64,7 @@ class TransactionWriter {
                                       {call->is_reverse, call->is_keys_only});
                     break;
                 }
-                commands::kv_scan(out, context, {client.key, {}}, client.op.scan_length - client.scanned,
-                                  end_of_scan(region), txn.start_ts);
+                commands::kv_scan(out, context, {client.key, {}}, client.page(), end_of_scan(region), txn.start_ts);
                 break;
             case Stage::write:
                 _rows.write_value(client, [&](std::size_t size) {

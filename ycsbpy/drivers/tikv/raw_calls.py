@@ -157,8 +157,12 @@ class RawCalls(RegionCalls):
                 key_only=keys_only,
             )
             call = Call("RawScan", kvrpcpb.RawScanResponse, request)
-            answer, (start, end) = await self.run_scan(call, start, end, deadline, reverse=reverse)
+            answer, rest = await self.run_scan(call, start, end, deadline, reverse=reverse)
             pairs += self._read(answer.kvs)
+            if len(answer.kvs) == MOST_SCANNED:  # the Region may have more
+                last = answer.kvs[-1].key
+                rest = (start, last) if reverse else (last + b"\0", end)
+            start, end = rest
         return pairs
 
     async def first_key(self, start: bytes, end: bytes, deadline: float, *, family: str = "") -> bytes | None:

@@ -44,8 +44,9 @@ __all__ = ["MOST_SCANNED", "Call", "CallFailed", "KeysSplitError", "RegionCalls"
 
 Answer = TypeVar("Answer", bound=Message)
 
-MOST_SCANNED = 2**32 - 1
-"""The largest limit that a request can have."""
+MOST_SCANNED = 10_240
+"""The most rows that one request asks for. For a transactional scan, a store allocates room for all of them at once,
+and ends if it cannot."""
 
 _FIRST_PAUSE_S = 0.002
 _LONGEST_PAUSE_S = 0.5

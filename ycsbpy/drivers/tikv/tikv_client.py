@@ -79,8 +79,6 @@ __all__ = ["TikvClientDriver", "text_failure"]
 
 _FIRST_BACKOFF_NS = 2_000_000
 _CONNECTING_AT_ONCE = 8
-_LONGEST_SCAN = 10_240
-"""The client refuses longer scans."""
 
 _ROLLBACK_S = 1.0
 
@@ -275,7 +273,7 @@ class _Calls:
         if reverse:
             raise _lacks("reverse scans")
         client = self._client()
-        if count <= _LONGEST_SCAN:
+        if count <= MOST_SCANNED:  # the client refuses longer scans
             with contextlib.suppress(CallFailed):  # this client does not retry scans
                 scan = _scan(client, start, end, count, keys_only=keys_only, cf=self._cf)
                 pairs: list[Pair] = await self._answer(scan, deadline)
@@ -345,9 +343,14 @@ class _Transaction:
     async def scan(self, start: bytes, end: bytes, count: int, *, reverse: bool, keys_only: bool) -> list[Pair]:
         if reverse:
             raise _lacks("reverse scans")
-        count = min(count, MOST_SCANNED - len(self._written))  # the client adds its deletions
         end = self._own.end_for(start, end, count)
-        return list(await self._answer(_scan(self._transaction, start, end, count, keys_only=keys_only)))
+        pairs: list[Pair] = []
+        while len(pairs) < count and start < end:
+            most = min(count - len(pairs), MOST_SCANNED)
+            page = await self._answer(_scan(self._transaction, start, end, most, keys_only=keys_only))
+            pairs += page
+            start = page[-1][0] + b"\0" if len(page) >= most else end
+        return pairs
 
     async def put(self, key: bytes, value: bytes) -> None:
         await self._answer(self._transaction.put(key, value))

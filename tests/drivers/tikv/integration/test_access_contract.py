@@ -167,9 +167,10 @@ def test_a_deadlock_is_a_conflict_for_one_transaction(table):
             up, down = access.begin(pessimistic=True), access.begin(pessimistic=True)
             await asyncio.gather(up.get(b"a", to_write=True), down.get(b"e", to_write=True))
             await asyncio.gather(up.put(b"e", b"up"), down.put(b"a", b"down"))
-            won, lost = await asyncio.gather(up.commit(), down.commit(), return_exceptions=True)
-            assert (won, lost.result.error, lost.is_conflict) == (None, "deadlock", True)
-            assert await access.get_many([b"a", b"e"]) == {b"e": b"up"}
+            ends = await asyncio.gather(up.commit(), down.commit(), return_exceptions=True)
+            (lost,) = filter(None, ends)  # TiKV chooses the one that came later
+            assert (lost.result.error, lost.is_conflict) == ("deadlock", True)
+            assert await access.get_many([b"a", b"e"]) == ({b"a": b"down"} if ends[0] else {b"e": b"up"})
 
     run(test())
 
@@ -255,6 +256,23 @@ def test_each_put_has_its_own_time_to_live(table, clusters):
     run(test())
     with tikv.RawClient(clusters["raw"].endpoints) as client:
         assert [round((client.ttl(b"t:%d" % n) or 0) / 1000) for n in range(5)] == [0, 1, 2, 3, 4]
+
+
+@pytest.mark.parametrize(("name", "kind"), [("python", "raw"), ("python", "txn"), ("tikv-client", "txn")])
+def test_a_long_scan_asks_for_pages(table, name, kind, monkeypatch):
+    for module in ("raw_calls", "txn.snapshot", "tikv_client"):
+        monkeypatch.setattr(f"ycsbpy.drivers.tikv.{module}.MOST_SCANNED", 2)
+
+    async def test():
+        async with table(kind) as access:
+            pairs = [(key, b"v") for key in sorted(KEYS)]
+            await access.put_many(dict(pairs))
+            assert await access.scan(b"", b"", 2**40) == pairs
+            assert await access.scan(b"", b"", 5) == pairs[:5]
+            if name == "python":
+                assert await access.scan(b"", b"", 2**40, reverse=True) == pairs[::-1]
+
+    run(test())
 
 
 @pytest.mark.parametrize("name", ["native"])

@@ -6,8 +6,9 @@ import contextlib
 import pytest
 from driverkit import made
 from scripted_cluster import ScriptedCluster, run
-from scripted_transactions import ScriptedTransactions
+from scripted_transactions import ROW, ScriptedTransactions
 
+import ycsbpy
 from ycsbpy.drivers import access
 from ycsbpy.drivers.access import AccessError
 from ycsbpy.ops import Outcome
@@ -110,6 +111,28 @@ def test_a_large_transaction_ends_in_requests_of_limited_size(name, count, key_b
         assert all(len(one.keys) <= 512 and one.ByteSize() < 1.1 * MIB for one in requests)
         if end is kvrpcpb.CommitRequest:
             assert requests[0].keys[0] == cluster.seen[0].primary_lock
+
+    run(test())
+
+
+def test_no_scan_asks_for_so_many_rows_that_a_store_runs_out_of_memory(name):
+    full = kvrpcpb.ScanResponse(pairs=[{"key": b"t:user~%05d" % number, "value": ROW} for number in range(10_240)])
+    lengths = {"minscanlength": 2**31 - 1, "maxscanlength": 2**31 - 1, "scanproportion": 1, "insertproportion": 0}
+
+    async def test():
+        async with table(cluster := ScriptedTransactions(), name) as db:
+            await db.scan(b"", b"", 2**40)
+            cluster.on_request = lambda: getattr(cluster.seen[-1], "limit", 0) == 10_240 and prepare(cluster)
+            where = {"tikv.pd": cluster.pd, "tikv.type": "txn", "tikv.driver": name, "ignoremanifest": True}
+            summary = await ycsbpy.run_async("workloade", properties=where | lengths, table="t", operationcount=1)
+        assert summary.accounting.ok == 1, summary.errors
+        scans = cluster.sent(kvrpcpb.ScanRequest)
+        assert max(one.limit for one in scans) == 10_240
+        assert scans[-1].start_key == b"t:user~10239\0"
+
+    def prepare(cluster):
+        cluster.on_request = lambda: None
+        cluster.answer("Scan", full)
 
     run(test())
 
