@@ -33,6 +33,7 @@ __all__ = ["pre_split", "split_and_scatter"]
 _WITHIN_S = 60.0
 _OPERATORS_S = 10.0
 _PAUSE_S = 0.2
+_SCATTER_RETRIES = 6
 
 
 async def pre_split(workload: Workload, driver: DriverBase, regions: int) -> str:
@@ -100,7 +101,12 @@ def split_and_scatter(
     if missing := [key for key in boundaries if starts.get(key) != key]:
         directory.split_regions(missing, seconds)
     regions = {region[0] for key in (first_key, *boundaries) if (region := directory.region(key)) is not None}
-    all_accepted = directory.scatter_regions(sorted(regions), seconds)
+    refused = directory.scatter_regions(sorted(regions), seconds)
+    for attempt in range(_SCATTER_RETRIES):  # PD refuses a new Region until its replicas have caught up
+        if not refused or time.monotonic() > deadline:
+            break
+        sleep(_PAUSE_S * 2**attempt)
+        refused = directory.scatter_regions(refused, seconds)
     moving = regions
     while moving := {region for region in moving if directory.is_changing(region)}:
         if time.monotonic() > deadline:
@@ -108,5 +114,5 @@ def split_and_scatter(
         sleep(_PAUSE_S)
     planned = len(boundaries) + 1
     only = f" instead of {planned:,} (PD does not split Regions that lack replicas)" if len(regions) < planned else ""
-    result = "distributed over the stores" if all_accepted else "but PD refused to move some of them"
+    result = "but PD refused to move some of them" if refused else "distributed over the stores"
     return f"split the table into {counted(len(regions), 'Region')}{only}, {result}"

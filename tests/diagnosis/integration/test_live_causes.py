@@ -47,7 +47,8 @@ def test_hot_keys(stores):
 
 @pytest.mark.real
 def test_a_paused_store(stores):
-    leader = max(run(stores, "workloadc", 0.1).diagnosis.stores, key=lambda store: store.leaders).id
+    serving = {store for window in run(stores, "workloadc", 0.5).windows for store in window.stores}
+    leader = min(serving)
     store, over = next(store for store in stores.stores if store.id == leader), threading.Event()
 
     def pause():

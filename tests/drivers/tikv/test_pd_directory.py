@@ -51,4 +51,17 @@ def test_regions_that_pd_does_not_move_are_told(percentage: int, result: str) ->
         GetRegion=pdpb.GetRegionResponse(region=metapb.Region(id=7), leader=metapb.Peer(id=1)),
         ScatterRegion=pdpb.ScatterRegionResponse(finished_percentage=percentage),
     )
-    assert split_and_scatter(directory_of(pd), b"", []) == f"split the table into 1 Region, {result}"
+    line = split_and_scatter(directory_of(pd), b"", [], sleep=lambda _: None)
+    assert line == f"split the table into 1 Region, {result}"
+
+
+def test_a_region_that_was_too_new_to_be_scattered_is_offered_again() -> None:
+    pd = Pd(
+        GetRegion=pdpb.GetRegionResponse(region=metapb.Region(id=7), leader=metapb.Peer(id=1)),
+        ScatterRegion=pdpb.ScatterRegionResponse(failed_regions_id=[7]),
+    )
+
+    def catch_up(_seconds: float) -> None:
+        pd.answers["ScatterRegion"] = pdpb.ScatterRegionResponse(finished_percentage=100)
+
+    assert split_and_scatter(directory_of(pd), b"", [], sleep=catch_up).endswith("distributed over the stores")

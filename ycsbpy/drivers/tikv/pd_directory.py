@@ -45,7 +45,7 @@ _FEW = 16
 """If PD does not accept several ranges in one call, up to this number of ranges are queried one by one. For more, one
 query covers everything from the first range to the last."""
 _RETRIES = 8
-"""How often PD repeats a split or a scatter that fails, with growing pauses."""
+"""How often PD repeats a split that fails, with growing pauses."""
 _SCATTER_GROUP = "ycsbpy"
 """PD distributes the Regions of a group evenly, independently of other Regions."""
 _LOCAL = ("127.", "localhost:", "[::1]:")
@@ -241,12 +241,14 @@ class PdDirectory:
         request = pdpb.SplitRegionsRequest(split_keys=map(self._codec.to_pd, keys), retry_limit=_RETRIES)
         self._call("SplitRegions", request, pdpb.SplitRegionsResponse, seconds=seconds)
 
-    def scatter_regions(self, regions: Sequence[int], seconds: float) -> bool:
+    def scatter_regions(self, regions: Sequence[int], seconds: float) -> Sequence[int]:
         """Ask PD to distribute Regions and their leaders over the stores. PD continues after it has answered. Return
-        whether it accepted all of them."""
-        request = pdpb.ScatterRegionRequest(regions_id=regions, group=_SCATTER_GROUP, retry_limit=_RETRIES)
+        those that it has refused. Its own retries would be useless: they see each Region as it was at the first try."""
+        request = pdpb.ScatterRegionRequest(regions_id=regions, group=_SCATTER_GROUP)
         answer = self._call("ScatterRegion", request, pdpb.ScatterRegionResponse, seconds=seconds)
-        return answer.finished_percentage == 100
+        if answer.finished_percentage == 100:
+            return ()
+        return answer.failed_regions_id or regions  # old versions do not name them
 
     def is_changing(self, region: int) -> bool:
         """Whether PD is moving replicas or the leader of a Region."""
