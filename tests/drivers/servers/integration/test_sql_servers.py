@@ -47,7 +47,10 @@ def test_a_table_without_room_is_refused_before_the_load(server, table, properti
     invoke(server, "load", dropdata=True, **properties)
 
 
-def test_a_value_is_never_cut(server, table):
+def test_a_value_is_never_cut(server, table, request):
+    if server.database == "mysql":
+        server.sql("SET GLOBAL sql_mode = ''")
+        request.addfinalizer(lambda: server.sql("SET GLOBAL sql_mode = DEFAULT"))
     with session_on(server, table, fieldlength=3) as session:
         assert session.insert(table, b"key", {"field0": b"four"}).outcome is Outcome.FAILED
         assert session.read(table, b"key").outcome is Outcome.NOT_FOUND

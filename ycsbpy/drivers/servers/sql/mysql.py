@@ -28,14 +28,14 @@ if TYPE_CHECKING:
 __all__ = ["MysqlDriver"]
 
 _PORT = 3306
-_STRICT = "SET SESSION sql_mode = CONCAT_WS(',', NULLIF(@@sql_mode, ''), 'STRICT_ALL_TABLES')"
+_STRICT = "SET SESSION sql_mode = CONCAT(@@sql_mode, ',STRICT_ALL_TABLES')"
 """Otherwise a server may cut a value and report success."""
 _ERROR_NAMES = {number: name.lower() for name, number in vars(ER).items() if isinstance(number, int)}
 _ERROR_NAMES |= {ER.NO_SUCH_TABLE: NO_TABLE, ER.TABLEACCESS_DENIED_ERROR: NOT_ALLOWED, 9007: "write_conflict"}
-_NOT_APPLIED = frozenset({1114, 1205, 1290, 1366, 1836, 8028, 9007})
+_NOT_APPLIED = frozenset({1114, 1205, 1290, 1366, 1836, 8002, 8004, 8005, 8022, 8025, 8028, 9007})
 """Errors with the general SQLSTATE that prove a failure: a full table, a lock that was not free, a server that only
-reads, text that a column cannot hold, and TiDB's changed schema and write conflict. If TiDB does not know what became
-of a commit, it closes the connection."""
+reads, text that a column cannot hold, and TiDB's write conflicts, size limits and changed schema. If TiDB does not know
+what became of a commit, it closes the connection."""
 _CLOSING = frozenset({1927, 4031})
 """The server ends the connection after these, and after SQLSTATE 08."""
 _LIMITED = re.compile(rb"(?:var)?char\(([0-9]+)\)")
