@@ -4,20 +4,25 @@
     YCSBPY_GO_YCSB=/path/to/go-ycsb python bench/bench_python.py
 
 Each measurement is a new process with 64 clients on null stores. The cases take turns, and the table shows the medians.
-The CPU time is that of all threads. The exit code is 1 if a case is above its limit, if a single call needs more than
-ten times the built-in workload or an eighth of go-ycsb, or if a run that is ten times as long needs 5 MiB more.
+The CPU time is that of all threads. The floor is a coroutine that does nothing but wait for a future.
+
+The exit code is 1 if a case is above its limit, if a single call needs more than ten times the built-in workload or an
+eighth of go-ycsb, or if a run that is ten times as long needs 5 MiB more.
 """
 
 from __future__ import annotations
 
 import argparse
+import asyncio
 import os
 import statistics
 import subprocess
 import sys
+import time
 from pathlib import Path
 from typing import NamedTuple
 
+import uvloop
 from bar_chart import bar_chart
 from contestants import go_ycsb, ycsbpy
 from harness import machine
@@ -49,6 +54,21 @@ CASES = [
 ]
 
 
+async def floor_us(clients: int = 64, turns: int = 2000) -> float:
+    """The CPU time to resume a task that waits for a future."""
+    loop = asyncio.get_running_loop()
+
+    async def client() -> None:
+        for _ in range(turns):
+            answer = loop.create_future()
+            loop.call_soon(answer.set_result, None)
+            await answer
+
+    start = time.thread_time_ns()
+    await asyncio.gather(*(client() for _ in range(clients)))
+    return (time.thread_time_ns() - start) / (clients * turns) / 1e3
+
+
 def peak_mib(common: dict[str, object], operations: int) -> float:
     """The memory of a run of lone reads and transactions."""
     properties = common | {"weight.get": 9, "weight.change": 1, "operationcount": operations}
@@ -70,7 +90,7 @@ def main() -> int:
     options, binary = parser.parse_args(), os.environ.get("YCSBPY_GO_YCSB", "")
     os.environ["PYTHONPATH"] = str(Path(SCENARIO).parent)
     runs: list[list[float]] = [[] for _ in CASES]
-    theirs = []
+    theirs, floors = [], []
     with NullCluster(stores=options.stores) as cluster, NullCluster(stores=options.stores, transactions=True) as txn:
         common: dict[str, object] = {"tikv.pd": cluster.endpoint, "threadcount": 64, "recordcount": 100_000}
         for number in range(options.rounds):
@@ -79,6 +99,7 @@ def main() -> int:
                 properties = common | case.properties | {"operationcount": case.operations}
                 properties |= {"tikv.pd": txn.endpoint} if "weight.change" in properties else {}
                 times.append(ycsbpy("auto", "C", properties, file=case.file).cpu_us)
+            floors.append(uvloop.run(floor_us()))
             if binary:
                 theirs.append(go_ycsb(binary, "C", common | {"operationcount": 30_000}).cpu_us)
         memory = [
@@ -96,6 +117,7 @@ def main() -> int:
         spread, shown_limit = f"{min(times):.1f} … {max(times):.1f}", f"{limit:.1f}" if limit else ""
         print(f"| {case.label} | {median:.1f} | {spread} | {shown_limit} | {median / built_in:.1f} |")
         missed += [case.label] * (0 < limit < median)
+    print(f"\nfloor: {statistics.median(floors):.1f} us")
     if options.chart:
         medians = {case.label: statistics.median(times) for case, times in rows}
         options.chart.write_text(bar_chart("Client CPU per operation: 64 clients, null stores", medians, GO_YCSB))
