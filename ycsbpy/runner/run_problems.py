@@ -128,7 +128,8 @@ def missing_records(plan: PhasePlan, by_kind: Mapping[str, Accounting]) -> Probl
 def _nothing_found(summary: Summary) -> Problem | None:
     """A warning for the operations of a scenario that only read, and never find a key. One that also writes may ask
     for absent keys on purpose."""
-    names = sorted(name for name, counts in summary.calls.items() if counts.finds_nothing and not counts.bytes_written)
+    succeeded = {name: counts for name, counts in summary.calls.items() if name in summary.series}
+    names = sorted(name for name, counts in succeeded.items() if counts.finds_nothing and not counts.bytes_written)
     if not names:
         return None
     return Problem(

@@ -153,6 +153,7 @@ def _calls(summary: Summary) -> str:
     remarks = [f"<p>{escape(text)}.</p>" for title, text in call_lines(summary) if title == "Calls"]
     parts = ["<h2>What the calls did</h2>", *remarks, table(head, rows, kind="operations")]
     if events := [[escape(cell) for cell in row] for row in event_rows(summary)]:
+        parts.append("<p class=soft>The scenario has counted these events itself.</p>")
         parts.append(table(["Operation", "Event", "Count"], events, texts=2))
     return "\n".join(parts)
 
