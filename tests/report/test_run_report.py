@@ -55,6 +55,11 @@ def test_the_title_says_what_was_measured(document: Document, properties: dict[s
     assert f"<title>{work} on TiKV, 64 clients · {heading(html)}</title>" in html
 
 
+def test_loads_and_traces_are_not_named_after_the_properties(document: Document) -> None:
+    assert "<title>A load on TiKV" in run_report(replace(document, command="load"))
+    assert "<title>A trace on TiKV" in run_report(replace(document, environment={"arguments": ["replay", "a.csv"]}))
+
+
 def test_warnings_and_objectives_follow(document: Document) -> None:
     lines = re.findall(r'<li class="(\w+)">(.*?)</li>', run_report(document))
     assert [kind for kind, _ in lines] == ["warn", "good", "good"]

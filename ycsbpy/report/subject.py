@@ -5,7 +5,6 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.config.values import printable
-from ycsbpy.ops import Phase
 from ycsbpy.wording import counted
 from ycsbpy.workload.registry import CORE_NAMES
 
@@ -73,7 +72,9 @@ def listed(names: Iterable[str], noun: str) -> str:
 def _work(document: Document) -> str:
     properties = document.everything
     workload = properties.get("workload", CORE_NAMES[0])
-    if document.phases and document.phases[-1].phase is Phase.LOAD:
+    if "replay" in document.environment.get("arguments", ())[:1]:  # its command is "run"
+        return "a trace"
+    if document.command == "load":
         return "a load" if workload in CORE_NAMES else f"the load of {workload}"
     if workload not in CORE_NAMES:
         return workload if workload.startswith("scenario ") else f"workload {workload}"
