@@ -415,8 +415,9 @@ class Chart {
     });
     const levels = (panel.levels ?? []).map(([value, text]) => {
       const y = panel.yOf(value).toFixed(1);
+      const baseline = Number(y) < TOP + 12 ? Number(y) + 14 : Number(y) - 5; // below a line at the top
       return `<line class="level" x1="${this.left}" x2="${this.width}" y1="${y}" y2="${y}"/>` +
-        `<text class="note" x="${this.left + 6}" y="${Number(y) - 5}">${escaped(text)}</text>`;
+        `<text class="note" x="${this.left + 6}" y="${baseline}">${escaped(text)}</text>`;
     });
     return [...marks, ...bands, ...levels].join("");
   }
