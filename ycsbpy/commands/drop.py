@@ -85,6 +85,8 @@ def _without_colon(config: Config) -> Config:
 
 async def _drop(database: str, for_driver: Config, config: Config, say: Say, *, all_keys: bool) -> Dropped:
     async with connected(database, for_driver, say, may_start=False, guarded=False) as driver:
+        if use_reserve := getattr(driver, "use_reserve", None):
+            use_reserve()
         table = Table.of(driver, config)
         assert table is not None
         await table.refresh()

@@ -110,6 +110,11 @@ class TikvPythonDriver(TikvDriver):
             raise CallFailed([each for each in error.failures if each.name != "timeout"] or error.failures) from None
         await check_table(self.settings, self._table, self._pd)
 
+    def use_reserve(self) -> None:
+        """Let the transactions of this open driver write to disks that are almost full, as ``drop`` must."""
+        if self._transactions is not None:
+            self._transactions.regions.may_use_reserve = True
+
     def lock_resolver(self) -> LockResolver:
         """What answers the native engine's questions about transactions. The caller must close it."""
         return LockThread(self._new_transactions)
