@@ -30,7 +30,9 @@ POLL_S = 1.0
 _SMALL = 0.1
 """A load that needs less than this share of the usable space may use half of it, also on a disk that is almost full."""
 _AHEAD_S = 12
-"""PD's figures are up to ten seconds old."""
+"""A store reports to PD every ten seconds."""
+_MEASURES_S = 60
+"""Some versions of TiKV measure their disk only this often, and repeat the figure until then."""
 _COPIES = 2
 """A store first writes each record to its Raft log."""
 _STORES_A_POLL = 20
@@ -51,12 +53,15 @@ class DiskWatch(Silent):
         self._is_forced = is_forced
         self._floors: dict[int, float] = {}
         self._last: dict[int, int] = {}
+        self._changed_s: dict[int, float] = {}
+        self._now_s = 0.0
         self._bytes_a_second = 0.0
         self.has_rate = asyncio.Event()
 
     def progress(self, progress: Progress) -> None:
         if progress.planned and progress.elapsed_ns:
-            self._bytes_a_second = self.size * progress.ended / progress.planned / (progress.elapsed_ns / 1e9)
+            self._now_s = progress.elapsed_ns / 1e9
+            self._bytes_a_second = self.size * progress.ended / progress.planned / self._now_s
             self.has_rate.set()
 
     def almost_full(self, disks: Sequence[Disk]) -> str:
@@ -64,8 +69,11 @@ class DiskWatch(Silent):
         for disk in disks:
             fall = self._last.get(disk.store, 0) - disk.available  # also by other programs
             self._last[disk.store] = disk.available
+            if fall:
+                self._changed_s[disk.store] = self._now_s
+            age_s = min(self._now_s - self._changed_s.get(disk.store, 0.0), _MEASURES_S)
             copies = _COPIES * disk.sharers
-            ahead = max(self._bytes_a_second * _AHEAD_S * copies, 2 * fall)
+            ahead = max(self._bytes_a_second * (age_s + _AHEAD_S) * copies, 2 * fall)
             ahead = min(ahead, self.size * copies or ahead)
             if disk.available - ahead <= self.floor(disk):
                 line = f"{_free(disk)}, and {self.must_stay_free(disk)}"

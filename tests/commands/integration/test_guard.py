@@ -233,6 +233,18 @@ def test_stores_on_one_disk_fill_it_together(cluster):
     )
 
 
+@pytest.mark.parametrize(("fall_a_second", "stops_at"), [(0, 36), (1, None)])
+def test_what_was_written_since_the_figure_last_changed_counts_as_used(fall_a_second, stops_at):
+    """The load writes 10 MiB a second, twice."""
+    watch = disk_space.DiskWatch(1000 * MIB)
+
+    def is_full(second):
+        watch.progress(Progress(ycsbpy.Phase.LOAD, second, 100, second * 10**9, None, 0, None))
+        return watch.almost_full([Disk(1, 1000 * MIB, (990 - fall_a_second * second) * MIB)])
+
+    assert next(filter(is_full, range(1, 60)), None) == stops_at
+
+
 def test_a_small_load_runs_on_a_large_disk_that_is_almost_full():
     disks = [Disk(1, 1_000_000 * MIB, 20_000 * MIB)]
     assert not disk_space.DiskWatch(MIB).almost_full(disks)

@@ -37,9 +37,9 @@ _WORTH_COMPACTING = 10_000_000
 _KEY_BYTES = 1000
 """What a key counts at least, because its tombstone slows down scans."""
 _QUIET_S = 1.0
-_NOTICEABLE = 0.01
-_REPORT_S = 12
-"""A store measures its disk once a second, and reports to PD every ten seconds."""
+_NOTICEABLE = 0.1
+_REPORTS_S, _MEASURES_S = 12, 60
+"""A store reports to PD every ten seconds. Some versions measure their disk only once a minute."""
 
 
 async def cleaned_up(
@@ -77,9 +77,16 @@ async def cleaned_up(
 async def _let_pd_learn(size: int, settings: TikvSettings, say: Callable[[str], None]) -> None:
     """Wait for the next reports of the stores if the freed space matters, so that a load can count on it at once."""
     with closing(PdDirectory(settings)) as directory, suppress(ClusterError):
-        if any(size > disk.available * _NOTICEABLE for disk in await asyncio.to_thread(directory.disks)):
-            say(f"waiting {_REPORT_S} s until PD knows the free space …")
-            await asyncio.sleep(_REPORT_S)
+        before = await asyncio.to_thread(directory.disks)
+        stale = {disk for disk in before if size > disk.available * _NOTICEABLE}
+        if not stale:
+            return
+        say(f"waiting up to {_REPORTS_S + _MEASURES_S} s until PD knows the free space …")
+        await asyncio.sleep(_REPORTS_S)
+        for _ in range(_MEASURES_S):
+            if stale.isdisjoint(await asyncio.to_thread(directory.disks)):
+                return
+            await asyncio.sleep(1)
 
 
 def _about_space(failures: dict[int, str]) -> list[str]:
