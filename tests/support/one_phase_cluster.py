@@ -46,7 +46,11 @@ def _scan(cluster: OnePhaseCluster, region: Any, request: Any, response: Any) ->
 
 def _prewrite(cluster: OnePhaseCluster, _region: Any, request: Any, response: Any) -> None:
     assert request.try_one_pc
-    cluster.rows.update((mutation.key, mutation.value) for mutation in request.mutations)
+    for mutation in request.mutations:
+        if mutation.op == kvrpcpb.Del:
+            cluster.rows.pop(mutation.key, None)
+        else:
+            cluster.rows[mutation.key] = mutation.value
     response.one_pc_commit_ts = request.min_commit_ts
 
 
