@@ -13,7 +13,6 @@ from ycsbpy.drivers.tikv import deletion
 from ycsbpy.drivers.tikv.keyspace import memcomparable
 from ycsbpy.drivers.tikv.region_calls import Call
 from ycsbpy.errors import PropertyError
-from ycsbpy.minicluster import MiniCluster
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 
 ROW = RowCodec(["field0"]).encode({"field0": b"value"})
@@ -57,11 +56,12 @@ class Database:
 
 
 @pytest.fixture(scope="module")
-def pd():
-    with MiniCluster(stores=1, split_keys=[memcomparable(key) for key in (b"a:user4", b"x:user4")]) as cluster:
+def pd(tikv_clusters):
+    with tikv_clusters.own(split_keys=[memcomparable(key) for key in (b"a:user4", b"x:user4")]) as cluster:
         yield cluster.pd_address
 
 
+@pytest.mark.real
 @pytest.mark.parametrize(("kind", "a"), [("raw", "a"), ("txn", "x")])
 def test_neighbours_and_foreign_keys_stay(pd, kind, a, monkeypatch):
     monkeypatch.setattr(deletion, "PAGE", 7)
@@ -93,6 +93,7 @@ def test_a_keyprefix_with_a_colon_names_only_the_inner_table(pd):
     assert database.all_keys() == before
 
 
+@pytest.mark.real
 def test_data_of_the_other_kind_in_the_same_range_stay(pd):
     """TiKV keeps long values of transactions in the column family of raw data."""
     raw, txn = Database(pd, "raw"), Database(pd, "txn")
@@ -106,6 +107,7 @@ def test_data_of_the_other_kind_in_the_same_range_stay(pd):
     assert version in raw.all_keys()
 
 
+@pytest.mark.real
 def test_the_locks_of_a_killed_load_are_resolved(pd):
     async def lock(keys):
         key, now = b"locked:user1", await keys._client.timestamps.next(keys._deadline())

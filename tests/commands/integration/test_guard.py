@@ -34,9 +34,9 @@ MIB, GIB = 1 << 20, 1 << 30
 
 
 @pytest.fixture(scope="module")
-def shared():
+def shared(tikv_clusters):
     """PD of somebody's cluster. Its transactional table has never split, and is in another Region than usertable."""
-    with MiniCluster(stores=1, split_keys=OF_A_NEW_CLUSTER) as cluster:
+    with tikv_clusters.own(split_keys=OF_A_NEW_CLUSTER) as cluster:
         load(cluster.pd_address, table="zapp", ignoremanifest=True, **{"tikv.type": "txn"})
         yield cluster.pd_address
 
@@ -53,6 +53,7 @@ def config_of(pd, **more):
     return ycsbpy.make_config({"tikv.pd": pd, **more})
 
 
+@pytest.mark.real
 @pytest.mark.parametrize(
     "line",
     [
