@@ -1,4 +1,4 @@
-# The same command as on a developer's machine: make ci
+# The parts of `make ci`, side by side.
 name: CI
 on:
   push: {branches: [main]}
@@ -7,6 +7,11 @@ on:
 permissions: {contents: read}
 jobs:
   ci:
+    name: ${{ matrix.part }}
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [lint, readme, tests, package]
     runs-on: ubuntu-24.04
     container:
       image: python:3.11-bookworm # its glibc decides with which systems the wheels work
@@ -14,5 +19,13 @@ jobs:
     timeout-minutes: 90
     steps:
       - uses: actions/checkout@v4
+      - uses: actions/cache@v4
+        with:
+          path: |
+            build/ccache
+            build/pip
+          key: ${{ matrix.part }}-${{ hashFiles('ext/**', 'setup.py', 'pyproject.toml') }}
+          restore-keys: ${{ matrix.part }}-
       - uses: mamba-org/setup-micromamba@v2 # for .ci/install-servers
-      - run: make ci
+        if: matrix.part == 'tests'
+      - run: PIP_CACHE_DIR="$PWD/build/pip" COVERAGE="$GITHUB_STEP_SUMMARY" .ci/run ${{ matrix.part }}
