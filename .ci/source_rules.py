@@ -110,7 +110,7 @@ def declarations(tree: ast.Module) -> tuple[set[str], dict[str, set[str]]]:
     """The names that a stub declares, and the public members of its classes."""
 
     def names(body: list[ast.stmt]) -> set[str]:
-        found = {node.name for node in body if isinstance(node, ast.ClassDef | ast.FunctionDef)}
+        found = {node.name for node in body if isinstance(node, ast.ClassDef | ast.FunctionDef | ast.AsyncFunctionDef)}
         annotated = [node.target for node in body if isinstance(node, ast.AnnAssign)]
         return found | {target.id for target in annotated if isinstance(target, ast.Name)}
 

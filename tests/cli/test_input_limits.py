@@ -10,8 +10,9 @@ from hypothesis import strategies as st
 
 import ycsbpy
 from ycsbpy.cli.app import app
-from ycsbpy.config import PROPERTY_TABLE, RunSettings, WorkloadSettings, load_config, memory_limit
+from ycsbpy.config import PROPERTY_TABLE, RunSettings, WorkloadSettings, load_config
 from ycsbpy.errors import UsageError
+from ycsbpy.processes import memory_limit
 
 
 @pytest.fixture(scope="module")

@@ -1,40 +1,27 @@
 """The cause is about what the user asked, and its advice is given once."""
 
-import asyncio
 from dataclasses import replace
 from types import SimpleNamespace
 
 import pytest
+from explaining import explained, why
 from phasekit import MS, go, taking
 from recordings import recorded
 
 import ycsbpy
 from ycsbpy.cli.printers import ForPrograms
 from ycsbpy.config import make_config
-from ycsbpy.diagnosis.conclusion import diagnose
 from ycsbpy.jobs.baseline import Baseline
 from ycsbpy.jobs.job import Job
 from ycsbpy.measure.capacity import Capacity, Limit
 from ycsbpy.measure.diagnosis import Diagnosis
-from ycsbpy.measure.objectives import Objective
 from ycsbpy.measure.problems import Problem
 from ycsbpy.ops import TOTAL, Phase
 from ycsbpy.report.capacity_curve import search_lines
 from ycsbpy.report.compare_documents import compare_documents
 from ycsbpy.report.measured import NamedDocument
-from ycsbpy.report.why import why_lines
 from ycsbpy.runner.plan import PhasePlan
-from ycsbpy.runner.run_problems import with_diagnosis
 from ycsbpy.testing import VirtualClock
-
-
-def explained(summary, *objectives):
-    summary = replace(summary, objectives=tuple(Objective.parse(text).judge(summary) for text in objectives))
-    return with_diagnosis(summary, diagnose(summary, summary.diagnosis.stores if summary.diagnosis else ()))
-
-
-def why(summary):
-    return " ".join(text for _, text in why_lines(summary))
 
 
 def paced(ms):
@@ -55,27 +42,6 @@ def test_the_operation_that_missed_its_objective_is_explained():
     for objectives in (["READ.p99 < 10s"], ["UPDATE.p99 < 1us"], ["p99 < 1us"], ["READ.p99 < 1us", "UPDATE.p50 < 1us"]):
         assert "UPDATE takes" in why(explained(slow_disks, *objectives))
         assert "Slow disks" in why(explained(slow_disks, *objectives))
-
-
-def test_a_scenarios_sleep_is_its_own_time():
-    scenario = ycsbpy.Scenario("s")
-
-    @scenario.operation
-    async def think(db, draw):
-        await db.put(b"k", b"v")
-        await asyncio.sleep(0.05)
-
-    @scenario.operation
-    async def look(db, draw):
-        await db.get(b"k")
-
-    summary = ycsbpy.run(scenario, database="memory", operationcount=80, threadcount=40, seed=1)
-    summary = replace(summary, elapsed_ns=1000 * MS, times={TOTAL: {}})  # the calls of all operations together
-    (whole,) = explained(summary).diagnosis.breakdowns
-    assert whole.of("scenario") > 0.9 * whole.mean_ns
-    assert "in the scenario's own code or sleep" in why(explained(summary))
-    assert "No cause" not in why(explained(summary))
-    assert why(explained(summary, "look.max < 1ns")).startswith("look takes")
 
 
 def test_the_headline_of_an_exception_has_its_line():

@@ -172,7 +172,7 @@ def test_reads_that_all_miss_get_a_warning_and_shards_are_added(command, tmp_pat
         ("", "bump(db)", "s.py:7: in visit, the call of bump has no await"),
         ("transaction=True", "bump(db)", "s.py:7: in visit, the call of bump has no await"),
         ("", "kept = bump(db)", "s.py:5: in visit, the call of bump has no await"),
-        ("", "asyncio.sleep(1)", "s.py:7: in visit, the call of sleep has no await"),
+        ("", "asyncio.sleep(0)", "s.py:7: in visit, the call of sleep has no await"),
     ],
 )
 def test_a_forgotten_await_on_a_helper_fails(command, flag, options, body, line):

@@ -1,0 +1,31 @@
+"""Time that a scenario spends by itself is not blamed on the cluster."""
+
+import asyncio
+from dataclasses import replace
+
+from explaining import explained, why
+from phasekit import MS
+
+import ycsbpy
+from ycsbpy.ops import TOTAL
+
+
+def test_a_scenarios_sleep_is_its_own_time():
+    scenario = ycsbpy.Scenario("s")
+
+    @scenario.operation
+    async def think(db, draw):
+        await db.put(b"k", b"v")
+        await asyncio.sleep(0.05)
+
+    @scenario.operation
+    async def look(db, draw):
+        await db.get(b"k")
+
+    summary = ycsbpy.run(scenario, database="memory", operationcount=80, threadcount=40, seed=1)
+    summary = replace(summary, elapsed_ns=1000 * MS, times={TOTAL: {}})  # the calls of all operations together
+    (whole,) = explained(summary).diagnosis.breakdowns
+    assert whole.of("scenario") > 0.9 * whole.mean_ns
+    assert "in the scenario's own code or sleep" in why(explained(summary))
+    assert "No cause" not in why(explained(summary))
+    assert why(explained(summary, "look.max < 1ns")).startswith("look takes")
