@@ -5,7 +5,7 @@ import pickle
 
 import pytest
 from click.testing import CliRunner
-from releases import RELEASED, RELEASES
+from releases import RELEASED, RELEASES, unpacked
 
 from ycsbpy import make_config, read_document, write_document
 from ycsbpy.cli.app import app
@@ -103,6 +103,17 @@ def test_a_trace_and_a_history(tmp_path):
         "UPDATE": 6,
     }
     assert "12 " in command("verify", "history", folder / "history.jsonl")
+
+
+def test_a_sweep_is_continued_and_its_trace_replayed(tmp_path):
+    folder = unpacked("b6362a7", "sweep", tmp_path) / "sweep"
+    first = (folder / "threadcount=1.1.json").read_bytes()
+    (folder / "threadcount=2.1.json").unlink()
+    sizes = ("-P", "workloada", "-p", "recordcount=20", "-p", "operationcount=50")
+    assert "1 of 2 runs" in command("sweep", "memory", *sizes, "--vary", "threadcount=1,2", "--out", folder)
+    assert (folder / "threadcount=1.1.json").read_bytes() == first
+    assert read_document(str(folder / "threadcount=2.1.json")).phases[0].accounting.ok == 50
+    assert "Operations: 10 " in command("replay", RELEASED / "b6362a7" / "trace.jsonl", "memory")
 
 
 def test_versions():

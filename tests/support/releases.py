@@ -4,7 +4,7 @@ import tarfile
 from pathlib import Path
 
 RELEASED = Path(__file__).parents[1] / "released"
-RELEASES = ("31b200c", "aa55b3b")
+RELEASES = ("31b200c", "aa55b3b", "b6362a7")
 """The oldest first."""
 
 

@@ -63,6 +63,16 @@ def test_the_data_of_the_second_release(tmp_path):
         assert "acknowledged" in command(playground, "strict", "verify", "data", "--log", log)
 
 
+def test_the_data_of_the_third_release(tmp_path):
+    with Playground(kv=1, data_dir=unpacked("b6362a7", "playground", tmp_path)) as playground:
+        assert "record 10" in command(playground, "half", "load", "--resume")
+        for table in ("plain", "half"):
+            assert "20 records" in command(playground, table, "verify", "data")
+            assert "20 keys and its description" in command(playground, table, "drop", "--yes")
+        assert "1,400" in command(playground, "economy", "verify", "data", "economy")
+        assert "20 keys and its description" in command(playground, "economy", "drop", "economy", "--yes")
+
+
 @pytest.mark.long
 def test_no_route_is_gone():
     with Playground(kv=1, backend="minicluster") as playground:
