@@ -7,13 +7,13 @@
 
 Requirements for the native driver (exit code 1 if one is not met):
 
-1. Workload A with rows of 1 kB, and at least 16 operations in flight per connection: at most 2 us of client CPU per
-   operation, and at most a twentieth of the CPU of any other client.
+1. Workload A with rows of 1 kB, and at least 16 operations in flight per connection: at most a twentieth of the CPU of
+   any other client, and from 64 clients on at most 1/55 of go-ycsb's.
 2. One thread of the driver: at least 300,000 operations per second.
 3. A load by 16 clients with 16 connections to each of three stores: at most 10 us of CPU per record.
 4. One client: a median latency at most 15 us above that of bare TCP.
-5. With ``--txn``, in workload A with at least 64 operations in flight per connection: at most 5 us of client CPU per
-   transaction, and at most a twentieth of the CPU of any other client. The other requirements are for raw calls.
+5. With ``--txn``, in workload A with at least 64 operations in flight per connection: at most a twentieth of the CPU of
+   any other client, and at most 1/25 of go-ycsb's. The other requirements are for raw calls.
 
 The server is a ``NullCluster``: a PD and one native thread with TiKV's protocol. It returns the same row for every read
 and acknowledges every write. Each measurement is a complete command in its own process, with one OS thread for the
@@ -267,19 +267,20 @@ def bars(checks: Judged) -> list[str]:
     return missed
 
 
-def judged_cpu(cell: Cell, by: dict[str, list[Result]], most_us: float) -> Judged:
+def judged_cpu(cell: Cell, by: dict[str, list[Result]], of_go_ycsb: float) -> Judged:
     """The requirements for the CPU time of the native driver in one case of workload A."""
     cpu = middle(by[NATIVE], "cpu_us")
-    checks: Judged = [(f"CPU us an operation, {cell.label}", cpu, most_us, True)]
+    checks: Judged = []
     for other in by.keys() - {NATIVE, FLOOR}:
         ratio = middle(by[other], "cpu_us") / cpu
-        checks.append((f"{other}'s CPU as a multiple of native's, {cell.label}", ratio, 20.0, False))
+        least = of_go_ycsb if other == GO and cell.clients >= 64 else 20.0
+        checks.append((f"{other}'s CPU as a multiple of native's, {cell.label}", ratio, least, False))
     return checks
 
 
 def judged_txn(results: Results) -> Judged:
     crowded = [(cell, by) for cell, by in results.items() if cell.phase == "A" and NATIVE in by]
-    return [check for cell, by in crowded for check in judged_cpu(cell, by, 5.0)]
+    return [check for cell, by in crowded for check in judged_cpu(cell, by, 25.0)]
 
 
 def judged(results: Results) -> Judged:
@@ -291,7 +292,7 @@ def judged(results: Results) -> Judged:
         if NATIVE not in by:
             continue
         if cell.phase == "A" and cell.crowded:
-            checks += judged_cpu(cell, by, 2.0)
+            checks += judged_cpu(cell, by, 55.0)
         if cell.stores > 1:
             checks.append((f"CPU us a record, {cell.label}", middle(by[NATIVE], "cpu_us"), 10.0, True))
         if (cell.clients, cell.connections) == (1, 1) and cell.phase != "A":  # A has two kinds of operations

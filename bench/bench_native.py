@@ -124,7 +124,10 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--records", type=int, default=20_000)
     parser.add_argument("--drivers", default=",".join(DRIVERS))
+    parser.add_argument("--clients", type=int, action="append", help="only these numbers, on one connection")
+    parser.add_argument("--operations", type=int, default=5_000, help="of each run with --clients (default: 5000)")
     arguments = parser.parse_args()
+    shapes = [Shape(clients, 1, arguments.operations, arguments.operations) for clients in arguments.clients or ()]
     drivers = arguments.drivers.split(",")
     binary = os.environ.get("YCSBPY_GO_YCSB", "")
     print(*machine("tikv-client"), sep="\n")
@@ -133,7 +136,7 @@ def main() -> None:
         if binary:
             theirs(binary, pd, "load", Shape(64, 1, 0, 5_000), 0)
         for phase in PHASES:
-            for shape in SHAPES:
+            for shape in shapes or SHAPES:
                 print(f"\n{phase}, threadcount {shape.clients}, conncount {shape.connections}\n")
                 print(HEAD)
                 results: dict[str, list[Result]] = {}

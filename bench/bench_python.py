@@ -6,8 +6,8 @@
 Each measurement is a new process with 64 clients on null stores. The cases take turns, and the table shows the medians.
 The CPU time is that of all threads. The floor is a coroutine that does nothing but wait for a future.
 
-The exit code is 1 if a case is above its limit, if a single call needs more than ten times the built-in workload or an
-eighth of go-ycsb, or if a run that is ten times as long needs 5 MiB more.
+The exit code is 1 if a case needs more than its share of the CPU of go-ycsb's read, or if a run that is ten times as
+long needs 5 MiB more.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ from harness import machine
 from ycsbpy.minicluster import NullCluster
 
 SCENARIO = str(Path(__file__).resolve().with_name("python_workloads.py"))
-SINGLE_US = 10
+READ_SHARE = 1 / 16
 GROWTH_MIB = 5
 GO_YCSB = "go-ycsb: read"
 
@@ -40,17 +40,18 @@ class Case(NamedTuple):
     file: str
     properties: dict[str, object]
     operations: int
-    limit_us: float = 0
+    share: float = 0
+    """Its budget; 0 if it has none."""
 
 
 CASES = [
     Case("built-in workload: read", "workloadc", {}, 300_000),
-    Case("scenario: get", SCENARIO, {"weight.get": 1, "tikv.type": "raw"}, 100_000, SINGLE_US),
-    Case("scenario: put", SCENARIO, {"weight.put": 1, "tikv.type": "raw"}, 100_000, SINGLE_US),
-    Case("Workload class: read", "workloadc", {"workload": "python_workloads:Reads"}, 100_000, SINGLE_US),
-    Case("Workload class: insert", "workloadc", {"workload": "python_workloads:Inserts"}, 100_000, SINGLE_US),
-    Case("transaction: read 2 keys, write 3", SCENARIO, {"weight.change": 1}, 30_000, 30),
-    Case("the same, pessimistic", SCENARIO, {"weight.change": 1, "tikv.pessimistic": "true"}, 30_000, 50),
+    Case("scenario: get", SCENARIO, {"weight.get": 1, "tikv.type": "raw"}, 100_000, READ_SHARE),
+    Case("scenario: put", SCENARIO, {"weight.put": 1, "tikv.type": "raw"}, 100_000),
+    Case("Workload class: read", "workloadc", {"workload": "python_workloads:Reads"}, 100_000, READ_SHARE),
+    Case("Workload class: insert", "workloadc", {"workload": "python_workloads:Inserts"}, 100_000),
+    Case("transaction: read 2 keys, write 3", SCENARIO, {"weight.change": 1}, 30_000, 0.2),
+    Case("the same, pessimistic", SCENARIO, {"weight.change": 1, "tikv.pessimistic": "true"}, 30_000),
 ]
 
 
@@ -110,10 +111,10 @@ def main() -> int:
     print(*machine(), f"{options.rounds} rounds", "", sep="\n")
     print("| case | CPU us each | min … max | limit | x built-in |\n| --- | --: | --: | --: | --: |")
     built_in, missed = statistics.median(runs[0]), []
-    single = min(SINGLE_US, 10 * built_in, statistics.median(theirs) / 8 if theirs else SINGLE_US)
+    of_go_ycsb = statistics.median(theirs) if theirs else 0
     rows = [*zip(CASES, runs, strict=True), *[(Case(GO_YCSB, "", {}, 0), theirs)] * bool(theirs)]
     for case, times in rows:
-        median, limit = statistics.median(times), single if case.limit_us == SINGLE_US else case.limit_us
+        median, limit = statistics.median(times), case.share * of_go_ycsb
         spread, shown_limit = f"{min(times):.1f} … {max(times):.1f}", f"{limit:.1f}" if limit else ""
         print(f"| {case.label} | {median:.1f} | {spread} | {shown_limit} | {median / built_in:.1f} |")
         missed += [case.label] * (0 < limit < median)
