@@ -44,7 +44,13 @@ SECTIONS = (
     ),
     ("Operations", ("ycsbpy.ops", "ycsbpy._native.workload:Operation")),
     ("Workloads", ("ycsbpy.workload.compose", "ycsbpy.workload.base", "ycsbpy.workload.core")),
-    ("Drivers", ("ycsbpy.drivers.base", "ycsbpy.drivers.catalog", "ycsbpy.drivers.memory", "ycsbpy.testing.faulty")),
+    (
+        "Drivers",
+        (
+            "ycsbpy.drivers.base", "ycsbpy.drivers.catalog", "ycsbpy.drivers.data_limits", "ycsbpy.drivers.memory",
+            "ycsbpy.testing.faulty",
+        ),
+    ),
     ("Reports", ("ycsbpy.report.document",)),
     (
         "Clusters",
