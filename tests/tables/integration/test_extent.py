@@ -8,6 +8,8 @@ from ycsbpy.jobs.existing_table import _ask
 from ycsbpy.tables.insert_position import exist
 from ycsbpy.workload.registry import make_workload
 
+pytestmark = pytest.mark.real
+
 NONE = {"readproportion": 0, "updateproportion": 0}
 READS = {**NONE, "readproportion": 1, "operationcount": 60}
 CHURN = {**NONE, "readproportion": 0.2, "insertproportion": 0.4, "deleteproportion": 0.4, "operationcount": 60}

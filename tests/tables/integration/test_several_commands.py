@@ -17,6 +17,8 @@ from ycsbpy.jobs.existing_table import _ask, job_for
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.tables import users
 
+pytestmark = pytest.mark.real
+
 INSERTS = {"readproportion": 0, "updateproportion": 0, "insertproportion": 1}
 
 
