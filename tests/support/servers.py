@@ -170,11 +170,20 @@ class Server(ABC):
     @contextlib.contextmanager
     def frozen(self) -> Iterator[None]:
         """The server answers nothing while the block runs. Its connections stay open."""
-        self._signal(signal.SIGSTOP)
         try:
+            assert until(self._is_stopped)
             yield
         finally:
             self._signal(signal.SIGCONT)
+
+    def _is_stopped(self) -> bool:
+        """Stop all processes. Their threads can still answer until one of them has handled the signal."""
+        self._signal(signal.SIGSTOP)
+        try:
+            threads = [psutil.Process(thread.id) for process in self.processes() for thread in process.threads()]
+            return all(thread.status() in (psutil.STATUS_STOPPED, psutil.STATUS_ZOMBIE) for thread in threads)
+        except psutil.NoSuchProcess:
+            return False
 
 
 def _is_alive(pid: int) -> bool:
