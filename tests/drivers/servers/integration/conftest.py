@@ -1,11 +1,25 @@
 """Fixtures that run a test once on each server of ``SERVERS``."""
 
+import gc
 import uuid
 
 import pytest
 from servers import SERVERS, RedisStrings
 
 EACH_SERVER = {"scope": "session", "ids": lambda kind: kind.name}
+
+
+def pytest_itemcollected(item):
+    """PyMongo leaves a socket to the garbage collector if its client is closed while it connects."""
+    if "mongodb" in item.nodeid:
+        item.add_marker(pytest.mark.filterwarnings("ignore:unclosed <socket.socket:ResourceWarning"))
+
+
+@pytest.fixture(autouse=True)
+def _garbage():
+    """What a test leaves open must be reported for this test, and not for a later one."""
+    yield
+    gc.collect()
 
 
 @pytest.fixture(params=SERVERS, **EACH_SERVER)
