@@ -4,8 +4,14 @@ import math
 from dataclasses import replace
 
 import pytest
+import reportkit
 
+from ycsbpy.measure.diagnosis import Diagnosis
 from ycsbpy.measure.problems import Problem
+from ycsbpy.measure.summary import ClientLoad, LoadGenerator
+from ycsbpy.report.details import details
+from ycsbpy.report.document import Document
+from ycsbpy.report.measured import NamedDocument
 from ycsbpy.report.page.sweep_report import sweep_report
 from ycsbpy.report.sweep_result import SweepResult
 from ycsbpy.report.variants import Point, grouped
@@ -60,3 +66,23 @@ def test_the_frame_has_numbers() -> None:
     runs = result(point(100, threadcount="8"), point(100, threadcount="8"), point(150, threadcount="32"))
     assert runs.to_pandas()[["threadcount", "rate", "p99_ms"]].to_numpy().tolist() == [[8, 100, 5], [32, 150, 5]]
     assert len(runs.to_pandas(runs=True)) == 3
+
+
+@pytest.mark.parametrize(
+    ("seconds", "is_short", "limit"),
+    [(3, False, "This client"), (0.002, False, "too short to tell"), (3, True, "too short to tell")],
+)
+def test_a_busy_client_is_no_limit_of_a_short_run(seconds, is_short, limit) -> None:
+    busy = ClientLoad(1, 0.6, 0.4)
+    run = replace(
+        reportkit.summary(3),
+        target=None,
+        problems=(),
+        elapsed_ns=round(seconds * 1e9),
+        client_load=busy,
+        load_generators=(LoadGenerator("0/2", "host1", 1000.0, 1.0, busy),),
+        diagnosis=Diagnosis(1000.0, (), (), (), None, is_short=is_short),
+    )
+    assert Point.of(NamedDocument("run.json", Document("run", "tikv", "", 0, {}, {}, {}, {}, (run,)))).limit == limit
+    blaming = [title for title, text in details(run) if "which limited" in text]
+    assert blaming == (["Client", "Shard"] if limit == "This client" else [])

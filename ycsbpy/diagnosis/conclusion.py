@@ -9,7 +9,7 @@ from ycsbpy.diagnosis.breakdown import breakdown_of, breakdowns
 from ycsbpy.diagnosis.figures import Figures
 from ycsbpy.diagnosis.metrics import POOLS, READS, WRITES
 from ycsbpy.diagnosis.rules import findings
-from ycsbpy.measure.diagnosis import Diagnosis
+from ycsbpy.measure.diagnosis import SHORTEST_S, Diagnosis
 from ycsbpy.ops import TOTAL
 from ycsbpy.wording import counted
 
@@ -23,7 +23,6 @@ if TYPE_CHECKING:
 __all__ = ["diagnose", "diagnose_merged"]
 
 _FEWEST_OPERATIONS = 30
-_SHORTEST_S = 0.95
 _SCRAPED_S = 2.0
 """A shorter phase may end before its second scrape."""
 _IDLE = 0.7
@@ -44,7 +43,7 @@ def diagnose(
     run = Figures(summary, parts, stores, keys, is_whole, () if TOTAL in late else _focus(missed))
     diagnosis = Diagnosis(summary.throughput, (), parts, tuple(stores), keys, missed=missed)
     samples = max(run.operations, sum(counts.calls for counts in summary.calls.values()))
-    if samples < _FEWEST_OPERATIONS or not parts or summary.seconds < _SHORTEST_S or not run.service_ns:
+    if samples < _FEWEST_OPERATIONS or not parts or summary.seconds < SHORTEST_S or not run.service_ns:
         return replace(diagnosis, is_short=True, gap=problem or _unreachable(stores))
     found = findings(run)
     gap = problem or _unreachable(stores) or _missing(run)

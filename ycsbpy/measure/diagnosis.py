@@ -15,6 +15,9 @@ __all__ = ["FEW_CLIENTS", "IN_STORES", "PARTS", "Breakdown", "Diagnosis", "Findi
 FEW_CLIENTS = "few_clients"
 """The rule that advises more clients."""
 
+SHORTEST_S = 0.95
+"""A shorter phase is mostly its own start, and shows no cause."""
+
 IN_STORES = {
     "read_queue": "queue of the read pool",
     "read": "reading",

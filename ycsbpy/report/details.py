@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import Latency
 from ycsbpy.measure.summary import TOTAL, LatencyStats
 from ycsbpy.ops import Outcome
 from ycsbpy.report.call_counts import call_lines
+from ycsbpy.report.why import is_too_short
 from ycsbpy.wording import counted, duration, per_second, seconds
 
 if TYPE_CHECKING:
@@ -43,7 +45,9 @@ def details(summary: Summary, show: Latency = Latency.BOTH) -> list[tuple[str, s
         lines.append(("Recovery", summary.recovery.text))
     if client := _client(summary):
         lines.append(("Client", client))
-    lines += [("Shard", generator.text) for generator in summary.load_generators]
+    for generator in summary.load_generators:
+        shown = replace(generator, load=None) if is_too_short(summary) else generator
+        lines.append(("Shard", shown.text))
     return lines
 
 
@@ -123,7 +127,7 @@ def _client(summary: Summary) -> str:
     if summary.client_load is not None:
         busy = summary.client_load.cpu + summary.client_load.waiting
         parts.append(f"{busy:.0%} busy")
-        if summary.client_load.is_limit:
+        if summary.client_load.is_limit and not is_too_short(summary):
             parts[0] += ", which limited the rate"
     if summary.accounting.done and summary.cpu_ns:
         parts.append(f"{duration(summary.cpu_ns / summary.accounting.done)} of CPU time per operation")

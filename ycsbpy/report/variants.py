@@ -14,6 +14,7 @@ from ycsbpy.ops import TOTAL
 from ycsbpy.report.comparison_rows import change_text
 from ycsbpy.report.measured import differing
 from ycsbpy.report.subject import Subject
+from ycsbpy.report.why import is_too_short
 from ycsbpy.statistics.comparison import RATE, Speed, compare, typical
 
 if TYPE_CHECKING:
@@ -92,11 +93,11 @@ def _limit(named: NamedDocument) -> tuple[str, str]:
         return run.findings[0].title, why
     if capacity is not None:
         return capacity.objective, ""
-    if run.client_load is not None and run.client_load.is_limit:
+    if run.client_load is not None and run.client_load.is_limit and not is_too_short(run):
         return "This client", ""
     if run.target and not named.missed_target:
         return "The target rate", ""
-    return "too short to tell" if run.diagnosis and run.diagnosis.is_short else "unknown", ""
+    return "too short to tell" if is_too_short(run) else "unknown", ""
 
 
 @dataclass(frozen=True)

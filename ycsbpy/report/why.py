@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.masking import safe_text
-from ycsbpy.measure.diagnosis import FEW_CLIENTS, IN_STORES
+from ycsbpy.measure.diagnosis import FEW_CLIENTS, IN_STORES, SHORTEST_S
 from ycsbpy.measure.problems import TARGET_MISSED
 from ycsbpy.ops import TOTAL
 from ycsbpy.wording import duration, per_second
@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.diagnosis import Breakdown, Finding
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["shown_findings", "where_time_went", "why_lines"]
+__all__ = ["is_too_short", "shown_findings", "where_time_went", "why_lines"]
 
 _PLACES = {
     "waiting in the client": ("client",),
@@ -37,6 +37,11 @@ def why_lines(summary: Summary) -> list[tuple[str, str]]:
     if diagnosis.gap:
         lines.append(f"Not measured: {diagnosis.gap}.")
     return [("Why", safe_text(line)) for line in lines if line]
+
+
+def is_too_short(summary: Summary) -> bool:
+    """Whether nothing may be named as the limit. For example, a client's threads are always busy while they start."""
+    return summary.seconds < SHORTEST_S or (summary.diagnosis is not None and summary.diagnosis.is_short)
 
 
 def shown_findings(summary: Summary) -> list[Finding]:
