@@ -157,6 +157,9 @@ class Job:
         events: Iterable[ClusterEvent] = (),
     ) -> Document:
         """The document of this job with its results."""
+        around = environment(self.config.secret_names())
+        if self.has_own_workload:  # then the properties do not say what was measured
+            around["workload_class"] = type(self.workload).__name__
         return Document(
             command=self.command,
             database=self.database,
@@ -170,6 +173,6 @@ class Job:
             warnings=tuple(warnings),
             problems=tuple(problems),
             events=tuple(events),
-            environment=environment(self.config.secret_names()),
+            environment=around,
             written_at=datetime.now(UTC).isoformat(timespec="seconds"),
         )

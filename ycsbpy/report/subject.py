@@ -71,8 +71,9 @@ def listed(names: Iterable[str], noun: str) -> str:
 
 def _work(document: Document) -> str:
     properties = document.everything
-    workload = properties.get("workload", CORE_NAMES[0])
-    if "replay" in document.environment.get("arguments", ())[:1]:  # its command is "run"
+    workload = str(document.environment.get("workload_class") or properties.get("workload", CORE_NAMES[0]))
+    command = document.environment.get("arguments", ())[:1]  # older reports name no class
+    if workload == "ReplayWorkload" or "replay" in command:
         return "a trace"
     if document.command == "load":
         return "a load" if workload in CORE_NAMES else f"the load of {workload}"
