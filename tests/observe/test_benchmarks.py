@@ -30,6 +30,18 @@ def test_a_later_run_continues_the_line_after_a_gap() -> None:
     assert lines(benchmarks) == {"run": [100, 100, None, 50]}
 
 
+def test_a_second_without_a_success_has_no_latency() -> None:
+    benchmarks = Benchmarks()
+    for each in (report(1001), report(1002, rate=0, p50_us=0, p99_us=0)):
+        benchmarks.add(each)
+    _rate, latency = benchmarks.panels(1000.0, 2.0)
+    assert lines(benchmarks) == {"run": [100, 0]}
+    assert [(line.points, line.whole) for line in latency.lines] == [
+        ([(1, 5000), (2, None)], None),
+        ([(1, 1000), (2, None)], None),
+    ]
+
+
 def test_runs_at_the_same_time_have_their_own_lines() -> None:
     benchmarks = Benchmarks()
     for each in (report(1001), report(1001.5, "b", rate=50), report(1002), report(1002.5, "b", rate=50)):

@@ -26,7 +26,7 @@ QUIET_S = 3.0
 """A benchmark that has not reported for this time has ended."""
 LONGEST_NAME = 40
 FIGURES = ("at", "rate", "p50_us", "p99_us")
-_Second = tuple[float, float, float, float]
+_Second = tuple[float, float, float | None, float | None]
 
 
 @dataclass(slots=True)
@@ -51,14 +51,15 @@ class Benchmarks:
 
     def add(self, report: Mapping[str, Any]) -> None:
         """Add one second of a benchmark: its ``id`` and ``name``, the time ``at`` in seconds since 1970, ``rate``,
-        ``p50_us`` and ``p99_us``. Raises ``UsageError`` if a value is missing or has the wrong type."""
+        ``p50_us`` and ``p99_us``. Latencies of 0 mean that nothing succeeded, and are gaps in the chart. Raises
+        ``UsageError`` if a value is missing or has the wrong type."""
         values = [report.get(name) for name in FIGURES]
         if not all(isinstance(value, int | float) and math.isfinite(value) and value >= 0 for value in values):
             raise UsageError(f"a report of a benchmark needs {', '.join(FIGURES)} as numbers")
         name, benchmark = str(report.get("name", ""))[:LONGEST_NAME], str(report.get("id", ""))
         at, rate, p50, p99 = (float(value) for value in values if value is not None)
         with self._lock:
-            self._line(name, benchmark, at).seconds.add((benchmark, (at, rate, p50, p99)))
+            self._line(name, benchmark, at).seconds.add((benchmark, (at, rate, p50 or None, p99 or None)))
 
     def _line(self, name: str, benchmark: str, at: float) -> _Line:
         """The line of a benchmark. Benchmarks that run at the same time have different ones."""
