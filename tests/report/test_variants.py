@@ -37,6 +37,14 @@ def test_the_best_variant_must_beat_all_others() -> None:
     assert ([each.name for each in missed.best], missed.exit_code) == (["threadcount=32"], 5)
 
 
+def test_each_workload_has_its_best_variant() -> None:
+    runs = [point(rate, workload=name, threadcount=str(rate)) for name in ("b", "workloadc") for rate in (100, 150)]
+    assert [line.partition(":")[0] for line in result(*runs).verdicts] == [
+        "Best rate for workload b",
+        "Best rate for workloadc",
+    ]
+
+
 def test_at_one_target_the_latency_decides() -> None:
     runs = [replace(point(100, p99, label), target=100) for p99, label in ((8e6, "old"), (4e6, "new"))]
     assert result(*runs, *runs).verdicts == ["Best p99: new (-50% against old)"]

@@ -192,7 +192,9 @@ def _best(rivals: Sequence[Variant], workload: str) -> tuple[Variant | None, str
     def name(variant: Variant) -> str:
         return name_of({name: value for name, value in variant.values.items() if not workload or name != WORKLOAD})
 
-    figure, where = deciding_figure(rivals), f" for workload {workload}" * bool(workload)
+    figure, where = deciding_figure(rivals), ""
+    if workload:
+        where = f" for {workload}" if workload.startswith(WORKLOAD) else f" for workload {workload}"
     by_rate = figure == RATE
     first, *others = sorted(rivals, key=lambda variant: variant.figures[figure].value, reverse=by_rate)
     level = 2 * _LEVEL / len(rivals)  # any of them could be ahead by chance
