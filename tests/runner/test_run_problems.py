@@ -10,7 +10,7 @@ from phasekit import MS, OK, SECOND, Numbered, go, taking
 
 from ycsbpy.config.stages import parse_stages
 from ycsbpy.config.values import AllowedErrors
-from ycsbpy.measure.summary import Accounting, LostStore
+from ycsbpy.measure.summary import Accounting, ErrorCount, LostStore
 from ycsbpy.ops import OpKind, Outcome, Phase, Result
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.runner.run_monitor import Watch
@@ -255,6 +255,19 @@ def test_a_target_that_is_kept_is_no_problem(count: int) -> None:
         return OK
 
     assert go(clock, PhasePlan(Phase.RUN, count, clients=8, target=1000), answer).problems == ()
+
+
+def test_a_running_phase_tells_its_counts_once_and_leaves_the_advice_to_the_result() -> None:
+    told = Told()
+    watch = Watch(PhasePlan(Phase.RUN, 1000, finds_all=True), StopSignal(), told, 0)
+    for second in (1, 2):
+        ended = Accounting(200 * second, ok=100 * second, not_found=90 * second, failed=10 * second)
+        errors = [ErrorCount("READ", "FAILED", "timeout", ended.failed)]
+        watch.look(second * SECOND, {"READ": ended}, ended.done, errors)
+    assert told.lines == [
+        "Records not found: 90 of 200 operations so far; is the table loaded?",
+        "Operations failed: 10 of 200 so far; the most frequent error: timeout",
+    ]
 
 
 def test_a_store_that_cannot_be_reached_is_reported_at_once_and_in_the_end() -> None:

@@ -64,8 +64,8 @@ class Watch:
         the stores that the native engine cannot reach."""
         ended = sum(by_kind.values(), Accounting())
         if ended.done >= ENOUGH:
-            self._tell_once(missing_records(self._plan, by_kind))
-        self._tell_once(failed_operations(self._plan, ended, errors))
+            self._tell_once(missing_records(self._plan, by_kind, so_far=True))
+        self._tell_once(failed_operations(self._plan, ended, errors, so_far=True))
         self._measure_standstill(now_ns, ended, begun)
         self._stores.update(now_ns, [*self._probed_stores(), *lost])
         limit_ns = self._plan.give_up_after * NS_PER_SECOND

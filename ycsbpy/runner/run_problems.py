@@ -109,18 +109,22 @@ def problems_of(plan: PhasePlan, summary: Summary, seen: Sequence[Problem] = ())
     return worst_first([*(problem for problem in problems if problem is not None), *seen])
 
 
-def missing_records(plan: PhasePlan, by_kind: Mapping[str, Accounting]) -> Problem | None:
-    """Return a problem if too many reads found no record. This can be called while the run continues."""
+def missing_records(plan: PhasePlan, by_kind: Mapping[str, Accounting], *, so_far: bool = False) -> Problem | None:
+    """Return a problem if too many reads found no record. With ``so_far``, the phase still runs, and the advice is left
+    to its result."""
     asking = sum((ended for kind, ended in by_kind.items() if kind not in _INSERTS), Accounting())
     if not plan.finds_all or asking.not_found <= MISSING_SHARE * asking.done:
         return None
+    counts = f"{asking.not_found:,} of {asking.done:,} operations"
+    if so_far:
+        return Problem("Records not found", f"{counts} so far; is the table loaded?", RunError.exit_code)
     missed = {kind.removeprefix("BATCH_") for kind, ended in by_kind.items() if ended.not_found}
     on_purpose = _ON_PURPOSE.get(missed.pop(), "") if len(missed) == 1 else ""
     return Problem(
         "Records not found",
-        f"{asking.not_found:,} of {asking.done:,} operations found no record: perhaps nothing was loaded into this "
-        "table, its load was interrupted (load --resume continues it), recordcount is too large, or it was loaded with "
-        f"another insertorder, keyprefix or profile{on_purpose}",
+        f"{counts} found no record: perhaps nothing was loaded into this table, its load was interrupted "
+        "(load --resume continues it), recordcount is too large, or it was loaded with another insertorder, keyprefix "
+        f"or profile{on_purpose}",
         RunError.exit_code,
     )
 
@@ -139,8 +143,10 @@ def _nothing_found(summary: Summary) -> Problem | None:
     )
 
 
-def failed_operations(plan: PhasePlan, ended: Accounting, errors: Sequence[ErrorCount]) -> Problem | None:
-    """Return a problem if more operations failed than allowed. This can be called while the phase continues."""
+def failed_operations(
+    plan: PhasePlan, ended: Accounting, errors: Sequence[ErrorCount], *, so_far: bool = False
+) -> Problem | None:
+    """Return a problem if more operations failed than allowed. ``so_far`` is as for ``missing_records``."""
     if plan.allowed_errors.allows(ended.failed + ended.unknown, ended.done):
         return None
     title, count, more = "Operations failed", ended.failed, ""
@@ -148,6 +154,8 @@ def failed_operations(plan: PhasePlan, ended: Accounting, errors: Sequence[Error
         title, count = "Outcome unknown", ended.unknown
     elif ended.unknown:
         more = f", and {ended.unknown:,} with an unknown outcome"
+    if so_far:
+        return Problem(title, f"{count:,} of {ended.done:,} so far{more}{most_frequent(errors)}", RunError.exit_code)
     return Problem(
         title,
         f"{count:,} of {ended.done:,}{more}{most_frequent(errors)}; "
