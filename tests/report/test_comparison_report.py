@@ -28,6 +28,13 @@ def test_what_got_slower_comes_first() -> None:
     assert '<span class="bad">slower</span>' in html
 
 
+def test_many_changes_stand_below_a_short_heading() -> None:
+    slower = next(row for row in ROWS if row.change.speed is Speed.SLOWER)
+    html = comparison_report(Comparison(("old.json",), ("new.json",), (slower,) * 5))
+    assert '<h1 class="bad">new.json: slower</h1>' in html
+    assert f'<li class="bad">new.json: slower ({", ".join(["READ.p99 +12%"] * 5)})</li>' in html
+
+
 def test_a_new_run_that_failed_or_fell_behind_is_the_title() -> None:
     problem = Problem("Got slower", "new.json did not keep up", 5)
     html = comparison_report(Comparison(("old.json",), ("new.json",), ROWS, behind=(problem,)))

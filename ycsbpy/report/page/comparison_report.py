@@ -28,6 +28,7 @@ _KINDS = {Speed.SLOWER: "bad", Speed.FASTER: "good"}
 _RESULTS = {"failed": "bad", "inconclusive": "warn", "passed": "good"}
 _NOTE = "New against old, with its interval. If an interval crosses the bold line, there may be no change."
 _MOST_CURVES = 10
+_LONGEST_HEADLINE = 70
 
 
 def comparison_report(
@@ -36,6 +37,9 @@ def comparison_report(
     """The HTML document, with the latency curves of these runs."""
     (title, speed), *more = headline(comparison)
     lines = [(_KINDS.get(speed, "warn"), text) for text, speed in more]
+    if len(title) > _LONGEST_HEADLINE and title.endswith("%)"):  # its many figures follow in small print
+        lines.insert(0, (_KINDS.get(speed, "good"), title))
+        title = title.rpartition(" (")[0]
     lines += [(_RESULTS[result], text) for text, result in gate(comparison)]
     before, now = (escape(", ".join(names)) for names in (comparison.old, comparison.new))
     subject, kind = subject_text(Subject.of(each.document) for each in (*old, *new)), _KINDS.get(speed, "good")
