@@ -34,6 +34,7 @@ def test_the_long_help_has_each_flag_once(name):
 def test_a_pipe_can_ask_for_the_summary():
     result = invoke(*RUN, "--summary", "-p", "debug.pprof=:1")
     assert "ops/s" in result.stdout
+    assert " \n" not in result.stdout
     assert "Takes(s)" not in result.stdout
     assert result.output.count("there is no profiler") == 1
     assert invoke(*RUN, "--summary", "--exporter", "json").exit_code == 2

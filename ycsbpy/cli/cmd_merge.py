@@ -28,19 +28,16 @@ def merge(files: tuple[str, ...], output: str | None) -> None:
     from ycsbpy.report.details import notes
     from ycsbpy.report.distinct_files import check_files, named
     from ycsbpy.report.document import write_document
-    from ycsbpy.report.screen import Result, notices
+    from ycsbpy.report.screen import Result, notices, show
 
     check_files(named("the document", *files), named("the merged report", output))
     document = merge_files(files)
     if output:
         write_document(document, output)
-    from rich.console import Console
-
-    console = Console(highlight=False, markup=False, emoji=False)
     problems = document.headlines
     warnings = [text for text in document.warnings if text not in map(str, problems)]
     for phase in document.phases:
-        console.print(Result(phase, problems, warnings, notes(document)))
+        show(Result(phase, problems, warnings, notes(document)))
     if not document.phases:
-        console.print(notices(problems, warnings))
+        show(notices(problems, warnings))
     raise click.exceptions.Exit(document.exit_code)

@@ -147,27 +147,24 @@ class ForPeople(Printer):
         return text in self._told and self._lines_since.get(text, 0) < _LINES_IN_SIGHT
 
     def result(self, document: Document) -> None:
-        from rich.console import Console
+        from ycsbpy.report.screen import Result, notices, show
 
-        from ycsbpy.report.screen import Result, notices
-
-        console = Console(highlight=False, markup=False, emoji=False)
         if self._verbose:
             properties = properties_lines(self._job.shown_properties(all_of_them=True))
-            console.print("\n".join(properties), soft_wrap=True)
+            click.echo("\n".join(properties))
         problems = [one for one in document.headlines if one.exit_code or not self._is_in_sight(one)]
         known = {safe_text(str(one)) for one in (*self._job.warnings, *problems)}
         warnings = [text for text in document.warnings if safe_text(text) not in known and not self._is_in_sight(text)]
         problems = [self._final(one) for one in problems]
         if document.capacity is not None:
-            console.print(notices(problems, warnings))
-            console.print("\n" * bool(problems) + "\n".join(search_lines(document)), soft_wrap=True)
+            show(notices(problems, warnings))
+            click.echo("\n" * bool(problems) + "\n".join(search_lines(document)))
             return
-        console.print()
+        click.echo()
         for phase in document.phases:
-            console.print(Result(phase, problems, warnings, notes(document), self._job.settings.shown_latency))
+            show(Result(phase, problems, warnings, notes(document), self._job.settings.shown_latency))
         if not document.phases:
-            console.print(notices(problems, warnings))
+            show(notices(problems, warnings))
 
 
 class ForPrograms(Printer):

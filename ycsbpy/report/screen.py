@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import io
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from rich.console import Console
 from rich.table import Table
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.problems import Problem
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["Result", "as_text", "notices"]
+__all__ = ["Result", "as_text", "notices", "show"]
 
 _WIDE = 96
 """From this width on, the table also has p99.9 and the maximum latency."""
@@ -65,10 +65,19 @@ class Result:
 
 def as_text(shown: RenderableType, width: int = 80) -> str:
     """Return the same text without colours, for a file or a string."""
-    console = Console(file=io.StringIO(), width=width, color_system=None, force_jupyter=False, highlight=False)
+    console = _console(file=io.StringIO(), width=width, color_system=None, force_jupyter=False)
     with console.capture() as captured:
         console.print(shown)
     return "\n".join(line.rstrip() for line in captured.get().splitlines())
+
+
+def show(shown: RenderableType) -> None:
+    """Print to standard output. In a pipe, the lines do not end with the spaces that fill the cells of a table."""
+    console = _console()
+    if console.is_terminal:
+        console.print(shown)
+    elif text := as_text(shown, console.width):
+        console.out(text)
 
 
 def notices(problems: Sequence[Problem], warnings: Sequence[str] = ()) -> RenderableType:
@@ -81,6 +90,10 @@ def notices(problems: Sequence[Problem], warnings: Sequence[str] = ()) -> Render
     for warning in warnings:
         table.add_row(Text("!", "bold yellow"), Text(warning))
     return table
+
+
+def _console(**options: Any) -> Console:
+    return Console(highlight=False, markup=False, emoji=False, **options)
 
 
 def _ending(summary: Summary) -> Text:
