@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from ycsbpy.report.why import shown_breakdowns
 from ycsbpy.wording import counted, duration
 
 if TYPE_CHECKING:
@@ -76,7 +77,8 @@ def _remarks(summary: Summary, name: str, counts: CallCounts) -> Iterator[str]:
         yield f"{counted(counts.transactions, 'transaction')} needed {repetitions} after conflicts"
     service_ns = sum(one.service.sum_ns for key, one in summary.series.items() if key.partition("-")[0] == name)
     own_ns = _mean_own_ns(summary, name)
-    if own_ns >= _NOTABLE_OWN_NS and counts.own_ns >= _NOTABLE_OWN_SHARE * service_ns:
+    is_explained = any(each.operation == name and each.of("scenario") for each in shown_breakdowns(summary))
+    if own_ns >= _NOTABLE_OWN_NS and counts.own_ns >= _NOTABLE_OWN_SHARE * service_ns and not is_explained:
         yield f"{duration(own_ns)} of each are the scenario's own code or sleep"
 
 

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.diagnosis import Breakdown, Finding
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["is_too_short", "shown_findings", "where_time_went", "why_lines"]
+__all__ = ["is_too_short", "shown_breakdowns", "shown_findings", "where_time_went", "why_lines"]
 
 _PLACES = {
     "waiting in the client": ("client",),
@@ -50,15 +50,23 @@ def shown_findings(summary: Summary) -> list[Finding]:
     return [finding for finding in summary.findings if not (is_told and finding.rule == FEW_CLIENTS)]
 
 
-def where_time_went(summary: Summary) -> str:
-    """Sentences about the kinds of operations that missed an objective, or else about the one that took the most time;
-    empty if the phase was too short."""
+def shown_breakdowns(summary: Summary) -> list[Breakdown]:
+    """The kinds of operations that missed an objective, or else the one that took the most time; none if the phase was
+    too short."""
     diagnosis = summary.diagnosis
     if diagnosis is None or diagnosis.is_short or not diagnosis.breakdowns:
-        return ""
+        return []
     shown = list(diagnosis.missed)
     if not shown or any(each.of("calls") > each.mean_ns / 2 for each in shown):  # only all calls together are divided
         shown.append(max(diagnosis.breakdowns, key=lambda each: each.count * each.mean_ns))
+    return shown
+
+
+def where_time_went(summary: Summary) -> str:
+    """Sentences about the ``shown_breakdowns``."""
+    diagnosis, shown = summary.diagnosis, shown_breakdowns(summary)
+    if diagnosis is None or not shown:
+        return ""
     # A search for the capacity explains the step that was too much.
     rate = "" if diagnosis.rate == summary.throughput else f" at {per_second(diagnosis.rate)} ops/s"
     sentences = [*(_sentence(each, rate) for each in shown), diagnosis.ruled_out]
