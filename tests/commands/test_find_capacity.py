@@ -18,8 +18,10 @@ from ycsbpy.jobs.job import Job
 from ycsbpy.measure.capacity import Capacity, CapacityPoint, Limit
 from ycsbpy.measure.objectives import Objective
 from ycsbpy.measure.progress import Silent
+from ycsbpy.measure.summary import ClientLoad
 from ycsbpy.ops import Outcome, Phase, Result
 from ycsbpy.report.capacity_curve import answer, capacity_lines
+from ycsbpy.runner.phases import run_phase
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.testing import VirtualClock
@@ -36,12 +38,12 @@ HIGHEST = 50
 """Operations per second that the database can do, one after the other."""
 
 
-def one_at_a_time(clock: VirtualClock) -> Answer:
+def one_at_a_time(clock: VirtualClock, rate: Callable[[], int] = lambda: HIGHEST) -> Answer:
     free_ns = 0
 
     async def answer(_: int) -> Result:
         nonlocal free_ns
-        free_ns = max(free_ns, clock.now_ns()) + SECOND // HIGHEST
+        free_ns = max(free_ns, clock.now_ns()) + SECOND // rate()
         await clock.sleep_until_ns(free_ns)
         return OK
 
@@ -121,6 +123,29 @@ def test_an_interrupt_keeps_the_best_result() -> None:
     assert found.capacity.limit is Limit.INTERRUPT
     assert 5 <= found.capacity.rate <= HIGHEST
     assert found.problems[0].exit_code == 130
+
+
+def test_a_rate_that_the_client_cannot_reach_is_no_limit_of_the_cluster() -> None:
+    """The client is not quite busy in the first step that misses, and shows its limit only in the next one."""
+    clock, too_fast = VirtualClock(), []
+
+    def highest():
+        return 41 if too_fast else HIGHEST
+
+    async def run(plan, *arguments, **options):
+        summary = await run_phase(plan, *arguments, **options)
+        if plan.target and plan.target > highest():
+            too_fast.append(plan.target)
+        return replace(summary, client_load=ClientLoad(1, 1.0 if len(too_fast) > 1 else 0.85, 0.0))
+
+    found = RateSearch([Objective.parse("p99 < 100ms")], 180, lambda _: None)
+    plan, driver = PhasePlan(Phase.RUN, None), Scripted(one_at_a_time(clock, highest))
+    clock.run(found(plan, Numbered(), driver, clock, stop=StopSignal(), observer=Silent(), run=run))
+    assert len(too_fast) == 2
+    assert (found.capacity.limit, found.capacity.high) == (Limit.CLIENT, None)
+    assert all(point.met for point in found.capacity.points)
+    assert answer(found.capacity)[0] == "At least 40.0 operations a second meet p99 < 100ms."
+    assert [problem.title for problem in found.problems] == ["This client is the limit"]
 
 
 def test_an_objective_for_operations_that_do_not_occur() -> None:

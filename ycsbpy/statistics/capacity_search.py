@@ -130,6 +130,15 @@ class CapacitySearch:
         rate = self._step.rate if self._step else 0.0
         self._counts = [StepCounts(rate) for _ in self._crossings]
 
+    def forget_misses_above(self, rate: float) -> None:
+        """Forget the earlier steps above ``rate`` that missed an objective, because the client cannot go that fast."""
+        crossings = self._crossings
+        for number in reversed(range(len(crossings[0].steps))):
+            is_missed = any(crossing.excess(crossing.steps[number]) > 1 for crossing in crossings)
+            if is_missed and crossings[0].steps[number].rate > rate:
+                for crossing in crossings:
+                    del crossing.steps[number]
+
     def add_second(self, counts: Sequence[tuple[int, int]]) -> bool:
         """Add one second: for each objective the number of operations, and how many of them were late. Return True if
         the step is over."""
