@@ -45,7 +45,7 @@ class TraceStore:
         except sqlite3.OperationalError as error:
             raise _no_room(error) from None
         [(*figures, kinds, with_ttl)] = self.query(
-            "SELECT count(), sum(bytes), max(bytes), sum(size = 0 AND kind = ?1), "
+            "SELECT count(), sum(bytes), max(bytes), sum(size = 0 AND kind = ?), "
             "group_concat(DISTINCT kind), group_concat(DISTINCT CASE WHEN ttl > 0 THEN kind END) "
             "FROM (SELECT *, ifnull(size, 0) + ifnull(length(details), 0) AS bytes FROM trace)",
             OpKind.READ,
@@ -71,10 +71,10 @@ class TraceStore:
         """Spread the operations of each second evenly over it. They must be sorted."""
         first = 1
         while first <= self.count:
-            later = "SELECT rowid FROM trace WHERE rowid > ?1 AND at > (SELECT at FROM trace WHERE rowid = ?1) LIMIT 1"
-            [(end,)] = self.query(later, first) or [(self.count + 1,)]
-            spread = "UPDATE trace SET at = at + 1.0 * (rowid - ?1) / (?2 - ?1) WHERE rowid > ?1 AND rowid < ?2"
-            self.query(spread, first, end)
+            later = "SELECT rowid FROM trace WHERE rowid > ? AND at > (SELECT at FROM trace WHERE rowid = ?) LIMIT 1"
+            [(end,)] = self.query(later, first, first) or [(self.count + 1,)]
+            spread = "UPDATE trace SET at = at + 1.0 * (rowid - ?) / ? WHERE rowid > ? AND rowid < ?"
+            self.query(spread, first, end - first, first, end)
             first = end
 
     def operations(self) -> Rows:
@@ -101,7 +101,8 @@ class TraceStore:
         return Rows(self, "SELECT key, size FROM needed", count), int(size), count - sized
 
     def query(self, statement: str, *values: int) -> list[Any]:
-        """Run a statement, from any thread."""
+        """Run a statement, from any thread. Write ``?`` for each value: early releases of CPython 3.12 warn about
+        ``?1``."""
         try:
             with self._lock:
                 return self._database.execute(statement, values).fetchall()
