@@ -48,6 +48,7 @@ if TYPE_CHECKING:
 __all__ = ["DATA_LOCK", "Host", "main", "run"]
 
 CHECK_S = 1.0
+_PARENT_S = 0.2
 GRACE_S = 10.0
 REAPER_GRACE_S = 15.0
 STATUS_PORT = 9528
@@ -431,29 +432,26 @@ def _locked_data(data: Path) -> Iterator[None]:
 @contextlib.contextmanager
 def _stop_requests(signalled: Callable[[int], None], gone: Callable[[], None], owner: Owner) -> Iterator[None]:
     loop = asyncio.get_running_loop()
-    parent = -1
-    if hasattr(os, "pidfd_open") and os.getppid() > 1:
-        with contextlib.suppress(OSError):
-            parent = os.pidfd_open(os.getppid())
+    parent = os.getppid()
 
-    def owner_pipe() -> None:
-        """The pipe closes when the owner ends. A byte before that means: keep running without an owner."""
-        assert owner.owner_fd is not None
-        loop.remove_reader(owner.owner_fd)
-        if not os.read(owner.owner_fd, 1):
-            gone()
-        elif parent >= 0:
-            loop.remove_reader(parent)
-
-    def parent_gone() -> None:
-        loop.remove_reader(parent)
+    async def watch_parent() -> None:
+        """This asks repeatedly, because many builds of Python have no ``os.pidfd_open``."""
+        while os.getppid() == parent:  # noqa: ASYNC110
+            await asyncio.sleep(_PARENT_S)
+        await asyncio.sleep(_PARENT_S)  # first read what the owner wrote just before its end
         gone()
 
-    watched = {
-        fd: react for fd, react in ((owner.owner_fd, owner_pipe), (parent, parent_gone)) if fd is not None and fd >= 0
-    }
-    for fd, react in watched.items():
-        loop.add_reader(fd, react)
+    def owner_pipe(fd: int) -> None:
+        """The pipe closes when the owner ends. A byte before that means: keep running without an owner."""
+        loop.remove_reader(fd)
+        if os.read(fd, 1):
+            watching.cancel()
+        else:
+            gone()
+
+    watching = loop.create_task(watch_parent())
+    if owner.owner_fd is not None:
+        loop.add_reader(owner.owner_fd, owner_pipe, owner.owner_fd)
     for number in SIGNALS:
         loop.add_signal_handler(number, signalled, number)
     try:
@@ -462,9 +460,10 @@ def _stop_requests(signalled: Callable[[int], None], gone: Callable[[], None], o
         for number in SIGNALS:
             loop.remove_signal_handler(number)
             signal.signal(number, signal.SIG_IGN)  # the remaining steps are short and must not be interrupted
-        for fd in watched:
-            loop.remove_reader(fd)
-            os.close(fd)
+        watching.cancel()
+        if owner.owner_fd is not None:
+            loop.remove_reader(owner.owner_fd)
+            os.close(owner.owner_fd)
 
 
 def main(argv: Sequence[str] | None = None) -> int:
