@@ -22,7 +22,8 @@ with socket.create_server(("127.0.0.1", 0)) as server:
 """
 
 
-def test_connections_are_cut_and_new_ones_are_accepted() -> None:
+def test_connections_are_cut_and_new_ones_are_accepted(monkeypatch) -> None:
+    monkeypatch.delattr("os.pidfd_open", raising=False)  # as in conda's Python
     with subprocess.Popen([sys.executable, "-c", ECHO], stdout=subprocess.PIPE) as server:
         try:
             assert server.stdout is not None
@@ -34,6 +35,8 @@ def test_connections_are_cut_and_new_ones_are_accepted() -> None:
                     try:
                         assert cut_connections(server.pid) == 1
                     except NotSupportedError as error:
+                        if sys.platform == "linux" and "does not allow" not in str(error):
+                            raise
                         pytest.skip(str(error))
                     assert client.recv(1) == b""
         finally:

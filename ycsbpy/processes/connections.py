@@ -6,14 +6,16 @@ import ctypes
 import errno
 import os
 import socket
+import sys
 from pathlib import Path
 
 from ycsbpy.errors import NotSupportedError
 
 __all__ = ["cut_connections"]
 
-_PIDFD_GETFD = 438
-"""The system call that copies a file descriptor of another process. It has this number on all processors."""
+_PIDFD_OPEN, _PIDFD_GETFD = 434, 438
+"""The system calls that open another process and copy one of its file descriptors. They have these numbers on all
+processors. Python has no function for the second, and many of its builds have none for the first."""
 
 
 def cut_connections(pid: int) -> int:
@@ -23,28 +25,35 @@ def cut_connections(pid: int) -> int:
     Raises ``NotSupportedError`` if the system does not allow it. It needs Linux 5.6, and the right to debug the
     process.
     """
+    if sys.platform != "linux":
+        raise NotSupportedError("only Linux can do this")
     try:
-        process = os.pidfd_open(pid)
+        process = _system_call(_PIDFD_OPEN, pid, 0)
         try:
             return sum(_cut(copy) for copy in _copies(process, pid))
         finally:
             os.close(process)
-    except AttributeError:
-        raise NotSupportedError("only Linux can do this") from None
     except OSError as error:
         raise NotSupportedError(f"the system does not allow it: {error.strerror}") from error
 
 
+def _system_call(number: int, *arguments: int) -> int:
+    result: int = ctypes.CDLL(None, use_errno=True).syscall(number, *arguments)
+    if result < 0:
+        code = ctypes.get_errno()
+        raise OSError(code, os.strerror(code))
+    return result
+
+
 def _copies(process: int, pid: int) -> list[int]:
     """Copy all file descriptors of a process."""
-    call = ctypes.CDLL(None, use_errno=True).syscall
     copies = []
     for number in list(Path(f"/proc/{pid}/fd").iterdir()):
-        copy = call(_PIDFD_GETFD, process, int(number.name), 0)
-        if copy >= 0:
-            copies.append(copy)
-        elif (code := ctypes.get_errno()) != errno.EBADF:  # the process has closed this one meanwhile
-            raise OSError(code, os.strerror(code))
+        try:
+            copies.append(_system_call(_PIDFD_GETFD, process, int(number.name), 0))
+        except OSError as error:
+            if error.errno != errno.EBADF:  # otherwise the process has closed this one meanwhile
+                raise
     return copies
 
 
