@@ -111,6 +111,15 @@ def test_explain_draws_fewer_records_if_they_are_large():
     assert "(of 214 drawn)" in result.output
 
 
+@pytest.mark.parametrize(
+    "line", ["run NAME", "--config NAME run memory", "run memory -P NAME", "run memory -P workloada --json NAME"]
+)
+def test_a_name_that_is_too_long_for_a_file(tmp_path, monkeypatch, line):
+    monkeypatch.chdir(tmp_path)
+    result = CliRunner().invoke(app, line.replace("NAME", "x" * 300).split())
+    assert (result.exit_code, len(result.stderr.splitlines())) == (2, 1)
+
+
 def test_many_warnings_are_counted():
     warnings = load_config(overrides=[f"p{number}=1" for number in range(5000)], lenient=True).warnings
     assert warnings[20:] == ("further warnings about properties: 4,980",)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import os
 from dataclasses import dataclass, field, replace
 from functools import partial, wraps
 from pathlib import Path
@@ -199,7 +200,7 @@ def _check_database(name: str) -> None:
     from ycsbpy.config.shipped_workloads import shipped_workload
     from ycsbpy.drivers.registry import driver_names
 
-    if shipped_workload(name) or (Path(name).is_file() and name not in driver_names()):
+    if shipped_workload(name) or (os.path.isfile(name) and name not in driver_names()):  # noqa: PTH113
         raise UsageError(f"{name} is a workload, not a database; write -P {name}")
 
 

@@ -8,6 +8,7 @@ from pathlib import Path
 import click
 
 from ycsbpy.config.user_folders import config_folder
+from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
 
 __all__ = ["user_file"]
@@ -24,6 +25,6 @@ def user_file() -> Path | None:
     if named is None and "YCSBPY_CONFIG" not in os.environ:  # click ignores an empty variable, but here it means none
         default = config_folder() / FILE_NAME
         return default if os.access(default, os.F_OK) else None
-    if named and not Path(named).exists():
-        raise UsageError(f"--config {named}: no such file")
+    if named and not os.access(named, os.F_OK):
+        raise UsageError(f"--config {printable(named)}: no such file")
     return Path(named) if named else None

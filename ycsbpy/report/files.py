@@ -218,12 +218,21 @@ def _expanded(path: str) -> Path:
     return Path(path)
 
 
+def _exists(path: Path) -> bool:
+    """Raises ``OSError`` if the name cannot be used. ``Path.exists`` hides that from Python 3.14 on."""
+    try:
+        path.stat()
+    except FileNotFoundError:
+        return False
+    return True
+
+
 def check_writable(path: str) -> None:
     """Check before a run that its report can be written. Raises ``UsageError`` if not."""
     with _checked(path):
         if is_stream(path):
             check_file(path)
-        _expanded(path).exists()  # raises if the name is too long
+        _exists(_expanded(path))  # raises if the name is too long
         Successor(path).discard()
 
 
@@ -233,7 +242,7 @@ def check_file(path: str) -> None:
         target = Path(path).expanduser()
         if target.is_dir():
             raise IsADirectoryError(errno.EISDIR, os.strerror(errno.EISDIR))
-        if not os.access(target if target.exists() else target.parent, os.W_OK):
+        if not os.access(target if _exists(target) else target.parent, os.W_OK):
             target.parent.stat()  # raises a better error if the folder does not exist
             raise PermissionError(errno.EACCES, os.strerror(errno.EACCES))
 
