@@ -49,7 +49,8 @@ def transfer_leader(address: str, region_id: int, store_id: int = 0) -> None:
         try:
             pd_post(address, "/operators", name="transfer-leader", region_id=region_id, to_store_id=target)
         except urllib.error.HTTPError as error:  # PD may be moving a replica there, or away
-            refusal = error.read().decode()
+            with error:
+                refusal = error.read().decode()
         return False
 
     assert until(there, 60.0), f"region {region_id} does not get the wanted leader: {refusal}"

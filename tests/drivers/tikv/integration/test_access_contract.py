@@ -260,7 +260,9 @@ def test_each_put_has_its_own_time_to_live(table, clusters):
 
 @pytest.mark.parametrize(("name", "kind"), [("python", "raw"), ("python", "txn"), ("tikv-client", "txn")])
 def test_a_long_scan_asks_for_pages(table, name, kind, monkeypatch):
-    for module in ("raw_calls", "txn.snapshot", "tikv_client"):
+    if name == "tikv-client":
+        pytest.importorskip("tikv_client", reason="its wheels are for CPython 3.11")
+    for module in ("raw_calls", "txn.snapshot") if name == "python" else ("tikv_client",):
         monkeypatch.setattr(f"ycsbpy.drivers.tikv.{module}.MOST_SCANNED", 2)
 
     async def test():
