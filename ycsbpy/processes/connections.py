@@ -13,6 +13,7 @@ from ycsbpy.errors import NotSupportedError
 
 __all__ = ["cut_connections"]
 
+_LIBC = ctypes.CDLL(None, use_errno=True)
 _PIDFD_OPEN, _PIDFD_GETFD = 434, 438
 """The system calls that open another process and copy one of its file descriptors. They have these numbers on all
 processors. Python has no function for the second, and many of its builds have none for the first."""
@@ -38,7 +39,7 @@ def cut_connections(pid: int) -> int:
 
 
 def _system_call(number: int, *arguments: int) -> int:
-    result: int = ctypes.CDLL(None, use_errno=True).syscall(number, *arguments)
+    result: int = _LIBC.syscall(number, *arguments)
     if result < 0:
         code = ctypes.get_errno()
         raise OSError(code, os.strerror(code))
