@@ -36,13 +36,14 @@ def comparison_report(
 ) -> str:
     """The HTML document, with the latency curves of these runs."""
     (title, speed), *more = headline(comparison)
+    kind = _KINDS.get(speed, "good")
     lines = [(_KINDS.get(speed, "warn"), text) for text, speed in more]
     if len(title) > _LONGEST_HEADLINE and title.endswith("%)"):  # its many figures follow in small print
-        lines.insert(0, (_KINDS.get(speed, "good"), title))
+        lines.insert(0, (kind, title))
         title = title.rpartition(" (")[0]
     lines += [(_RESULTS[result], text) for text, result in gate(comparison)]
     before, now = (escape(", ".join(names)) for names in (comparison.old, comparison.new))
-    subject, kind = subject_text(Subject.of(each.document) for each in (*old, *new)), _KINDS.get(speed, "good")
+    subject = subject_text(Subject.of(each.document) for each in (*old, *new))
     parts = [
         f'<p class="soft">ycsbpy compare: {now} against {before}</p>',
         heading(subject, title, kind),
