@@ -435,7 +435,7 @@ def _stop_requests(signalled: Callable[[int], None], gone: Callable[[], None], o
     parent = os.getppid()
 
     async def watch_parent() -> None:
-        """This asks repeatedly, because many builds of Python have no ``os.pidfd_open``."""
+        """Poll for the end of the parent, because many builds of Python have no ``os.pidfd_open``."""
         while os.getppid() == parent:  # noqa: ASYNC110
             await asyncio.sleep(_PARENT_S)
         await asyncio.sleep(_PARENT_S)  # first read what the owner wrote just before its end

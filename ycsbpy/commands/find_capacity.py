@@ -391,7 +391,7 @@ class RateSearch:
                 self._say(self._line(counter.counted))
         if limit is not Limit.CLUSTER:
             search.repeat_step()  # forget the counts of the last step, which say nothing about the cluster
-        if limit is Limit.CLIENT:  # nor do earlier ones that it has missed for the same reason
+        if limit is Limit.CLIENT:  # earlier steps that were too fast for the client say nothing either
             search.forget_misses_above(client_rate)
             self._done = [done for done in self._done if done[0].rate <= client_rate or self._is_met(done[0])]
         if not self._done:

@@ -16,7 +16,7 @@ FEW_CLIENTS = "few_clients"
 """The rule that advises more clients."""
 
 SHORTEST_S = 0.95
-"""A shorter phase is mostly its own start, and shows no cause."""
+"""A phase must last this many seconds to show what limited it."""
 
 IN_STORES = {
     "read_queue": "queue of the read pool",

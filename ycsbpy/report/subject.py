@@ -72,7 +72,7 @@ def listed(names: Iterable[str], noun: str) -> str:
 def _work(document: Document) -> str:
     properties = document.everything
     workload = str(document.environment.get("workload_class") or properties.get("workload", CORE_NAMES[0]))
-    command = document.environment.get("arguments", ())[:1]  # older reports name no class
+    command = document.environment.get("arguments", ())[:1]  # only this shows a replay in an older report
     if workload == "ReplayWorkload" or "replay" in command:
         return "a trace"
     if document.command == "load":

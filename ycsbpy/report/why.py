@@ -40,7 +40,7 @@ def why_lines(summary: Summary) -> list[tuple[str, str]]:
 
 
 def is_too_short(summary: Summary) -> bool:
-    """Whether nothing may be named as the limit. For example, a client's threads are always busy while they start."""
+    """Whether the phase was too short to show what limited it. While it starts, the client always looks busy."""
     return summary.seconds < SHORTEST_S or (summary.diagnosis is not None and summary.diagnosis.is_short)
 
 
@@ -63,7 +63,7 @@ def shown_breakdowns(summary: Summary) -> list[Breakdown]:
 
 
 def where_time_went(summary: Summary) -> str:
-    """Sentences about the ``shown_breakdowns``."""
+    """Say where the time of the ``shown_breakdowns`` went; empty if there are none."""
     diagnosis, shown = summary.diagnosis, shown_breakdowns(summary)
     if diagnosis is None or not shown:
         return ""

@@ -110,8 +110,8 @@ def problems_of(plan: PhasePlan, summary: Summary, seen: Sequence[Problem] = ())
 
 
 def missing_records(plan: PhasePlan, by_kind: Mapping[str, Accounting], *, so_far: bool = False) -> Problem | None:
-    """Return a problem if too many reads found no record. With ``so_far``, the phase still runs, and the advice is left
-    to its result."""
+    """Return a problem if too many reads found no record. ``so_far`` gives the short text for a phase that is
+    still running."""
     asking = sum((ended for kind, ended in by_kind.items() if kind not in _INSERTS), Accounting())
     if not plan.finds_all or asking.not_found <= MISSING_SHARE * asking.done:
         return None
@@ -146,7 +146,8 @@ def _nothing_found(summary: Summary) -> Problem | None:
 def failed_operations(
     plan: PhasePlan, ended: Accounting, errors: Sequence[ErrorCount], *, so_far: bool = False
 ) -> Problem | None:
-    """Return a problem if more operations failed than allowed. ``so_far`` is as for ``missing_records``."""
+    """Return a problem if more operations failed than allowed. ``so_far`` gives the short text for a phase that is
+    still running."""
     if plan.allowed_errors.allows(ended.failed + ended.unknown, ended.done):
         return None
     title, count, more = "Operations failed", ended.failed, ""

@@ -131,7 +131,7 @@ class CapacitySearch:
         self._counts = [StepCounts(rate) for _ in self._crossings]
 
     def forget_misses_above(self, rate: float) -> None:
-        """Forget the earlier steps above ``rate`` that missed an objective, because the client cannot go that fast."""
+        """Forget the steps that were faster than ``rate`` and missed an objective."""
         crossings = self._crossings
         for number in reversed(range(len(crossings[0].steps))):
             is_missed = any(crossing.excess(crossing.steps[number]) > 1 for crossing in crossings)
