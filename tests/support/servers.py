@@ -377,6 +377,7 @@ class MariaDB(Server):
     def prepare(self) -> None:
         self._options: list[object] = ["--no-defaults", f"--datadir={self.folder}/data", "--skip-name-resolve"]
         self._options += ["--innodb-log-file-size=16M", "--innodb-flush-log-at-trx-commit=2"]
+        self._options += [f"--tmpdir={self.folder}"]  # a server that starts deletes all temporary tables there
         self._options += ["--user=root"] if os.geteuid() == 0 else []
         output_of("mariadb-install-db", *self._options, "--auth-root-authentication-method=normal", "--skip-test-db")
 
