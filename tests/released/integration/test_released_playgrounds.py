@@ -9,10 +9,12 @@ from urllib.parse import urlsplit
 import grpc
 import pytest
 from click.testing import CliRunner
+from processes import until
 from releases import RELEASED, unpacked
 
 from ycsbpy.cli.app import app
 from ycsbpy.cluster import Playground
+from ycsbpy.cluster.ports import is_free
 
 SIZES = ("-P", "workloada", "-p", "recordcount=20", "-p", "fieldcount=2", "-p", "fieldlength=40")
 
@@ -64,6 +66,8 @@ def test_the_data_of_the_second_release(tmp_path):
 
 
 def test_the_data_of_the_third_release(tmp_path):
+    # Its store has ports that the system also gives to outgoing connections, which keep them for a minute.
+    assert until(lambda: all(is_free("127.0.0.1", port) for port in (37160, 37180)), 120)
     with Playground(kv=1, data_dir=unpacked("b6362a7", "playground", tmp_path)) as playground:
         assert "record 10" in command(playground, "half", "load", "--resume")
         for table in ("plain", "half"):
