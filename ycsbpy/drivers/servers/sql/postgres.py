@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import re
+import secrets
 import string
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, ClassVar, Self
@@ -39,8 +40,12 @@ _USUAL_FILES = {"pg.sslrootcert": "root.crt", "pg.sslcert": "postgresql.crt", "p
 
 
 class _Connection(SqlConnection):
-    def __init__(self, library: Any) -> None:
+    """A pooler lends one session of the server to many clients. So a statement has either no name, and is sent with
+    each call, or a name that no other statement anywhere has."""
+
+    def __init__(self, library: Any, *, names_statements: bool) -> None:
         self._library = library
+        self._names_statements = names_statements
         self._statements: dict[str, Any] = {}
 
     async def rows(self, sql: str, parameters: Sequence[object]) -> Sequence[Sequence[Any]]:
@@ -61,8 +66,13 @@ class _Connection(SqlConnection):
     async def _prepare(self, sql: str) -> Any:
         if len(self._statements) >= STATEMENTS:
             del self._statements[next(iter(self._statements))]
-        statement = self._statements[sql] = await self._library.prepare(sql)
+        name = f"ycsbpy_{secrets.token_hex(12)}" if self._names_statements else ""
+        statement = self._statements[sql] = await self._library.prepare(sql, name=name)
         return statement
+
+    def announced_process(self) -> int:
+        """The number of the server's process, according to the login. A pooler invents one."""
+        return self._library.get_server_pid()  # type: ignore[no-any-return]
 
     async def leave(self) -> None:
         await self._library.close()
@@ -84,6 +94,7 @@ class _Postgres(Dialect):
         login = Login.from_config(_with_usual_files(config), "pg")
         super().__init__("pg", login, address_text(login.host, login.port))
         self._is_cockroach = False
+        self.names_statements = False
 
     async def connect(self) -> SqlConnection:
         login = self.login
@@ -94,10 +105,11 @@ class _Postgres(Dialect):
             password=login.password or None,  # then PGPASSWORD or ~/.pgpass, as for Go's library
             database=login.database,
             ssl=login.tls or False,
+            statement_cache_size=0,  # then the library names no statement, and sends one without a name with each call
         )
         for name in ("text", "varchar"):  # this does not wait for the server
             await library.set_type_codec(name, schema="pg_catalog", encoder=str.encode, decoder=bytes, format="binary")
-        return _Connection(library)
+        return _Connection(library, names_statements=self.names_statements)
 
     def why_not(self, error: Exception) -> str:
         return "it does not use TLS" if "rejected SSL upgrade" in str(error) else super().why_not(error)
@@ -111,7 +123,9 @@ class _Postgres(Dialect):
         return Result(outcome, error=_ERROR_NAMES.get(sqlstate, name), detail=self.message(error))
 
     async def identify(self, connection: SqlConnection) -> str:
-        ((version,),) = await connection.rows("SELECT version()", [])
+        assert isinstance(connection, _Connection)
+        ((version, process),) = await connection.rows("SELECT version(), pg_backend_pid()", [])
+        self.names_statements = process == connection.announced_process()
         self._is_cockroach = version.startswith(b"CockroachDB")
         return server_name(safe_text(version.decode(errors="replace")))
 
