@@ -285,6 +285,7 @@ class Etcd(Server):
     programs = ("etcd", "etcdctl")
     libraries = ()
     impatient: ClassVar = {"etcd.timeout": "1s"}
+    password_property = "etcd.password"
     ca_property = "etcd.cacert_file"
 
     @property
@@ -295,7 +296,7 @@ class Etcd(Server):
     def properties(self) -> dict[str, str]:
         properties = {"etcd.endpoints": self.url}
         if self.certificates:
-            properties |= {"etcd.cacert_file": self.pem("ca")}
+            properties |= {"etcd.cacert_file": self.pem("ca"), "etcd.username": "root", "etcd.password": PASSWORD}
             properties |= {"etcd.cert_file": self.pem("client"), "etcd.key_file": self.pem("client-key")}
         return properties
 
@@ -303,7 +304,7 @@ class Etcd(Server):
         self._peer = f"http://127.0.0.1:{self.reserve_port()}"
 
     def commands(self) -> list[list[object]]:
-        command: list[object] = ["etcd", "--data-dir", self.folder / "data", "--logger", "zap"]
+        command: list[object] = ["etcd", "--data-dir", self.folder / "data", "--logger", "zap", "--bcrypt-cost", 4]
         command += ["--listen-client-urls", self.url, "--advertise-client-urls", self.url]
         command += ["--listen-peer-urls", self._peer, "--initial-advertise-peer-urls", self._peer]
         command += ["--initial-cluster", f"default={self._peer}"]
@@ -316,10 +317,18 @@ class Etcd(Server):
         command: list[object] = ["etcdctl", "--endpoints", self.url]
         if self.certificates:
             command += ["--cacert", self.pem("ca"), "--cert", self.pem("client"), "--key", self.pem("client-key")]
-        return output_of(*command, *words).strip()
+        return output_of(*command, "--user", "root", "--password", PASSWORD, *words).strip()
 
     def is_ready(self) -> bool:
         return super().is_ready() and "revision" in self.cli("get", "any", "--write-out", "json")
+
+    def set_up(self) -> None:
+        if self.certificates:
+            self.demand_passwords()
+
+    def demand_passwords(self) -> None:
+        self.cli("user", "add", "root", "--new-user-password", PASSWORD)
+        assert self.cli("auth", "enable") == "Authentication Enabled"
 
 
 class MongoDB(Server):

@@ -24,7 +24,7 @@ _sym_db = _symbol_database.Default()
 
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x19ycsbpy/proto/etcdpb.proto\x12\rycsbpy.etcdpb\"\\\n\x0eResponseHeader\x12\x12\n\ncluster_id\x18\x01 \x01(\x04\x12\x11\n\tmember_id\x18\x02 \x01(\x04\x12\x10\n\x08revision\x18\x03 \x01(\x03\x12\x11\n\traft_term\x18\x04 \x01(\x04\"J\n\x06Member\x12\n\n\x02id\x18\x01 \x01(\x04\x12\x0c\n\x04name\x18\x02 \x01(\t\x12\x11\n\tpeer_urls\x18\x03 \x03(\t\x12\x13\n\x0b\x63lient_urls\x18\x04 \x03(\t\"\x13\n\x11MemberListRequest\"k\n\x12MemberListResponse\x12-\n\x06header\x18\x01 \x01(\x0b\x32\x1d.ycsbpy.etcdpb.ResponseHeader\x12&\n\x07members\x18\x02 \x03(\x0b\x32\x15.ycsbpy.etcdpb.Member\"f\n\x08KeyValue\x12\x0b\n\x03key\x18\x01 \x01(\x0c\x12\x17\n\x0f\x63reate_revision\x18\x02 \x01(\x03\x12\x14\n\x0cmod_revision\x18\x03 \x01(\x03\x12\x0f\n\x07version\x18\x04 \x01(\x03\x12\r\n\x05value\x18\x05 \x01(\x0c\"f\n\x0cRangeRequest\x12\x0b\n\x03key\x18\x01 \x01(\x0c\x12\x11\n\trange_end\x18\x02 \x01(\x0c\x12\r\n\x05limit\x18\x03 \x01(\x03\x12\x14\n\x0cserializable\x18\x07 \x01(\x08\x12\x11\n\tkeys_only\x18\x08 \x01(\x08\"\x81\x01\n\rRangeResponse\x12-\n\x06header\x18\x01 \x01(\x0b\x32\x1d.ycsbpy.etcdpb.ResponseHeader\x12$\n\x03kvs\x18\x02 \x03(\x0b\x32\x17.ycsbpy.etcdpb.KeyValue\x12\x0c\n\x04more\x18\x03 \x01(\x08\x12\r\n\x05\x63ount\x18\x04 \x01(\x03\"(\n\nPutRequest\x12\x0b\n\x03key\x18\x01 \x01(\x0c\x12\r\n\x05value\x18\x02 \x01(\x0c\"\r\n\x0bPutResponse\"4\n\x12\x44\x65leteRangeRequest\x12\x0b\n\x03key\x18\x01 \x01(\x0c\x12\x11\n\trange_end\x18\x02 \x01(\x0c\"&\n\x13\x44\x65leteRangeResponse\x12\x0f\n\x07\x64\x65leted\x18\x02 \x01(\x03\"{\n\x07\x43ompare\x12-\n\x06target\x18\x02 \x01(\x0e\x32\x1d.ycsbpy.etcdpb.Compare.Target\x12\x0b\n\x03key\x18\x03 \x01(\x0c\x12\x14\n\x0cmod_revision\x18\x06 \x01(\x03\"\x1e\n\x06Target\x12\x0b\n\x07VERSION\x10\x00\x12\x07\n\x03MOD\x10\x02\"\xd3\x01\n\tRequestOp\x12,\n\x05range\x18\x01 \x01(\x0b\x32\x1b.ycsbpy.etcdpb.RangeRequestH\x00\x12(\n\x03put\x18\x02 \x01(\x0b\x32\x19.ycsbpy.etcdpb.PutRequestH\x00\x12\x39\n\x0c\x64\x65lete_range\x18\x03 \x01(\x0b\x32!.ycsbpy.etcdpb.DeleteRangeRequestH\x00\x12(\n\x03txn\x18\x04 \x01(\x0b\x32\x19.ycsbpy.etcdpb.TxnRequestH\x00\x42\t\n\x07request\"\xd9\x01\n\nResponseOp\x12-\n\x05range\x18\x01 \x01(\x0b\x32\x1c.ycsbpy.etcdpb.RangeResponseH\x00\x12)\n\x03put\x18\x02 \x01(\x0b\x32\x1a.ycsbpy.etcdpb.PutResponseH\x00\x12:\n\x0c\x64\x65lete_range\x18\x03 \x01(\x0b\x32\".ycsbpy.etcdpb.DeleteRangeResponseH\x00\x12)\n\x03txn\x18\x04 \x01(\x0b\x32\x1a.ycsbpy.etcdpb.TxnResponseH\x00\x42\n\n\x08response\"\x8b\x01\n\nTxnRequest\x12\'\n\x07\x63ompare\x18\x01 \x03(\x0b\x32\x16.ycsbpy.etcdpb.Compare\x12)\n\x07success\x18\x02 \x03(\x0b\x32\x18.ycsbpy.etcdpb.RequestOp\x12)\n\x07\x66\x61ilure\x18\x03 \x03(\x0b\x32\x18.ycsbpy.etcdpb.RequestOp\"N\n\x0bTxnResponse\x12\x11\n\tsucceeded\x18\x02 \x01(\x08\x12,\n\tresponses\x18\x03 \x03(\x0b\x32\x19.ycsbpy.etcdpb.ResponseOp\"\x0f\n\rStatusRequest\"!\n\x0eStatusResponse\x12\x0f\n\x07version\x18\x02 \x01(\tb\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x19ycsbpy/proto/etcdpb.proto\x12\rycsbpy.etcdpb\"\\\n\x0eResponseHeader\x12\x12\n\ncluster_id\x18\x01 \x01(\x04\x12\x11\n\tmember_id\x18\x02 \x01(\x04\x12\x10\n\x08revision\x18\x03 \x01(\x03\x12\x11\n\traft_term\x18\x04 \x01(\x04\"J\n\x06Member\x12\n\n\x02id\x18\x01 \x01(\x04\x12\x0c\n\x04name\x18\x02 \x01(\t\x12\x11\n\tpeer_urls\x18\x03 \x03(\t\x12\x13\n\x0b\x63lient_urls\x18\x04 \x03(\t\"\x13\n\x11MemberListRequest\"k\n\x12MemberListResponse\x12-\n\x06header\x18\x01 \x01(\x0b\x32\x1d.ycsbpy.etcdpb.ResponseHeader\x12&\n\x07members\x18\x02 \x03(\x0b\x32\x15.ycsbpy.etcdpb.Member\"f\n\x08KeyValue\x12\x0b\n\x03key\x18\x01 \x01(\x0c\x12\x17\n\x0f\x63reate_revision\x18\x02 \x01(\x03\x12\x14\n\x0cmod_revision\x18\x03 \x01(\x03\x12\x0f\n\x07version\x18\x04 \x01(\x03\x12\r\n\x05value\x18\x05 \x01(\x0c\"f\n\x0cRangeRequest\x12\x0b\n\x03key\x18\x01 \x01(\x0c\x12\x11\n\trange_end\x18\x02 \x01(\x0c\x12\r\n\x05limit\x18\x03 \x01(\x03\x12\x14\n\x0cserializable\x18\x07 \x01(\x08\x12\x11\n\tkeys_only\x18\x08 \x01(\x08\"\x81\x01\n\rRangeResponse\x12-\n\x06header\x18\x01 \x01(\x0b\x32\x1d.ycsbpy.etcdpb.ResponseHeader\x12$\n\x03kvs\x18\x02 \x03(\x0b\x32\x17.ycsbpy.etcdpb.KeyValue\x12\x0c\n\x04more\x18\x03 \x01(\x08\x12\r\n\x05\x63ount\x18\x04 \x01(\x03\">\n\nPutRequest\x12\x0b\n\x03key\x18\x01 \x01(\x0c\x12\r\n\x05value\x18\x02 \x01(\x0c\x12\x14\n\x0cignore_lease\x18\x06 \x01(\x08\"\r\n\x0bPutResponse\"4\n\x12\x44\x65leteRangeRequest\x12\x0b\n\x03key\x18\x01 \x01(\x0c\x12\x11\n\trange_end\x18\x02 \x01(\x0c\"&\n\x13\x44\x65leteRangeResponse\x12\x0f\n\x07\x64\x65leted\x18\x02 \x01(\x03\"\x16\n\x07\x43ompare\x12\x0b\n\x03key\x18\x03 \x01(\x0c\"\xd3\x01\n\tRequestOp\x12,\n\x05range\x18\x01 \x01(\x0b\x32\x1b.ycsbpy.etcdpb.RangeRequestH\x00\x12(\n\x03put\x18\x02 \x01(\x0b\x32\x19.ycsbpy.etcdpb.PutRequestH\x00\x12\x39\n\x0c\x64\x65lete_range\x18\x03 \x01(\x0b\x32!.ycsbpy.etcdpb.DeleteRangeRequestH\x00\x12(\n\x03txn\x18\x04 \x01(\x0b\x32\x19.ycsbpy.etcdpb.TxnRequestH\x00\x42\t\n\x07request\"\xd9\x01\n\nResponseOp\x12-\n\x05range\x18\x01 \x01(\x0b\x32\x1c.ycsbpy.etcdpb.RangeResponseH\x00\x12)\n\x03put\x18\x02 \x01(\x0b\x32\x1a.ycsbpy.etcdpb.PutResponseH\x00\x12:\n\x0c\x64\x65lete_range\x18\x03 \x01(\x0b\x32\".ycsbpy.etcdpb.DeleteRangeResponseH\x00\x12)\n\x03txn\x18\x04 \x01(\x0b\x32\x1a.ycsbpy.etcdpb.TxnResponseH\x00\x42\n\n\x08response\"\x8b\x01\n\nTxnRequest\x12\'\n\x07\x63ompare\x18\x01 \x03(\x0b\x32\x16.ycsbpy.etcdpb.Compare\x12)\n\x07success\x18\x02 \x03(\x0b\x32\x18.ycsbpy.etcdpb.RequestOp\x12)\n\x07\x66\x61ilure\x18\x03 \x03(\x0b\x32\x18.ycsbpy.etcdpb.RequestOp\"N\n\x0bTxnResponse\x12\x11\n\tsucceeded\x18\x02 \x01(\x08\x12,\n\tresponses\x18\x03 \x03(\x0b\x32\x19.ycsbpy.etcdpb.ResponseOp\"5\n\x13\x41uthenticateRequest\x12\x0c\n\x04name\x18\x01 \x01(\t\x12\x10\n\x08password\x18\x02 \x01(\t\"%\n\x14\x41uthenticateResponse\x12\r\n\x05token\x18\x02 \x01(\t\"\x0f\n\rStatusRequest\"!\n\x0eStatusResponse\x12\x0f\n\x07version\x18\x02 \x01(\tb\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
@@ -46,27 +46,29 @@ if not _descriptor._USE_C_DESCRIPTORS:
   _globals['_RANGERESPONSE']._serialized_start=553
   _globals['_RANGERESPONSE']._serialized_end=682
   _globals['_PUTREQUEST']._serialized_start=684
-  _globals['_PUTREQUEST']._serialized_end=724
-  _globals['_PUTRESPONSE']._serialized_start=726
-  _globals['_PUTRESPONSE']._serialized_end=739
-  _globals['_DELETERANGEREQUEST']._serialized_start=741
-  _globals['_DELETERANGEREQUEST']._serialized_end=793
-  _globals['_DELETERANGERESPONSE']._serialized_start=795
-  _globals['_DELETERANGERESPONSE']._serialized_end=833
-  _globals['_COMPARE']._serialized_start=835
-  _globals['_COMPARE']._serialized_end=958
-  _globals['_COMPARE_TARGET']._serialized_start=928
-  _globals['_COMPARE_TARGET']._serialized_end=958
-  _globals['_REQUESTOP']._serialized_start=961
-  _globals['_REQUESTOP']._serialized_end=1172
-  _globals['_RESPONSEOP']._serialized_start=1175
-  _globals['_RESPONSEOP']._serialized_end=1392
-  _globals['_TXNREQUEST']._serialized_start=1395
-  _globals['_TXNREQUEST']._serialized_end=1534
-  _globals['_TXNRESPONSE']._serialized_start=1536
-  _globals['_TXNRESPONSE']._serialized_end=1614
-  _globals['_STATUSREQUEST']._serialized_start=1616
-  _globals['_STATUSREQUEST']._serialized_end=1631
-  _globals['_STATUSRESPONSE']._serialized_start=1633
-  _globals['_STATUSRESPONSE']._serialized_end=1666
+  _globals['_PUTREQUEST']._serialized_end=746
+  _globals['_PUTRESPONSE']._serialized_start=748
+  _globals['_PUTRESPONSE']._serialized_end=761
+  _globals['_DELETERANGEREQUEST']._serialized_start=763
+  _globals['_DELETERANGEREQUEST']._serialized_end=815
+  _globals['_DELETERANGERESPONSE']._serialized_start=817
+  _globals['_DELETERANGERESPONSE']._serialized_end=855
+  _globals['_COMPARE']._serialized_start=857
+  _globals['_COMPARE']._serialized_end=879
+  _globals['_REQUESTOP']._serialized_start=882
+  _globals['_REQUESTOP']._serialized_end=1093
+  _globals['_RESPONSEOP']._serialized_start=1096
+  _globals['_RESPONSEOP']._serialized_end=1313
+  _globals['_TXNREQUEST']._serialized_start=1316
+  _globals['_TXNREQUEST']._serialized_end=1455
+  _globals['_TXNRESPONSE']._serialized_start=1457
+  _globals['_TXNRESPONSE']._serialized_end=1535
+  _globals['_AUTHENTICATEREQUEST']._serialized_start=1537
+  _globals['_AUTHENTICATEREQUEST']._serialized_end=1590
+  _globals['_AUTHENTICATERESPONSE']._serialized_start=1592
+  _globals['_AUTHENTICATERESPONSE']._serialized_end=1629
+  _globals['_STATUSREQUEST']._serialized_start=1631
+  _globals['_STATUSREQUEST']._serialized_end=1646
+  _globals['_STATUSRESPONSE']._serialized_start=1648
+  _globals['_STATUSRESPONSE']._serialized_end=1681
 # @@protoc_insertion_point(module_scope)

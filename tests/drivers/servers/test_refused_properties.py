@@ -30,6 +30,7 @@ def config_of(database, values):
         ("etcd", "etcd.endpoints", "http://a:1,https://b:1", "must all begin"),
         ("etcd", "etcd.cacert_file", "ca.pem", "https://"),
         ("etcd", "etcd.dial_timeout", "soon", "not a time"),
+        ("etcd", "etcd.username", "root", "needs etcd.password"),
         ("etcd", "table", "a:b", "colon"),
         ("mongodb", "mongodb.url", "mongodb://127.0.0.1:1/?w=0", "w=0"),
         ("mongodb", "mongodb.url", "mongodb://127.0.0.1:1/?colour=red", "colour"),

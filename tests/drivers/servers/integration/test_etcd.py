@@ -1,11 +1,16 @@
 """What only the driver for etcd does."""
 
+import re
+from urllib.request import urlopen
+
 import pytest
 from processes import reserved_port
 from serverkit import invoke, session_on
-from servers import Etcd
+from servers import PASSWORD, Etcd
 
+from ycsbpy.drivers.servers.etcd.members import Channel
 from ycsbpy.ops import Operation, OpKind, Outcome
+from ycsbpy.proto.etcdpb_pb2 import DeleteRangeRequest, PutRequest, TxnRequest
 
 
 @pytest.fixture(scope="module")
@@ -15,12 +20,93 @@ def etcd():
         yield running
 
 
-def test_updates_of_different_fields_lose_nothing(etcd, table):
-    names = [f"field{number}" for number in range(10)]
+@pytest.fixture(scope="module")
+def with_users():
+    Etcd.require()
+    with Etcd() as running:
+        running.demand_passwords()
+        yield running
+
+
+def new_user(etcd, name, rights):
+    """Return the properties of a new user. ``rights`` has ``read`` or ``readwrite`` for prefixes of keys."""
+    etcd.cli("role", "add", name)
+    for prefix, right in rights.items():
+        etcd.cli("role", "grant-permission", name, "--prefix", right, prefix)
+    etcd.cli("user", "add", name, "--new-user-password", PASSWORD)
+    etcd.cli("user", "grant-role", name, name)
+    return {"etcd.username": name, "etcd.password": PASSWORD}
+
+
+def counters(etcd):
+    """The Raft proposals, and the calls of the service KV."""
+    with urlopen(f"{etcd.url}/metrics", timeout=60) as answer:
+        text = answer.read().decode()
+    proposals = re.search(r"^etcd_server_proposals_committed_total (.+)", text, re.MULTILINE)[1]
+    calls = re.findall(r'^grpc_server_started_total.*"etcdserverpb.KV".* (.+)', text, re.MULTILINE)
+    return float(proposals), sum(map(float, calls))
+
+
+@pytest.mark.parametrize(("blind", "calls_each"), [("false", 2), ("true", 1)])
+def test_an_update_is_one_proposal_also_on_a_contended_record(etcd, table, blind, calls_each):
+    invoke(etcd, "load", table=table, recordcount=2)
+    updates = {"readproportion": 0, "updateproportion": 1, "blindupdates": blind, "operationcount": 200}
+    before = counters(etcd)
+    invoke(etcd, "run --threads 32 --ignore-manifest", table=table, recordcount=2, **updates)
+    proposals, calls = (now - then for now, then in zip(counters(etcd), before, strict=True))
+    assert 200 <= proposals <= 202  # the command also checks its rights
+    assert 0 <= calls - 200 * calls_each < 20
+
+
+@pytest.mark.parametrize("in_batch", [False, True])
+def test_a_record_that_is_deleted_during_its_update_stays_deleted(etcd, table, monkeypatch, in_batch):
+    call = Channel.call
+
+    async def deletes_first(channel, request):
+        if isinstance(request, PutRequest) or (isinstance(request, TxnRequest) and "put" in str(request)):
+            await call(channel, DeleteRangeRequest(key=f"{table}:a".encode()))
+        return await call(channel, request)
+
     with session_on(etcd, table) as session:
-        session.insert(table, b"key", dict.fromkeys(names, b"old"))
-        session.at_once([(OpKind.UPDATE, table, b"key", {name: b"new"}) for name in names])
-        assert session.read(table, b"key").row == dict.fromkeys(names, b"new")
+        rows = [Operation(0, OpKind.UPDATE, key, values={"field0": b"new"}) for key in (b"a", b"b")]
+        for row in rows:
+            session.insert(table, row.key, {"field0": b"old"})
+        monkeypatch.setattr(Channel, "call", deletes_first)
+        if in_batch:
+            results = session.finish(session.driver.batch_update(table, rows))
+        else:
+            results = [session.update(table, row.key, row.values) for row in rows]
+        assert [result.outcome for result in results] == [Outcome.NOT_FOUND, Outcome.OK]
+        assert [session.read(table, row.key).row for row in rows] == [None, {"field0": b"new"}]
+
+
+def test_a_server_with_users_asks_for_one(with_users, table):
+    assert "set etcd.username and etcd.password" in invoke(with_users, "load", 4, table=table, recordcount=1).stderr
+
+
+def test_a_server_without_users_ignores_the_login(etcd, table):
+    invoke(etcd, "load", table=table, recordcount=1, **{"etcd.username": "a", "etcd.password": PASSWORD})
+
+
+def test_a_token_that_is_no_longer_valid_is_replaced(with_users, table):
+    with session_on(with_users, table, **new_user(with_users, table, {table: "readwrite"})) as session:
+        with_users.cli("auth", "disable")  # this ends all tokens
+        with_users.demand_passwords()
+        before, _ = counters(with_users)
+        results = session.at_once([(OpKind.INSERT, table, b"%d" % key, {"field0": b"a"}) for key in range(10)])
+        assert {result.outcome for result in results} == {Outcome.OK}
+        assert counters(with_users)[0] - before == 11  # with one login
+
+
+def test_the_rights_in_the_manual_are_enough(with_users, table):
+    prefixes = (f"{table}:", f"ycsbpy.tables:{table}:")
+    writer = new_user(with_users, f"{table}-w", dict.fromkeys(prefixes, "readwrite"))
+    reader = new_user(with_users, f"{table}-r", dict.fromkeys(prefixes, "read"))
+    records = {"table": table, "recordcount": 20, "operationcount": 20}
+    invoke(with_users, "load", **records, **writer)
+    invoke(with_users, "run -P workloada", **records, **writer)
+    invoke(with_users, "run -P workloadc", **records, **reader)
+    invoke(with_users, "drop --yes", table=table, **writer)
 
 
 @pytest.mark.parametrize(("count", "size"), [(300, 10), (5, 400_000)])

@@ -1,12 +1,11 @@
 """The driver ``etcd``. A record has the key ``TABLE:KEY``, and is a JSON object. A batch is one transaction.
 
-An update reads its record, and writes it on the condition that nobody has changed it since. If somebody has, the same
-transaction returns the new record, and the update tries again.
+An update reads its record and writes it back, which is one Raft proposal. If two updates meet, the later write wins. A
+record that is deleted in between stays deleted.
 """
 
 from __future__ import annotations
 
-from time import monotonic
 from typing import TYPE_CHECKING, Any, Self
 
 import grpc
@@ -27,7 +26,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.ops import Operation, Row
-    from ycsbpy.proto.etcdpb_pb2 import KeyValue
 
     Request = RangeRequest | PutRequest | DeleteRangeRequest | TxnRequest
 
@@ -36,7 +34,7 @@ __all__ = ["EtcdDriver"]
 _MOST_BYTES = 1_400_000
 """Of one transaction. By default, etcd refuses requests above 1.5 MiB."""
 _NAMES = {RangeRequest: "range", PutRequest: "put", DeleteRangeRequest: "delete_range", TxnRequest: "txn"}
-_CONTENDED = Result(Outcome.FAILED, error="contended", detail="others changed the record until the time was over")
+_DELETED_MEANWHILE = "etcdserver: key not found"
 
 
 class EtcdDriver(Driver):
@@ -106,7 +104,14 @@ class EtcdDriver(Driver):
 
     async def update(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
         key = record_key(table, key)
-        return (await self._update({key: values}))[key]
+        value = _changed(await self._calls.run(self._members, READS, Channel.call, RangeRequest(key=key)), values)
+        if isinstance(value, Result):
+            return value
+        request = PutRequest(key=key, value=value, ignore_lease=True)
+        answer = await self._calls.run(self._members, WRITES, Channel.call, request)
+        if not isinstance(answer, Result):
+            return DONE
+        return MISSING if answer.detail == _DELETED_MEANWHILE else answer
 
     async def delete(self, table: str, key: bytes) -> Result:
         (answer,) = await self._send(WRITES, [DeleteRangeRequest(key=record_key(table, key))])
@@ -140,27 +145,18 @@ class EtcdDriver(Driver):
         return self._fields.result(from_json(answer.kvs[0].value), fields) if answer.kvs else MISSING
 
     async def _update(self, changes: Mapping[bytes, Row]) -> dict[bytes, Result]:
-        deadline, results = monotonic() + self._calls.seconds, dict.fromkeys(changes, _CONTENDED)
-        reads = dict(zip(changes, await self._send(READS, [RangeRequest(key=key) for key in changes]), strict=True))
-        while reads:
-            writes = {}
-            for key, read in reads.items():
-                if isinstance(read, Result):
-                    results[key] = read
-                elif not read.kvs:
-                    results[key] = MISSING
-                elif (value := changed_json(read.kvs[0].value, changes[key])) is None:
-                    results[key] = NO_RECORD
-                else:
-                    writes[key] = _put_if_unchanged(read.kvs[0], value)
-            reads = {}
-            for key, answer in zip(writes, await self._send(WRITES, list(writes.values())), strict=True):
-                if isinstance(answer, Result):
-                    results[key] = answer
-                elif answer.succeeded:
-                    results[key] = DONE
-                elif monotonic() < deadline:
-                    reads[key] = answer.responses[0].range
+        results, writes = {}, {}
+        for key, read in zip(changes, await self._send(READS, [RangeRequest(key=key) for key in changes]), strict=True):
+            value = _changed(read, changes[key])
+            if isinstance(value, Result):
+                results[key] = value
+            else:
+                writes[key] = _put_unless_missing(key, value)
+        for key, answer in zip(writes, await self._send(WRITES, list(writes.values())), strict=True):
+            if isinstance(answer, Result):
+                results[key] = answer
+            else:
+                results[key] = MISSING if answer.succeeded else DONE
         return results
 
     async def _send(self, if_lost: Outcome, requests: Sequence[Request]) -> list[Any]:
@@ -181,13 +177,18 @@ class EtcdDriver(Driver):
         return await self._calls.ask(self._members, Channel.call, request)
 
 
-def _put_if_unchanged(stored: KeyValue, value: bytes) -> TxnRequest:
-    request, key = TxnRequest(), stored.key
-    request.compare.add(target=Compare.MOD, key=key, mod_revision=stored.mod_revision)
-    put = request.success.add().put
-    put.key, put.value = key, value
-    request.failure.add().range.key = key
-    return request
+def _changed(read: Any, values: Mapping[str, bytes]) -> bytes | Result:
+    """The value that an update writes after this answer to its read, or why it writes nothing."""
+    if isinstance(read, Result):
+        return read
+    if not read.kvs:
+        return MISSING
+    return changed_json(read.kvs[0].value, values) or NO_RECORD
+
+
+def _put_unless_missing(key: bytes, value: bytes) -> TxnRequest:
+    """For batches, in which ``ignore_lease`` would let one missing record fail all others."""
+    return TxnRequest(compare=[Compare(key=key)], failure=[RequestOp(put=PutRequest(key=key, value=value))])
 
 
 def _parts(requests: Sequence[Request]) -> Iterator[list[Request]]:

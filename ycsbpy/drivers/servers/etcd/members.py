@@ -35,6 +35,7 @@ _METHODS: dict[Any, tuple[str, Any]] = {
     etcdpb.PutRequest: ("KV/Put", etcdpb.PutResponse),
     etcdpb.DeleteRangeRequest: ("KV/DeleteRange", etcdpb.DeleteRangeResponse),
     etcdpb.TxnRequest: ("KV/Txn", etcdpb.TxnResponse),
+    etcdpb.AuthenticateRequest: ("Auth/Authenticate", etcdpb.AuthenticateResponse),
     etcdpb.StatusRequest: ("Maintenance/Status", etcdpb.StatusResponse),
 }
 _RECONNECT_PAUSE_S = 0.5
@@ -46,6 +47,13 @@ _NOT_DONE = {
 }
 _ALSO_NOT_DONE = ("etcdserver: no leader", "etcdserver: too many requests", "grpc: received message larger than max")
 """Not "database space exceeded": the write that crosses the quota is applied, and gets that error."""
+_OLD_TOKEN = (
+    "etcdserver: invalid auth token",
+    "etcdserver: revision of auth store is old",
+    "auth: revision in header is old",
+)
+"""The token has expired, or users or roles have changed since the login. etcd has not executed the call."""
+_NO_USERS = "etcdserver: authentication is not enabled"
 
 
 def refusal(error: Exception) -> Result | None:
@@ -53,7 +61,7 @@ def refusal(error: Exception) -> Result | None:
     if not isinstance(error, grpc.aio.AioRpcError):
         return None
     code, text = error.code(), one_line(Exception(error.details() or error.code().name))
-    if code in _NOT_DONE or text.startswith(_ALSO_NOT_DONE):
+    if code in _NOT_DONE or text.startswith(_ALSO_NOT_DONE + _OLD_TOKEN):
         return Result(Outcome.FAILED, error=code.name.lower(), detail=text)
     if text.startswith("etcdserver:"):
         return Result(Outcome.UNKNOWN, error=code.name.lower(), detail=text)
@@ -68,15 +76,34 @@ class Channel:
             request: channel.unary_unary(f"/etcdserverpb.{path}", request.SerializeToString, response.FromString)
             for request, (path, response) in _METHODS.items()
         }
+        self._token: tuple[tuple[str, str], ...] | None = None
+        self._logging_in = asyncio.Lock()
 
-    async def call(self, request: object) -> Any:
-        """Call the method that takes this request."""
+    async def call(self, request: object, *, may_log_in: bool = True) -> Any:
+        """Call the method that takes this request. If etcd refuses the token, log in and call once more."""
+        token = self._token
         try:
-            return await self._methods[type(request)](request)
+            return await self._methods[type(request)](request, metadata=token)
         except grpc.aio.AioRpcError as error:
             if refusal(error) is None:
                 raise ConnectionError(error.details()) from None
-            raise
+            if not (may_log_in and token and error.details() in _OLD_TOKEN):
+                raise
+        async with self._logging_in:
+            if self._token is token:
+                await self.log_in()
+        return await self.call(request, may_log_in=False)
+
+    async def log_in(self) -> None:
+        """Like etcd's own client, go on without a token if the server has no users."""
+        try:
+            answer = await self._methods[etcdpb.AuthenticateRequest](self.member.login)
+        except grpc.aio.AioRpcError as error:
+            if error.details() != _NO_USERS:
+                raise
+            self._token = None
+        else:
+            self._token = (("token", answer.token),)
 
 
 class EtcdConnector(Connector[Channel]):
@@ -86,6 +113,9 @@ class EtcdConnector(Connector[Channel]):
         self.seconds = go_seconds(config, "etcd.dial_timeout")
         self.version = "unknown"
         self.closing: set[asyncio.Task[None]] = set()
+        self.login = etcdpb.AuthenticateRequest(
+            name=config.text("etcd.username"), password=config.text("etcd.password")
+        )
         self._credentials = credentials
         self._grace_s = 2 * config.number("etcd.timeout")
         self._probe = etcdpb.RangeRequest(key=b"ycsbpy", serializable=config.boolean("etcd.serializable_reads"))
@@ -97,6 +127,8 @@ class EtcdConnector(Connector[Channel]):
         else:
             channel = Channel(self, grpc.aio.secure_channel(target, self._credentials, _OPTIONS))
         try:
+            if self.login.name:
+                await channel.log_in()
             with suppress(grpc.aio.AioRpcError):  # it may tell its status only to root
                 self.version = (await channel.call(etcdpb.StatusRequest())).version
             await self._check_reads(channel)
@@ -111,7 +143,7 @@ class EtcdConnector(Connector[Channel]):
             await channel.call(self._probe)
         except grpc.aio.AioRpcError as error:
             if error.code() is not grpc.StatusCode.PERMISSION_DENIED:
-                raise ConnectionError(error.details()) from None
+                raise
 
     def abort(self, connection: Channel) -> None:
         """The other calls on the channel end first, each with its own answer or time limit."""
@@ -123,9 +155,11 @@ class EtcdConnector(Connector[Channel]):
         return connection.channel.get_state() is grpc.ChannelConnectivity.READY
 
     def why_not(self, error: Exception) -> str:
+        if isinstance(error, grpc.aio.AioRpcError):
+            error = Exception(error.details())
         _, reason = connection_problem(one_line(error), tls=self._credentials is not None)
         if "user name is empty" in reason:
-            return "it needs a user; name one with a client certificate (etcd.cert_file)"
+            return "it needs a user; set etcd.username and etcd.password, or etcd.cert_file"
         return reason.replace("tikv.ca, --ca", "https:// in etcd.endpoints")
 
 

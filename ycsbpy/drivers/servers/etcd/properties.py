@@ -1,4 +1,4 @@
-"""go-ycsb's properties for etcd, and the connectors that follow from them."""
+"""The properties for etcd, and the connectors that follow from them."""
 
 from __future__ import annotations
 
@@ -20,6 +20,7 @@ __all__ = ["PROPERTIES", "connectors"]
 
 _ENDPOINTS = "etcd.endpoints"
 _CA, _CERT, _KEY = "etcd.cacert_file", "etcd.cert_file", "etcd.key_file"
+_USER, _PASSWORD = "etcd.username", "etcd.password"
 
 _OF_GO_YCSB = of_go_ycsb(
     Property(
@@ -35,7 +36,12 @@ _OF_GO_YCSB = of_go_ycsb(
     Property(_CERT, Kind.TEXT, "", "The file of the client's certificate."),
     Property(_KEY, Kind.TEXT, "", "The file of its key."),
 )
-PROPERTIES = (*_OF_GO_YCSB, timeout_property("etcd"))
+PROPERTIES = (
+    *_OF_GO_YCSB,
+    Property(_USER, Kind.TEXT, "", "The user. Without one, the client's certificate names it."),
+    Property(_PASSWORD, Kind.TEXT, "", "The user's password."),
+    timeout_property("etcd"),
+)
 
 
 def connectors(config: Config) -> list[EtcdConnector]:
@@ -47,6 +53,9 @@ def connectors(config: Config) -> list[EtcdConnector]:
         addresses.append(address_text(*host_and_port(config, _ENDPOINTS, address, 2379)))
     if not (schemes <= {"", "http"} or schemes <= {"", "https"}):
         raise config.error(_ENDPOINTS, "must all begin with http://, or all with https://")
+    for given, missing in ((_USER, _PASSWORD), (_PASSWORD, _USER)):
+        if config.text(given) and not config.text(missing):
+            raise config.error(given, f"needs {missing} too")
     credentials = None
     if "https" in schemes:
         tls_context(config, ca=_CA, cert=_CERT, key=_KEY)  # gRPC would not say what is wrong with a file
