@@ -14,12 +14,18 @@ import click
 
 from ycsbpy.cli.app import app
 from ycsbpy.config.properties import PROPERTIES
+from ycsbpy.drivers.registry import driver_class
+from ycsbpy.drivers.servers.names import SERVER_DRIVERS
 
 
 def interface(modules):
     """Name → words."""
     entries = {f"driver {entry.name}": [] for entry in importlib.metadata.entry_points(group="ycsbpy.drivers")}
     entries |= {f"property {entry.name}": [*entry.choices, *dict(entry.aliases)] for entry in PROPERTIES}
+    for database in SERVER_DRIVERS:
+        own = driver_class(database).properties
+        entries[f"driver {database}"] = [entry.name for entry in own]
+        entries |= {f"property {entry.name}": [*entry.choices, *dict(entry.aliases)] for entry in own}
     entries |= _commands("command ycsbpy", app)
     for path in modules:
         module = pkgutil.resolve_name(f"{path}:")

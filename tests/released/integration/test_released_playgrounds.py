@@ -77,6 +77,14 @@ def test_the_data_of_the_third_release(tmp_path):
         assert "20 keys and its description" in command(playground, "economy", "drop", "economy", "--yes")
 
 
+def test_the_data_of_the_fourth_release(tmp_path):
+    with Playground(kv=1, data_dir=unpacked("b1cd6dfe", "playground", tmp_path)) as playground:
+        assert "record 10" in command(playground, "half", "load", "--resume")
+        for table, records in (("plain", 20), ("half", 20), ("deletes", 15)):
+            assert f"{records} of {records} records" in command(playground, table, "verify", "data")
+            assert f"{records} keys and its description" in command(playground, table, "drop", "--yes")
+
+
 @pytest.mark.long
 def test_no_route_is_gone():
     with Playground(kv=1, backend="minicluster") as playground:

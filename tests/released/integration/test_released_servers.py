@@ -1,0 +1,91 @@
+"""The tables and notes that a release has left in each database server are found by the same command lines."""
+
+import json
+import subprocess
+
+import pytest
+from click.testing import CliRunner
+from releases import unpacked
+from servers import Etcd, MariaDB, MongoDB, PostgreSQL, Redis, RedisStrings
+
+from ycsbpy.cli.app import app
+
+pytestmark = pytest.mark.filterwarnings("ignore:unclosed <socket.socket:ResourceWarning")  # of PyMongo
+
+ADDRESSES = {
+    MariaDB: "mysql -p mysql.port={port}",
+    PostgreSQL: "pg -p pg.port={port} -p pg.db=postgres",
+    Redis: "redis -p redis.addr=127.0.0.1:{port}",
+    RedisStrings: "redis -p redis.addr=127.0.0.1:{port} -p redis.datatype=string",
+    Etcd: "etcd -p etcd.endpoints=http://127.0.0.1:{port}",
+    MongoDB: "mongodb -p mongodb.url=mongodb://127.0.0.1:{port}/other?w=1",  # its tables are in ycsb all the same
+}
+
+
+def restore(server, dump):
+    if server.database in ("mysql", "pg"):
+        server.sql(dump)
+    elif server.database == "redis":
+        subprocess.run(["redis-cli", "-p", str(server.port)], input=dump.encode(), capture_output=True, check=True)
+    elif server.database == "etcd":
+        for key, value in json.loads(dump).items():
+            server.cli("put", key, value)
+    else:
+        import pymongo
+        from bson import json_util
+
+        with pymongo.MongoClient(server.address) as client:
+            for name, documents in json_util.loads(dump).items():
+                client.ycsb[name].insert_many(documents)
+
+
+@pytest.fixture(scope="module")
+def files(tmp_path_factory):
+    return unpacked("b1cd6dfe", "servers", tmp_path_factory.mktemp("released"))
+
+
+@pytest.fixture(scope="module", params=ADDRESSES, ids=lambda kind: kind.name)
+def server(request, files):
+    request.param.require()
+    with request.param() as running:
+        restore(running, (files / f"{running.name}.dump").read_text())
+        yield running
+
+
+def command(server, table, words, exit_code=0):
+    address = ADDRESSES[type(server)].format(port=server.port)
+    done = CliRunner().invoke(app, f"{words} {address} --table {table}".split(), catch_exceptions=False)
+    assert done.exit_code == exit_code, done.output
+    return " ".join(done.output.split())
+
+
+@pytest.mark.parametrize("table", ["plain", "Go.table"])
+def test_a_table_has_its_description_and_records(server, table):
+    assert "was loaded with 2" in command(server, table, "run -P workloadc -p fieldcount=3", 2)
+    assert "all successful" in command(server, table, "run -P workloada -p operationcount=30")
+    assert "20 of 20 records are there" in command(server, table, "verify data")
+    assert "and its description" in command(server, table, "drop --yes")
+    assert "there is no table" in command(server, table, "drop --yes")
+
+
+def test_a_killed_load_is_resumed(server):
+    assert "begins at record 8" in command(server, "half", "load --resume")
+    assert "20 of 20 records are there" in command(server, "half", "verify data")
+
+
+def test_the_deletes_of_a_run_are_no_loss(server):
+    assert "15 of 15 records are there" in command(server, "deletes", "verify data")
+    assert "all successful" in command(server, "deletes", "run -P workloadc -p operationcount=30")
+
+
+@pytest.mark.long
+def test_a_killed_drop_is_noticed_and_repeated(server):
+    assert "was interrupted" in command(server, "dropping", "run -P workloadc", 1)
+    assert "and its description" in command(server, "dropping", "drop --yes")
+
+
+def test_a_report_is_a_baseline(server, files):
+    command(server, "new", "load -P workloada -p recordcount=20 -p fieldcount=2 -p fieldlength=40")
+    assert "READ.p99" in command(
+        server, "new", f"run -P workloada -p operationcount=90 --baseline {files / server.name}.json"
+    )
