@@ -9,7 +9,7 @@ from abc import ABC, abstractmethod
 from typing import TYPE_CHECKING, ClassVar, Protocol
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable, Mapping, Sequence
+    from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 
     from ycsbpy.ops import Row
 
@@ -28,7 +28,18 @@ class Selection(Protocol):
         self, keys: Sequence[bytes], rows: Callable[[Sequence[bytes]], Awaitable[Mapping[bytes, Row | None]]]
     ) -> list[bytes]:
         """Return those keys of a page that must be deleted. ``rows`` reads some of them; it returns ``None`` for a
-        value that is no record of a benchmark, and leaves out keys that are gone."""
+        value that has no fields in the driver's layout, and leaves out keys that are gone."""
+
+    def check_fields(self, names: Iterable[str]) -> None:
+        """Before a table is dropped in one step: ``refuse`` unless these are the names of a benchmark's fields."""
+
+    async def check_records(
+        self, keys: Sequence[bytes], rows: Callable[[Sequence[bytes]], Awaitable[Mapping[bytes, Row | None]]]
+    ) -> None:
+        """The same for a page of a table without a schema. The arguments are those of ``choose``."""
+
+    def refuse(self, reason: str) -> None:
+        """Raise ``UsageError`` because the table is an application's, unless ``all_keys`` is set."""
 
     def say(self, line: str) -> None:
         """Tell the user what the deletion is waiting for."""
@@ -80,6 +91,6 @@ class Catalog(ABC):
         """Delete what a benchmark wrote. Return lines for the user about what stays, such as space on disks.
 
         Where a table is a prefix of keys, pass all its keys to ``selection.choose`` in pages, and delete the chosen
-        ones. Where it is an object of the database, drop it and call ``selection.dropped_whole``; but raise
-        ``UsageError`` if it does not have YCSB's layout, unless ``selection.all_keys`` is set.
+        ones. Where it is an object of the database, pass its columns to ``selection.check_fields`` or all its keys to
+        ``selection.check_records``; then drop it and call ``selection.dropped_whole``.
         """

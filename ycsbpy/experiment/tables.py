@@ -16,6 +16,7 @@ from ycsbpy.jobs.job import Job
 from ycsbpy.ops import Phase
 from ycsbpy.report.sweep_state import OwnTable
 from ycsbpy.tables.description import Description, is_explicit
+from ycsbpy.workload.core import CoreWorkload
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
@@ -79,8 +80,9 @@ class Tables:
         if (key := self.key[case]) in self._state.tables:
             own = self._at(config, self._mark(key, "changed"))
             self._say(f"dropping the table {own.text('table')}")
-            dropped = await asyncio.to_thread(drop, case.database, own, all_keys=True, say=self._say)
-            for remark in dropped.remarks:
+            has_any_keys = not isinstance(case.job.workload, CoreWorkload)
+            dropped = await asyncio.to_thread(drop, case.database, own, all_keys=has_any_keys, say=self._say)
+            for remark in str(dropped).splitlines()[1:]:
                 self._say(remark)
             self.forget(case)
 

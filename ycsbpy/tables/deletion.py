@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import asyncio
 import json
-import re
 import time
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
@@ -17,12 +16,13 @@ from ycsbpy.config.values import printable
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.formats import Format
 from ycsbpy.tables.description import DROPPING, Description
+from ycsbpy.tables.own_records import OwnRecords
 from ycsbpy.tables.scenario_keys import key_pattern
 from ycsbpy.tables.users import User, using
 from ycsbpy.wording import counted
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable, Mapping, Sequence
+    from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 
     from ycsbpy.config import Config
     from ycsbpy.ops import Row
@@ -77,10 +77,9 @@ class Deletion:
         self.start = _bytes(inner)
         self.result = Dropped(f"{table.name}:{inner}"[:-1], was_described=stored is not None)
         named = Description.of(config)
-        starts = b"|".join(re.escape(_bytes(load.properties["keyprefix"])) for load in (stored or named, named))
-        self._is_numbered = re.compile(b"(?:%s)-?[0-9]+" % starts).fullmatch
+        self._records = OwnRecords(named, stored)
+        self._checked = 0
         self._has_rows = not (stored or named).is_scenario
-        self._is_loaded = stored is not None and self._has_rows
         self._config = config
         self._pattern = None if all_keys else key_pattern(config, of_load=True)
         self._knows_operations = False
@@ -121,13 +120,40 @@ class Deletion:
     def dropped_whole(self) -> None:
         self.result.is_whole = True
 
+    def check_fields(self, names: Iterable[str]) -> None:
+        for name in names:
+            if not self.all_keys and not self._records.is_field(name):
+                self.refuse(f'it has the field "{printable(name)}", which is not fieldnameprefix and a number')
+
+    async def check_records(
+        self, keys: Sequence[bytes], rows: Callable[[Sequence[bytes]], Awaitable[Mapping[bytes, Row | None]]]
+    ) -> None:
+        if self._checked:
+            self._tell(f"checked {counted(self._checked, 'record')} (--all-keys skips this) …")
+        others = [key for key in keys if not self._owns_by_name(key)]
+        for at in range(0, len(others), _VALUES):
+            for key, row in (await rows(others[at : at + _VALUES])).items():
+                if not self._records.is_record(key, row):
+                    self.refuse(f"its record {repr(key[:60])[1:]} has other fields")
+        self._checked += len(keys)
+
+    def refuse(self, reason: str) -> None:
+        if not self.all_keys:
+            raise UsageError(
+                f"{self._table} is not that of a benchmark, so it stays: {reason}; drop --all-keys drops it anyway"
+            )
+
+    def _tell(self, progress: str) -> None:
+        if time.monotonic() > self._told + _PROGRESS_S:
+            self._told = time.monotonic()
+            self.say(progress)
+
     async def choose(
         self, keys: Sequence[bytes], rows: Callable[[Sequence[bytes]], Awaitable[Mapping[bytes, Row | None]]]
     ) -> list[bytes]:
         result, chosen, others = self.result, list[bytes](), list[bytes]()
-        if result.deleted and time.monotonic() > self._told + _PROGRESS_S:
-            self._told = time.monotonic()
-            self.say(f"deleted {counted(result.deleted, 'key')} …")
+        if result.deleted:
+            self._tell(f"deleted {counted(result.deleted, 'key')} …")
         if not self._knows_operations and not all(map(self._owns_by_name, keys)):
             await self._learn_operations()
         for key in keys:
@@ -149,7 +175,7 @@ class Deletion:
         self._knows_operations = True
 
     def _owns_by_name(self, key: bytes) -> bool:
-        if self.all_keys or (self._is_loaded and self._is_numbered(key)):
+        if self.all_keys or self._records.was_loaded(key):
             return True
         if self._pattern is not None:
             return self._pattern(key)
@@ -157,9 +183,9 @@ class Deletion:
 
     def _owns(self, key: bytes, row: Row | None) -> bool:
         """A row belongs to the table unless its key has a further colon. Only scenarios write other values."""
-        if row is None:
+        if not self._records.is_record(key, row):
             return self._takes_any
-        return self._has_rows and (b":" not in key[len(self.start) :] or self._is_numbered(key) is not None)
+        return self._has_rows and (b":" not in key[len(self.start) :] or self._records.is_numbered(key))
 
 
 def _bytes(text: str) -> bytes:

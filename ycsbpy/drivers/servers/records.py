@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import re
 from binascii import a2b_base64, b2a_base64
 from typing import TYPE_CHECKING
 
@@ -31,7 +30,6 @@ class Fields:
         names = field_names(config)
         self._blank = dict.fromkeys(names, b"")
         self._positions = {name: position for position, name in enumerate(names)}
-        self._is_numbered = re.compile(re.escape(config.text("fieldnameprefix")) + "[0-9]+").fullmatch
 
     def row(self, found: dict[str, bytes], wanted: Sequence[str] | None) -> Row:
         """The fields that were found, in order; only the ``wanted`` ones unless that is ``None``."""
@@ -44,10 +42,6 @@ class Fields:
     def result(self, found: dict[str, bytes] | None, wanted: Sequence[str] | None) -> Result:
         """The result of a read. ``found`` is ``None`` for a value that is no record."""
         return NO_RECORD if found is None else Result(Outcome.OK, self.row(found, wanted))
-
-    def of_benchmark(self, found: dict[str, bytes] | None) -> Row | None:
-        """The row, if its fields have YCSB's names. Applications store hashes, objects and documents too."""
-        return found if found and all(map(self._is_numbered, found)) else None
 
 
 def in_base64(values: Mapping[str, bytes]) -> dict[str, str]:

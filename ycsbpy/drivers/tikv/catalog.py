@@ -73,8 +73,10 @@ class TikvCatalog(Catalog):
             start = keys[-1] + b"\0"
 
     async def write_note(self, table: str, name: str, text: str) -> None:
-        field = f"{self._config.text('fieldnameprefix')}0"
-        self._answered(await self._driver.insert(NOTES, _key(table, name), {field: text.encode()}))
+        self._answered(await self._driver.insert(NOTES, _key(table, name), {self._first_field(): text.encode()}))
+
+    def _first_field(self) -> str:
+        return f"{self._config.text('fieldnameprefix')}0"
 
     async def delete_note(self, table: str, name: str) -> None:
         self._answered(await self._driver.delete(NOTES, _key(table, name)))
@@ -105,7 +107,7 @@ class TikvCatalog(Catalog):
 
                 async def rows(wanted: Sequence[bytes]) -> Mapping[bytes, Row | None]:
                     values = await keys.values([prefix + key for key in wanted])
-                    return {key[len(prefix) :]: _row(value) for key, value in values.items()}
+                    return {key[len(prefix) :]: _row(value, self._first_field()) for key, value in values.items()}
 
                 async def choose(page: list[bytes]) -> list[bytes]:
                     own = [key[len(prefix) :] for key in page if not keys.is_other_kind(key)]
@@ -170,12 +172,14 @@ def _text(row: Row | None) -> str:
     return next(iter((row or {}).values()), b"").decode(errors="replace")
 
 
-def _row(value: bytes) -> Row | None:
-    """An empty row is one zero byte, which an application's value may be too."""
+def _row(value: bytes, first_field: str) -> Row | None:
+    """The layout proves a row, because its columns have no names. But an empty row is one zero byte, which an
+    application's value may be too."""
     try:
-        return _ROWS.decode(value) if len(value) > 1 else None
+        _ROWS.decode(value)
     except ValueError:
         return None
+    return {first_field: value} if len(value) > 1 else None
 
 
 def _range(prefix: bytes) -> tuple[bytes, bytes]:

@@ -26,11 +26,18 @@ def database(mongodb):
 def test_a_collection_with_documents_of_others_is_not_dropped(mongodb, database, table, document):
     invoke(mongodb, "load --ignore-manifest", table=table, recordcount=5)
     database[table].insert_one(dict(document))
-    assert "does not look like a table of YCSB" in invoke(mongodb, "drop --yes", 2, table=table).stderr
+    assert "is not that of a benchmark" in invoke(mongodb, "drop --yes", 2, table=table).stderr
     invoke(mongodb, "load", 2, table=table, recordcount=5, dropdata=True)
     assert database[table].count_documents({}) == 6
     invoke(mongodb, "drop --yes --all-keys", table=table)
     assert table not in database.list_collection_names()
+
+
+def test_an_empty_collection_of_others_is_not_dropped(mongodb, database, table):
+    database[table].create_index("expires")
+    database.create_collection(f"{table}0", validator={"name": {"$type": "string"}})
+    assert 'the field "expires"' in invoke(mongodb, "drop --yes", 2, table=table).stderr
+    assert "validator" in invoke(mongodb, "drop --yes", 2, table=f"{table}0").stderr
 
 
 def test_a_refused_record_fails_alone(mongodb, database, table):

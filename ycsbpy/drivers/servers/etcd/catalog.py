@@ -15,7 +15,6 @@ if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Mapping, Sequence
 
     from ycsbpy.drivers.catalog import Selection
-    from ycsbpy.drivers.servers.records import Fields
     from ycsbpy.ops import Row
 
 __all__ = ["MOST_REQUESTS", "EtcdCatalog"]
@@ -28,9 +27,8 @@ _SPACE = "etcd keeps the old revisions; etcdctl compact and etcdctl defrag free 
 
 
 class EtcdCatalog(Catalog):
-    def __init__(self, ask: Callable[[object], Awaitable[Any]], fields: Fields, *, force: bool) -> None:
+    def __init__(self, ask: Callable[[object], Awaitable[Any]], *, force: bool) -> None:
         self._ask = ask
-        self._fields = fields
         self._force = force
 
     async def notes(self, table: str) -> dict[str, str]:
@@ -76,7 +74,7 @@ class EtcdCatalog(Catalog):
     async def _rows(self, prefix: bytes, keys: Sequence[bytes]) -> Mapping[bytes, Row | None]:
         answers = await self._ask_all([RequestOp(range=RangeRequest(key=prefix + key)) for key in keys])
         pairs = (pair for answer in answers for pair in answer.range.kvs)
-        return {pair.key[len(prefix) :]: self._fields.of_benchmark(from_json(pair.value)) for pair in pairs}
+        return {pair.key[len(prefix) :]: from_json(pair.value) for pair in pairs}
 
     async def _ask_all(self, requests: Sequence[RequestOp]) -> list[Any]:
         answers: list[Any] = []

@@ -50,7 +50,7 @@ class EtcdDriver(Driver):
         self._calls = Calls(config.number("etcd.timeout"), refusal)
         self._fields = Fields(config)
         self._serializable = config.boolean("etcd.serializable_reads")
-        self._catalog = EtcdCatalog(self._ask, self._fields, force=config.boolean("force"))
+        self._catalog = EtcdCatalog(self._ask, force=config.boolean("force"))
         self._facts: dict[str, str] = {}
 
     @classmethod

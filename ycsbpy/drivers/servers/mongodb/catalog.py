@@ -2,16 +2,15 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from functools import partial
+from typing import TYPE_CHECKING, TypeVar
 
 from pymongo import ReadPreference
 
-from ycsbpy.config.values import printable
 from ycsbpy.drivers.catalog import Catalog
-from ycsbpy.errors import UsageError
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Awaitable, Callable, Mapping, Sequence
 
     from pymongo.asynchronous.client_session import AsyncClientSession
     from pymongo.asynchronous.database import AsyncDatabase
@@ -20,10 +19,14 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.servers.calls import Calls
     from ycsbpy.drivers.servers.connections import Pool
     from ycsbpy.drivers.servers.mongodb.sessions import Document
+    from ycsbpy.ops import Row
 
-__all__ = ["MongoCatalog"]
+__all__ = ["MongoCatalog", "fields_of"]
 
-_SAMPLE = 100
+T = TypeVar("T")
+
+_PAGE = 10_000
+_OF_APPLICATIONS = ("validator", "viewOn", "timeseries", "encryptedFields")
 _DROP_S = 600.0
 
 
@@ -48,34 +51,48 @@ class MongoCatalog(Catalog):
         return await self._calls.ask(self._sessions, lambda _: self._database[table].find_one({}, ["_id"])) is None
 
     async def drop(self, table: str, selection: Selection) -> Sequence[str]:
-        if not await self._calls.ask(
-            self._sessions, lambda _: self._database.list_collection_names(filter={"name": table})
-        ):
+        listing = {"listCollections": 1, "filter": {"name": table}}
+        found = (await self._ask(lambda: self._database.command(listing)))["cursor"]["firstBatch"]
+        if not found:
             return ()
-        if not selection.all_keys and not await self._calls.ask(self._sessions, lambda _: self._has_layout(table)):
-            raise UsageError(
-                f"the collection {printable(table)} does not look like a table of YCSB, so it stays; "
-                "drop --all-keys deletes it"
-            )
-        await self._calls.ask(self._sessions, lambda _: self._database.drop_collection(table), seconds=_DROP_S)
+        if not selection.all_keys:
+            await self._check(table, found[0], selection)
+        await self._ask(lambda: self._database.drop_collection(table), _DROP_S)
         selection.dropped_whole()
         return ()
 
-    async def _has_layout(self, table: str) -> bool:
-        """Look at both ends of the index, where keys of other types than strings are. An empty collection with
-        indexes of fields is an application's."""
-        collection, documents = self._database[table], []
-        for direction in (1, -1):
-            documents += await collection.find(sort=[("_id", direction)], limit=_SAMPLE).to_list()
-        if documents:
-            return all(map(_is_record, documents))
-        indexes = await collection.index_information()
-        return all(field == "_id" for index in indexes.values() for field, _ in index["key"])
+    async def _check(self, table: str, description: Document, selection: Selection) -> None:
+        """Even an empty collection is an application's if it has rules or indexes for its documents."""
+        collection = self._database[table]
+        for option in _OF_APPLICATIONS:
+            if description.get("options", {}).get(option):
+                selection.refuse(f"it has the option {option}")
+        indexes = await self._ask(collection.index_information)
+        selection.check_fields(field for index in indexes.values() for field, _ in index["key"] if field != "_id")
+        for direction in (1, -1):  # other types than strings are at the ends of the index
+            end = await self._ask(partial(collection.find_one, {}, ["_id"], sort=[("_id", direction)]))
+            if end is not None and type(end["_id"]) is not str:
+                selection.refuse("it has an _id that is no string")
+        after: Document = {"$gte": ""}
+        while page := await self._ask(collection.find({"_id": after}, ["_id"], sort=["_id"], limit=_PAGE).to_list):
+            await selection.check_records([document["_id"].encode() for document in page], partial(self._rows, table))
+            after = {"$gt": page[-1]["_id"]}
+
+    async def _rows(self, table: str, keys: Sequence[bytes]) -> Mapping[bytes, Row | None]:
+        documents = await self._ask(
+            self._database[table].find({"_id": {"$in": [key.decode() for key in keys]}}).to_list
+        )
+        return {document["_id"].encode(): fields_of(document) for document in documents}
+
+    async def _ask(self, work: Callable[[], Awaitable[T]], seconds: float = 0.0) -> T:
+        return await self._calls.ask(self._sessions, lambda _: work(), seconds=seconds)
 
 
-def _is_record(document: Document) -> bool:
-    kinds = {type(value) for name, value in document.items() if name != "_id"}
-    return isinstance(document["_id"], str) and kinds == {bytes}
+def fields_of(document: Document) -> dict[str, bytes] | None:
+    """The fields of a document; ``None`` unless all are binary."""
+    values = dict(document)
+    del values["_id"]
+    return values if set(map(type, values.values())) <= {bytes} else None
 
 
 def _note(table: str, name: str) -> Document:

@@ -16,7 +16,7 @@ from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.data_limits import DataLimits
 from ycsbpy.drivers.servers.calls import READS, WRITES, Calls
 from ycsbpy.drivers.servers.connections import Pool, one_line
-from ycsbpy.drivers.servers.mongodb.catalog import MongoCatalog
+from ycsbpy.drivers.servers.mongodb.catalog import MongoCatalog, fields_of
 from ycsbpy.drivers.servers.mongodb.sessions import DATABASE, PROPERTIES, MongoConnector, failure, refusal
 from ycsbpy.drivers.servers.records import DONE, MISSING, NO_RECORD, Fields
 from ycsbpy.ops import Outcome, Result
@@ -103,7 +103,7 @@ class MongoDriver(Driver):
         if isinstance(answer, Result):
             return answer
         documents = answer["cursor"]["firstBatch"]
-        return self._fields.result(_values(documents[0]), fields) if documents else MISSING
+        return self._fields.result(fields_of(documents[0]), fields) if documents else MISSING
 
     async def scan(self, table: str, start_key: bytes, count: int, fields: Sequence[str] | None) -> Result:
         if (name := _name(start_key)) is None:
@@ -115,7 +115,7 @@ class MongoDriver(Driver):
             return documents
         rows = []
         for document in documents:
-            if (found := _values(document)) is None:
+            if (found := fields_of(document)) is None:
                 return NO_RECORD
             rows.append(self._fields.row(found, fields))
         return Result(Outcome.OK, rows=rows, keys=[document["_id"].encode() for document in documents])
@@ -137,7 +137,7 @@ class MongoDriver(Driver):
         documents = await self._find(table, {"$in": [name for name in names if name is not None]}, wanted, len(rows))
         if isinstance(documents, Result):
             return [documents] * len(rows)
-        found = {document["_id"]: _values(document) for document in documents}
+        found = {document["_id"]: fields_of(document) for document in documents}
         results = []
         for name, row in zip(names, rows, strict=True):
             absent = _BAD_NAME if name is None else MISSING
@@ -244,10 +244,3 @@ def _name(key: bytes, fields: Iterable[str] = ()) -> str | None:
         return key.decode()
     except UnicodeDecodeError:
         return None
-
-
-def _values(document: Document) -> dict[str, bytes] | None:
-    """The fields of a document; ``None`` unless all are binary."""
-    values = dict(document)
-    del values["_id"]
-    return values if set(map(type, values.values())) <= {bytes} else None

@@ -19,7 +19,6 @@ if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, Mapping, Sequence
 
     from ycsbpy.drivers.catalog import Selection
-    from ycsbpy.drivers.servers.records import Fields
     from ycsbpy.drivers.servers.redis.router import Router
     from ycsbpy.ops import Outcome, Row
 
@@ -32,9 +31,8 @@ _PAGE = 2000
 class RedisCatalog(Catalog):
     separator = "/"
 
-    def __init__(self, router: Router, fields: Fields, keyprefix: str) -> None:
+    def __init__(self, router: Router, keyprefix: str) -> None:
         self._router = router
-        self._fields = fields
         self._keyprefix = keyprefix.encode(errors="surrogateescape")
 
     async def notes(self, table: str) -> dict[str, str]:
@@ -80,7 +78,7 @@ class RedisCatalog(Catalog):
             for key, reply in zip(
                 some, await self._for_each(READS, command, [prefix + key for key in some]), strict=True
             ):
-                rows[key] = self._fields.of_benchmark(decode(reply)) if reply else None
+                rows[key] = decode(reply) if reply else None
         return rows
 
     async def _for_each(self, if_lost: Outcome, command: str, keys: Sequence[bytes], *arguments: str) -> list[Any]:

@@ -47,7 +47,7 @@ class RedisDriver(Driver):
         self._for_catalog = Router(replace(self._settings, pool_size=0))
         fields = Fields(config)
         self._layout = Hashes(fields) if config.text("redis.datatype") == "hash" else Strings(fields)
-        self._catalog = RedisCatalog(self._for_catalog, fields, config.text("keyprefix"))
+        self._catalog = RedisCatalog(self._for_catalog, config.text("keyprefix"))
         self._server = "unknown"
 
     @classmethod

@@ -3,9 +3,8 @@
 
 from __future__ import annotations
 
-import re
 from functools import partial
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, TypeVar
 
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.catalog import Catalog
@@ -29,7 +28,6 @@ _WHOLE_TABLE_S = 3600.0
 """The time limit of statements that work on all rows."""
 _CREATED_MEANWHILE = ("unique_violation", "duplicate_table", "duplicate_object")
 """PostgreSQL's IF NOT EXISTS fails like this if two commands create a table at the same moment."""
-_FIELD = re.compile(r"(.*?)[0-9]+", re.DOTALL)
 
 
 class SqlCatalog(Catalog):
@@ -86,11 +84,9 @@ class SqlCatalog(Catalog):
         columns = await self._columns(table)
         if columns is None:
             return []
-        if not selection.all_keys and not _is_of_benchmark(columns):
-            raise UsageError(
-                f"the table {printable(table)} does not have the columns of a benchmark ({KEY} and numbered fields), "
-                "so it stays; ycsbpy drop --all-keys drops it anyway"
-            )
+        if KEY.lower() not in columns or len(columns) == 1:
+            selection.refuse(f"it lacks the column {KEY} or fields")
+        selection.check_fields(name for name in columns if name != KEY.lower())
         await self._on_whole("DROP TABLE IF EXISTS", table)
         selection.dropped_whole()
         return []
@@ -127,8 +123,3 @@ class SqlCatalog(Catalog):
                 return None
 
         return await self._calls.ask(self._pool, attempt)
-
-
-def _is_of_benchmark(columns: Mapping[str, Any]) -> bool:
-    fields = [_FIELD.fullmatch(name) for name in columns if name != KEY.lower()]
-    return KEY.lower() in columns and all(fields) and len({field[1] for field in fields if field}) == 1

@@ -1,0 +1,51 @@
+"""Tells the records of a benchmark from an application's data, for all databases."""
+
+from __future__ import annotations
+
+import re
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from ycsbpy.ops import Row
+    from ycsbpy.tables.description import Description
+
+__all__ = ["OwnRecords"]
+
+_LEAST_HASH = 10**12
+"""Applications count their ids from 1. Almost no hash is so small."""
+
+
+class OwnRecords:
+    """Knows the keys and fields that the command has ``named``, and those that a load has ``stored``."""
+
+    def __init__(self, named: Description, stored: Description | None) -> None:
+        loads = (stored or named, named)
+        key_starts = [load.properties["keyprefix"].encode(errors="surrogateescape") for load in loads]
+        self._numbered_key = re.compile(b"(?:%s)-?([0-9]+)" % b"|".join(map(re.escape, key_starts)))
+        field_starts = [load.properties["fieldnameprefix"].lower() for load in loads]
+        self._field = re.compile(f"(?:{'|'.join(map(re.escape, field_starts))})[0-9]+")
+        self._first_fields = {f"{start}0" for start in field_starts}
+        self._loaded = range(0)
+        if stored is not None and not stored.is_scenario:
+            self._loaded = range(_LEAST_HASH, 2**63 + 1)
+            if stored.properties["insertorder"] == "ordered":
+                self._loaded = range(stored.all_records)
+
+    def is_numbered(self, key: bytes) -> bool:
+        """Whether a key is the ``keyprefix`` and a number."""
+        return self._numbered_key.fullmatch(key) is not None
+
+    def was_loaded(self, key: bytes) -> bool:
+        """Whether the described load writes such a key, so that its value need not be read."""
+        found = self._numbered_key.fullmatch(key)
+        return found is not None and int(found[1][-30:]) in self._loaded
+
+    def is_field(self, name: str) -> bool:
+        """Whether a name is the ``fieldnameprefix`` and a number. SQL databases change the case."""
+        return self._field.fullmatch(name.lower()) is not None
+
+    def is_record(self, key: bytes, row: Row | None) -> bool:
+        """Applications have a ``field1`` too. So under another key than a numbered one, the first field is needed."""
+        if not row or not all(map(self.is_field, row)):
+            return False
+        return self.is_numbered(key) or any(name.lower() in self._first_fields for name in row)
