@@ -41,6 +41,7 @@ from ycsbpy.deprecated import keep_old_names
 from ycsbpy.drivers.data_limits import DataLimits
 from ycsbpy.errors import NotSupportedError
 from ycsbpy.ops import Outcome, Result
+from ycsbpy.plugin_members import OwnDefault
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -269,4 +270,6 @@ def modified(reads: Sequence[Result], written: Sequence[Result]) -> list[Result]
     return [next(left)._replace(row=read.row) if read.outcome is Outcome.OK else read for read in reads]
 
 
+for _name in ("modifies_in_two_calls", "unwrapped"):
+    setattr(DriverBase, _name, OwnDefault(getattr(DriverBase, _name)))
 keep_old_names(__name__)

@@ -6,10 +6,12 @@ import asyncio
 import threading
 from concurrent.futures import Future
 from contextlib import asynccontextmanager
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.settings import TikvSettings
 from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver
+from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.registry import DriverChoice, checked_driver, create_driver, driver_class
 from ycsbpy.errors import (
     DriverError,
@@ -17,6 +19,7 @@ from ycsbpy.errors import (
 from ycsbpy.jobs.driver_limits import check_limits
 from ycsbpy.jobs.find_cluster import Cluster, cluster_for
 from ycsbpy.jobs.guard import Guard
+from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.runner.blocking import to_its_end
 from ycsbpy.runner.native_choice import not_native
 
@@ -71,13 +74,11 @@ async def connected(
 def driver_of(job: Job) -> tuple[DriverChoice, TikvSettings | None]:
     """Like ``checked_driver``, for a job. Raises ``PropertyError`` if the job needs another driver."""
     choice, tikv = checked_driver(job.database, job.config)
-    check_limits(job, choice.driver_class.data_limits)
+    check_limits(job, capabilities_of(choice.driver_class).data_limits)
     if job.workload.strict_data is not None:
-        retries = job.config.integer("core_workload_insertion_retry_limit") > 0
-        pessimistic = tikv is not None and tikv.pessimistic
-        if why := not_native(choice.driver_class, job.workload, retries_inserts=retries, pessimistic=pessimistic):
-            reason = f"strict needs the driver native, but {why}"
-            raise job.config.error("dataintegrity", reason)
+        unopened = create_driver(choice.driver_class, job.config, tikv and replace(tikv, pd=tikv.pd or ("pd:1",)))
+        if why := not_native(unopened, job.workload, phase_plans(job, load_first=False)[-1]):
+            raise job.config.error("dataintegrity", f"strict needs the driver native, but {why}")
     return choice, tikv
 
 
@@ -85,7 +86,7 @@ def chosen_for(job: Job) -> tuple[DriverChoice | None, TikvSettings | None]:
     """Like ``driver_of``, but there is no choice if the job has an open driver."""
     if job.driver is None:
         return driver_of(job)
-    check_limits(job, job.driver.data_limits)
+    check_limits(job, capabilities_of(job.driver).data_limits)
     return None, (settings_of(job.driver) or TikvSettings.from_config(job.config)) if job.driver.needs_tikv else None
 
 
@@ -127,8 +128,8 @@ def _make_driver(job: Job, choice: DriverChoice | None, cluster: Cluster, say: S
 
 
 async def _open(driver: Driver | SyncDriver, say: Say) -> None:
-    if reports_waits_to := getattr(driver, "reports_waits_to", None):
-        reports_waits_to(say)
+    if reports_waits_to := capabilities_of(driver).reports_waits_to:
+        reports_waits_to(driver, say)
     if isinstance(driver, SyncDriver):
         await to_its_end(driver.open)
     else:

@@ -1,22 +1,19 @@
-"""Runs the clients of a phase in the native engine, for the native driver and the core workload.
+"""Runs the clients of a phase in the native engine, for a database with a native path.
 
-Python gives the engine the plan, answers its questions about Regions and locks, and reads its counts once per window.
+Python gives the engine the plan, and reads its counts once per window. The database's helpers answer its questions.
 Apart from these questions, operations never wait for the Python interpreter.
 
-If the clients run in Python, the phase gets an engine that only serves their calls (``serving_engine``).
+If the clients run in Python, the phase may get an engine that only serves their calls (``serving_engine``).
 """
 
 from __future__ import annotations
 
 import asyncio
-import time
 from contextlib import asynccontextmanager
 from functools import partial
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy._native.recording import CoarseCounts
-from ycsbpy.drivers.rowcodec import table_range
-from ycsbpy.drivers.tikv.tikv_native import TikvNativeDriver
 from ycsbpy.errors import RunError
 from ycsbpy.measure.summary import Attempts, ClientLoad, LostStore
 from ycsbpy.measure.windows import StoreWindow
@@ -31,9 +28,7 @@ if TYPE_CHECKING:
     from ycsbpy._native.engine import Engine
     from ycsbpy._native.recording import Recorder
     from ycsbpy.clock import Clock
-    from ycsbpy.drivers.base import DriverBase
-    from ycsbpy.drivers.tikv.lock_answers import LockAnswers
-    from ycsbpy.drivers.tikv.lookups import Lookups
+    from ycsbpy.drivers.native_path import NativeEngine, NativePath
     from ycsbpy.measure.sinks import Sinks
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.runner.stop import StopSignal
@@ -41,67 +36,54 @@ if TYPE_CHECKING:
 
 __all__ = ["CountingEngine", "ReadyEngine", "ready_engine", "serving_engine"]
 
-_CONNECT_NS = 2_000_000_000
+_CONNECT_S = 2.0
 """How long the phase waits for connections before it begins without them."""
 
 _PING_S = 1.0
 """The pause between looks at the connections before the phase begins. A store waits three seconds for an answer."""
-
-_CLIENTS_PER_STORE = 8
-"""How many clients each thread has for each store, if the engine chooses the number of threads. With fewer, messages
-carry few commands, and an operation needs several times as much CPU."""
 
 
 @asynccontextmanager
 async def ready_engine(
     plan: PhasePlan,
     workload: Workload,
-    driver: DriverBase,
+    path: NativePath,
     stop: StopSignal,
     sinks: Sinks,
 ) -> AsyncIterator[ReadyEngine]:
-    """Create an engine, load the Regions, and connect to their stores, before the time of the phase starts.
+    """Create an engine, and connect it to the servers before the time of the phase starts.
 
     A stop ends the preparation. The phase then begins no operation.
     """
-    assert isinstance(driver, TikvNativeDriver)
-    start, end = map(driver.codec.key, table_range(workload.table, b""))
-    engine = _make_engine(plan, driver, workload, start, end, sinks)
-    lookups, locks = driver.answerers(engine)
+    native = _make_engine(plan, path, workload, sinks)
     try:
-        await _prepare(engine, lookups, start, end, stop)
-        yield ReadyEngine(engine, lookups, locks, stop)
+        await _prepare(native, stop)
+        yield ReadyEngine(native, stop)
     finally:
-        engine.stop()
-        lookups.cancel()
+        _cancel(native)
 
 
-async def serving_engine(driver: DriverBase, table: str, stop: StopSignal, clients: int = 1) -> CountingEngine | None:
-    """Give the native driver a new engine for calls from Python, prepared like that of ``ready_engine``. Return
-    ``None`` for other drivers, and after a stop."""
-    if not isinstance(driver, TikvNativeDriver):
+async def serving_engine(path: NativePath, table: str, stop: StopSignal, clients: int = 1) -> CountingEngine | None:
+    """Give a driver a new engine for calls from Python, prepared like that of ``ready_engine``. Return ``None`` if it
+    needs none, and after a stop."""
+    if (native := path.call_engine(table, clients)) is None:
         return None
-    start, end = map(driver.codec.key, table_range(table, b""))
-    engine = driver.new_engine(driver.caller, clients=clients)
-    lookups, locks = driver.answerers(engine)
-    await _prepare(engine, lookups, start, end, stop)
+    await _prepare(native, stop)
     if stop.reason:
         return None
-    await driver.serve_with(engine, lookups, locks)
-    return CountingEngine(engine)
+    await path.serve(native)
+    return CountingEngine(native.engine)
 
 
-async def _prepare(engine: Engine, lookups: Lookups, start: bytes, end: bytes, stop: StopSignal) -> None:
-    def stopped() -> None:
-        engine.stop()
-        lookups.cancel()
-
-    def prepare() -> None:
-        lookups.load(start, end)
-        engine.connect(time.monotonic_ns() + _CONNECT_NS)
-
+async def _prepare(native: NativeEngine, stop: StopSignal) -> None:
+    stopped = partial(_cancel, native)
     with stop.listening(stopped):
-        await to_its_end(prepare, cancel=stopped)
+        await to_its_end(partial(native.connect, _CONNECT_S), cancel=stopped)
+
+
+def _cancel(native: NativeEngine) -> None:
+    native.engine.stop()
+    native.cancel()
 
 
 class EngineCounts(NamedTuple):
@@ -160,11 +142,9 @@ class CountingEngine:
 class ReadyEngine(CountingEngine):
     """An engine that is connected to the stores. ``ready_engine`` creates it."""
 
-    def __init__(self, engine: Engine, lookups: Lookups, locks: LockAnswers | None, stop: StopSignal) -> None:
-        """``locks`` is needed if the operations are transactions."""
-        super().__init__(engine)
-        self._lookups = lookups
-        self._locks = locks
+    def __init__(self, native: NativeEngine, stop: StopSignal) -> None:
+        super().__init__(native.engine)
+        self._native = native
         self._stop = stop
 
     async def connected_until(self, begins: Callable[[], Coroutine[Any, Any, int]]) -> int:
@@ -180,7 +160,7 @@ class ReadyEngine(CountingEngine):
 
     async def run(self, origin_ns: int, deadline_ns: int | None, clock: Clock) -> EngineResult:
         """Run the phase from ``origin_ns`` on and return when its last operation has ended."""
-        engine, lookups, stop = self._engine, self._lookups, self._stop
+        engine, stop = self._engine, self._stop
         stopped_ns = 0
 
         def stopped() -> None:
@@ -189,16 +169,12 @@ class ReadyEngine(CountingEngine):
             engine.stop(at_once=stop.forced)
 
         engine.start(origin_ns, -1 if deadline_ns is None else deadline_ns)
-        lookups.start()
-        if self._locks is not None:
-            self._locks.start()
+        self._native.start()
         try:
             with stop.listening(stopped):
                 await to_its_end(engine.join, cancel=partial(engine.stop, at_once=True))
         finally:
-            await to_its_end(lookups.close)
-            if self._locks is not None:
-                await to_its_end(self._locks.close)
+            await to_its_end(self._native.close)
         if engine.broken:
             raise RunError(f"a thread of the engine failed: {engine.broken}")
         stopped_by = stop.reason
@@ -220,21 +196,11 @@ def _clients_result(engine: Engine, origin_ns: int) -> ClientsResult:
     )
 
 
-def _make_engine(
-    plan: PhasePlan,
-    driver: TikvNativeDriver,
-    workload: Workload,
-    start: bytes,
-    end: bytes,
-    sinks: Sinks,
-) -> Engine:
-    """``start`` and ``end`` are the bounds of the table's keys on TiKV."""
+def _make_engine(plan: PhasePlan, path: NativePath, workload: Workload, sinks: Sinks) -> NativeEngine:
     assert workload.native_source is not None
-    settings = driver.settings
-    return driver.new_engine(
+    return path.phase_engine(
         workload.native_source,
-        threads=driver.threads,
-        clients_per_store=1 if settings.native_threads else _CLIENTS_PER_STORE,
+        workload.table,
         clients=plan.busy_clients,
         domain=int(plan.phase),
         count=plan.count,
@@ -242,8 +208,6 @@ def _make_engine(
         schedule=due_times(plan),
         catch_up=CATCH_UP[plan.catch_up],
         repeats_writes=plan.phase == Phase.LOAD,
-        key_prefix=start,
-        key_end=end,
         batch_size=plan.batch,
         recorded_as=_recorded_as(plan.batch),
         absent_as=len(workload.kind_names) - 1 if workload.absent_share else 0,

@@ -4,24 +4,29 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from ycsbpy.drivers.capabilities import native_path_of
+from ycsbpy.drivers.native_path import NativeWork
+
 if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
+    from ycsbpy.ops import Phase
+    from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.workload.base import Workload
 
-__all__ = ["not_native"]
+__all__ = ["not_native", "operations_of"]
 
 
-def not_native(driver: type[DriverBase], workload: Workload, *, retries_inserts: bool, pessimistic: bool) -> str:
-    """Why the engine cannot run a phase by itself; an empty string if it can."""
+def not_native(driver: DriverBase, workload: Workload, plan: PhasePlan) -> str:
+    """Why the engine cannot run a phase by itself; an empty string if it can. The driver need not be open."""
     if workload.native_source is None:
         return "its engine does not draw a workload that is written in Python"
-    if retries_inserts:
+    if plan.insert_retries.limit:
         return "its engine leaves retries of inserts to Python"
-    if pessimistic:
-        return "its engine leaves the steps of pessimistic transactions to Python"
-    if driver.needs_tikv:  # the engine is imported only for TiKV's drivers
-        from ycsbpy.drivers.tikv.tikv_native import TikvNativeDriver
+    if (path := native_path_of(driver)) is None:
+        return f"the driver is {driver.name}"
+    return path.obstacle(NativeWork(operations_of(workload, plan.phase), plan.batch, workload.strict_data is not None))
 
-        if issubclass(driver, TikvNativeDriver):
-            return ""
-    return f"the driver is {driver.name}"
+
+def operations_of(workload: Workload, phase: Phase) -> frozenset[str]:
+    """The names of the operations that can occur in a phase. Batches have those of their records."""
+    return frozenset(name.removeprefix("BATCH_") for name in workload.operation_names(phase))

@@ -11,10 +11,12 @@ import time
 from contextlib import AsyncExitStack, suppress
 from dataclasses import replace
 from functools import partial
-from typing import TYPE_CHECKING
+from inspect import isawaitable
+from typing import TYPE_CHECKING, Any
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.drivers.base import Driver, SyncDriver
+from ycsbpy.drivers.capabilities import capabilities_of, native_path_of, unwrapped
 from ycsbpy.errors import NotSupportedError
 from ycsbpy.measure.collector import Collector
 from ycsbpy.measure.problems import worst_first
@@ -23,6 +25,7 @@ from ycsbpy.measure.sinks import Sinks
 from ycsbpy.measure.stage_figures import mean_target
 from ycsbpy.measure.summary import Accounting, Summary
 from ycsbpy.ops import TOTAL, Phase
+from ycsbpy.runner.blocking import to_its_end
 from ycsbpy.runner.client_estimate import ClientEstimate
 from ycsbpy.runner.coroutines import run_coroutines
 from ycsbpy.runner.live_objectives import LiveObjectives
@@ -36,6 +39,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from ycsbpy.clock import Clock
+    from ycsbpy.drivers.native_path import NativePath
     from ycsbpy.measure.sinks import WindowSink
     from ycsbpy.measure.summary import LostStore
     from ycsbpy.measure.windows import StoreWindow
@@ -69,19 +73,18 @@ async def run_phase(
     """
     stop, observer, sinks = stop or StopSignal(), observer or Silent(), sinks or Sinks()
     async with AsyncExitStack() as stack:
-        engine = None
-        pessimistic = getattr(getattr(driver, "settings", None), "pessimistic", False)
-        why = not_native(type(driver), workload, retries_inserts=plan.insert_retries.limit > 0, pessimistic=pessimistic)
-        if not why:
+        engine, inner = None, unwrapped(driver)
+        path = native_path_of(inner)
+        if path is not None and not not_native(driver, workload, plan):
             from ycsbpy.runner.engine import ready_engine
 
-            engine = await stack.enter_async_context(ready_engine(plan, workload, driver, stop, sinks))
+            engine = await stack.enter_async_context(ready_engine(plan, workload, path, stop, sinks))
         elif workload.strict_data is not None:
             reason = f"strict needs the native engine, which does not run this phase (driver {driver.name})"
             raise NotSupportedError(f"dataintegrity: {reason}")
-        if isinstance(driver.unwrapped, Driver) and not driver.unwrapped.needs_tikv:
-            await stop.unless_requested(driver.unwrapped.expect_clients(plan.busy_clients))
-        counting = engine or await _serving_engine(driver, workload, stop, plan.busy_clients)
+        elif capabilities_of(inner).expects_clients:
+            await stop.unless_requested(_expect_clients(inner, plan.busy_clients))
+        counting = engine or await _serving_engine(path, workload, stop, plan.busy_clients)
         origin_ns, late_ns = await _beginning(start, plan, clock, stop, engine)
         in_engine = engine is not None
         state = PhaseState(plan, workload, driver, clock, stop, sinks, in_engine=in_engine, origin_ns=origin_ns)
@@ -124,7 +127,8 @@ class _PhaseRun:
         self._observer = observer
         self._engine = engine
         self._counting = counting
-        unreachable = state.driver.unreachable_stores if state.driver.needs_tikv else None
+        driver = unwrapped(state.driver)
+        unreachable = driver.unreachable_stores if capabilities_of(driver).finds_unreachable else None
         self._watch = Watch(state.plan, state.stop, observer, state.origin_ns, unreachable)
         self._objectives = LiveObjectives(state.plan, state.stop, self._target_at)
         self._clients = ClientEstimate(state.plan, observer, self._so_far)
@@ -330,11 +334,18 @@ class _PhaseRun:
         return replace(summary, problems=problems_of(self._plan, summary, seen))
 
 
+async def _expect_clients(driver: Any, count: int) -> None:
+    expect = partial(driver.expect_clients, count)
+    answer = await to_its_end(expect) if isinstance(driver, SyncDriver) else expect()
+    if isawaitable(answer):
+        await answer
+
+
 async def _serving_engine(
-    driver: Driver | SyncDriver, workload: Workload, stop: StopSignal, clients: int
+    path: NativePath | None, workload: Workload, stop: StopSignal, clients: int
 ) -> CountingEngine | None:
-    if not driver.unwrapped.needs_tikv:
+    if path is None:
         return None
     from ycsbpy.runner.engine import serving_engine
 
-    return await serving_engine(driver.unwrapped, workload.table, stop, clients)
+    return await serving_engine(path, workload.table, stop, clients)

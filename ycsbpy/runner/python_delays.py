@@ -14,6 +14,7 @@ from collections import Counter
 from pathlib import Path
 from typing import TYPE_CHECKING, Self
 
+from ycsbpy.drivers.capabilities import capabilities_of, native_path_of, unwrapped
 from ycsbpy.measure.problems import Problem
 from ycsbpy.measure.summary import ClientLoad
 
@@ -22,6 +23,7 @@ if TYPE_CHECKING:
     from types import FrameType
 
     from ycsbpy.drivers.base import DriverBase
+    from ycsbpy.drivers.native_path import NativePath
 
 __all__ = ["PYTHON_DELAYS", "DelayWatch", "busy_problem"]
 
@@ -47,8 +49,8 @@ class DelayWatch:
     """Watches the thread that enters it. ``begun`` says how many operations have begun."""
 
     def __init__(self, begun: Callable[[], int], driver: DriverBase) -> None:
-        self._driver = driver.unwrapped
-        self._has_server = self._driver.needs_tikv or self._driver.has_server
+        self._has_server = capabilities_of(unwrapped(driver)).is_remote
+        self._path = native_path_of(unwrapped(driver))
         self.load: ClientLoad | None = None
         self._begun = begun
         self._blocked_ns: Counter[str] = Counter()
@@ -57,7 +59,7 @@ class DelayWatch:
 
     def __enter__(self) -> Self:
         self._before = _thread_times()
-        self._answers_waited_ns = -_answers_waited_ns(self._driver)
+        self._answers_waited_ns = -_answers_waited_ns(self._path)
         self._thread = threading.Thread(target=self._look, args=(threading.get_ident(),), daemon=True)
         self._thread.start()
         return self
@@ -65,7 +67,7 @@ class DelayWatch:
     def __exit__(self, *_: object) -> None:
         self._elapsed_ns, cpu, waited = (now - then for now, then in zip(_thread_times(), self._before, strict=True))
         self._asleep_ns = self._elapsed_ns - cpu - waited
-        self._answers_waited_ns += _answers_waited_ns(self._driver)
+        self._answers_waited_ns += _answers_waited_ns(self._path)
         if self._has_server:  # otherwise the database itself may be what keeps the thread busy
             self.load = ClientLoad.of([(self._elapsed_ns, cpu, waited)])
         self._over.set()
@@ -118,13 +120,8 @@ def busy_problem(load: ClientLoad, waited_share: float) -> Problem | None:
     )
 
 
-def _answers_waited_ns(driver: DriverBase) -> int:
-    """How long answers have waited for the thread so far. Only the native driver knows."""
-    if not driver.needs_tikv:
-        return 0
-    from ycsbpy.drivers.tikv.tikv_native import TikvNativeDriver
-
-    return driver.caller.waited_ns if isinstance(driver, TikvNativeDriver) else 0
+def _answers_waited_ns(path: NativePath | None) -> int:
+    return 0 if path is None else path.answers_waited_ns()
 
 
 def _users_line(frame: FrameType | None) -> str:

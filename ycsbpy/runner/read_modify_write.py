@@ -9,6 +9,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.drivers.base import Driver
+from ycsbpy.drivers.capabilities import modifies_in_two_calls
 from ycsbpy.ops import Operation, OpKind, Outcome, Result
 
 if TYPE_CHECKING:
@@ -28,7 +29,7 @@ def with_inner_times(methods: Methods, phase: PhaseState) -> Methods:
     If the driver reads and writes in one call, the methods are unchanged, because its read cannot be measured.
     """
     driver = phase.driver
-    if not driver.modifies_in_two_calls or phase.plan.batch > 1:
+    if not modifies_in_two_calls(driver) or phase.plan.batch > 1:
         return methods
     modify = _coroutine(driver, phase) if isinstance(driver, Driver) else _blocking(driver, phase)
     return tuple(modify if kind == OpKind.READ_MODIFY_WRITE else method for kind, method in enumerate(methods))

@@ -9,9 +9,7 @@ from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from ycsbpy._native.calls import Caller
-    from ycsbpy._native.engine import Engine
-    from ycsbpy.drivers.tikv.lock_answers import LockAnswers
-    from ycsbpy.drivers.tikv.lookups import Lookups
+    from ycsbpy.drivers.native_path import NativeEngine
 
 __all__ = ["CallEngine"]
 
@@ -19,14 +17,13 @@ __all__ = ["CallEngine"]
 class CallEngine:
     """Runs from its creation until ``close``."""
 
-    def __init__(self, engine: Engine, caller: Caller, lookups: Lookups, locks: LockAnswers | None) -> None:
-        self._engine = engine
+    def __init__(self, native: NativeEngine, caller: Caller) -> None:
+        self._native = native
+        self._engine = native.engine
         self._caller = caller
-        self._answerers = (lookups,) if locks is None else (lookups, locks)
         self._loop = asyncio.get_running_loop()
-        engine.start(time.monotonic_ns())
-        for answerer in self._answerers:
-            answerer.start()
+        self._engine.start(time.monotonic_ns())
+        native.start()
         self._thread = threading.Thread(target=self._wait_for_end, name="ycsbpy-calls", daemon=True)
         self._thread.start()
 
@@ -38,7 +35,6 @@ class CallEngine:
 
     def _wait_for_end(self) -> None:
         self._engine.join()
-        for answerer in self._answerers:
-            answerer.close()
+        self._native.close()
         if self._engine.broken:
             self._loop.call_soon_threadsafe(self._caller.close, f"the engine has failed: {self._engine.broken}")

@@ -30,6 +30,7 @@ from ycsbpy.config import TikvSettings
 from ycsbpy.config.tls import connection_problem
 from ycsbpy.drivers.access import Access, AccessError, Calls
 from ycsbpy.drivers.base import Driver, modified
+from ycsbpy.drivers.capabilities import Capabilities
 from ycsbpy.drivers.rowcodec import RowCodec, field_names, record_key, table_prefix
 from ycsbpy.drivers.tikv.keyspace import DEFAULT_KEYSPACE, KeyCodec
 from ycsbpy.drivers.tikv.pd_directory import PdDirectory
@@ -91,7 +92,9 @@ Work = Callable[[Calls], Awaitable[list[Result]]]
 class TikvDriver(Driver):
     """Stores rows in TiKV. Each subclass uses one client library."""
 
-    needs_tikv: ClassVar[bool] = True
+    _ycsbpy_capabilities = Capabilities(
+        needs_tikv=True, reports_waits_to=lambda driver, say: driver.reports_waits_to(say)
+    )
     reads_from_followers: ClassVar[bool] = False
     package: ClassVar[str]
     """The name of the library's distribution, for the report."""

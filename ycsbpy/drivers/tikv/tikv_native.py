@@ -7,15 +7,16 @@ client in pure Python, which this driver extends, only opens the cluster and ans
 from __future__ import annotations
 
 import asyncio
+from dataclasses import replace
 from importlib.util import find_spec
 from typing import TYPE_CHECKING, Any, ClassVar
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.drivers import access as contract
+from ycsbpy.drivers.native_path import NativeEngine, NativePath, NativeWork
 from ycsbpy.drivers.rowcodec import table_range
 from ycsbpy.drivers.tikv.call_engine import CallEngine
-from ycsbpy.drivers.tikv.lock_answers import LockAnswers
-from ycsbpy.drivers.tikv.lookups import Lookups
+from ycsbpy.drivers.tikv.engine_helpers import TikvEngine
 from ycsbpy.drivers.tikv.pd_client import read_pem
 from ycsbpy.drivers.tikv.tikv_python import TikvPythonDriver
 from ycsbpy.errors import DriverError
@@ -32,9 +33,46 @@ if TYPE_CHECKING:
 
 __all__ = ["TikvNativeDriver"]
 
+_CLIENTS_PER_STORE = 8
+"""How many clients each thread has for each store, if the engine chooses the number of threads. With fewer, messages
+carry few commands, and an operation needs several times as much CPU."""
+
+
+class _TikvPath(NativePath):
+    def __init__(self, driver: TikvNativeDriver) -> None:
+        self._driver = driver
+
+    def obstacle(self, work: NativeWork) -> str:
+        if self._driver.settings.pessimistic:
+            return "its engine leaves the steps of pessimistic transactions to Python"
+        return ""
+
+    def phase_engine(self, source: OperationSource, table: str, **plan: Any) -> NativeEngine:
+        driver = self._driver
+        start, end = map(driver.codec.key, table_range(table, b""))
+        engine = driver.new_engine(
+            source,
+            threads=driver.threads,
+            clients_per_store=1 if driver.settings.native_threads else _CLIENTS_PER_STORE,
+            key_prefix=start,
+            key_end=end,
+            **plan,
+        )
+        return TikvEngine(engine, driver, table)
+
+    def call_engine(self, table: str, clients: int) -> NativeEngine:
+        return TikvEngine(self._driver.new_engine(self._driver.caller, clients=clients), self._driver, table)
+
+    async def serve(self, engine: NativeEngine) -> None:
+        await self._driver.serve_with(engine)
+
+    def answers_waited_ns(self) -> int:
+        return self._driver.caller.waited_ns
+
 
 class TikvNativeDriver(TikvPythonDriver):
     name: ClassVar[str] = "native"
+    _ycsbpy_capabilities = replace(TikvPythonDriver._ycsbpy_capabilities, native=_TikvPath)
     reads_from_followers: ClassVar[bool] = True
 
     _caller: Caller | None = None
@@ -97,12 +135,6 @@ class TikvNativeDriver(TikvPythonDriver):
         except RuntimeError as error:  # certificates that OpenSSL does not take
             raise DriverError(f"native: {error}") from None
 
-    def answerers(self, engine: Engine) -> tuple[Lookups, LockAnswers | None]:
-        """Create what answers an engine's questions about Regions, and about transactions if there are any."""
-        is_txn = self.codec.is_txn
-        locks = LockAnswers(engine, self.lock_resolver(), self.settings.timeout_seconds) if is_txn else None
-        return Lookups(engine, self.directory(), needs_timestamps=is_txn), locks
-
     # -- calls from Python
 
     @property
@@ -117,9 +149,9 @@ class TikvNativeDriver(TikvPythonDriver):
             self._caller = Caller(asyncio.get_running_loop(), contract, timeout_ns)
         return self._caller
 
-    async def serve_with(self, engine: Engine, lookups: Lookups, locks: LockAnswers | None) -> None:
+    async def serve_with(self, engine: NativeEngine) -> None:
         """Let this engine serve the ``caller`` from now on."""
-        before, self._serving = self._serving, CallEngine(engine, self.caller, lookups, locks)
+        before, self._serving = self._serving, CallEngine(engine, self.caller)
         if before is not None:
             await before.close()
 
@@ -128,8 +160,7 @@ class TikvNativeDriver(TikvPythonDriver):
 
         start, end = map(self.codec.key, table_range(table, b""))
         if self._serving is None:
-            engine = self.new_engine(self.caller)
-            self._serving = CallEngine(engine, self.caller, *self.answerers(engine))
+            self._serving = CallEngine(TikvEngine(self.new_engine(self.caller), self, table), self.caller)
         return Access(
             self.caller,
             start,

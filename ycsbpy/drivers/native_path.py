@@ -1,0 +1,71 @@
+"""What a database supplies so that the native engine can run its phases. ``runner/engine.py`` uses it."""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any
+
+if TYPE_CHECKING:
+    from ycsbpy._native.engine import Engine
+    from ycsbpy._native.workload import OperationSource
+
+__all__ = ["NativeEngine", "NativePath", "NativeWork"]
+
+
+@dataclass(frozen=True, slots=True)
+class NativeWork:
+    """What the engine would have to do. ``operations`` are names such as ``READ``, also for batches."""
+
+    operations: frozenset[str]
+    batch: int = 1
+    is_strict: bool = False
+
+
+class NativeEngine(ABC):
+    """An engine for one database, with the helpers that answer its questions."""
+
+    engine: Engine
+
+    @abstractmethod
+    def connect(self, seconds: float) -> None:
+        """Learn where the servers are, and wait up to ``seconds`` for connections to them. This blocks, and is called
+        before the time of the phase starts."""
+
+    @abstractmethod
+    def start(self) -> None:
+        """Answer questions until the engine stops. This is called after the engine has started."""
+
+    @abstractmethod
+    def cancel(self) -> None:
+        """End the helpers' calls, also those of ``connect``, without waiting. Any thread may call this at any time."""
+
+    @abstractmethod
+    def close(self) -> None:
+        """Wait until the helpers have ended. The engine has stopped."""
+
+
+class NativePath(ABC):
+    """The way of one driver into the engine."""
+
+    @abstractmethod
+    def obstacle(self, work: NativeWork) -> str:
+        """Why the engine cannot do this work with the driver's settings; an empty string if it can. The driver need not
+        be open."""
+
+    @abstractmethod
+    def phase_engine(self, source: OperationSource, table: str, **plan: Any) -> NativeEngine:
+        """Create an engine that runs one phase. ``plan`` has the arguments of ``Engine`` that are the same for all
+        databases. The driver is open."""
+
+    def call_engine(self, table: str, clients: int) -> NativeEngine | None:
+        """Create an engine for clients that run in Python, if the driver sends their calls through one."""
+        return None
+
+    async def serve(self, engine: NativeEngine) -> None:
+        """Let a connected ``call_engine`` serve the driver's calls from now on."""
+        raise NotImplementedError
+
+    def answers_waited_ns(self) -> int:
+        """How long the answers to such calls have waited for Python's thread so far."""
+        return 0
