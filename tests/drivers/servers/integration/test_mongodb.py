@@ -61,3 +61,16 @@ def test_a_field_that_mongodb_would_interpret_is_not_written(mongodb, database, 
     with session_on(mongodb, table) as session:
         assert session.insert(table, b"key", {name: b"value"}).outcome is Outcome.FAILED
     assert database[table].count_documents({}) == 0
+
+
+def test_a_batch_may_be_larger_than_one_command(mongodb, database, table):
+    properties = {"table": table, "recordcount": 20, "fieldlength": 100_000, "batch.size": 20}
+    for _ in range(2):  # the second load replaces the records
+        invoke(mongodb, "load", **properties)
+    assert database[table].count_documents({}) == 20
+
+
+def test_the_database_can_be_chosen(mongodb, database, table):
+    invoke(mongodb, "load", table=table, recordcount=5, **{"mongodb.db": "other"})
+    assert database.client.other[table].count_documents({}) == 5
+    assert table not in database.list_collection_names()

@@ -6,8 +6,11 @@ from functools import partial
 from typing import TYPE_CHECKING, TypeVar
 
 from pymongo import ReadPreference
+from pymongo.errors import OperationFailure
 
 from ycsbpy.drivers.catalog import Catalog
+from ycsbpy.drivers.servers.mongodb.sessions import UNAUTHORIZED, reason_of
+from ycsbpy.errors import UsageError
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Mapping, Sequence
@@ -30,6 +33,10 @@ _OF_APPLICATIONS = ("validator", "viewOn", "timeseries", "encryptedFields")
 _DROP_S = 600.0
 
 
+class _NotAllowedError(UsageError):
+    pass
+
+
 class MongoCatalog(Catalog):
     def __init__(self, database: AsyncDatabase[Document], calls: Calls, sessions: Pool[AsyncClientSession]) -> None:
         self._database = database.with_options(read_preference=ReadPreference.PRIMARY_PREFERRED)
@@ -37,7 +44,10 @@ class MongoCatalog(Catalog):
         self._calls, self._sessions = calls, sessions
 
     async def notes(self, table: str) -> dict[str, str]:
-        notes = await self._calls.ask(self._sessions, lambda _: self._notes.find({"_id.table": table}).to_list())
+        try:
+            notes = await self._ask(self._notes.find({"_id.table": table}).to_list)
+        except _NotAllowedError:  # go-ycsb needs rights only on the table
+            return {}
         return {str(note["_id"].get("name")): str(note.get("text")) for note in notes}
 
     async def write_note(self, table: str, name: str, text: str) -> None:
@@ -51,7 +61,8 @@ class MongoCatalog(Catalog):
         return await self._calls.ask(self._sessions, lambda _: self._database[table].find_one({}, ["_id"])) is None
 
     async def drop(self, table: str, selection: Selection) -> Sequence[str]:
-        listing = {"listCollections": 1, "filter": {"name": table}}
+        listing: Document = {"listCollections": 1, "filter": {"name": table}}
+        listing |= {"nameOnly": selection.all_keys, "authorizedCollections": selection.all_keys}  # needs no privilege
         found = (await self._ask(lambda: self._database.command(listing)))["cursor"]["firstBatch"]
         if not found:
             return ()
@@ -85,7 +96,17 @@ class MongoCatalog(Catalog):
         return {document["_id"].encode(): fields_of(document) for document in documents}
 
     async def _ask(self, work: Callable[[], Awaitable[T]], seconds: float = 0.0) -> T:
-        return await self._calls.ask(self._sessions, lambda _: work(), seconds=seconds)
+        """A missing privilege is a ``UsageError``, because nothing was changed and repeating does not help."""
+
+        async def attempt(_session: AsyncClientSession) -> T:
+            try:
+                return await work()
+            except OperationFailure as error:
+                if error.code != UNAUTHORIZED:
+                    raise
+                raise _NotAllowedError(f"mongodb: {reason_of(error)}") from None
+
+        return await self._calls.ask(self._sessions, attempt, seconds=seconds)
 
 
 def fields_of(document: Document) -> dict[str, bytes] | None:

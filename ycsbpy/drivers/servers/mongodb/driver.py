@@ -17,12 +17,13 @@ from ycsbpy.drivers.data_limits import DataLimits
 from ycsbpy.drivers.servers.calls import READS, WRITES, Calls
 from ycsbpy.drivers.servers.connections import Pool, one_line
 from ycsbpy.drivers.servers.mongodb.catalog import MongoCatalog, fields_of
-from ycsbpy.drivers.servers.mongodb.sessions import DATABASE, PROPERTIES, MongoConnector, failure, refusal
+from ycsbpy.drivers.servers.mongodb.checks import statement_bytes
+from ycsbpy.drivers.servers.mongodb.sessions import PROPERTIES, MongoConnector, failure, refusal
 from ycsbpy.drivers.servers.records import DONE, MISSING, NO_RECORD, Fields
 from ycsbpy.ops import Outcome, Result
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
+    from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping, Sequence
 
     from pymongo.asynchronous.client_session import AsyncClientSession
 
@@ -38,6 +39,7 @@ _BAD_NAME = Result(
     detail="a key must be UTF-8, and the name of a field must not be _id, contain a dot or begin with $",
 )
 _AMBIGUOUS = Result(Outcome.UNKNOWN, error="ambiguous", detail="the server does not say which records were missing")
+_COMMAND_BYTES, _COMMAND_RECORDS = 16 * 2**20, 100_000
 _STATEMENTS = {"insert": "documents", "update": "updates", "delete": "deletes"}
 
 
@@ -51,7 +53,10 @@ class MongoDriver(Driver):
     def __init__(self, config: Config) -> None:
         self._connector = MongoConnector(config)
         self._client = self._connector.client
-        self._database = self._client[DATABASE]
+        try:
+            self._database = self._client[config.text("mongodb.db")]
+        except InvalidName as error:
+            raise config.error("mongodb.db", one_line(error)) from None
         try:
             self._database.get_collection(config.text("table"))
         except InvalidName as error:
@@ -227,8 +232,24 @@ async def _batch(
         if name is not None:
             earlier = changes.get(name, {}) if merges else {}
             changes[name] = {**earlier, **(row.values or {})}
-    results = await write(table, changes) if changes else {}
+    results: dict[str, Result] = {}
+    for part in _parts(changes):
+        results |= await write(table, part)
     return [_BAD_NAME if name is None else results[name] for name in names]
+
+
+def _parts(rows: Mapping[str, Row]) -> Iterator[dict[str, Row]]:
+    """Divide a batch that is too large for one command."""
+    part, size = dict[str, "Row"](), 0
+    for name, row in rows.items():
+        more = statement_bytes(len(name.encode()), row, sum(map(len, row.values())))
+        if part and (size + more > _COMMAND_BYTES or len(part) == _COMMAND_RECORDS):
+            yield part
+            part, size = {}, 0
+        part[name] = row
+        size += more
+    if part:
+        yield part
 
 
 def _option(name: str, value: Document) -> Document:

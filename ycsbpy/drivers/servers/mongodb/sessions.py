@@ -28,11 +28,10 @@ from ycsbpy.ops import Outcome, Result
 if TYPE_CHECKING:
     from ycsbpy.config import Config
 
-__all__ = ["DATABASE", "PROPERTIES", "Document", "MongoConnector", "failure", "refusal"]
+__all__ = ["PROPERTIES", "UNAUTHORIZED", "Document", "MongoConnector", "failure", "reason_of", "refusal"]
 
 Document = dict[str, Any]
 
-DATABASE = "ycsb"
 _URL, _CA, _SKIP_VERIFY = "mongodb.url", "mongodb.tls_ca_file", "mongodb.tls_skip_verify"
 _USER, _PASSWORD = "mongodb.username", "mongodb.password"
 
@@ -41,25 +40,31 @@ _OF_GO_YCSB = of_go_ycsb(
         _URL,
         Kind.TEXT,
         "mongodb://127.0.0.1:27017/ycsb?w=1",
-        f"The connection string, with write concern, read preference and TLS. The database is always {DATABASE}.",
+        "The connection string, with write concern, read preference and TLS. As in go-ycsb, its database only serves "
+        "the login.",
         minimum=1,
     ),
     Property(_USER, Kind.TEXT, "", "The user, unless the connection string has one."),
     Property(_PASSWORD, Kind.TEXT, "", "The password."),
     Property("mongodb.authdb", Kind.TEXT, "admin", "The database in which that user is defined.", minimum=1),
-    Property(_CA, Kind.TEXT, "", "The file of the CA's certificate. It turns on TLS."),
+    Property(_CA, Kind.PATH, "", "The file of the CA's certificate. It turns on TLS."),
     Property(_SKIP_VERIFY, Kind.BOOL, "false", "With TLS, accept any certificate of the server."),
     Property("mongodb.uri", Kind.TEXT, None, "", ignored=f"go-ycsb ignores it too; the address is {_URL}"),
     Property("mongodb.namespace", Kind.TEXT, None, "", ignored="go-ycsb ignores it too; the collection is the table"),
 )
-PROPERTIES = (*_OF_GO_YCSB, timeout_property("mongodb"))
+PROPERTIES = (
+    *_OF_GO_YCSB,
+    Property("mongodb.db", Kind.TEXT, "ycsb", "The database of the table.", minimum=1),
+    timeout_property("mongodb"),
+)
 
 _ASKS_FOR_TLS = re.compile(r"^mongodb\+srv://|[?&](tls|ssl)\w*=(?!false)", re.IGNORECASE)
 _SELECTION_S = 5.0
+UNAUTHORIZED = 13
 _NOT_DONE = {
     2: "bad_value",
     9: "failed_to_parse",
-    13: "unauthorized",
+    UNAUTHORIZED: "unauthorized",
     14: "type_mismatch",
     56: "empty_field_name",
     66: "immutable_field",
@@ -86,7 +91,7 @@ def refusal(error: Exception) -> Result | None:
     if isinstance(error, OperationFailure | NotPrimaryError) and isinstance(error.details, Mapping):
         return failure(error.details)
     if isinstance(error, ServerSelectionTimeoutError):
-        return Result(Outcome.FAILED, error="no_connection", detail=_reason(error))
+        return Result(Outcome.FAILED, error="no_connection", detail=reason_of(error))
     if isinstance(error, BSONError):
         return Result(Outcome.FAILED, error="bad_document", detail=one_line(error))
     return None
@@ -116,7 +121,7 @@ class MongoConnector(Connector[AsyncClientSession]):
         """PyMongo has closed the socket of a failed call. The server forgets a session that is not used."""
 
     def why_not(self, error: Exception) -> str:
-        return _reason(error)
+        return reason_of(error)
 
 
 def _check_options(config: Config) -> None:
@@ -150,6 +155,6 @@ def _options(config: Config) -> dict[str, Any]:
     return options
 
 
-def _reason(error: Exception) -> str:
-    """PyMongo's message, without its description of all servers and settings."""
-    return re.split(r" \(configured timeouts|, Timeout: |, full error: ", one_line(error))[0]
+def reason_of(error: Exception) -> str:
+    """PyMongo's message, without its description of all servers and settings, or of the command."""
+    return re.split(r" \(configured timeouts|, Timeout: |, full error: | \{ ", one_line(error))[0]
