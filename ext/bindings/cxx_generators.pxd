@@ -170,6 +170,7 @@ cdef extern from "generators/operation_source.hpp" namespace "ycsbpy" nogil:
         size_t key_room()
         size_t write_key(uint64_t, char*)
         char* write_value(const CxxOperation&, const ValuePlan&, string_view, char*)
+        void seed_values(uint64_t)
         LiveKeys& keys()
         LoadedRecords& loaded()
         const WorkloadSpec& spec()

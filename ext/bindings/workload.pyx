@@ -218,6 +218,9 @@ cdef class OperationSource:
         other._key_room = self._key_room
         return other
 
+    def seed_values(self, uint64_t seed):
+        self.checked().seed_values(seed)
+
     def draw(self, int domain, uint64_t number):
         self.checked().draw(domain_of(domain), number, self._drawn)
         return self._operation(number)

@@ -90,9 +90,12 @@ class OperationSource {
                                               _spec->go_ycsb_values);
         }
         const auto filler = static_cast<std::size_t>(_spec->compressibility * static_cast<double>(plan.length));
-        char* const end = values::fill_random({plan.state, op.gamma}, out, plan.length - filler);
+        char* const end = values::fill_random({plan.state + _value_offset, op.gamma}, out, plan.length - filler);
         return std::fill_n(end, filler, ' ');
     }
+
+    /// Give values other random bytes, and change nothing else. Later copies have the same seed.
+    void seed_values(std::uint64_t seed) noexcept { _value_offset = mix64(seed); }
 
     /// Exact encoded size of the operation's values as one row.
     [[nodiscard]] static std::size_t row_size(const Operation& op) noexcept {
@@ -212,6 +215,7 @@ class OperationSource {
     FieldLengths _field_lengths;
     KeyNames _names;
     KeyEndings _endings;
+    std::uint64_t _value_offset = 0;
 };
 
 }  // namespace ycsbpy

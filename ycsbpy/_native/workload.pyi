@@ -95,6 +95,9 @@ class OperationSource:
         """
 
     def clone(self) -> OperationSource: ...
+    def seed_values(self, seed: int) -> None:
+        """Give values other random bytes, and change nothing else. At first, this seed is 0. Clones inherit it."""
+
     def draw(self, domain: int, number: int) -> Operation:
         """Draw operation `number` of a domain. Inserts and deletes in the run and the warm-up take their keys from
         shared counters, so drawing the same operation again gives another key. Raises ``ValueError`` if the domain is
