@@ -7,13 +7,14 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.settings import WorkloadSettings
-from ycsbpy.errors import ClusterError, DataIntegrityError, DriverError, Interrupted, UsageError, YcsbpyError
+from ycsbpy.errors import ClusterError, DataIntegrityError, DriverError, Interrupted, RunError, UsageError, YcsbpyError
 from ycsbpy.jobs.connection import connected, settings_of
 from ycsbpy.jobs.event_loop import run_blocking
 from ycsbpy.jobs.existing_table import described, undeleted
 from ycsbpy.jobs.job import Job, Say
 from ycsbpy.jobs.strict_checks import Finding, expecting, strict_result
 from ycsbpy.report.distinct_files import named
+from ycsbpy.tables.extent import Undeleted
 from ycsbpy.tables.loaded_records import OTHER_KEYS, UNFINISHED, check_finished
 from ycsbpy.wording import counted
 from ycsbpy.workload.registry import CLOSED_ECONOMY, CORE_NAMES, ConfigWithWorkload, make_workload
@@ -79,11 +80,36 @@ def verify_data(
             return Verification(check_table(database, config, say, driver))
         if isinstance(config, ConfigWithWorkload):
             raise UsageError(f"the {config.text('workload')} has no checks; add one with its decorator check")
+    rest = Undeleted([config])
     if not logs:  # which have the deletes too
         with suppress(ClusterError, DriverError):  # perhaps only workers reach the database; else the job reports it
-            config = undeleted(database, config, driver=driver)
-    for warning in config.warnings:
+            rest = undeleted(database, config, driver=driver)
+    for warning in rest.parts[0].warnings:
         say(f"warning: {warning}")
+    results = []
+    for part in rest.parts:
+        results.append(_verified(database, part, do, logs, driver))
+        if results[-1].error is not None:  # its report must not be replaced by that of the next part
+            break
+    return _together(results, rest)
+
+
+def _together(results: Sequence[Verification], rest: Undeleted) -> Verification:
+    """The result for all ranges of records, with what is in doubt first."""
+    texts, error = [result.text for result in results], results[-1].error
+    if len(rest.parts) > 1:
+        starts = (part.integer("insertstart") for part in rest.parts)
+        texts = [f"from record {start:,} on, {text}" for start, text in zip(starts, texts, strict=False) if text]
+    if error is None and rest.is_suspect:
+        advice = f"-p insertstart={rest.parts[-1].integer('insertstart')} verifies only the later ones"
+        error = RunError(f"{rest.doubt}; that is more than its last note explains, so they may be lost ({advice})")
+    text = "; ".join(filter(None, (rest.doubt, *texts)))
+    return replace(results[-1], text=text, records=sum(result.records for result in results), error=error)
+
+
+def _verified(
+    database: str, config: Config, do: Callable[[Job], Document], logs: Sequence[str], driver: DriverBase | None
+) -> Verification:
     workload, config = expecting(logs, _reading_all(config)) if logs else (None, _reading_all(config))
     count = WorkloadSettings.from_config(config).insertcount
     config = config.with_value("operationcount", str(count), "verify data")

@@ -12,12 +12,12 @@ from ycsbpy.errors import ClusterError, DriverError, NoClusterError, NotSupporte
 from ycsbpy.jobs.connection import connected, settings_of
 from ycsbpy.jobs.event_loop import run_blocking
 from ycsbpy.jobs.job import Job
-from ycsbpy.tables.description import DELETES, DESCRIPTION, DROPPING, Description, completed, is_explicit
-from ycsbpy.tables.extent import end_of_records, records_of, remaining
+from ycsbpy.tables.description import DELETES, DESCRIPTION, Description, completed, is_explicit
+from ycsbpy.tables.extent import Undeleted, end_of_records, undeleted_records
 from ycsbpy.tables.insert_position import exist
 from ycsbpy.tables.resume import rest_of_load
 from ycsbpy.tables.table import Table
-from ycsbpy.workload.core import CoreWorkload
+from ycsbpy.tables.users import LOST_TABLE
 from ycsbpy.workload.registry import CORE_NAMES, make_workload
 
 if TYPE_CHECKING:
@@ -138,24 +138,13 @@ def _keys_of(stored: Description, table: str) -> Workload:
     return make_workload(make_config({**values, "table": table, "recordcount": 1}), 0)
 
 
-def undeleted(database: str, config: Config, *, driver: DriverBase | None = None) -> Config:
-    """Return a described configuration without the records that runs have deleted. Raises the errors of ``described``,
-    and ``RunError`` if no record is left."""
-
-    async def ask(opened: Driver | SyncDriver, table: Table) -> Config:
-        workload = make_workload(config, 0)
-        if DELETES not in table.notes or DROPPING in table.notes or not isinstance(workload, CoreWorkload):
-            return config
-        records = await remaining(opened, table, workload, config)
-        if records == records_of(workload):
-            return config
-        values = {"recordcount": records.stop, "insertstart": records.start, "insertcount": len(records)}
-        rest = config.with_warning(f"runs have deleted the records before {records.start:,}")
-        for name, value in values.items():
-            rest = rest.with_value(name, str(value), f"the deletes from {table}")
-        return rest
-
-    return _ask(database, config, driver, ask, config) if _is_described(database, config, driver) else config
+def undeleted(database: str, config: Config, *, driver: DriverBase | None = None) -> Undeleted:
+    """The records of a described configuration, without those that runs have deleted. Raises the errors of
+    ``described``, and ``RunError`` if no record is left."""
+    everything = Undeleted([config])
+    if not _is_described(database, config, driver):
+        return everything
+    return _ask(database, config, driver, lambda opened, table: undeleted_records(opened, table, config), everything)
 
 
 def stored_description(database: str, config: Config) -> Description | None:
@@ -178,7 +167,8 @@ def with_advice(job: Job, document: Document) -> Document:
     is_gone = document.cluster.get("kind") == "embedded"  # it was started for this load
     if job.command != "load" or is_complete or is_gone or not job.follows_properties:
         return document
-    if not _is_described(job.database, job.config, job.driver):
+    is_lost = any(problem.title == LOST_TABLE for problem in document.problems)
+    if is_lost or not _is_described(job.database, job.config, job.driver):
         return document
     return replace(document, warnings=(*document.warnings, _ADVICE))
 

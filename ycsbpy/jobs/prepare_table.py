@@ -4,22 +4,23 @@ from __future__ import annotations
 
 import asyncio
 from contextlib import AsyncExitStack, asynccontextmanager
-from functools import partial
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import SystemClock
 from ycsbpy.errors import ClusterError
 from ycsbpy.jobs.guard import Guard
 from ycsbpy.ops import Phase
+from ycsbpy.tables.deleted_records import deletes, noting_deletes
 from ycsbpy.tables.deletion import Deletion
 from ycsbpy.tables.description import Description
-from ycsbpy.tables.extent import deletes, note_deletes, on_remaining, records_of, vain_deletes
+from ycsbpy.tables.extent import on_remaining
 from ycsbpy.tables.insert_position import first_free
 from ycsbpy.tables.load_parts import Part
 from ycsbpy.tables.loaded_records import check_records
+from ycsbpy.tables.losses import loss_after
 from ycsbpy.tables.table import Table
 from ycsbpy.tables.users import User, check_not_dropped, using
-from ycsbpy.workload.core import CoreWorkload
+from ycsbpy.workload.core import CoreWorkload, records_of
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
@@ -78,7 +79,7 @@ async def prepared_table(
         workload = await running.stop.unless_requested(preparing) or job.workload
         yield workload, table
         if running.ran:
-            await _conclude(running, workload, table)
+            await _conclude(running, driver, workload, table)
 
 
 async def _prepare(
@@ -93,11 +94,9 @@ async def _prepare(
         workload = await _on_existing_records(running, driver, table)
         workload = await _insert_after_existing(running, driver, workload)
     if table is not None and job.writes:
-        note = partial(note_deletes, table, workload) if job.command == "run" else None
-        await stack.enter_async_context(using(table, _user(job), running.report, note))
+        await stack.enter_async_context(using(table, _user(job), running.report, running.stop))
         await table.catalog.create(table.name)
-        if note is not None:
-            await note()
+        await stack.enter_async_context(noting_deletes(job, driver, table, workload))
     if job.command == "load" and job.settings.pre_split != 1:
         from ycsbpy.tables.pre_split import pre_split
 
@@ -139,7 +138,7 @@ async def _on_existing_records(running: RunningJob, driver: Driver | SyncDriver,
     if table is not None:
         await check_not_dropped(table)
     if not job.existing_data:  # a verification has chosen its records
-        workload, line = await on_remaining(driver, table, workload, job.config)
+        workload, line = await on_remaining(job, running.report, driver, table)
         if line:
             running.warnings.append(line)
             running.say(line)
@@ -164,14 +163,11 @@ def _user(job: Job) -> User:
     return User(job.command, records, numbers, shard.index, f"{shard.count} shards, seed {job.seed}")
 
 
-async def _conclude(running: RunningJob, workload: Workload, table: Table | None) -> None:
+async def _conclude(running: RunningJob, driver: Driver | SyncDriver, workload: Workload, table: Table | None) -> None:
     job = running.job
-    if job.command == "run":
-        if problem := vain_deletes(workload, running.phases[-1]):
-            running.problems.append(problem)
-        if table is not None:
-            await note_deletes(table, workload)
-    elif table is not None and not running.stop.reason and not job.settings.shard.index:
+    if problem := await running.stop.unless_requested(loss_after(job, driver, table, workload, running.phases[-1])):
+        running.problems.append(problem)
+    if job.command == "load" and table is not None and not running.stop.reason and not job.settings.shard.index:
         try:
             await running.stop.unless_requested(table.catalog.analyze(table.name))
         except ClusterError as error:

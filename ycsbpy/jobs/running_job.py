@@ -12,7 +12,7 @@ from ycsbpy.errors import (
 )
 from ycsbpy.measure.problems import Problem
 from ycsbpy.observe.events import with_recovery
-from ycsbpy.runner.stop import LOW_DISK
+from ycsbpy.runner.stop import LOW_DISK, TABLE_LOST
 
 if TYPE_CHECKING:
     from ycsbpy.jobs.job import Job, Say
@@ -65,7 +65,7 @@ class RunningJob:
         measured = {problem.title for phase in self.phases for problem in phase.problems}  # better than a sample
         problems = [problem for problem in self.problems if problem.title not in measured]
         if (
-            self.stop.reason not in ("", LOW_DISK)
+            self.stop.reason not in ("", LOW_DISK, TABLE_LOST)
             and not self.ran
             and not any(phase.stopped_by for phase in self.phases)
         ):

@@ -35,6 +35,7 @@ if TYPE_CHECKING:
 __all__ = [
     "FOUND_IN_FIGURES",
     "after_early_warning",
+    "asking",
     "client_is_limit",
     "failed_operations",
     "missing_records",
@@ -109,13 +110,18 @@ def problems_of(plan: PhasePlan, summary: Summary, seen: Sequence[Problem] = ())
     return worst_first([*(problem for problem in problems if problem is not None), *seen])
 
 
+def asking(by_kind: Mapping[str, Accounting]) -> Accounting:
+    """The operations that need their record."""
+    return sum((ended for kind, ended in by_kind.items() if kind not in _INSERTS), Accounting())
+
+
 def missing_records(plan: PhasePlan, by_kind: Mapping[str, Accounting], *, so_far: bool = False) -> Problem | None:
     """Return a problem if too many reads found no record. ``so_far`` gives the short text for a phase that is
     still running."""
-    asking = sum((ended for kind, ended in by_kind.items() if kind not in _INSERTS), Accounting())
-    if not plan.finds_all or asking.not_found <= MISSING_SHARE * asking.done:
+    asked = asking(by_kind)
+    if not plan.finds_all or asked.not_found <= MISSING_SHARE * asked.done:
         return None
-    counts = f"{asking.not_found:,} of {asking.done:,} operations"
+    counts = f"{asked.not_found:,} of {asked.done:,} operations"
     if so_far:
         return Problem("Records not found", f"{counts} so far; is the table loaded?", RunError.exit_code)
     missed = {kind.removeprefix("BATCH_") for kind, ended in by_kind.items() if ended.not_found}

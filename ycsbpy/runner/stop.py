@@ -11,7 +11,7 @@ if TYPE_CHECKING:
 
 Answer = TypeVar("Answer")
 
-__all__ = ["INTERRUPT", "LOW_DISK", "MISSED_OBJECTIVE", "NO_PROGRESS", "StopSignal"]
+__all__ = ["INTERRUPT", "LOW_DISK", "MISSED_OBJECTIVE", "NO_PROGRESS", "TABLE_LOST", "StopSignal"]
 
 INTERRUPT = "interrupt"
 NO_PROGRESS = "no progress"
@@ -19,6 +19,7 @@ MISSED_OBJECTIVE = "a missed objective"
 """Reasons to stop: the user interrupted the run, no operation has succeeded for a long time, or the run has missed an
 objective for a long time."""
 LOW_DISK = "low disk space"
+TABLE_LOST = "the loss of its table"
 
 
 class StopSignal:

@@ -13,12 +13,12 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
-from ycsbpy.errors import ClusterError, UsageError
+from ycsbpy.errors import ClusterError, UsageError, YcsbpyError
 from ycsbpy.formats import Format
 from ycsbpy.tables.description import DROPPING, Description
 from ycsbpy.tables.own_records import OwnRecords
 from ycsbpy.tables.scenario_keys import key_pattern
-from ycsbpy.tables.users import User, using
+from ycsbpy.tables.users import Presence, User, using
 from ycsbpy.wording import counted
 
 if TYPE_CHECKING:
@@ -34,6 +34,7 @@ FORMAT = Format("note of a drop", key="format")
 
 _VALUES = 256
 _PROGRESS_S = 2.0
+_LOOK_S = 5.0
 
 
 @dataclass(slots=True)
@@ -65,6 +66,13 @@ class Dropped:
         return "\n".join([line, *self.remarks])
 
 
+class _FirstKeys(Exception):  # noqa: N818  not an error
+    """Ends a look at the table: so many of the keys that were to be deleted first are still there."""
+
+    def __init__(self, count: int) -> None:
+        self.count = count
+
+
 class Deletion:
     """Tells the keys of a table from others with its prefix, and counts both. The table's notes must have been read."""
 
@@ -89,6 +97,10 @@ class Deletion:
         if named.is_scenario and stored is not None and stored.workload != named.workload:
             self._may_take_any = False
         self._table = table
+        self._presence: Presence | None = None
+        self._is_untouched = DROPPING not in table.notes
+        self._first_chosen: list[bytes] = []
+        self._only_looks = False
         self.say = say
         self._told = time.monotonic()
 
@@ -99,23 +111,48 @@ class Deletion:
             if not table.notes and await table.is_empty():  # a note could be the first raw key among transactions
                 self.result.remarks = await table.catalog.drop(table.name, self)
             else:
-                async with using(table, User("drop"), lambda _: None):
+                async with using(table, User("drop")) as self._presence:
                     await self._delete_keys()
+                    await self._presence.check()
+            self._is_untouched = False
             if table.keeps_notes:
                 await table.catalog.forget(table.name)
         except ClusterError as error:
+            if self._is_untouched:
+                raise ClusterError(f"{table} cannot be dropped ({error}); it stays as it was") from None
             raise ClusterError(f"{table} is not dropped yet ({error}); repeat the command") from None
         return self.result
 
     async def _delete_keys(self) -> None:
         """If this is interrupted, the note says why records are missing, and the description still tells the keys."""
-        table = self._table
+        table, was_interrupted = self._table, DROPPING in self._table.notes
         await table.write(DROPPING, json.dumps(FORMAT.marker))
+        self._is_untouched = False
         try:
             self.result.remarks = await table.catalog.drop(table.name, self)
-        except UsageError:  # nothing was deleted
-            await table.delete(DROPPING)
+        except BaseException as error:
+            if not was_interrupted and not table.is_lost and await self._has_deleted_nothing(error):
+                self._is_untouched = True
+                await table.delete(DROPPING)
             raise
+
+    async def _has_deleted_nothing(self, error: BaseException) -> bool:
+        """The database may have refused to list the keys, to delete the first ones, or to drop the table."""
+        table, first = self._table, self._first_chosen
+        if not first and isinstance(error, UsageError):
+            return True
+        try:
+            async with asyncio.timeout(_LOOK_S):
+                if not first:
+                    return not self.result.is_whole and not await table.is_empty()
+                if isinstance(error, YcsbpyError):
+                    self._only_looks = True
+                    await table.catalog.drop(table.name, self)
+        except _FirstKeys as found:
+            return found.count == len(first)
+        except (YcsbpyError, TimeoutError):
+            return not first
+        return False
 
     def dropped_whole(self) -> None:
         self.result.is_whole = True
@@ -151,6 +188,10 @@ class Deletion:
     async def choose(
         self, keys: Sequence[bytes], rows: Callable[[Sequence[bytes]], Awaitable[Mapping[bytes, Row | None]]]
     ) -> list[bytes]:
+        if self._only_looks:
+            first = self._first_chosen
+            found = [len(await rows(first[at : at + _VALUES])) for at in range(0, len(first), _VALUES)]
+            raise _FirstKeys(sum(found))
         result, chosen, others = self.result, list[bytes](), list[bytes]()
         if result.deleted:
             self._tell(f"deleted {counted(result.deleted, 'key')} …")
@@ -165,7 +206,10 @@ class Deletion:
                 else:
                     result.kept += 1
                     result.example = result.example or _bytes(self._table.name + self._table.catalog.separator) + key
+        if self._presence is not None:
+            await self._presence.check()
         result.deleted += len(chosen)
+        self._first_chosen = self._first_chosen or chosen
         return chosen
 
     async def _learn_operations(self) -> None:

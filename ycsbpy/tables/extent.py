@@ -3,54 +3,32 @@ the oldest ones, so the numbers of the records are a range that moves."""
 
 from __future__ import annotations
 
-import json
+from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.properties import MAX_COUNT
 from ycsbpy.errors import RunError
-from ycsbpy.formats import Format
 from ycsbpy.measure.problems import Problem
-from ycsbpy.ops import OpKind
-from ycsbpy.tables.description import DELETES, is_explicit
-from ycsbpy.tables.insert_position import exist, first_free
-from ycsbpy.tables.loaded_records import missing_share
-from ycsbpy.workload.core import CoreWorkload, on_records
+from ycsbpy.tables.deleted_records import Deleted, deleted_records, deletes
+from ycsbpy.tables.description import DELETES, DROPPING, is_explicit
+from ycsbpy.tables.insert_position import exist, first_existing, first_free
+from ycsbpy.tables.loaded_records import NOT_FOUND, may_miss
+from ycsbpy.wording import counted
+from ycsbpy.workload.core import CoreWorkload, on_records, records_of
+from ycsbpy.workload.registry import make_workload
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import Driver, SyncDriver
-    from ycsbpy.measure.summary import Summary
     from ycsbpy.tables.table import Table
+    from ycsbpy.tables.work import Report, Work
     from ycsbpy.workload.base import Workload
 
-__all__ = [
-    "after_deletes",
-    "deletes",
-    "end_of_records",
-    "note_deletes",
-    "on_remaining",
-    "records_of",
-    "remaining",
-    "vain_deletes",
-]
-
-FORMAT = Format("note of deletes", key="format")
+__all__ = ["Undeleted", "after_deletes", "end_of_records", "on_remaining", "undeleted_records"]
 
 _NEXT = 8
-_PROBES = 64
-_FAR_ROUNDS = 4
-
-
-def deletes(workload: Workload) -> bool:
-    """Whether a run of this workload deletes the oldest records."""
-    if not isinstance(workload, CoreWorkload) or workload.native_source is None:
-        return False
-    return workload.settings.proportions[OpKind.DELETE] > 0
-
-
-def records_of(workload: CoreWorkload) -> range:
-    """The numbers of the records that a workload begins with."""
-    return range(workload.settings.insertstart, workload.settings.insertstart + workload.settings.insertcount)
 
 
 async def end_of_records(driver: Driver | SyncDriver, workload: Workload, known: int) -> int:
@@ -60,40 +38,100 @@ async def end_of_records(driver: Driver | SyncDriver, workload: Workload, known:
     return await first_free(driver, workload, known)
 
 
-async def remaining(driver: Driver | SyncDriver, table: Table | None, workload: CoreWorkload, config: Config) -> range:
-    """The records for a run, without those that earlier runs have deleted. Raises ``RunError`` if none is left.
+def _has_range(config: Config) -> bool:
+    return is_explicit(config, "insertstart") or is_explicit(config, "insertcount")
 
-    A run that deletes gets all records, so that it always takes the oldest one. Other runs get as many as they ask
-    for. Unless a run has left a note of its deletes, missing records are not passed over for them: they may be lost.
-    """
-    wanted, noted = records_of(workload), _noted_oldest(table)
-    has_range = is_explicit(config, "insertstart") or is_explicit(config, "insertcount")
-    if not wanted or not (deletes(workload) or (noted is not None and not has_range)):
-        return wanted
-    start = wanted.start
-    if noted and not has_range and (await missing_share(driver, workload, range(noted)) or 0) > 0.5:
-        start = noted  # otherwise another tool has loaded the table again
-    oldest = await _oldest(driver, workload, start, len(wanted), rounds=0 if has_range else _FAR_ROUNDS)
-    if oldest is None or (has_range and oldest >= wanted.stop):
-        reason = "runs have deleted them" if noted is not None else "it was not loaded, or with other keys"
-        raise RunError(f"{table or 'the table'} has none of the records to work on: {reason}; load it first")
-    if has_range:
-        return range(oldest, wanted.stop)
-    end = await first_free(driver, workload, max(oldest, wanted.stop))
-    return range(oldest, end if deletes(workload) else min(end, oldest + len(wanted)))
+
+def _none_left(table: Table | None, deleted: Deleted, wanted: range) -> RunError:
+    if not deleted:
+        reason = "it was not loaded, or with other keys"
+    elif deleted.kept(wanted):
+        reason = "more are missing than runs have deleted"
+    else:
+        reason = deleted.doubt() or "runs have deleted them"
+    return RunError(f"{table or 'the table'} has none of the records to work on: {reason}; load it first")
+
+
+async def _moved(driver: Driver | SyncDriver, workload: CoreWorkload, deleted: Deleted) -> range:
+    """As many records as the workload asks for, from the first one that no run has deleted. It may be lost."""
+    wanted = records_of(workload)
+    start = deleted.first_kept(wanted.start)
+    return range(start, min(start + len(wanted), await first_free(driver, workload, max(start, wanted.stop))))
+
+
+async def _to_delete(driver: Driver | SyncDriver, workload: CoreWorkload, deleted: Deleted, config: Config) -> range:
+    """All records, from the oldest one that exists."""
+    wanted, has_range = records_of(workload), _has_range(config)
+    oldest = await first_existing(driver, workload, deleted.first_kept(wanted.start), len(wanted), is_far=not has_range)
+    if oldest is None:
+        return range(0)
+    return range(oldest, wanted.stop if has_range else await first_free(driver, workload, max(oldest, wanted.stop)))
 
 
 async def on_remaining(
-    driver: Driver | SyncDriver, table: Table | None, workload: Workload, config: Config
+    job: Work, report: Report, driver: Driver | SyncDriver, table: Table | None
 ) -> tuple[Workload, str]:
-    """Return the workload on the ``remaining`` records, and a line that says so if these are other ones."""
-    if not isinstance(workload, CoreWorkload) or workload.native_source is None:
+    """Return the workload of a run without the records that earlier runs have deleted, and a line that says so if
+    there are such. Raises ``RunError`` if no record is left."""
+    workload = job.workload
+    if not isinstance(workload, CoreWorkload) or workload.native_source is None or not records_of(workload):
         return workload, ""
-    records = await remaining(driver, table, workload, config)
-    if records == records_of(workload):
+    wanted, deleted = records_of(workload), await deleted_records(driver, table, workload)
+    if deletes(workload):
+        records = await _to_delete(driver, workload, deleted, job.config)
+    elif deleted and not _has_range(job.config):
+        records = await _moved(driver, workload, deleted)
+    else:
+        return workload, ""
+    if not records:
+        raise _none_left(table, deleted, wanted)
+    if doubt := deleted.doubt():
+        report(Problem("Records in doubt", doubt))
+    lost = sum(map(len, deleted.kept(range(wanted.start, records.start))))
+    if lost and table is not None and table.keeps_notes:
+        text = f"the oldest {counted(lost, 'record')} of {table} cannot be found, and no run has noted such deletes"
+        is_allowed = may_miss(job, lost, lost + len(records))
+        report(Problem(NOT_FOUND, text, 0 if is_allowed else RunError.exit_code))
+    if records == wanted:
         return workload, ""
     line = f"earlier runs have changed the table, so this one begins with the records {records[0]:,} to {records[-1]:,}"
     return on_records(workload, records), line
+
+
+@dataclass(frozen=True, slots=True)
+class Undeleted:
+    """What a verification must find: a configuration for each range of records. ``doubt`` is a line about records
+    that are left out although they may be lost, and ``is_suspect`` that of ``Deleted``."""
+
+    parts: Sequence[Config]
+    doubt: str = ""
+    is_suspect: bool = False
+
+
+async def undeleted_records(driver: Driver | SyncDriver, table: Table, config: Config) -> Undeleted:
+    """The records of a configuration, without those that runs have deleted. Raises ``RunError`` if none is left."""
+    workload = make_workload(config, 0)
+    if DELETES not in table.notes or DROPPING in table.notes or not isinstance(workload, CoreWorkload):
+        return Undeleted([config])
+    wanted, deleted = records_of(workload), await deleted_records(driver, table, workload)
+    if not wanted or not deleted:
+        return Undeleted([config])
+    if _has_range(config):
+        parts, doubt = deleted.kept(wanted), deleted.doubt(wanted)
+    else:
+        parts, doubt = deleted.kept(await _moved(driver, workload, deleted)), deleted.doubt()
+    if not parts:
+        raise _none_left(table, deleted, wanted)
+    if wanted.start < parts[0].start:
+        config = config.with_warning(f"runs have deleted the records before {parts[0].start:,}")
+    return Undeleted([_on(config, part, table) for part in parts], doubt, deleted.is_suspect and bool(doubt))
+
+
+def _on(config: Config, records: range, table: Table) -> Config:
+    end = max(records.stop, config.integer("recordcount"))
+    for name, value in {"recordcount": end, "insertstart": records.start, "insertcount": len(records)}.items():
+        config = config.with_value(name, str(value), f"the deletes from {table}")
+    return config
 
 
 async def after_deletes(driver: Driver | SyncDriver, workload: Workload, before: Workload) -> Workload:
@@ -104,54 +142,3 @@ async def after_deletes(driver: Driver | SyncDriver, workload: Workload, before:
     if records := range(oldest, await first_free(driver, workload, max(oldest, records_of(before).stop))):
         return on_records(workload, records)
     raise RunError("the deletes have emptied the table; load more records, or insert as many as are deleted")
-
-
-async def _oldest(driver: Driver | SyncDriver, workload: Workload, start: int, size: int, *, rounds: int) -> int | None:
-    """The first record from ``start`` on. It is searched closely among the next ``size`` numbers, and then in some
-    ``rounds`` further ahead, where a run that was killed may have left the records."""
-    if (await exist(driver, workload, [start]))[0]:
-        return start
-    near = sorted({start + (size - 1) * step // _PROBES for step in range(_PROBES + 1)} | {start + size})
-    far = range(start + size, min(MAX_COUNT, start + size * (1 + rounds * _PROBES // 2)), max(1, size // 2))
-    low = start
-    for numbers in (near, *(far[at : at + _PROBES] for at in range(0, len(far), _PROBES))):
-        for number, is_there in zip(numbers, await exist(driver, workload, numbers), strict=True):
-            if is_there:
-                return await _first_between(driver, workload, low, number)
-            low = number
-    return None
-
-
-async def _first_between(driver: Driver | SyncDriver, workload: Workload, missing: int, existing: int) -> int:
-    while existing - missing > 1:
-        middle = (missing + existing) // 2
-        if (await exist(driver, workload, [middle]))[0]:
-            existing = middle
-        else:
-            missing = middle
-    return existing
-
-
-def _noted_oldest(table: Table | None) -> int | None:
-    stored = None if table is None else table.note(DELETES, FORMAT)
-    oldest = None if stored is None else stored.get("oldest")
-    return oldest if type(oldest) is int and 0 <= oldest < MAX_COUNT else None
-
-
-async def note_deletes(table: Table, workload: Workload) -> None:
-    """Store how far a run has deleted. Keys are hashed, so a later command could not find where the records begin."""
-    if isinstance(workload, CoreWorkload) and deletes(workload):
-        await table.write(DELETES, json.dumps({**FORMAT.marker, "oldest": workload.source.oldest}))
-
-
-def vain_deletes(workload: Workload, summary: Summary) -> Problem | None:
-    """A problem if a run went on deleting when no record was left. Many databases call such a delete a success."""
-    if not isinstance(workload, CoreWorkload) or not deletes(workload):
-        return None
-    done = {name.removeprefix("BATCH_"): ended.done * summary.batch for name, ended in summary.by_kind.items()}
-    inserted = max(workload.source.inserted, done.get(OpKind.INSERT.name, 0))
-    vain = done.get(OpKind.DELETE.name, 0) - summary.short_batch - len(records_of(workload)) - inserted
-    if vain <= 0:
-        return None
-    text = f"at least {vain:,} deletes had no record left to delete; load more records, or run fewer operations"
-    return Problem("Table emptied", text, RunError.exit_code)

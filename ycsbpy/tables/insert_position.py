@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.properties import MAX_COUNT
 from ycsbpy.drivers.base import Driver
-from ycsbpy.errors import ClusterError
+from ycsbpy.errors import ClusterError, NotSupportedError
 from ycsbpy.ops import Outcome
 from ycsbpy.runner.blocking import to_its_end
 
@@ -27,11 +27,14 @@ if TYPE_CHECKING:
     from ycsbpy.ops import Result
     from ycsbpy.workload.base import Workload
 
-__all__ = ["GAP", "exist", "first_free"]
+__all__ = ["GAP", "SAMPLE", "exist", "first_existing", "first_free", "missing_share"]
 
 GAP = 64
 """This many consecutive numbers must be free."""
 
+SAMPLE = 32
+_PROBES = 64
+_FAR_ROUNDS = 4
 _FAR = [round((GAP << step) * (1 + place * 0.618034 % 1)) for step in range(20) for place in range(8)]
 
 AHEAD = [*range(GAP), *_FAR]
@@ -67,6 +70,47 @@ async def _end_of_records(driver: Driver | SyncDriver, workload: Workload, start
         else:
             high = middle
     return low
+
+
+async def first_existing(
+    driver: Driver | SyncDriver, workload: Workload, start: int, size: int, *, is_far: bool
+) -> int | None:
+    """The first record from ``start`` on. It is searched closely among the next ``size`` numbers. If it ``is_far``, it
+    is then searched further ahead, where a run that was killed may have left the records."""
+    if (await exist(driver, workload, [start]))[0]:
+        return start
+    rounds = _FAR_ROUNDS if is_far else 0
+    near = sorted({start + (size - 1) * step // _PROBES for step in range(_PROBES + 1)} | {start + size})
+    far = range(start + size, min(MAX_COUNT, start + size * (1 + rounds * _PROBES // 2)), max(1, size // 2))
+    low = start
+    for numbers in (near, *(far[at : at + _PROBES] for at in range(0, len(far), _PROBES))):
+        for number, is_there in zip(numbers, await exist(driver, workload, numbers), strict=True):
+            if is_there:
+                return await _first_between(driver, workload, low, number)
+            low = number
+    return None
+
+
+async def _first_between(driver: Driver | SyncDriver, workload: Workload, missing: int, existing: int) -> int:
+    while existing - missing > 1:
+        middle = (missing + existing) // 2
+        if (await exist(driver, workload, [middle]))[0]:
+            existing = middle
+        else:
+            missing = middle
+    return existing
+
+
+async def missing_share(
+    driver: Driver | SyncDriver, workload: Workload, numbers: range, size: int = SAMPLE
+) -> float | None:
+    """Read some of these records, with the first and the last one. Return the share that is missing; ``None``
+    if the workload does not number its records. Raises ``ClusterError`` if a read fails."""
+    sample = {numbers[(len(numbers) - 1) * step // (size - 1)] for step in range(size) if numbers}
+    try:
+        return (await exist(driver, workload, sample)).count(False) / max(1, len(sample))
+    except NotSupportedError:
+        return None
 
 
 async def exist(driver: Driver | SyncDriver, workload: Workload, numbers: Iterable[int]) -> list[bool]:

@@ -7,11 +7,12 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
-from ycsbpy.errors import ClusterError, DataIntegrityError, NotSupportedError, RunError
+from ycsbpy.errors import ClusterError, DataIntegrityError, RunError
 from ycsbpy.measure.problems import Problem
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.runner.run_problems import MISSING_SHARE
-from ycsbpy.tables.insert_position import exist
+from ycsbpy.tables.deleted_records import deletes
+from ycsbpy.tables.insert_position import SAMPLE, missing_share
 from ycsbpy.tables.load_parts import Part, first_missing
 from ycsbpy.tables.load_progress import stored_parts
 from ycsbpy.tables.table import Table
@@ -22,25 +23,19 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import Driver, SyncDriver
     from ycsbpy.tables.work import Report, Work
-    from ycsbpy.workload.base import Workload
 
-__all__ = ["OTHER_KEYS", "UNFINISHED", "check_finished", "check_records", "missing_share"]
+__all__ = ["NOT_FOUND", "OTHER_KEYS", "UNFINISHED", "check_finished", "check_records", "may_miss"]
 
 UNFINISHED, OTHER_KEYS = "Load unfinished", "Other keys"
 """The titles of the problems that explain missing records."""
+NOT_FOUND = "Records not found"
 
-_SAMPLE = 32
 _WITHIN_S = 5.0
 
 
-async def missing_share(driver: Driver | SyncDriver, workload: Workload, numbers: range) -> float | None:
-    """Read some of these records, with the first and the last one. Return the share that is missing; ``None``
-    if the workload does not number its records. Raises ``ClusterError`` if a read fails."""
-    sample = {numbers[(len(numbers) - 1) * step // (_SAMPLE - 1)] for step in range(_SAMPLE) if numbers}
-    try:
-        return (await exist(driver, workload, sample)).count(False) / max(1, len(sample))
-    except NotSupportedError:
-        return None
+def may_miss(job: Work, missing: int, count: int) -> bool:
+    """Whether so many of ``count`` records may be missing."""
+    return missing <= MISSING_SHARE * count or bool(job.config.integer("tikv.ttl"))
 
 
 async def check_records(
@@ -57,8 +52,9 @@ async def check_records(
                     await _check_never_loaded(job, report, table)
                 else:
                     await _check_profile(job, report, driver, records)
-            if job.finds_all and OpKind.SCAN.name in job.workload.operation_names(Phase.RUN):
-                await _check_scans(job, report, driver, records)
+            scans = job.finds_all and OpKind.SCAN.name in job.workload.operation_names(Phase.RUN)
+            if scans or deletes(job.workload):
+                await _check_sample(job, report, driver, records)
 
 
 def _parts(table: Table, config: Config) -> list[Part]:
@@ -133,12 +129,13 @@ def _tell(job: Work, report: Report, problem: Problem, *, is_fatal: bool) -> Non
     report(problem)
 
 
-async def _check_scans(job: Work, report: Report, driver: Driver | SyncDriver, records: range) -> None:
-    """A scan succeeds with any later record, also with one that the run has inserted. So it does not notice this."""
+async def _check_sample(job: Work, report: Report, driver: Driver | SyncDriver, records: range) -> None:
+    """A scan succeeds with any later record, also with one that the run has inserted. Many databases call the
+    delete of a missing record a success. So these operations do not notice this."""
     share = await missing_share(driver, job.workload, records)
-    if share is not None and share > 1 / _SAMPLE:
+    if share is not None and share > 1 / SAMPLE and not may_miss(job, round(share * len(records)), len(records)):
         text = (
-            f"{share:.0%} of a sample of the {len(records):,} records are missing, so scans read other ones: perhaps "
-            "nothing was loaded into this table, or recordcount is too large"
+            f"{share:.0%} of a sample of the {len(records):,} records are missing: perhaps nothing was loaded into "
+            "this table, or recordcount is too large"
         )
-        report(Problem("Records not found", text, RunError.exit_code))
+        report(Problem(NOT_FOUND, text, RunError.exit_code))

@@ -11,9 +11,9 @@ from ycsbpy.config.shard import Shard
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
 from ycsbpy.tables.description import Description, is_explicit
+from ycsbpy.tables.insert_position import missing_share
 from ycsbpy.tables.load_parts import Part, first_missing
 from ycsbpy.tables.load_progress import stored_parts
-from ycsbpy.tables.loaded_records import missing_share
 from ycsbpy.tables.users import check_not_dropped
 from ycsbpy.workload.registry import make_workload
 

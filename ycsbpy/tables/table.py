@@ -31,6 +31,10 @@ class Table:
         self.name = name
         self.keeps_notes = keeps_notes
         self.notes: dict[str, str] = {}
+        self.written: dict[str, str] = {}
+        """The notes that this command has stored."""
+        self.is_lost = False
+        """Whether it was dropped or replaced while this command used it. No further note is written then."""
 
     @classmethod
     def of(cls, driver: DriverBase, config: Config, name: str = "") -> Table | None:
@@ -77,7 +81,8 @@ class Table:
         """Store a note within a few seconds. Return why that failed, or an empty string."""
         try:
             async with asyncio.timeout(_WRITE_S):
-                if self.keeps_notes:
+                if self.keeps_notes and not self.is_lost:
+                    self.written[name] = text
                     await self.catalog.write_note(self.name, name, text)
         except (ClusterError, TimeoutError) as error:
             return str(error) or "timeout"
@@ -91,6 +96,7 @@ class Table:
 
     async def _delete(self, name: str) -> None:
         self.notes.pop(name, None)
+        self.written.pop(name, None)
         with suppress(ClusterError):
             await self.catalog.delete_note(self.name, name)
 

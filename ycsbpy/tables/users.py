@@ -17,9 +17,11 @@ from dataclasses import asdict, dataclass, field, fields, replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
-from ycsbpy.errors import ClusterError, RunError, UsageError
+from ycsbpy.errors import RunError, UsageError, YcsbpyError
 from ycsbpy.formats import Format
 from ycsbpy.measure.problems import Problem
+from ycsbpy.runner.stop import TABLE_LOST, StopSignal
+from ycsbpy.tables import load_parts
 from ycsbpy.tables.description import DROPPING
 
 if TYPE_CHECKING:
@@ -28,14 +30,18 @@ if TYPE_CHECKING:
     from ycsbpy.tables.table import Table
     from ycsbpy.tables.work import Report
 
-__all__ = ["User", "check_not_dropped", "using"]
+__all__ = ["LOST_TABLE", "Presence", "User", "check_not_dropped", "each_second", "users_of", "using"]
 
 FORMAT = Format("user of a table", key="format")
 
 BEAT_S = 1.0
 SILENT_S = 3.5
 """A command whose note stays the same for this long counts as killed."""
+LOST_TABLE = "Table lost"
+"""The title of the problem of a command whose note has gone."""
 _LOOK_S = 0.2
+_READ_S = 5.0
+_FEW_NOTES = 32
 _OLD_S = 600.0
 _PREFIX = "user-"
 
@@ -80,7 +86,7 @@ class User:
         return self.numbers and other.numbers and not are_shards
 
 
-def _users(table: Table) -> dict[str, User]:
+def users_of(table: Table) -> dict[str, User]:
     """The users in the table's notes, by the names of these. Some may have been killed."""
     users, usual = {}, User("")
     for name in table.notes:
@@ -99,7 +105,7 @@ async def _first_alive(table: Table, matters: Callable[[str, User], bool], own: 
     """
     first_seen: dict[str, User] = {}
     deadline = time.monotonic() + SILENT_S
-    while users := {name: user for name, user in _users(table).items() if name != own and matters(name, user)}:
+    while users := {name: user for name, user in users_of(table).items() if name != own and matters(name, user)}:
         alive = {name: user for name, user in users.items() if first_seen.setdefault(name, user) != user}
         for name, user in alive.items():
             if user.is_admitted or name < own or time.monotonic() > deadline + SILENT_S:
@@ -128,18 +134,31 @@ def _refusal(table: Table, other: User, doing: str) -> UsageError:
     return UsageError(f"{table} is in use: {other} {doing}; wait for it or stop it, or use another --table")
 
 
-class _Presence:
-    """The note of this command."""
+class Presence:
+    """The note of this command. It is read before it is renewed: if it has gone, so may have the records."""
 
-    def __init__(self, table: Table, user: User, report: Report) -> None:
+    def __init__(self, table: Table, user: User, report: Report, stop: StopSignal) -> None:
         self.name = _PREFIX + secrets.token_hex(8)
-        self._table, self._user, self._report = table, user, report
+        self._table, self._user, self._report, self._stop = table, user, report, stop
         self._seen: dict[str, User] = {}
-        self._has_warned = False
+        self._told: set[str] = set()
+        self._is_listed = False
+        """Whether the catalog has shown this note. Not every driver for TiKV can list notes."""
+        self._was_described = False
+        self._acknowledged = 0.0
+        self._unanswered: set[float] = set()
+        """The times in the notes that the database may have: the last one that it has acknowledged, and these."""
+        self._entered_s = self._renewed_s = time.monotonic()
+        self._beats = 0
+        self._lock = asyncio.Lock()
 
     async def write(self) -> None:
-        self._user = replace(self._user, written_s=time.time())
-        await self._table.write(self.name, json.dumps({**FORMAT.marker, **asdict(self._user)}))
+        stamp, began_s = time.time(), time.monotonic()
+        self._unanswered.add(stamp)
+        note = {**FORMAT.marker, **asdict(replace(self._user, written_s=stamp))}
+        if not await self._table.write(self.name, json.dumps(note)):
+            self._unanswered.discard(stamp)
+            self._acknowledged, self._renewed_s = stamp, began_s
 
     async def enter(self) -> None:
         """Raises ``UsageError`` if a living command contradicts this one."""
@@ -149,54 +168,147 @@ class _Presence:
         if other is not None:
             raise _refusal(table, other, user.contradicts(other))
         self._user = replace(self._user, is_admitted=True)
-        await table.delete(*(name for name, old in _users(table).items() if old.written_s < time.time() - _OLD_S))
+        self._is_listed, self._was_described = self.name in table.notes, self._is_described()
+        self._seen, self._entered_s = users_of(table), time.monotonic()
         self._warn_of_collision()
 
     async def beat(self) -> None:
-        await self.write()
-        if self._user.is_admitted and self._user.numbers and not self._user.shard and not self._has_warned:
-            with suppress(ClusterError):
-                await self._table.refresh()
+        """The more shards there are, the more rarely each reads the notes of all."""
+        async with self._lock:
+            self._beats += 1
+            is_turn = self._beats % (1 + len(self._table.notes) // _FEW_NOTES) == 0
+            if self._user.is_admitted and (is_turn or self._is_overdue()):
+                if not await self.look(_READ_S):
+                    return  # a new note would hide that the old one has gone
                 self._warn_of_collision()
+                await self._forget_killed()
+            await self.write()
+
+    async def check(self) -> None:
+        """Raise ``RunError`` if the table is no longer this command's."""
+        if self._table.keeps_notes and self._is_overdue():
+            await self.beat()
+        if self._table.is_lost:
+            raise RunError(f"another command has taken {self._table} while this one stood still, so this one stops")
+
+    def _is_overdue(self) -> bool:
+        return time.monotonic() > self._renewed_s + SILENT_S / 2
+
+    async def look(self, seconds: float) -> bool:
+        """Read the notes, and stop the command if its table is lost. Return whether they could be read."""
+        try:
+            async with asyncio.timeout(seconds):
+                await self._table.refresh()
+                if self._is_outdated():  # a replica may have answered
+                    await asyncio.sleep(BEAT_S)
+                    await self._table.refresh()
+        except (YcsbpyError, TimeoutError):
+            return False
+        if self._is_listed and not self._table.is_lost:
+            self._judge()
+        return True
+
+    def _judge(self) -> None:
+        table, is_described = self._table, self._is_described()
+        if self.name not in table.notes or (self._was_described and not is_described):
+            self._lose(self._why_gone())
+        elif self._is_outdated():
+            text = "the database has lost writes that it had acknowledged, as after a restart or a failover"
+            if self._user.command == "load":
+                self._lose(text)
+            else:
+                self._tell_once(Problem("Writes lost", text))
+        self._was_described = is_described
+
+    def _is_outdated(self) -> bool:
+        own = users_of(self._table).get(self.name)
+        return own is not None and own.written_s != self._acknowledged and own.written_s not in self._unanswered
+
+    def _is_described(self) -> bool:
+        """Whether the table has a description, with records like those of this command."""
+        stored = self._table.description
+        return stored is not None and not self._user.contradicts(User("load", stored.shape))
+
+    def _why_gone(self) -> str:
+        table = self._table
+        if DROPPING in table.notes:
+            return "a drop has taken it while this command stood still"
+        if table.description is None:
+            return "its notes are gone, so it was dropped, or the database has lost its data"
+        if not self._is_described():
+            return "it was loaded with other records while this command stood still"
+        return "the note of this command is gone, so another one has taken it, or the database has lost data"
+
+    def _lose(self, why: str) -> None:
+        self._table.is_lost = True
+        text = f"this {self._user.command} has lost {self._table}: {why}; records may be missing or wrong"
+        self._report(Problem(LOST_TABLE, f"{text}, so load it again", RunError.exit_code))
+        if not self._stop.reason:
+            self._stop.request(TABLE_LOST)
+
+    async def _forget_killed(self) -> None:
+        """Delete old notes that do not change. Their time alone may be that of a wrong clock."""
+        if time.monotonic() > self._entered_s + SILENT_S:
+            same = {name: user for name, user in users_of(self._table).items() if self._seen.get(name) == user}
+            old = [name for name, user in same.items() if name != self.name and user.written_s < time.time() - _OLD_S]
+            await self._table.delete(*old)
 
     def _warn_of_collision(self) -> None:
-        for name, other in _users(self._table).items():
+        for name, other in users_of(self._table).items():
             is_alive = self._seen.setdefault(name, other) != other or abs(time.time() - other.written_s) < 1.5 * BEAT_S
-            if name != self.name and is_alive and self._user.collides(other) and not self._has_warned:
-                self._has_warned = True
+            if name != self.name and is_alive and self._user.collides(other):
                 text = (
                     f"{other} also inserts into or deletes from {self._table}, so both use the same records; "
                     "divide one run with --shard or --workers instead"
                 )
-                self._report(Problem("Shared table", text))
+                self._tell_once(Problem("Shared table", text))
+
+    def _tell_once(self, problem: Problem) -> None:
+        if problem.title not in self._told:
+            self._told.add(problem.title)
+            self._report(problem)
 
 
 @asynccontextmanager
 async def using(
-    table: Table, user: User, report: Report, each_second: Callable[[], Awaitable[None]] | None = None
-) -> AsyncIterator[None]:
-    """Let other commands see this one while the block runs. Raises ``UsageError`` if one of them contradicts it."""
+    table: Table, user: User, report: Report = lambda _: None, stop: StopSignal | None = None
+) -> AsyncIterator[Presence]:
+    """Let other commands see this one while the block runs. Raises ``UsageError`` if one of them contradicts it. If
+    the table is lost meanwhile, this is reported, and ``stop`` is requested."""
+    presence = Presence(table, user, report, stop or StopSignal())
     if not table.keeps_notes:
-        yield
+        yield presence
         return
-    presence, ended = _Presence(table, user, report), asyncio.Event()
-
-    async def beat() -> None:
-        while not await _is_set_within(ended, BEAT_S):
-            await presence.beat()
-            if each_second is not None:
-                await each_second()
-
-    beating = asyncio.create_task(beat())
     try:
         await presence.write()
-        await presence.enter()
+        async with each_second(presence.beat):
+            await presence.enter()
+            yield presence
+        if stop is not None and not stop.reason:
+            await presence.look(_READ_S)
+    finally:
+        progress = [name for name in table.written if table.is_lost and name.startswith(load_parts.PREFIX)]
+        await table.delete(presence.name, *progress)
+
+
+@asynccontextmanager
+async def each_second(work: Callable[[], Awaitable[None]]) -> AsyncIterator[None]:
+    """Renew a note while the block runs."""
+    ended = asyncio.Event()
+
+    async def repeat() -> None:
+        began_s = time.monotonic()
+        while not await _is_set_within(ended, max(BEAT_S / 10, began_s + BEAT_S - time.monotonic())):
+            began_s = time.monotonic()
+            await work()
+
+    repeating = asyncio.create_task(repeat())
+    try:
         yield
     finally:
         ended.set()
-        await asyncio.wait([beating], timeout=BEAT_S)  # a write in flight could bring the note back
-        beating.cancel()
-        await table.delete(presence.name)
+        await asyncio.wait([repeating], timeout=BEAT_S)  # a write in flight could bring the note back
+        repeating.cancel()
 
 
 async def _is_set_within(event: asyncio.Event, seconds: float) -> bool:

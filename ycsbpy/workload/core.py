@@ -68,10 +68,13 @@ class CoreWorkload(Workload):
         if self._follows_settings:
             self.finds_all = not self._deletes
             self.appends_from = settings.recordcount if settings.proportions[OpKind.INSERT] else 0
+        self._ycsbpy_latest: list[OperationSource] = []
+        """The newest source of this workload and its copies, such as those for the steps of a search."""
         self._use(_source or OperationSource(seed=seed, **settings.source_arguments()))
 
     def _use(self, source: OperationSource) -> Self:
         self._source, self._draw = source, source.draw
+        self._ycsbpy_latest[:] = [source]
         self.native_source = source if self._follows_settings else None
         return self
 
@@ -165,6 +168,16 @@ class CoreWorkload(Workload):
 
     def for_thread(self) -> Self:
         return type(self)(self.settings, self.seed, _source=self._source.clone())
+
+
+def records_of(workload: CoreWorkload) -> range:
+    """The numbers of the records that a workload begins with."""
+    return range(workload.settings.insertstart, workload.settings.insertstart + workload.settings.insertcount)
+
+
+def next_to_delete(workload: CoreWorkload) -> int:
+    """The record that the next delete gets, of the workload or of its newest copy."""
+    return workload._ycsbpy_latest[0].oldest  # noqa: SLF001
 
 
 def on_records(workload: CoreWorkload, records: range) -> CoreWorkload:

@@ -102,9 +102,11 @@ def test_of_two_loads_that_begin_together_one_goes_on(table):
 
 
 def test_an_interrupted_drop_is_not_called_wrong_data(table, monkeypatch):
-    async def fail(*_):
+    async def fail(*arguments):
+        await drop(*arguments)
         raise ClusterError("timeout")
 
+    drop = TikvCatalog.drop
     ycsbpy.load(properties=table, recordcount=10)
     with monkeypatch.context() as patched:
         patched.setattr(TikvCatalog, "drop", fail)

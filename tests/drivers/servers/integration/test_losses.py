@@ -1,0 +1,195 @@
+"""No database's losses are hidden, and only what runs have deleted may be missing."""
+
+import json
+import re
+import signal
+from types import SimpleNamespace
+
+import pytest
+from processes import until
+from serverkit import invoke, started
+from servers import SERVERS, RedisCluster, RedisStrings
+
+import ycsbpy
+from ycsbpy.config import make_config
+from ycsbpy.drivers.registry import driver_properties
+from ycsbpy.errors import ClusterError
+from ycsbpy.jobs.existing_table import _ask
+from ycsbpy.tables import losses, users
+from ycsbpy.tables.deletion import Deletion
+from ycsbpy.tables.load_progress import ProgressKeeper
+
+NONE = {"readproportion": 0, "updateproportion": 0}
+DELETES = {**NONE, "deleteproportion": 1}
+SHAPE = {"recordcount": 100, "insertorder": "ordered", "fieldcount": 1}
+KINDS = [kind for kind in SERVERS if kind not in (RedisStrings, RedisCluster)]
+
+
+@pytest.fixture(scope="module", params=[None, *KINDS], ids=lambda kind: kind.name if kind else "tikv")
+def server(request, tikv_clusters):
+    if request.param is None:
+        with tikv_clusters.shared("raw") as cluster:
+            yield SimpleNamespace(database="tikv", properties={"tikv.pd": cluster.pd_address, "diagnosis": False})
+        return
+    request.param.require()
+    with request.param() as running:
+        yield running
+
+
+def ask(server, table, question):
+    config = make_config({**server.properties, "table": table}, extra=driver_properties(server.database))
+    return _ask(server.database, config, None, question, None)
+
+
+def notes(server, table):
+    async def read(_, opened):
+        return opened.notes
+
+    return ask(server, table, read)
+
+
+def lose(server, table, numbers):
+    async def delete(driver, _):
+        for number in numbers:
+            await driver.delete(table, b"user%d" % number)
+
+    ask(server, table, delete)
+
+
+def said(server, command, exit_code=0, /, **properties):
+    return " ".join(invoke(server, command, exit_code, **properties).output.split())
+
+
+@pytest.fixture
+def loaded(server, table):
+    invoke(server, "load --threads 4", table=table, **SHAPE)
+    return table
+
+
+def test_a_delete_excuses_only_its_own_record(server, loaded):
+    invoke(server, "run", table=loaded, operationcount=1, **DELETES)
+    assert "99 of 99 records are there" in said(server, "verify data", table=loaded)
+    lose(server, loaded, range(1, 90))
+    assert "10 of 99 records are there, 89 missing" in said(server, "verify data", 3, table=loaded, **DELETES)
+    assert "Records not found" in said(server, "run -P workloadc", 1, table=loaded, operationcount=50)
+    assert "the oldest 89 records" in said(server, "run", 1, table=loaded, operationcount=2, **DELETES)
+    assert ", 89 missing" in said(server, "verify data", 3, table=loaded)
+
+
+def test_deletes_that_did_not_begin_excuse_nothing(server, loaded):
+    properties = {**server.properties, **DELETES, "table": loaded, "threadcount": 16, "operationcount": 50}
+    done = ycsbpy.run(database=server.database, properties=properties, target=4, duration=0.4).accounting.ok
+    lose(server, loaded, [done])
+    assert f"of {100 - done} records are there, 1 missing" in said(server, "verify data", 3, table=loaded)
+
+
+def test_deletes_in_a_range_excuse_no_record_before_it(server, loaded):
+    invoke(server, "run", table=loaded, insertstart=10, insertcount=70, operationcount=70, **DELETES)
+    assert ycsbpy.verify_data(database=server.database, properties=server.properties, table=loaded).records == 30
+    lose(server, loaded, [3])
+    assert "9 of 10 records are there, 1 missing" in said(server, "verify data", 3, table=loaded)
+
+
+@pytest.mark.parametrize("threads", [1, 16])
+def test_a_run_that_deletes_still_notices_missing_records(server, loaded, threads):
+    mix = {**NONE, "readproportion": 0.8, "deleteproportion": 0.1, "operationcount": 100, "seed": 1}
+    invoke(server, f"run --threads {threads}", table=loaded, requestdistribution="sequential", **mix)
+    lose(server, loaded, [number for number in range(100) if number % 3])
+    assert "found no record" in said(server, f"run --threads {threads}", 1, table=loaded, **mix)
+
+
+def test_what_a_killed_run_may_have_deleted_is_in_doubt(server, loaded):
+    with started(server, "run --target 4", table=loaded, operationcount=90, **DELETES):
+        assert until(lambda: json.loads(notes(server, loaded).get("deletes", "{}")).get("oldest", 0) > 1)
+    noted = json.loads(notes(server, loaded)["deletes"])["oldest"]
+    lose(server, loaded, range(noted + 1))
+    found = re.search(r"deleted (\d+) records?, now in doubt; (\d+) of", said(server, "verify data", table=loaded))
+    assert noted + int(found[1]) + int(found[2]) == 100
+    lose(server, loaded, range(95))
+    invoke(server, "run", table=loaded, operationcount=1, **DELETES)
+    assert f"deleted {95 - noted} records, now in doubt; 4 of 4" in said(server, "verify data", 1, table=loaded)
+
+
+@pytest.mark.parametrize("was_killed", [False, True])
+def test_the_note_of_an_earlier_release_excuses_no_loss(server, loaded, was_killed):
+    async def write(_, opened):
+        await opened.write("deletes", '{"format": 1, "oldest": 5}')
+        if was_killed:
+            await opened.write("user-1", json.dumps(users.asdict(users.User("run", numbers=True))))
+
+    ask(server, loaded, write)
+    lose(server, loaded, range(20))
+    expected = "15 records, now in doubt" if was_killed else "15 missing"
+    assert expected in said(server, "verify data", 1 if was_killed else 3, table=loaded)
+
+
+@pytest.mark.parametrize("other", ["drop --yes", "load -p dropdata=true -p fieldcount=2 -p recordcount=5"])
+def test_a_load_that_stood_still_stops_if_its_table_was_taken(server, table, other, monkeypatch):
+    monkeypatch.setattr(users, "SILENT_S", 0.2)
+    with started(server, "load --target 20", table=table, **{**SHAPE, "recordcount": 10_000}) as load:
+        assert until(lambda: any('"is_admitted": true' in text for text in notes(server, table).values()))
+        load.send_signal(signal.SIGSTOP)
+        invoke(server, "drop --yes" if server.database == "tikv" else other, table=table)
+        load.send_signal(signal.SIGCONT)
+        output = " ".join(load.communicate(timeout=60)[0].split())
+    assert load.returncode == 1
+    assert f"Table lost: this load has lost the table {table}" in output
+    assert "--resume" not in output
+    assert '"recordcount": 10000' not in "".join(notes(server, table).values())
+
+
+async def lose_everything(table):
+    await table.catalog.forget(table.name)
+
+
+async def lose_the_last_writes(table):
+    [name] = users.users_of(table)
+    await table.catalog.write_note(table.name, name, json.dumps({**json.loads(table.notes[name]), "written_s": 1.0}))
+
+
+@pytest.mark.parametrize(("loss", "why"), [(lose_everything, "its notes are gone"), (lose_the_last_writes, "restart")])
+def test_a_load_fails_if_the_database_loses_data_before_its_end(server, table, loss, why, monkeypatch):
+    async def end_with_loss(keeper, summary):
+        await end(keeper, summary)
+        await loss(keeper._table)
+
+    end = ProgressKeeper.end
+    monkeypatch.setattr(ProgressKeeper, "end", end_with_loss)
+    monkeypatch.setattr(users.Presence, "beat", lambda _: users.asyncio.sleep(0))
+    monkeypatch.setattr(users, "BEAT_S", 0.05)
+    assert why in said(server, "load", 1, table=table, recordcount=5)
+
+
+def test_a_load_without_notes_looks_at_its_records(server, table, monkeypatch):
+    async def look_after_loss(driver, *arguments):
+        await driver.delete(table, b"user0")
+        return await look(driver, *arguments)
+
+    look = losses.missing_share
+    monkeypatch.setattr(losses, "missing_share", look_after_loss)
+    monkeypatch.setattr(losses, "_LAG_S", (0, 0))
+    output = said(server, "load --ignore-manifest", 1, table=table, **{**SHAPE, "recordcount": 10})
+    assert "Records lost: 10% of a sample" in output
+
+
+@pytest.mark.parametrize("step", ["listing", "deleting"])
+def test_a_drop_that_deleted_nothing_leaves_the_table_usable(server, loaded, step, monkeypatch):
+    async def refuse(*_):
+        raise ClusterError("not allowed")
+
+    async def choose_in_vain(deletion, *arguments):
+        if chosen := await choose(deletion, *arguments):
+            await refuse()
+        return chosen
+
+    async def catalog_class(_, opened):
+        return type(opened.catalog)
+
+    choose = Deletion.choose
+    with monkeypatch.context() as patched:
+        if step == "deleting" and server.database in ("tikv", "redis", "etcd"):
+            patched.setattr(Deletion, "choose", choose_in_vain)
+        else:
+            patched.setattr(ask(server, loaded, catalog_class), "drop", refuse)
+        assert "cannot be dropped (not allowed); it stays as it was" in said(server, "drop --yes", 4, table=loaded)
+    assert "100 of 100 records are there" in said(server, "verify data", table=loaded)

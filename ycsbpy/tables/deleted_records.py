@@ -1,0 +1,209 @@
+"""Keeps a note of the records that runs have deleted. Only those may be missing.
+
+Keys are hashed, so no later command could find that out. A run renews the note once a second. If it is killed, the
+records that are gone after the noted ones are in doubt.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import json
+from contextlib import asynccontextmanager, suppress
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from ycsbpy.config.properties import MAX_COUNT
+from ycsbpy.errors import ClusterError
+from ycsbpy.formats import Format
+from ycsbpy.ops import OpKind
+from ycsbpy.tables.description import DELETES
+from ycsbpy.tables.insert_position import GAP, exist, first_existing, first_free, missing_share
+from ycsbpy.tables.users import each_second, users_of
+from ycsbpy.wording import counted
+from ycsbpy.workload.core import CoreWorkload, next_to_delete, records_of
+
+if TYPE_CHECKING:
+    from collections.abc import AsyncIterator, Iterable
+
+    from ycsbpy.drivers.base import Driver, SyncDriver
+    from ycsbpy.tables.table import Table
+    from ycsbpy.tables.work import Work
+    from ycsbpy.workload.base import Workload
+
+__all__ = ["Deleted", "deleted_records", "deletes", "noting_deletes"]
+
+FORMAT = Format("note of deletes", key="format")
+
+_LIKELY_NOTES = 10
+"""After its last note, a run is unlikely to have deleted more than between so many notes."""
+_MOST_IN_FLIGHT = 4096
+_LAST_S = 2.0
+
+
+def deletes(workload: Workload) -> bool:
+    """Whether a run of this workload deletes the oldest records."""
+    if not isinstance(workload, CoreWorkload) or workload.native_source is None:
+        return False
+    return workload.settings.proportions[OpKind.DELETE] > 0
+
+
+@dataclass(frozen=True, slots=True)
+class Deleted:
+    """The numbers of the records that runs have deleted, and of those that killed runs may have deleted."""
+
+    done: tuple[range, ...] = ()
+    doubtful: tuple[range, ...] = ()
+    is_suspect: bool = False
+    """Whether more records are in doubt than the rate of a killed run explains."""
+
+    def __bool__(self) -> bool:
+        return bool(self.done or self.doubtful)
+
+    def kept(self, records: range) -> list[range]:
+        """Those of the records that must exist."""
+        parts, start = [], records.start
+        for gone in _joined((*self.done, *self.doubtful)):
+            parts.append(range(start, min(gone.start, records.stop)))
+            start = max(start, gone.stop)
+        return [part for part in (*parts, range(start, records.stop)) if part]
+
+    def first_kept(self, start: int) -> int:
+        return self.kept(range(start, MAX_COUNT + 1))[0].start
+
+    def doubt(self, records: range = range(MAX_COUNT)) -> str:
+        """A line about those of the records that are in doubt; empty if none is."""
+        count = sum(len(range(max(one.start, records.start), min(one.stop, records.stop))) for one in self.doubtful)
+        if not count:
+            return ""
+        return f"a run that was killed, or still runs, may have deleted {counted(count, 'record')}, now in doubt"
+
+
+class _Unfinished(NamedTuple):
+    """A run that has not noted its end. It has deleted the records before ``next``, and ``likely`` at most so many
+    more. Its deletes end in any order, up to ``in_flight`` at a time."""
+
+    next: int
+    in_flight: int
+    likely: int
+
+
+def _joined(parts: Iterable[range]) -> tuple[range, ...]:
+    joined: list[range] = []
+    for part in sorted(filter(None, parts), key=lambda part: part.start):
+        if joined and part.start <= joined[-1].stop:
+            joined[-1] = range(joined[-1].start, max(joined[-1].stop, part.stop))
+        else:
+            joined.append(part)
+    return tuple(joined)
+
+
+async def deleted_records(driver: Driver | SyncDriver, table: Table | None, workload: CoreWorkload) -> Deleted:
+    """What the table's notes say, checked by a few reads: another tool may have loaded the records again."""
+    if table is None or (stored := table.note(DELETES, FORMAT)) is None:
+        return Deleted()
+    try:
+        noted, unfinished = _parsed(stored, table)
+    except (KeyError, TypeError, ValueError):
+        return Deleted()
+    done = tuple([part for part in noted.done if await missing_share(driver, workload, part)])
+    doubtful = tuple([part for part in noted.doubtful if await missing_share(driver, workload, part)])
+    is_suspect = noted.is_suspect and bool(doubtful)
+    if unfinished is not None:
+        more = range(unfinished.next, await _end_of_doubt(driver, workload, unfinished))
+        doubtful, is_suspect = _joined((*doubtful, more)), is_suspect or len(more) > unfinished.likely
+    return Deleted(done, doubtful, is_suspect)
+
+
+def _parsed(stored: dict[str, Any], table: Table) -> tuple[Deleted, _Unfinished | None]:
+    if "done" not in stored:  # an earlier release; if its run was killed, the note about the command is still there
+        oldest = _number(stored["oldest"])
+        was_killed = any(user.numbers for name, user in users_of(table).items() if name not in table.written)
+        return Deleted(_joined([range(oldest)])), _Unfinished(oldest, GAP, 0) if was_killed else None
+    done, doubtful = (_joined(range(_number(a), _number(b)) for a, b in stored[name]) for name in ("done", "doubtful"))
+    unfinished = _Unfinished(*map(_number, stored["unfinished"])) if stored["unfinished"] else None
+    return Deleted(done, doubtful, bool(stored["suspect"])), unfinished
+
+
+def _number(value: object) -> int:
+    if type(value) is not int or not 0 <= value <= MAX_COUNT:
+        raise ValueError(value)
+    return value
+
+
+async def _end_of_doubt(driver: Driver | SyncDriver, workload: CoreWorkload, run: _Unfinished) -> int:
+    records = records_of(workload)
+    first = await first_existing(driver, workload, run.next, max(1, len(records)), is_far=True)
+    if first is None:
+        return records.stop
+    end = await first_free(driver, workload, max(first, records.stop))
+    near = range(first, min(end, first + min(2 * run.in_flight, _MOST_IN_FLIGHT)))
+    existing = await exist(driver, workload, near)
+    return max((number + 1 for number, is_there in zip(near, existing, strict=True) if not is_there), default=first)
+
+
+class _Notes:
+    """Writes the note of one run, with what earlier runs have deleted."""
+
+    def __init__(self, table: Table, workload: CoreWorkload, before: Deleted, in_flight: int) -> None:
+        self._table, self._workload, self._before, self._in_flight = table, workload, before, in_flight
+        self._drawn = records_of(workload).start
+        self._most = 0
+        """The most deletes between two notes."""
+
+    def _advance(self) -> None:
+        drawn = max(self._drawn, next_to_delete(self._workload))
+        if drawn == self._workload.settings.recordcount:  # without inserts, the records end here at the latest
+            drawn = max(self._drawn, records_of(self._workload).stop)
+        self._drawn, self._most = drawn, max(self._most, drawn - self._drawn)
+
+    async def renew(self) -> None:
+        self._advance()
+        done = max(records_of(self._workload).start, self._drawn - self._in_flight)
+        likely = min(MAX_COUNT, 2 * self._in_flight + _LIKELY_NOTES * self._most)
+        await self._write(done, _Unfinished(done, self._in_flight, likely))
+
+    async def end(self, driver: Driver | SyncDriver) -> None:
+        """The last deletes that were drawn may have failed, or not have begun."""
+        self._advance()
+        first, done = records_of(self._workload).start, self._drawn
+        with suppress(ClusterError, TimeoutError):
+            async with asyncio.timeout(_LAST_S):
+                while last := range(done - 1, max(first, done - GAP) - 1, -1):
+                    existing = await exist(driver, self._workload, last)
+                    if not all(existing):
+                        done -= existing.index(False)
+                        break
+                    done -= len(last)
+        await self._write(done, None)
+
+    async def _write(self, end: int, unfinished: _Unfinished | None) -> None:
+        records = records_of(self._workload)
+        loaded, inserted = range(records.start, min(end, records.stop)), range(self._workload.settings.recordcount, end)
+        now = replace(self._before, done=_joined((*self._before.done, loaded, inserted)))
+        note = {
+            **FORMAT.marker,
+            "oldest": end,  # all that earlier releases read
+            "done": [[part.start, part.stop] for part in now.done],
+            "doubtful": [[part.start, part.stop] for part in now.doubtful],
+            "suspect": now.is_suspect,
+            "unfinished": unfinished,
+        }
+        await self._table.write(DELETES, json.dumps(note))
+
+
+@asynccontextmanager
+async def noting_deletes(
+    job: Work, driver: Driver | SyncDriver, table: Table, workload: Workload
+) -> AsyncIterator[None]:
+    """Keep the note while the block runs, if the job deletes records."""
+    if job.command != "run" or not isinstance(workload, CoreWorkload) or not deletes(workload) or not table.keeps_notes:
+        yield
+        return
+    before = await deleted_records(driver, table, workload)
+    notes = _Notes(table, workload, before, job.settings.threadcount * job.settings.batch)
+    await notes.renew()
+    try:
+        async with each_second(notes.renew):
+            yield
+    finally:
+        await notes.end(driver)

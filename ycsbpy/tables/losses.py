@@ -1,0 +1,98 @@
+"""Checks after a load or a run that the table has the records that it should have now."""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import suppress
+from typing import TYPE_CHECKING
+
+from ycsbpy.errors import ClusterError, RunError
+from ycsbpy.measure.problems import Problem
+from ycsbpy.ops import OpKind, Phase
+from ycsbpy.runner.run_problems import asking
+from ycsbpy.tables.deleted_records import deletes
+from ycsbpy.tables.insert_position import first_free, missing_share
+from ycsbpy.tables.load_parts import Part
+from ycsbpy.tables.loaded_records import NOT_FOUND, may_miss
+from ycsbpy.workload.core import CoreWorkload, next_to_delete, records_of
+
+if TYPE_CHECKING:
+    from ycsbpy.drivers.base import Driver, SyncDriver
+    from ycsbpy.measure.summary import Summary
+    from ycsbpy.tables.table import Table
+    from ycsbpy.tables.work import Work
+    from ycsbpy.workload.base import Workload
+
+__all__ = ["LOST", "loss_after"]
+
+LOST = "Records lost"
+"""The title of the problem of a load whose records are gone."""
+
+_WITHIN_S = 10.0
+_LAG_S = (0.0, 0.5, 2.0)
+"""The pauses before each look at the loaded records. Reads may go to a replica that is behind."""
+_LARGE_SAMPLE = 1000
+
+
+async def loss_after(
+    job: Work, driver: Driver | SyncDriver, table: Table | None, workload: Workload, summary: Summary
+) -> Problem | None:
+    """A problem if records are missing that no run has deleted, or if deletes found none."""
+    with suppress(ClusterError, TimeoutError):  # the phase itself reports what is wrong with the database
+        async with asyncio.timeout(_WITHIN_S):
+            if job.command == "load" and table is not None and not table.is_lost:
+                return await _after_load(job, driver, workload, summary)
+            if job.command == "run" and isinstance(workload, CoreWorkload) and deletes(workload):
+                return _vain_deletes(workload, summary) or await _beside_deletes(job, driver, workload, summary)
+    return None
+
+
+async def _after_load(job: Work, driver: Driver | SyncDriver, workload: Workload, summary: Summary) -> Problem | None:
+    is_complete = summary.accounting.ok == summary.accounting.planned
+    if not is_complete or not job.follows_properties or workload.sets_ttl(Phase.LOAD) or may_miss(job, 1, 1):
+        return None
+    part, share = Part.of(job.config), 0.0
+    written = range(part.first + part.shard * part.batch, part.end, part.shards * part.batch)
+    for pause in _LAG_S:
+        await asyncio.sleep(pause)
+        share = await missing_share(driver, workload, written) or 0.0
+        if may_miss(job, round(share * len(written)), len(written)):
+            return None
+    text = f"{share:.0%} of a sample of the loaded records are gone, although the database had acknowledged them"
+    return Problem(LOST, f"{text}; load the table again", RunError.exit_code)
+
+
+def _vain_deletes(workload: CoreWorkload, summary: Summary) -> Problem | None:
+    """A problem if a run went on deleting when no record was left. Many databases call such a delete a success."""
+    inserted = max(workload.source.inserted, _rows(summary, OpKind.INSERT))
+    vain = _rows(summary, OpKind.DELETE) - summary.short_batch - len(records_of(workload)) - inserted
+    if vain <= 0:
+        return None
+    text = f"at least {vain:,} deletes had no record left to delete; load more records, or run fewer operations"
+    return Problem("Table emptied", text, RunError.exit_code)
+
+
+def _rows(summary: Summary, kind: OpKind) -> int:
+    names = (kind.name, kind.batch.name)
+    return sum(ended.done for name, ended in summary.by_kind.items() if name in names) * summary.batch
+
+
+async def _beside_deletes(
+    job: Work, driver: Driver | SyncDriver, workload: CoreWorkload, summary: Summary
+) -> Problem | None:
+    """A delete can overtake the operations of the other clients, which then miss its record. That explains misses
+    only if there were enough deletes, and if the records that remain are all there."""
+    ended = asking(summary.by_kind)
+    if may_miss(job, ended.not_found, ended.done):
+        return None
+    overtaken = _rows(summary, OpKind.DELETE) * (summary.clients - 1)
+    if may_miss(job, ended.not_found - overtaken, ended.done):
+        oldest, end = next_to_delete(workload), records_of(workload).stop
+        if oldest >= end and not summary.errors:  # failed inserts leave gaps
+            end = await first_free(driver, workload, oldest)
+        if not await missing_share(driver, workload, range(oldest, end), _LARGE_SAMPLE):
+            return None
+    text = (
+        f"{ended.not_found:,} of {ended.done:,} operations found no record, and the run's deletes do not explain that"
+    )
+    return Problem(NOT_FOUND, f"{text}; ycsbpy verify data counts the missing records", RunError.exit_code)
