@@ -22,6 +22,7 @@ if TYPE_CHECKING:
     from ycsbpy.config import Command, Config
     from ycsbpy.drivers.native_path import NativePath
     from ycsbpy.measure.summary import Summary
+    from ycsbpy.ops import Result
 
 __all__ = [
     "Capabilities",
@@ -96,6 +97,8 @@ class Capabilities:
     """Where a driver that is not open would connect to, without secrets."""
     reports_waits_to: Callable[[Any, Callable[[str], None]], None] | None = None
     """Lets ``open`` say why it takes long."""
+    expiring_insert: Callable[[Any], Callable[..., Awaitable[Result]] | None] | None = None
+    """Gives an ``insert`` with a time to live as its last argument, if the driver's settings allow one."""
     check_job: Callable[[Any, Intent], None] | None = None
     """Raises ``UsageError`` for a job that cannot work. The driver is not open."""
     check_server: Callable[[Any, Intent], Awaitable[None]] | None = None

@@ -18,6 +18,7 @@ from ycsbpy.measure.objectives import Objective, for_operations, objectives_of
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.report.document import Document, environment
 from ycsbpy.runner.phases import run_phase
+from ycsbpy.workload.namesakes import without_namesakes
 from ycsbpy.workload.registry import make_workload
 
 if TYPE_CHECKING:
@@ -102,7 +103,7 @@ class Job:
         settings = RunSettings.from_config(config, command, paced=paced)
         seed = secrets.randbits(_SEED_BITS) if settings.seed is None else settings.seed
         is_own = workload is not None
-        workload = make_workload(config, seed) if workload is None else workload
+        workload = make_workload(config, seed) if workload is None else without_namesakes(workload)
         names = workload.operation_names(Phase.LOAD if command == "load" else Phase.RUN)
         if not names:
             lacks = "load step; run it without a load" if command == "load" else "operation to run"

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Attempts, ClientLoad
     from ycsbpy.ops import Operation
     from ycsbpy.runner.plan import PhasePlan
-    from ycsbpy.runner.python_delays import DelayWatch
+    from ycsbpy.runner.python_delays import DelayWatch, ThreadsWatch
     from ycsbpy.runner.stop import StopSignal
     from ycsbpy.workload.base import Workload
 
@@ -48,7 +48,7 @@ class ClientsResult:
     violation_example: str = ""
     attempts: Attempts | None = None
     client_load: ClientLoad | None = None
-    delays: DelayWatch | None = None
+    delays: DelayWatch | ThreadsWatch | None = None
     """Knows whether Python has delayed the operations."""
 
 

@@ -1,8 +1,11 @@
-"""Finds out whether Python delays the operations of clients that are coroutines.
+"""Finds out whether Python delays the operations of its clients.
 
-They share one thread. While it computes or blocks, answers wait, and that time looks like the database's. The thread's
-CPU time shows the first case. For the second, another thread looks where it is, 50 times a second. That thread gets the
-interpreter only if the first one blocks or computes for milliseconds, so it hardly ever finds it in harmless code.
+Coroutines share one thread. While it computes or blocks, answers wait, and that time looks like the database's. The
+thread's CPU time shows the first case. For the second, another thread looks where it is, 50 times a second. That thread
+gets the interpreter only if the first one blocks or computes for milliseconds, so it hardly ever finds it in harmless
+code.
+
+Clients with a thread each share the interpreter instead, so their CPU times together show whether it is busy.
 """
 
 from __future__ import annotations
@@ -25,7 +28,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.drivers.native_path import NativePath
 
-__all__ = ["PYTHON_DELAYS", "DelayWatch", "busy_problem"]
+__all__ = ["PYTHON_DELAYS", "DelayWatch", "ThreadsWatch", "busy_problem"]
 
 PYTHON_DELAYS = "Delayed by Python"
 """The title of the problem."""
@@ -41,6 +44,10 @@ _WAITED_SHARE = 0.2
 """Answers that come in bursts wait for a thread that is half as busy. This is the limit for their share of latency."""
 _HARMLESS_SHARE = 0.05
 """Below this, a busy thread keeps up: it wakes up often only because it has the time."""
+_OUTSIDE_PYTHON = 1.5
+"""Threads that use more CPUs than this mostly work in a library, without the interpreter."""
+_MOST_WAITING = 0.5
+"""Threads can wait for CPUs at the same time, so the sum of their waits says little beyond this share."""
 _CALLERS = ("ycsbpy.scenario.", "ycsbpy.runner.coroutines")
 """The modules that call users' code."""
 
@@ -103,6 +110,30 @@ class DelayWatch:
                 self._blocked_ns[place] += now_ns - last_ns
                 self._stalled_ns += (now_ns - last_ns) * (begun == last_begun)
             last_ns, last_begun = now_ns, begun if place else -1
+
+
+class ThreadsWatch:
+    """Sums up the times of the threads of a blocking driver. The phase begins when this is created."""
+
+    def __init__(self, driver: DriverBase) -> None:
+        self._has_server = capabilities_of(unwrapped(driver)).is_remote
+        self._began_ns = time.monotonic_ns()
+        self._ends: list[tuple[int, int, int]] = []
+
+    def thread_ends(self) -> None:
+        """Each thread calls this last."""
+        self._ends.append(_thread_times())
+
+    def problem(self, service_ns: int) -> Problem | None:
+        """As in ``DelayWatch``."""
+        if not self._has_server or not self._ends:
+            return None
+        ended, cpu, waited = zip(*self._ends, strict=True)
+        elapsed_ns = max(ended) - self._began_ns
+        if not _LEAST_NS <= sum(cpu) <= _OUTSIDE_PYTHON * elapsed_ns:
+            return None
+        waiting = min(sum(waited) / elapsed_ns, _MOST_WAITING)
+        return busy_problem(ClientLoad(1, sum(cpu) / elapsed_ns, waiting), 0)
 
 
 def busy_problem(load: ClientLoad, waited_share: float) -> Problem | None:

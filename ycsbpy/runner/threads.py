@@ -15,6 +15,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import RunError
 from ycsbpy.runner.calls import abandoned, checked, method_table, raised, with_own_calls
 from ycsbpy.runner.phase_state import NOT_STARTED, AnswerChecks, ClientsResult
+from ycsbpy.runner.python_delays import ThreadsWatch
 from ycsbpy.runner.read_modify_write import with_inner_times
 from ycsbpy.runner.stop import INTERRUPT
 
@@ -67,7 +68,9 @@ async def run_threads(phase: PhaseState) -> ClientsResult:
         if not isinstance(error, Exception):  # such as SystemExit, or the outcomes of pytest
             raise error
         raise RunError(f"a client thread failed: {type(error).__name__}: {error}") from error
-    return ClientsResult(shared.ended_ns, shared.checks.violations, shared.checks.violation_example)
+    return ClientsResult(
+        shared.ended_ns, shared.checks.violations, shared.checks.violation_example, delays=shared.delays
+    )
 
 
 class _Call(NamedTuple):
@@ -87,6 +90,7 @@ class _Shared:
 
     def __init__(self, phase: PhaseState, running: int, all_ended: Callable[[], object]) -> None:
         self.checks = AnswerChecks(phase.errors)
+        self.delays = ThreadsWatch(phase.driver)
         self.ended_ns = phase.origin_ns
         self.lock = threading.Lock()
         self.stopped = threading.Event()
@@ -127,6 +131,7 @@ class _ThreadClient:
             if self._place is not None:
                 with shared.lock:
                     self._place.leave()
+        shared.delays.thread_ends()
         shared.ended(error)
 
     def give_up(self, shared: _Shared) -> None:

@@ -9,6 +9,9 @@ from typing import TYPE_CHECKING
 
 from ycsbpy._native.workload import StepSource
 from ycsbpy.config.shard import WHOLE, Shard
+from ycsbpy.drivers.base import Driver
+from ycsbpy.drivers.capabilities import capabilities_of
+from ycsbpy.errors import NotSupportedError
 from ycsbpy.ops import KIND_NAMES, Phase
 from ycsbpy.scenario.checks import run_checks
 from ycsbpy.scenario.dry_run import dry_run_lines
@@ -69,6 +72,12 @@ class ScenarioWorkload(StepSource, Workload):
             function = with_parameters(step, self.scenario, self.config)
             calls[kind] = Performer(step, function, counted, self.seed, phase).perform
         return calls
+
+    def _ycsbpy_check_driver(self, driver: DriverBase) -> None:
+        if not isinstance(driver, Driver) or not capabilities_of(driver).has_access:
+            raise NotSupportedError(f"the driver {driver.name} has no calls on keys and values, which scenarios need")
+        for step in self._steps:
+            with_parameters(step, self.scenario, self.config)
 
     async def check_table(self, driver: DriverBase, say: Callable[[str], None]) -> str:
         return await run_checks(self.scenario, self.config, driver, say)

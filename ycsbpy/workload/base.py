@@ -152,5 +152,8 @@ class Workload(ABC):
         """Whether a phase is known to write with times to live of its own. A cluster without them is then refused."""
         return False
 
+    def _ycsbpy_check_driver(self, driver: DriverBase) -> None:  # noqa: B027  optional
+        """Raise what ``own_calls`` would, for a driver that need not be open."""
+
 
 keep_old_names(__name__)

@@ -61,6 +61,9 @@ class ClosedEconomy(CoreWorkload):
             raise NotSupportedError(f"closedeconomy: {driver.name} cannot change two records together")
         return {OpKind.READ_MODIFY_WRITE: lambda operation: driver.change(self.table, *self.transfer(operation))}
 
+    def _ycsbpy_check_driver(self, driver: DriverBase) -> None:
+        self.own_calls(driver, Phase.RUN)
+
     def transfer(self, operation: Operation) -> tuple[Sequence[bytes], Callable[[Sequence[Row]], Sequence[Row]]]:
         """The two accounts of a read-modify-write, and a function from their old rows to their new ones. The first
         account pays, at most what it has."""

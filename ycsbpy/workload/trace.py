@@ -5,10 +5,10 @@ from __future__ import annotations
 import random
 import weakref
 from contextlib import closing
-from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.config import make_config
+from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.rowcodec import field_names
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.ops import Operation, OpKind, Outcome, Phase, Result
@@ -130,13 +130,15 @@ class ReplayWorkload(Workload):
     def own_calls(self, driver: DriverBase, phase: Phase) -> Mapping[int, Callable[[Operation], Awaitable[Result]]]:
         if not self._with_ttls:
             return {}
-        from ycsbpy.drivers.tikv.tikv_driver import TikvDriver
-
-        if not isinstance(driver, TikvDriver) or "tikv.ttl" in driver.refusals(replace(driver.settings, ttl=1)):
+        expiring_insert = capabilities_of(driver).expiring_insert
+        if expiring_insert is None or (insert := expiring_insert(driver)) is None:
             raise NotSupportedError(
                 f"the trace has TTLs, which {driver.name} cannot send; tikv.apiversion=V1 omits them"
             )
-        return {OpKind.INSERT: lambda op: driver.insert(self.table, op.key, op.values or {}, op.key_number or None)}
+        return {OpKind.INSERT: lambda op: insert(self.table, op.key, op.values or {}, op.key_number or None)}
+
+    def _ycsbpy_check_driver(self, driver: DriverBase) -> None:
+        self.own_calls(driver, Phase.RUN)
 
     def _values(self, number: int, size: int | None) -> dict[str, bytes]:
         if size is not None:

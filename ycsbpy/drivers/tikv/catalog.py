@@ -6,10 +6,12 @@ import asyncio
 import re
 from contextlib import contextmanager, suppress
 from dataclasses import replace
-from typing import TYPE_CHECKING
+from functools import partial
+from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config import TikvSettings
 from ycsbpy.config.values import printable
+from ycsbpy.drivers.base import SyncDriver
 from ycsbpy.drivers.catalog import Catalog
 from ycsbpy.drivers.rowcodec import RowCodec
 from ycsbpy.drivers.tikv.data_kind import other_kind
@@ -44,7 +46,7 @@ _ROWS = RowCodec(["first"], any_names=True)
 class TikvCatalog(Catalog):
     """Uses any driver for TiKV. If its scans return no keys, only the notes with the ``known`` names are found."""
 
-    def __init__(self, driver: Driver, config: Config, known: Callable[[], Sequence[str]] = tuple) -> None:
+    def __init__(self, driver: Driver | SyncDriver, config: Config, known: Callable[[], Sequence[str]] = tuple) -> None:
         self._driver = driver
         self._config = config
         self._known = known
@@ -56,12 +58,12 @@ class TikvCatalog(Catalog):
         return {name: text for name, text in {"": description, **progress, **others}.items() if text}
 
     async def _read(self, table: str, name: str) -> str:
-        return _text(self._answered(await self._driver.read(NOTES, _key(table, name), None)).row)
+        return _text(self._answered(await self._call(self._driver.read, NOTES, _key(table, name), None)).row)
 
     async def _scan(self, table: str, prefix: str) -> dict[str, str]:
         start, texts = _bytes(prefix), {}
         while True:
-            found = await self._driver.scan(NOTES, start, _PAGE, None)
+            found = await self._call(self._driver.scan, NOTES, start, _PAGE, None)
             if self._answered(found).keys is None:
                 return {name: await self._read(table, name) for name in self._known()}
             keys = found.keys or ()
@@ -73,13 +75,15 @@ class TikvCatalog(Catalog):
             start = keys[-1] + b"\0"
 
     async def write_note(self, table: str, name: str, text: str) -> None:
-        self._answered(await self._driver.insert(NOTES, _key(table, name), {self._first_field(): text.encode()}))
+        self._answered(
+            await self._call(self._driver.insert, NOTES, _key(table, name), {self._first_field(): text.encode()})
+        )
 
     def _first_field(self) -> str:
         return f"{self._config.text('fieldnameprefix')}0"
 
     async def delete_note(self, table: str, name: str) -> None:
-        self._answered(await self._driver.delete(NOTES, _key(table, name)))
+        self._answered(await self._call(self._driver.delete, NOTES, _key(table, name)))
 
     async def forget(self, table: str) -> None:
         """Ranges are deleted, because a transaction's delete would leave versions behind."""
@@ -95,7 +99,7 @@ class TikvCatalog(Catalog):
                 await keys.delete(*_range(_note_key(f"{table}:")), notes)
 
     async def is_empty(self, table: str) -> bool:
-        found = await self._driver.scan(table, b"", 1, None)
+        found = await self._call(self._driver.scan, table, b"", 1, None)
         if found.error == "bad_row":
             return False
         return not self._answered(found).rows
@@ -120,6 +124,12 @@ class TikvCatalog(Catalog):
         if not deleted.keys and not await self._read(table, ""):
             await _check_other_kind(table, settings, prefix + selection.start)
         return await cleaned_up(deleted, max(sizes, default=0), settings, selection.say)
+
+    async def _call(self, method: Callable[..., Any], *arguments: object) -> Result:
+        if isinstance(self._driver, SyncDriver):
+            method = partial(asyncio.to_thread, method)
+        answer: Result = await method(*arguments)
+        return answer
 
     def _answered(self, result: Result) -> Result:
         """Raise ``ClusterError`` if a call failed: that must not look like a missing record."""

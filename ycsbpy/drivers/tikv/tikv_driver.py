@@ -21,6 +21,7 @@ import time
 from abc import abstractmethod
 from collections.abc import Awaitable, Callable
 from contextlib import closing, suppress
+from dataclasses import replace
 from functools import lru_cache, partial
 from typing import TYPE_CHECKING, ClassVar
 
@@ -89,11 +90,17 @@ _SENTENCES = {
 Work = Callable[[Calls], Awaitable[list[Result]]]
 
 
+def _expiring_insert(driver: TikvDriver) -> Callable[..., Awaitable[Result]] | None:
+    return None if "tikv.ttl" in driver.refusals(replace(driver.settings, ttl=1)) else driver.insert
+
+
 class TikvDriver(Driver):
     """Stores rows in TiKV. Each subclass uses one client library."""
 
     _ycsbpy_capabilities = Capabilities(
-        needs_tikv=True, reports_waits_to=lambda driver, say: driver.reports_waits_to(say)
+        needs_tikv=True,
+        reports_waits_to=lambda driver, say: driver.reports_waits_to(say),
+        expiring_insert=_expiring_insert,
     )
     reads_from_followers: ClassVar[bool] = False
     package: ClassVar[str]

@@ -1,0 +1,80 @@
+"""Hides those attributes of a user's workload that only have the name of a later member of ``Workload``.
+
+Commands read the members of a workload in many places. So one with such a namesake gets a stand-in, which passes on
+all other members, and has the default for that one. See ``ycsbpy.plugin_members``.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+from inspect import getattr_static
+from numbers import Integral, Real
+from typing import TYPE_CHECKING, Any
+
+from ycsbpy._native.workload import OperationSource, StrictData
+from ycsbpy.ops import Phase
+from ycsbpy.plugin_members import has_method, has_value
+from ycsbpy.workload.base import Workload
+from ycsbpy.workload.key_order import KeyOrder
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+__all__ = ["without_namesakes"]
+
+_FIRST = {"table", "warnings", "batches", "checks", "draw", "draw_as", "completed", "check", "for_thread"}
+"""The members of the first release."""
+_VALUES: Mapping[str, Any] = {
+    **dict.fromkeys(("finds_all", "needs_load", "blind_updates", "describes_table", "checks_table"), Integral),
+    "appends_from": Integral,
+    "seed": Integral | None,
+    "absent_share": Real,
+    "kind_names": tuple | list,
+    "key_order": KeyOrder | None,
+    "native_source": OperationSource | None,
+    "strict_data": StrictData | None,
+}
+_ANSWERS: Mapping[str, tuple[tuple[Phase, ...], Any]] = {
+    "operation_names": ((Phase.RUN,), Collection),
+    "load_bytes": ((), Real),
+}
+"""The methods that each job calls, with their arguments and the type of their answer."""
+_COPIES = ("for_thread", "with_seed", "with_inserts_from")
+_MEMBERS = {name for name in vars(Workload) if not name.startswith("_")} - {"from_config"}
+
+
+def without_namesakes(workload: Workload) -> Workload:
+    """Return the workload itself, unless it needs a stand-in."""
+    if _is_ours(type(workload)):
+        return workload
+    own = {name for name in _MEMBERS if getattr_static(workload, name) is not vars(Workload)[name]}
+    usable = {name for name in own if name in _FIRST or _is_member(workload, name)}
+    if usable == own:
+        return workload
+    passed_on = {name: _passed_on(workload, name) for name in usable}
+    stand_in: Workload = type(type(workload).__name__, (Workload,), {**passed_on, "__module__": __name__})()
+    return stand_in
+
+
+def _is_member(workload: Workload, name: str) -> bool:
+    if name in _VALUES:
+        return has_value(workload, name, _VALUES[name])
+    if not has_method(workload, Workload, name):
+        return False
+    method = getattr(workload, name)
+    if name not in _ANSWERS or _is_ours(method):
+        return True
+    arguments, kind = _ANSWERS[name]
+    return isinstance(method(*arguments), kind)
+
+
+def _is_ours(defined: object) -> bool:
+    return str(getattr(defined, "__module__", "")).startswith("ycsbpy.")
+
+
+def _passed_on(workload: Workload, name: str) -> property:
+    def copying(*arguments: int) -> Workload:
+        method: Callable[..., Workload] = getattr(workload, name)
+        return without_namesakes(method(*arguments))
+
+    return property(lambda _: copying if name in _COPIES else getattr(workload, name))
