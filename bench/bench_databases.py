@@ -1,91 +1,176 @@
-"""Compares the client's CPU time per operation with go-ycsb's, on a real server of each database but TiKV.
+"""Compares the client's and the server's CPU time per operation with go-ycsb's, on a real server of each database.
 
-    YCSBPY_GO_YCSB=/path/to/go-ycsb python bench/bench_databases.py     # about ten minutes
-    YCSBPY_GO_YCSB=/path/to/go-ycsb python bench/bench_databases.py --only redis --only etcd
+    YCSBPY_GO_YCSB=/path/to/go-ycsb python bench/bench_databases.py     # about twelve minutes
+    YCSBPY_GO_YCSB=/path/to/go-ycsb python bench/bench_databases.py --only etcd --workloads C --clients 32 --seconds 5
 
-It starts the servers of the tests (``.ci/install-servers``), one at a time. 32 clients run workloads C and A on 10,000
-records of 1 kB. Keys are uniform, as in go-ycsb's own files. Each tool has its own table, because go-ycsb's updates
-shrink the records in etcd. The tools take turns, and the table shows medians; a ratio is that of two neighbouring runs.
+It starts the servers of the tests (``.ci/install-servers``), one at a time. Workloads C and A have 10,000 records of
+1 kB and uniform keys; a load begins without a table. All programs make the same number of operations, on the same
+number of connections, and take turns. Only ``redis-shared`` differs: there, go-ycsb keeps a connection for each client.
+``contestants.py`` says how they are counted. The table shows medians; a ratio is that of two runs in one round. The
+servers share the machine, so rates say little.
 
-The start is not counted. For ycsbpy, the CPU time is that of the phase. For go-ycsb, it is that of the process, less
-that of a process with one operation for each client. The servers share the machine, so rates say little.
+In workload C, all programs read the same rows: also sysbench, pgbench and redis-benchmark, if they are in ``PATH``.
+"Bare TCP" is ``echo.cpp``, the floor for any client. In workload A, each program has its own table. go-ycsb's update in
+etcd replaces the record by one field, so the server's time has no limit there.
 
-The exit code is 1 if a ratio is above its limit.
+The exit code is 1 if a ratio is above its limit, or if the runs are too short to tell.
 """
 
 from __future__ import annotations
 
 import argparse
 import os
+import shutil
 import sys
-from dataclasses import replace
+import tempfile
+from functools import partial
 from pathlib import Path
 from statistics import median
 
+import psutil
+
 sys.path.insert(0, str(Path(__file__).parents[1] / "tests" / "support"))
 
-from contestants import Result, go_ycsb, ycsbpy
+from contestants import Result, bare_tcp, build_echo, go_ycsb, without_start, ycsbpy
+from database_tools import DATABASES, LOADED, READ_KEYS, READ_TABLE, RECORDS, Database
 from harness import machine
-from servers import SERVERS, Server
 
-CLIENTS, RECORDS = 32, 10_000
-LIMITS = {"mysql": 1.0, "mariadb": 1.0, "redis": 1.0}
-OTHER_LIMIT = 2.0
-HEAD = """| Server | Workload | ycsbpy, µs | go-ycsb, µs | Ratio | min … max | Limit | ycsbpy, ops/s | go-ycsb, ops/s |
-| --- | --- | --: | --: | --: | --: | --: | --: | --: |"""
+WORKLOADS = ("C", "A", "load")
+"""In this order, because a load removes the tables of the others."""
+OURS, GO, FLOOR = "ycsbpy", "go-ycsb", "bare TCP"
+SERVER_LIMIT = 1.2
+REQUEST_BYTES, ROW_BYTES = 80, 1000
+TRIAL = 4096
+LEAST_EACH = 50
+"""Operations of each client, so that they outweigh its login."""
+HEAD = """\
+| Server | Workload | Clients | Program | Client, µs | Ratio | min … max | Limit | Server, µs | Ratio | ops/s |
+| --- | --- | --: | --- | --: | --: | --: | --: | --: | --: | --: |"""
 
 
-def without_start(binary: str, database: str, phase: str, properties: dict[str, object], count: int) -> Result:
-    start = go_ycsb(binary, phase, {**properties, "operationcount": CLIENTS}, database)
-    whole = go_ycsb(binary, phase, {**properties, "operationcount": count}, database)
-    return replace(whole, cpu_us=(whole.cpu_us * count - start.cpu_us * CLIENTS) / (count - CLIENTS))
+class Comparison:
+    """The measurements on one server."""
+
+    def __init__(self, name: str, database: Database, options: argparse.Namespace, echo: Path) -> None:
+        self.name, self.database, self.options, self.echo = name, database, options, echo
+        self.missed: list[str] = []
+        self.paths: set[str] = set()
+
+    def measure(self, workload: str) -> None:
+        self.database.is_loading = workload == "load"
+        for program in {"C": [OURS], "A": [OURS, GO], "load": []}[workload]:
+            self.fill(self.properties(program, workload, 8))
+        trial = self.run(GO, workload, min(32, *self.options.clients), TRIAL)
+        for clients in self.options.clients:
+            count = clients * max(LEAST_EACH, round(trial.rate * self.options.seconds / clients))
+            programs = [OURS, GO]
+            if workload == "C":
+                programs += [*filter(shutil.which, [self.database.tool]), FLOOR]
+            results: dict[str, list[Result]] = {program: [] for program in programs}
+            for _ in range(self.options.rounds):
+                for program in programs:
+                    results[program].append(self.run(program, workload, clients, count))
+                programs.reverse()  # what a server does after a run must not always count for the same program
+            self.show(workload, clients, results)
+
+    def properties(self, program: str, workload: str, clients: int) -> dict[str, object]:
+        properties = self.database.properties(clients) | {"recordcount": RECORDS, "requestdistribution": "uniform"}
+        if workload == "C":
+            return properties | {"table": READ_TABLE, **READ_KEYS}
+        if workload == "load":
+            return properties | {"table": LOADED}
+        if program == OURS:
+            return properties | {"table": "ours"}
+        return properties | {"table": "theirs", "profile": "go-ycsb"}
+
+    def fill(self, properties: dict[str, object]) -> None:
+        ycsbpy("", "load", properties | {"batch.size": 100}, database=self.database.kind.database, subtract_start=False)
+
+    def run(self, program: str, workload: str, clients: int, count: int) -> Result:
+        database, name = self.database, self.database.kind.database
+        if self.name == "redis-shared" and program != GO and workload != "load":
+            count *= 4  # or the noise of the start would hide them
+        if program == FLOOR:
+            return bare_tcp(self.echo, REQUEST_BYTES, ROW_BYTES, clients, database.connections(clients), 30_000)
+        properties = self.properties(program, workload, clients)
+        properties["recordcount" if workload == "load" else "operationcount"] = count
+        before = loopback_bytes()
+        if program == GO:
+            result = go_ycsb(self.options.go_ycsb, workload, properties, name, database)
+        elif program == OURS:
+            properties |= {"redis.pool_size": 0} if self.name == "redis-shared" else {}
+            properties |= dict(text.partition("=")[::2] for text in self.options.p)
+            result = ycsbpy("", workload, properties, database=name, server=database)
+        else:
+            result, _ = without_start(partial(database.read_command, clients), count, clients, database)
+        if workload == "C" and loopback_bytes() - before < count * ROW_BYTES:  # the others take a miss for a success
+            raise SystemExit(f"{program} has not found the rows in {self.name}")
+        return result
+
+    def show(self, workload: str, clients: int, results: dict[str, list[Result]]) -> None:
+        place = f"{self.name} | {workload} | {clients}"
+        self.paths |= {run.path for run in results[OURS]}
+        for program, runs in results.items():
+            pairs = list(zip(runs, results[GO], strict=True))
+            ratios = [run.cpu_us / rival.cpu_us for run, rival in pairs]
+            of_server = median(run.server_us / max(rival.server_us, 0.1) for run, rival in pairs)
+            limit = self.database.limits.get(workload, 0) if program == OURS else 0
+            cells = [place, program, f"{median(run.cpu_us for run in runs):.1f}", f"{median(ratios):.2f}"]
+            cells += [f"{min(ratios):.2f} … {max(ratios):.2f}", f"{limit:.2f}" if limit else ""]
+            if program == FLOOR:
+                cells += ["", ""]
+            else:
+                cells += [f"{median(run.server_us for run in runs):.1f}", f"{of_server:.2f}"]
+            print(f"| {' | '.join(cells)} | {median(run.rate for run in runs):,.0f} |", flush=True)
+            if program == OURS and not any(run.is_precise for run in runs):
+                self.missed.append(f"{self.name}, {workload}, {clients} clients: too short to judge; raise --seconds")
+            if 0 < limit < median(ratios):
+                self.missed.append(f"{self.name}, {workload}, {clients} clients: the client")
+            if program == OURS and of_server > SERVER_LIMIT and (self.name, workload) != ("etcd", "A"):
+                self.missed.append(f"{self.name}, {workload}, {clients} clients: the server")
 
 
-def measure(server: Server, binary: str, count: int, rounds: int, more: dict[str, str]) -> bool:
-    """Print the rows of one server. Return whether its ratios are within the limit."""
-    shared: dict[str, object] = {"recordcount": RECORDS, "threadcount": CLIENTS, "requestdistribution": "uniform"}
-    shared |= {name: text.removesuffix("&journal=true") for name, text in server.properties.items()}
-    ours, theirs = {**shared, "table": "ours"}, {**shared, "table": "theirs"}
-    database, limit, is_within = server.database, LIMITS.get(server.database, OTHER_LIMIT), True
-    ycsbpy("auto", "load", {**ours, "batch.size": 100}, database=database)
-    ycsbpy("auto", "load", {**theirs, "batch.size": 100, "profile": "go-ycsb"}, database=database)
-    for phase in ("C", "A"):
-        own, other = [], []
-        for _ in range(rounds):
-            own.append(ycsbpy("auto", phase, {**ours, **more, "operationcount": count}, database=database))
-            other.append(without_start(binary, database, phase, theirs, count))
-        ratios = [mine.cpu_us / rival.cpu_us for mine, rival in zip(own, other, strict=True)]
-        cells = [server.name, phase]
-        cells += [f"{median(run.cpu_us for run in runs):.0f}" for runs in (own, other)]
-        cells += [f"{median(ratios):.2f}", f"{min(ratios):.2f} … {max(ratios):.2f}", f"{limit:g}"]
-        cells += [f"{median(run.rate for run in runs):,.0f}" for runs in (own, other)]
-        print(f"| {' | '.join(cells)} |", flush=True)
-        is_within = is_within and median(ratios) <= limit
-    return is_within
+def loopback_bytes() -> int:
+    return sum(counts.bytes_sent for name, counts in psutil.net_io_counters(pernic=True).items() if name[:2] == "lo")
+
+
+def arguments() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--only", nargs="+", choices=DATABASES, default=list(DATABASES), help="default: all")
+    parser.add_argument("--workloads", nargs="+", choices=WORKLOADS, default=WORKLOADS, help="default: all")
+    parser.add_argument("--clients", nargs="+", type=int, default=[32, 256], help="up to 512 (default: 32 256)")
+    parser.add_argument("--rounds", type=int, default=3, help="runs of each program (default: 3)")
+    parser.add_argument("--seconds", type=float, default=1.5, help="the length of a run of go-ycsb (default: 1.5)")
+    parser.add_argument("-p", action="append", default=[], metavar="NAME=VALUE", help="for the runs of ycsbpy")
+    options = parser.parse_args()
+    options.go_ycsb = os.environ.get("YCSBPY_GO_YCSB")
+    if not options.go_ycsb:
+        parser.error("YCSBPY_GO_YCSB must name go-ycsb")
+    if options.rounds < 1 or not all(0 < clients <= 512 for clients in options.clients):
+        parser.error("there must be a round, and from 1 to 512 clients")
+    for reason in filter(None, (DATABASES[name].kind.missing() for name in options.only)):
+        parser.error(reason)
+    return options
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--only", action="append", choices=[kind.name for kind in SERVERS], help="default: all")
-    parser.add_argument("--operations", type=int, default=20_000, help="in each run (default: 20000)")
-    parser.add_argument("--rounds", type=int, default=5, help="runs of each tool (default: 5)")
-    parser.add_argument("-p", action="append", default=[], metavar="NAME=VALUE", help="for the runs of ycsbpy")
-    options = parser.parse_args()
-    kinds = [kind for kind in SERVERS if not options.only or kind.name in options.only]
-    if not (binary := os.environ.get("YCSBPY_GO_YCSB")):
-        parser.error("YCSBPY_GO_YCSB must name go-ycsb")
-    if options.rounds < 1 or options.operations <= CLIENTS:
-        parser.error(f"there must be a round, and more than {CLIENTS} operations")
-    for reason in filter(None, (kind.missing() for kind in kinds)):
-        parser.error(reason)
-    print(*machine(), "", HEAD, sep="\n")
-    missed, more = [], dict(text.partition("=")[::2] for text in options.p)
-    for kind in kinds:
-        with kind() as server:
-            if not measure(server, binary, options.operations, options.rounds, more):
-                missed.append(kind.name)
+    options, missed, remarks = arguments(), [], [""]
+    print(*machine(), "", HEAD, sep="\n", flush=True)
+    with tempfile.TemporaryDirectory() as folder:
+        echo = build_echo(Path(folder))
+        for name in options.only:
+            kind = DATABASES[name]
+            with kind.kind() as server:
+                comparison = Comparison(name, kind(server), options, echo)
+                for workload in filter(options.workloads.__contains__, WORKLOADS):
+                    comparison.measure(workload)
+            missed += comparison.missed
+            remarks.append(f"{name}: ycsbpy's client was {'; '.join(sorted(comparison.paths))}")
+            if kind.tool and not shutil.which(kind.tool):
+                remarks.append(f"{name}: {kind.tool} is not in PATH")
+    print(*remarks, sep="\n")
     if missed:
-        print(f"\nabove the limit: {', '.join(missed)}", file=sys.stderr)
+        print("\nnot within the limit:", *missed, sep="\n", file=sys.stderr)
     return 1 if missed else 0
 
 

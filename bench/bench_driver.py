@@ -31,9 +31,7 @@ from __future__ import annotations
 import argparse
 import json
 import os
-import shlex
 import statistics
-import subprocess
 import sys
 import tempfile
 from contextlib import nullcontext
@@ -42,12 +40,11 @@ from pathlib import Path
 from typing import NamedTuple
 
 from awake import processors_awake
-from contestants import PHASES, Result, go_ycsb, ycsbpy
+from contestants import PHASES, Result, bare_tcp, build_echo, go_ycsb, ycsbpy
 from harness import machine
 
 from ycsbpy.minicluster import NullCluster
 
-HERE = Path(__file__).parent
 RECORDS = 100_000
 FLOOR = "bare TCP"
 NATIVE = "native"
@@ -121,7 +118,7 @@ def main() -> int:
         NullCluster(stores=SEVERAL) as several,
         nullcontext(0) if given.let_sleep else processors_awake() as awake,
     ):
-        echo = build(Path(folder))
+        echo = build_echo(Path(folder))
         for number in range(given.rounds):
             for cell in cells:
                 print(f"round {number + 1}: {cell.label}", file=sys.stderr)
@@ -154,14 +151,6 @@ def arguments() -> argparse.Namespace:
     return parser.parse_args()
 
 
-def build(folder: Path) -> Path:
-    program = folder / "echo"
-    compiler = shlex.split(os.environ.get("CXX", "c++"))
-    source = [f"-I{HERE.parent / 'ext'}", str(HERE / "echo.cpp"), "-o", str(program)]
-    subprocess.run([*compiler, "-std=c++20", "-O3", "-pthread", *source], check=True)
-    return program
-
-
 def measure(name: str, cell: Cell, cluster: NullCluster, binary: str, *, txn: bool) -> tuple[Result, Traffic]:
     """Run one command on a cluster. Return its result and the traffic that the stores counted."""
     count = min(cell.count(name), TXN_COUNT) if txn else cell.count(name)
@@ -188,7 +177,10 @@ def measure(name: str, cell: Cell, cluster: NullCluster, binary: str, *, txn: bo
     seen = {key: after[key] - before[key] for key in after}
     commands = seen["commands"]
     return result, Traffic(
-        commands / count, seen["bytes_in"] / commands, seen["bytes_out"] / commands, commands / max(1, seen["batches"])
+        commands / result.operations,
+        seen["bytes_in"] / commands,
+        seen["bytes_out"] / commands,
+        commands / max(1, seen["batches"]),
     )
 
 
@@ -196,13 +188,9 @@ def floor(echo: Path, cell: Cell, traffic: Traffic) -> Result:
     """Exchange the same messages without a protocol. An operation with several exchanges counts as if they ran one
     after the other."""
     count = 5 * cell.count(NATIVE) if cell.clients > 1 else cell.count(NATIVE)
-    numbers = [traffic.request, traffic.answer, cell.clients, cell.connections * cell.stores, count]
-    done = subprocess.run([echo, *(str(round(n)) for n in numbers)], check=True, stdout=subprocess.PIPE, text=True)
-    measured = json.loads(done.stdout)
+    one = bare_tcp(echo, traffic.request, traffic.answer, cell.clients, cell.connections * cell.stores, count)
     times = traffic.exchanges
-    return Result(
-        measured["rate"] / times, measured["cpu_us"] * times, measured["p50_us"] * times, measured["p99_us"] * times
-    )
+    return Result(one.rate / times, one.cpu_us * times, one.p50_us * times, one.p99_us * times)
 
 
 def middle(results: list[Result], figure: str) -> float:

@@ -71,9 +71,11 @@ def measure(cell: Cell, cluster: NullCluster) -> Times:
         properties["target"] = cell.target
     cluster.times()
     if cell.phase == "scenario":
-        result = ycsbpy("native", "C", properties | {"weight.get": 1, "tikv.type": "raw"}, file=SCENARIO)
+        result = ycsbpy(
+            "native", "C", properties | {"weight.get": 1, "tikv.type": "raw"}, file=SCENARIO, subtract_start=False
+        )
     else:
-        result = ycsbpy("native", cell.phase, properties)
+        result = ycsbpy("native", cell.phase, properties, subtract_start=False)
     took = cluster.times()
     if not 0 <= took["count"] - cell.operations <= PROBES:
         raise SystemExit(f"{cell.label}: the store has seen {took['count']} commands of {cell.operations}")

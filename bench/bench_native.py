@@ -5,9 +5,8 @@
     YCSBPY_GO_YCSB=/path/to/go-ycsb python bench/bench_native.py
 
 Each measurement is a new process: ``ycsbpy load`` or ``run`` with a driver, or go-ycsb with the same properties and
-rows. For ycsbpy, the CPU time is that of the phase (user and system, all threads, from the report). For go-ycsb, it is
-that of the whole process. The contestants take turns within a round, and the tables show the median of the rounds. The
-last column is the CPU time per operation as a multiple of the native driver's.
+rows, counted as ``contestants.py`` says. The contestants take turns within a round, and the tables show the median of
+the rounds. The last column is the CPU time per operation as a multiple of the native driver's.
 
 On the mini-cluster, the client and the servers share the machine. So the operations per second mainly depend on the
 servers, and on the CPU time that the client leaves them. The CPU time per operation is that of the client only.

@@ -1,24 +1,36 @@
-"""Runs complete commands for comparisons: ``ycsbpy load`` and ``run`` with one of the drivers, and go-ycsb.
+"""Runs complete commands for comparisons: ``ycsbpy load`` and ``run``, go-ycsb, and other programs.
 
-For ycsbpy, the CPU time is that of the phase (user and system, all threads, from the report). For go-ycsb, it is that
-of the whole process, which includes about 16 ms for its start.
+All are counted in the same way, from outside: the CPU time of the process (user and system, all threads) from its first
+TCP socket to its end, less that of the same command with one operation for each client. The first step removes most of
+the noise of a start, and the second the rest of its time. This needs Linux.
+
+go-ycsb gets the settings with which it needs the least CPU: one connection to each TiKV, and rare garbage collections.
+A property or ``GOGC`` in the environment replaces them.
 """
 
 from __future__ import annotations
 
 import json
+import os
 import re
 import resource
+import shlex
 import subprocess
 import sys
 import tempfile
-from dataclasses import dataclass
+import time
+from contextlib import suppress
+from dataclasses import dataclass, replace
 from pathlib import Path
+from typing import TYPE_CHECKING, Any, NamedTuple
 
-__all__ = ["PHASES", "Result", "go_ycsb", "ycsbpy"]
+if TYPE_CHECKING:
+    from collections.abc import Callable, Sequence
+
+__all__ = ["PHASES", "Result", "ServerMeter", "bare_tcp", "build_echo", "go_ycsb", "without_start", "ycsbpy"]
 
 PHASES = {"load": ("load", "workloada"), "A": ("run", "workloada"), "C": ("run", "workloadc")}
-WORKLOADS = Path(__file__).parents[1] / "workloads"
+ROOT = Path(__file__).resolve().parents[1]
 
 
 @dataclass(frozen=True)
@@ -28,8 +40,98 @@ class Result:
 
     rate: float
     cpu_us: float
-    p50_us: float
-    p99_us: float
+    p50_us: float = 0.0
+    p99_us: float = 0.0
+    server_us: float = 0.0
+    operations: int = 0
+    """With those of the short run."""
+    is_precise: bool = True
+    """Whether the operations took more CPU time than the start that was subtracted."""
+    path: str = ""
+    """Of ycsbpy: the client that its report names."""
+
+
+class ServerMeter:
+    """What is done around each command. This class does nothing, for servers whose CPU time is not counted."""
+
+    def prepare(self) -> None:
+        """Called before each command, and not counted."""
+
+    def cpu_s(self) -> float:
+        return 0.0
+
+
+class _Usage(NamedTuple):
+    seconds: float
+    client_s: float
+    server_s: float
+    output: str
+
+
+def _run(command: Sequence[object], server: ServerMeter) -> _Usage:
+    words = [str(word) for word in command]
+    server.prepare()
+    server_s = server.cpu_s()
+    before, began = resource.getrusage(resource.RUSAGE_CHILDREN), time.monotonic()
+    with tempfile.TemporaryFile("w+") as output:
+        environment = {"GOGC": "800", **os.environ}
+        with subprocess.Popen(words, stdout=output, stderr=subprocess.STDOUT, env=environment) as process:
+            start_s = _cpu_until_first_socket(process)
+        after, seconds = resource.getrusage(resource.RUSAGE_CHILDREN), time.monotonic() - began
+        output.seek(0)
+        text = output.read()
+    if process.returncode:
+        raise SystemExit(f"failed: {shlex.join(words)}\n{text[-1500:]}")
+    client_s = after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime - start_s
+    return _Usage(seconds, client_s, server.cpu_s() - server_s, text)
+
+
+def _cpu_until_first_socket(process: subprocess.Popen[bytes]) -> float:
+    clock, seconds = ~process.pid << 3 | 2, 0.0  # as clock_getcpuclockid(3) makes it
+    while process.poll() is None:
+        with suppress(OSError):  # it has closed a file meanwhile, or has ended
+            seconds = time.clock_gettime(clock)
+            sockets = [file for file in Path(f"/proc/{process.pid}/fd").iterdir() if file.is_socket()]
+            if any(os.getxattr(file, "system.sockprotoname").startswith(b"TCP") for file in sockets):
+                break
+        time.sleep(0.002)
+    return seconds
+
+
+def without_start(
+    command: Callable[[int], Sequence[object]], count: int, few: int, server: ServerMeter | None = None
+) -> tuple[Result, str]:
+    """Run ``command(few)`` unless ``few`` is 0, and then ``command(count)``. Return their difference, and the output of
+    the second."""
+    server = server or ServerMeter()
+    start = _run(command(few), server) if few else _Usage(0.0, 0.0, 0.0, "")
+    whole, more = _run(command(count), server), count - few
+    client_s = whole.client_s - start.client_s
+    is_precise = client_s > start.client_s
+    if not is_precise:
+        print(f"imprecise: {count:,} operations took {client_s:.2f} s, the start {start.client_s:.2f}", file=sys.stderr)
+    result = Result(
+        rate=more / (whole.seconds - start.seconds),
+        cpu_us=client_s / more * 1e6,
+        server_us=(whole.server_s - start.server_s) / more * 1e6,
+        operations=count + few,
+        is_precise=is_precise,
+    )
+    return result, whole.output
+
+
+def _of_workload(
+    command: Sequence[object], phase: str, properties: dict[str, object], server: ServerMeter | None, *, twice: bool
+) -> tuple[Result, str]:
+    """The same for ycsbpy and go-ycsb, which take the same properties."""
+    counted = "recordcount" if phase == "load" else "operationcount"
+
+    def with_count(count: int) -> list[object]:
+        pairs = {**properties, counted: count}.items()
+        return [*command, *(word for name, value in pairs for word in ("-p", f"{name}={value}"))]
+
+    few = int(str(properties.get("threadcount", 1))) if twice else 0
+    return without_start(with_count, int(str(properties[counted])), few, server)
 
 
 def ycsbpy(
@@ -40,62 +142,54 @@ def ycsbpy(
     confirmed: bool = True,
     file: str = "",
     database: str = "tikv",
+    server: ServerMeter | None = None,
+    subtract_start: bool = True,
 ) -> Result:
-    """Run one command of ycsbpy. All its operations must succeed. Without ``confirmed``, the outcome of writes may be
+    """Measure a command of ycsbpy. All its operations must succeed. Without ``confirmed``, the outcome of writes may be
     unknown. ``file`` replaces the workload of the phase."""
-    command, workload = PHASES[phase]
-    allowed = [] if confirmed else ["--allow-errors", "100%"]
+    verb, workload = PHASES[phase]
+    if database == "tikv":
+        properties = {"tikv.driver": driver, "tikv.conncount": 1, **properties}
     with tempfile.TemporaryDirectory() as folder:
         report = Path(folder) / "report.json"
-        arguments = [f"-p{name}={value}" for name, value in {"tikv.driver": driver, **properties}.items()]
-        done = subprocess.run(
-            [
-                sys.executable,
-                "-m",
-                "ycsbpy",
-                command,
-                database,
-                "-P",
-                file or workload,
-                *arguments,
-                *allowed,
-                "--json",
-                str(report),
-            ],
-            capture_output=True,
-            text=True,
-            check=False,
-        )
-        if done.returncode:
-            raise SystemExit(f"{driver}, {phase}: {done.stderr}")
-        measured = json.loads(report.read_text())["phases"][0]
+        command = [sys.executable, "-m", "ycsbpy", verb, database, "-P", file or workload, "--json", report]
+        command += [] if confirmed else ["--allow-errors", "100%"]
+        result, _ = _of_workload(command, phase, properties, server, twice=subtract_start)
+        document: dict[str, Any] = json.loads(report.read_text())
+    measured = document["phases"][0]
     accounting, series = measured["accounting"], measured["series"]
     if accounting["failed"]:
         raise SystemExit(f"{driver}, {phase}: {accounting['failed']} operations failed")
-    ended = accounting["ok"] + accounting["unknown"]
-    values = series.get("TOTAL", next(iter(series.values())))["service"]["percentiles_ns"]
-    return Result(
-        ended / measured["elapsed_ns"] * 1e9, measured["cpu_ns"] / ended / 1e3, values["50"] / 1e3, values["99"] / 1e3
-    )
+    rate = (accounting["ok"] + accounting["unknown"]) / measured["elapsed_ns"] * 1e9
+    times = series.get("TOTAL", next(iter(series.values())))["service"]["percentiles_ns"]
+    path = document["driver"].get("client", "")
+    return replace(result, rate=rate, p50_us=times["50"] / 1e3, p99_us=times["99"] / 1e3, path=path)
 
 
-def go_ycsb(binary: str, phase: str, properties: dict[str, object], database: str = "tikv") -> Result:
-    """Run one command of go-ycsb, with its defaults except for the given properties."""
-    command, workload = PHASES[phase]
-    properties = {"debug.pprof": "127.0.0.1:0", **properties}  # by default, its profiler listens on all interfaces
-    arguments = [part for name, value in properties.items() for part in ("-p", f"{name}={value}")]
-    before = resource.getrusage(resource.RUSAGE_CHILDREN)
-    done = subprocess.run(
-        [binary, command, database, "-P", str(WORKLOADS / workload), *arguments],
-        capture_output=True, text=True, check=False,
-    )  # fmt: skip
-    after = resource.getrusage(resource.RUSAGE_CHILDREN)
-    lines = re.findall(r"^TOTAL\s.*OPS: ([\d.]+).*50th\(us\): (\d+).*99th\(us\): (\d+)", done.stdout, re.MULTILINE)
-    if done.returncode or not lines:
-        raise SystemExit(f"go-ycsb, {phase}: {done.stdout[-500:]} {done.stderr[-500:]}")
-    if database != "tikv" and "_ERROR" in done.stdout:
-        raise SystemExit(f"go-ycsb, {phase}: operations failed: {done.stdout[-500:]}")
+def go_ycsb(
+    binary: str, phase: str, properties: dict[str, object], database: str = "tikv", server: ServerMeter | None = None
+) -> Result:
+    """Measure a command of go-ycsb."""
+    verb, workload = PHASES[phase]
+    best = {"tikv.conncount": 1, "debug.pprof": "127.0.0.1:0"}  # by default, its profiler listens on all interfaces
+    command = [binary, verb, database, "-P", ROOT / "workloads" / workload]
+    result, output = _of_workload(command, phase, {**best, **properties}, server, twice=True)
+    lines = re.findall(r"^TOTAL\s.*OPS: ([\d.]+).*50th\(us\): (\d+).*99th\(us\): (\d+)", output, re.MULTILINE)
+    if not lines or (database != "tikv" and "_ERROR" in output):
+        raise SystemExit(f"go-ycsb, {phase}: operations failed: {output[-500:]}")
     rate, p50, p99 = (float(value) for value in lines[-1])
-    cpu = after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
-    count = int(str(properties["recordcount" if command == "load" else "operationcount"]))
-    return Result(rate, cpu / count * 1e6, p50, p99)
+    return replace(result, rate=rate, p50_us=p50, p99_us=p99)
+
+
+def build_echo(folder: Path) -> Path:
+    program = folder / "echo"
+    compiler = shlex.split(os.environ.get("CXX", "c++"))
+    source = [f"-I{ROOT / 'ext'}", str(ROOT / "bench" / "echo.cpp"), "-o", str(program)]
+    subprocess.run([*compiler, "-std=c++20", "-O3", "-pthread", *source], check=True)
+    return program
+
+
+def bare_tcp(echo: Path, request: float, answer: float, in_flight: int, connections: int, count: int) -> Result:
+    """Exchange messages of these sizes without a protocol. The program counts its own sending thread."""
+    numbers = [str(round(number)) for number in (request, answer, in_flight, connections, count)]
+    return Result(**json.loads(subprocess.run([echo, *numbers], check=True, stdout=subprocess.PIPE).stdout))
