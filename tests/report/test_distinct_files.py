@@ -2,23 +2,33 @@
 
 import json
 import os
+import re
 import shutil
 import subprocess
 import sys
 from pathlib import Path
 
+import click
 import pytest
 from click.testing import CliRunner
 
 import ycsbpy
 from ycsbpy._native.workload import StrictData
 from ycsbpy.cli.app import app
+from ycsbpy.cli.options import FILE, PATH
+from ycsbpy.config import PROPERTY_TABLE, make_config
+from ycsbpy.config.property_class import Section
+from ycsbpy.config.values import Kind
+from ycsbpy.drivers.registry import driver_properties
+from ycsbpy.drivers.servers.names import SERVER_DRIVERS, aliases
 from ycsbpy.errors import UsageError
+from ycsbpy.jobs.job_files import inputs_of
 from ycsbpy.report.distinct_files import check_distinct, named
 
 SCENARIO = """
 import ycsbpy
 s = ycsbpy.Scenario("s")
+s.parameter("source", "")
 @s.operation()
 async def call(db, draw): ...
 @s.check()
@@ -36,6 +46,10 @@ def originals(tmp_path_factory):
     (folder / "s.py").write_text(SCENARIO)
     (folder / "helpers.py").write_text("SIZE = 1\n")
     (folder / "kv.toml").write_text("[storage]\n")
+    (folder / "k.pem").write_text("Bag Attributes\n-----BEGIN EC PRIVATE KEY-----\n")
+    for name in ("pd-server", "playground.json"):
+        (folder / name).write_text("{}")
+    ycsbpy.sweep(folder / "w", database="memory", repeat=2, out=folder / "sw", quiet=True)
     for shard in range(2):
         ycsbpy.load(database="memory", recordcount=4, seed=1, shard=f"{shard}/2", save=folder / f"{shard}.json")
     ycsbpy.run(folder / "w", database="memory", save=folder / "b.json")
@@ -55,52 +69,119 @@ def folder(originals, tmp_path, monkeypatch):
 
 
 def contents(folder):
-    return {path.name: path.read_bytes() for path in folder.iterdir() if path.is_file()}
+    return {path: path.read_bytes() for path in (*folder.iterdir(), *folder.glob("sw/*")) if path.is_file()}
 
 
-@pytest.mark.parametrize(
-    "line",
-    [
-        *(f"run memory -P w --json {name}" for name in ("w", "./w", "soft", "hard", "here/w", "no/../w", "~/w")),
-        *(f"run memory -P w {flag} w" for flag in ("--report", "--junit", "--hlog", "--history", "--dry-run --json")),
-        "load memory -P w -p dataintegrity=strict --log w",
-        "run memory -P own,soft -p exportfile=w",
-        "run memory -P w -p measurementtype=raw -p measurement.raw.output_file=w",
-        "run memory -P READ.hgrm --hgrm ./",
-        "run memory -P READ_ERROR-percentiles.txt -p histogram.percentiles.export=true",
-        "run memory -P x-Intended-READ-MODIFY-WRITE.hdr -p hdrhistogram.fileoutput=true -p hdrhistogram.output.path=x-",
-        "--config own run memory -P w --json own",
-        "run memory -P w -p fieldlengthdistribution=histogram --json hist.txt",
-        "run memory -P s.py --json s.py",
-        "run memory -P s.py --json helpers.py",
-        "run memory -P w --json new --junit new",
-        "run memory -P w --json new --report dangling",
-        "run memory -P w --json new --hlog here/new",
-        "run memory -P w --json UPDATE.hgrm --hgrm ./",
-        "run memory -P w --baseline b.json --junit b.json",
-        "run memory -P w --baseline b.json --hlog b.json",
-        "run memory -P w --baseline b.json --json b.json --dry-run",
-        "capacity memory -P w --slo p99<1s --json w",
-        "explain -P w --json w",
-        "replay t.csv memory --json t.csv",
-        "merge 0.json 1.json -o here/1.json",
-        "compare 0.json 1.json --json new --junit new",
-        "report 0.json 1.json -o new --csv new",
-        "report . --csv b.json",
-        "sweep memory -P w --repeat 2 -p exportfile=w",
-        "sweep memory -P w --repeat 2 --out out -p exportfile=out/sweep.json",
-        "walk --json new --report new",
-        "walk --kv.config kv.toml --json kv.toml",
-        "chaos --json new --history new",
-        "chaos s.py --report s.py",
-    ],
-)
+REFUSED = [
+    *(f"run memory -P w --json {name}" for name in ("w", "./w", "soft", "hard", "here/w", "no/../w", "~/w")),
+    *(f"run memory -P w {flag} w" for flag in ("--report", "--junit", "--hlog", "--history", "--dry-run --json")),
+    "load memory -P w -p dataintegrity=strict --log w",
+    "run memory -P own,soft -p exportfile=w",
+    "run memory -P w -p measurementtype=raw -p measurement.raw.output_file=w",
+    "run memory -P READ.hgrm --hgrm ./",
+    "run memory -P READ_ERROR-percentiles.txt -p histogram.percentiles.export=true",
+    "run memory -P x-Intended-READ-MODIFY-WRITE.hdr -p hdrhistogram.fileoutput=true -p hdrhistogram.output.path=x-",
+    "--config own run memory -P w --json own",
+    "run memory -P w -p fieldlengthdistribution=histogram --json hist.txt",
+    "run memory -P s.py --json s.py",
+    "run memory -P s.py --json helpers.py",
+    "run memory -P w --json new --junit new",
+    "run memory -P w --json new --report dangling",
+    "run memory -P w --json new --hlog here/new",
+    "run memory -P w --json UPDATE.hgrm --hgrm ./",
+    "run memory -P w --baseline b.json --junit b.json",
+    "run memory -P w --baseline b.json --hlog b.json",
+    "run memory -P w --baseline b.json --json b.json --dry-run",
+    "capacity memory -P w --slo p99<1s --json w",
+    "explain -P w --json w",
+    "replay t.csv memory --json t.csv",
+    "merge 0.json 1.json -o here/1.json",
+    "compare 0.json 1.json --json new --junit new",
+    "report 0.json 1.json -o new --csv new",
+    "report . --csv b.json",
+    "sweep memory -P w --repeat 2 -p exportfile=w",
+    "sweep memory -P w --repeat 2 --out out -p exportfile=out/sweep.json",
+    "walk --json new --report new",
+    "walk --kv.config kv.toml --json kv.toml",
+    "chaos --json new --history new",
+    "chaos s.py --report s.py",
+    *(f"walk {flag} w --json w" for flag in ("--pd.config", "--pd.binpath", "--kv.binpath", "--tiup")),
+    "walk --bin-dir . --json pd-server",
+    "walk --data-dir . --json playground.json",
+    "run memory -P w --json k.pem",
+    "run memory -P w -p etcd.key_file=own --json own",
+    "run memory -P w -p mongodb.url=mongodb://db/?w=1&tlsCAFile=hist%2Etxt --json hist.txt --dry-run",
+    "run memory -P s.py -p source=t.csv --json t.csv",
+    "compare --old sw --new b.json --json sw/sweep.json",
+    "run memory -P w --baseline sw --json sw/sweep.json",
+    "run memory -P w --hlog sw/sweep.json",
+    "merge 0.json 1.json -o sw/sweep.json",
+    "sweep memory -P w --repeat 2 --out new -p exportfile=sw/sweep.json",
+]
+
+
+@pytest.mark.parametrize("line", REFUSED)
 def test_a_command_is_refused_before_it_changes_a_file(folder, line):
     before = contents(folder)
     done = CliRunner().invoke(app, line)
     assert done.exit_code == 2, done.output
     assert " would replace " in done.stderr.splitlines()[-1]
     assert contents(folder) == before
+
+
+def file_flags(command):
+    """The flags that name files, of each command that has one for an output."""
+    options = [one for one in command.params if isinstance(one, click.Option) and not one.hidden]
+    files = [
+        one.opts
+        for one in options
+        if isinstance(one.type, type(FILE) | type(PATH) | click.File) or re.search("FILE|PEM|DIR", one.metavar or "")
+    ]
+    if len(files) > 1 and not all(flags[0] in ("--ca", "--cert", "--key") for flags in files):
+        yield from files
+    context = click.Context(command)
+    for name in command.list_commands(context) if isinstance(command, click.Group) else ():
+        yield from file_flags(command.get_command(context, name))
+
+
+def test_each_flag_that_names_a_file_is_among_those_cases():
+    tried, found = set(" ".join(REFUSED).split()), list(file_flags(app))
+    assert ["--junit"] in found
+    assert [flags for flags in found if tried.isdisjoint(flags)] == []
+
+
+def names_a_file(entry):
+    words = re.search(r"(file|path|cert|[._]key|[._]ca)$", entry.name) or re.search(
+        r"\bfile\b", entry.meaning, re.IGNORECASE
+    )
+    return entry.kind is Kind.PATH or (entry.kind in (Kind.TEXT, Kind.LIST) and words and not entry.ignored)
+
+
+@pytest.mark.parametrize("database", ["tikv", *(name for name in SERVER_DRIVERS if name not in aliases())])
+def test_each_property_that_names_an_input_is_known(database):
+    extra = driver_properties(database)
+    entries = [entry for entry in extra or PROPERTY_TABLE.values() if entry.section is not Section.MEASUREMENT]
+    names = [entry.name for entry in entries if names_a_file(entry)]
+    assert names
+    config = make_config({name: f"{number}" for number, name in enumerate(names)}, extra=extra)
+    assert {file.role for file in inputs_of(config)} >= {f"the file of {name}" for name in names}
+
+
+@pytest.mark.parametrize(
+    "name",
+    [entry.name for entry in PROPERTY_TABLE.values() if entry.section is Section.MEASUREMENT and names_a_file(entry)],
+)
+def test_each_property_that_names_an_output_is_known(folder, name):
+    names = ["TOTAL.hgrm", "TOTAL.hdr", "TOTAL-percentiles.txt", ""]
+    for end in names:
+        shutil.copy("k.pem", f"x{end}")
+    switches = {"hdrhistogram.fileoutput": True, "histogram.percentiles.export": True}
+    if name == "writelog":
+        switches["dataintegrity"] = "strict"
+    if ".raw." in name:
+        switches["measurementtype"] = "raw"
+    with pytest.raises(UsageError, match=r"^x.*would replace a key"):
+        ycsbpy.load("w", database="memory", properties={**switches, name: "x"})
 
 
 def test_the_library_refuses_too(folder):

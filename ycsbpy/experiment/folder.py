@@ -13,7 +13,7 @@ from ycsbpy.errors import UsageError
 from ycsbpy.experiment.other_settings import other_settings
 from ycsbpy.experiment.plan import Run
 from ycsbpy.jobs.job_files import inputs_of, measurement_files
-from ycsbpy.report.distinct_files import check_distinct, named
+from ycsbpy.report.distinct_files import SWEEP_STATE, check_distinct, named
 from ycsbpy.report.files import check_writable
 from ycsbpy.report.sweep_state import CSV_FILE, PAGE_FILE, STATE_FILE, PlannedVariant, SweepState
 
@@ -67,8 +67,8 @@ def _refusal(file: Path, difference: str) -> UsageError:
 
 def _check_files(path: Path, plan: Plan) -> None:
     inputs = list(dict.fromkeys(file for case in plan.cases for file in inputs_of(case.config)))
-    names = (STATE_FILE, CSV_FILE, PAGE_FILE, *(run.file for run in plan.runs))
-    own = named("a result of the sweep", *(path / name for name in names))
+    names = (CSV_FILE, PAGE_FILE, *(run.file for run in plan.runs))
+    own = [*named(SWEEP_STATE, path / STATE_FILE), *named("a result of the sweep", *(path / name for name in names))]
     for measurements in dict.fromkeys(tuple(measurement_files(case.job)) for case in plan.cases):
         check_distinct(inputs, [*own, *measurements])
 

@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+import re
 from typing import TYPE_CHECKING
+from urllib.parse import unquote
 
+from ycsbpy.cluster.marker import MARKER
 from ycsbpy.config.property_class import Section
 from ycsbpy.config.values import Kind
 from ycsbpy.measure.summary import INTENDED
@@ -20,6 +23,9 @@ if TYPE_CHECKING:
 
 __all__ = ["inputs_of", "measurement_files", "playground_files"]
 
+_NAME_OF_FILE = re.compile(r"(file|path|cert|key|[._-]ca)$", re.IGNORECASE)
+_OPTION_IN_URL = re.compile(r"[?&;]([\w.-]+)=([^&;]+)")
+
 
 def inputs_of(config: Config) -> list[NamedFile]:
     """The files that a configuration was made of, and those that its properties name, also those of a driver."""
@@ -27,7 +33,18 @@ def inputs_of(config: Config) -> list[NamedFile]:
     for name, entry in config.properties.items():
         if entry.kind is Kind.PATH and entry.section is not Section.MEASUREMENT and _is_used(config, name):
             files += named(f"the file of {name}", config.text(name))
+        elif entry.section is Section.DRIVER and isinstance(text := config.value(name), str):
+            files += _possible_files(name, text)
+    for name, text in config.unknown.items():  # such as those of another database
+        files += _possible_files(name, text)
     return files
+
+
+def _possible_files(name: str, text: str) -> list[NamedFile]:
+    """Drivers and scenarios can name files in plain text, also as the options of a URL."""
+    values = [(name, text), *((option, unquote(value)) for option, value in _OPTION_IN_URL.findall(text))]
+    paths = [value for key, value in values if _NAME_OF_FILE.search(key) or "." in value or "/" in value]
+    return named(f"the file of {name}", *(path for path in paths if path != "-"))
 
 
 def _is_used(config: Config, name: str) -> bool:
@@ -39,7 +56,10 @@ def _is_used(config: Config, name: str) -> bool:
 def playground_files(spec: Spec) -> list[NamedFile]:
     """The files that a command's own playground is started with."""
     programs = named("a program", spec.pd_binpath, spec.kv_binpath, spec.tiup)
-    return [*named("a server's configuration", spec.pd_config, spec.kv_config), *programs]
+    if spec.bin_dir:
+        programs += named("a program", spec.bin_dir / "pd-server", spec.bin_dir / "tikv-server")
+    state = named("the state of the playground", spec.data_dir and spec.data_dir / MARKER)
+    return [*named("a server's configuration", spec.pd_config, spec.kv_config), *programs, *state]
 
 
 def measurement_files(job: Job) -> list[NamedFile]:

@@ -7,6 +7,7 @@ Pipes, terminals and ``/dev/null`` have no content to lose, and any number of ou
 from __future__ import annotations
 
 import os
+import re
 import stat
 from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple
@@ -18,11 +19,18 @@ from ycsbpy.report.files import check_writable, is_stream
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterable
 
-__all__ = ["NamedFile", "check_distinct", "check_files", "is_same_file", "named", "report_files"]
+__all__ = ["SWEEP_STATE", "NamedFile", "check_distinct", "check_files", "is_same_file", "named", "report_files"]
 
 FileName = str | os.PathLike[str] | None
 
 _STREAMS = {"standard output": 1, "standard error": 2}
+SWEEP_STATE = "the state of a sweep"
+_NEVER_REPLACED = {
+    "a key or a certificate": re.compile(rb"^-----BEGIN [A-Z0-9 ]+-----", re.MULTILINE),
+    SWEEP_STATE: re.compile(rb'\A\{\s*"version": \d+,\s*"identity": '),
+}
+"""These are known by their content, because libraries find keys by themselves, and no command names a sweep's state."""
+_BEGINNING = 1 << 14
 
 
 class NamedFile(NamedTuple):
@@ -61,8 +69,8 @@ def check_distinct(inputs: Iterable[NamedFile], outputs: Iterable[NamedFile]) ->
             continue
         if identity in read:
             raise UsageError(f"{name}: this would replace {_described(read[identity], output)}; write another name")
-        if _is_python_file(output.path):
-            raise UsageError(f"{name}: this would replace Python code; write another name")
+        if (content := _precious_content(output.path)) not in (None, output.role):
+            raise UsageError(f"{name}: this would replace {content}; write another name")
         other = written.setdefault(identity, output)
         if other is not output:
             raise UsageError(f"{name}: {output.role} would replace {_described(other, output)}; write another name")
@@ -113,7 +121,16 @@ def _identity(path: str) -> Hashable | None:
     return None
 
 
-def _is_python_file(path: str) -> bool:
-    """Scenarios, workloads and drivers can import any module, also while they run."""
+def _precious_content(path: str) -> str | None:
+    """What a file has that no output may replace, even if the command does not name it."""
     real = os.path.realpath(_expanded(path))
-    return real.endswith(".py") and _existing(real) is not None
+    if _existing(real) is None:
+        return None
+    if real.endswith(".py"):  # scenarios, workloads and drivers can import any module, also while they run
+        return "Python code"
+    try:
+        with open(real, "rb") as file:  # noqa: PTH123
+            beginning = file.read(_BEGINNING)
+    except OSError:
+        return None
+    return next((content for content, sign in _NEVER_REPLACED.items() if sign.search(beginning)), None)
