@@ -11,6 +11,7 @@ from click.testing import CliRunner
 
 import ycsbpy
 from ycsbpy.cli.app import app
+from ycsbpy.cli.shell.output import answer_json, record_lines, records_lines
 from ycsbpy.config import load_config
 from ycsbpy.config.masking import is_secret, masked, masked_arguments, remember, safe_text
 from ycsbpy.config.properties import PROPERTIES
@@ -180,6 +181,8 @@ def test_what_is_no_secret_stays_readable(name, text):
         *((name, "{}") for name in ("mysql.password", "pg.password", "redis.password", "api_token", "PASSWORD_OLD")),
         ("mongodb.url", "mongodb://user:{}@a:27017,b:27017/ycsb?w=1"),
         ("mongodb.url", "mongodb+srv://db/?tlsCertificateKeyFilePassword={}&w=1"),
+        ("mongodb.url", "mongodb://db/?authMechanismProperties=AWS_SESSION_TOKEN:{}&w=1"),
+        ("mongodb.url", "mongodb://db/?authmechanismproperties=SERVICE_NAME:db,AWS_SESSION_TOKEN%3A{},A:b"),
         ("etcd.endpoints", "https://root:{0}@a:2379,https://root:{0}@b:2379"),
         ("redis.addr", ":{}@cache"),
         ("tidb.instances", "root:{}@db"),
@@ -305,6 +308,14 @@ def test_no_escape_sequence_reaches_the_terminal(scenario, line):
     assert not {"\x1b", "\x9b", "\x07"} & set(done.output)
 
 
+def test_the_shell_shows_the_names_of_fields_as_text():
+    row = {"a\x1b[2J\x9b\u202e\n": "\x9b".encode()}
+    as_json = answer_json("read", "t", b"k", ycsbpy.Result(ycsbpy.Outcome.OK, row=row))
+    lines = [*record_lines(row), *records_lines([row], None, None), *records_lines([row], None, 5), as_json]
+    assert all(line.isprintable() for line in lines)
+    assert json.loads(as_json)["row"] == {name: value.decode() for name, value in row.items()}
+
+
 def test_variants_can_differ_only_in_a_secret(scenario):
     got = []
     sweep = partial(ycsbpy.sweep, "s.py", database="memory", before=got.append, out="out", quiet=True)
@@ -322,3 +333,29 @@ def test_variants_with_other_records_share_no_table(scenario, name, reload):
         ["s.py"], [(name, [1, 2])], lambda _, files, flags: configured(files, flags=flags), Options("memory")
     )
     assert plan.options.reload == reload
+
+
+@pytest.mark.parametrize("workload", ["workloada", "s.py"])
+@pytest.mark.parametrize("name", ["mysql.pasword", "db.kennwort", "PIN"])
+def test_the_value_of_an_unknown_property_is_not_stored(scenario, monkeypatch, workload, name):
+    words = f"load memory -P {workload} --lenient -v -p {name}=hunter5 -p n=4 -p recordcount=${{n}} --json r".split()
+    monkeypatch.setattr("sys.argv", ["ycsbpy", *words])
+    done = CliRunner().invoke(app, words)
+    assert done.exit_code == 0, done.output
+    assert "hunter5" not in done.output + (scenario / "r").read_text()
+    assert "n=4" in ycsbpy.read_document("r").environment["arguments"]
+
+
+@pytest.mark.parametrize("database", ["", "memory"])
+@pytest.mark.parametrize(
+    "written", ["db.password S3", "db.pasword S3", "db.password= S3", "db.password = S3", "'db.pasword S3' x"]
+)
+def test_a_secret_beside_its_name_is_not_repeated(database, written):
+    done = CliRunner().invoke(app, f"explain {database} -P workloada -p {written}")
+    assert done.exit_code == 2
+    assert "write name=value" in done.output
+    assert "S3" not in done.output
+
+
+def test_an_empty_password_can_stand_before_the_database():
+    assert CliRunner().invoke(app, "explain -P workloada -p mysql.password= memory").exit_code == 0

@@ -3,15 +3,17 @@
 from __future__ import annotations
 
 import os
+import re
 import sys
 from importlib import import_module
+from itertools import pairwise
 from typing import IO, TYPE_CHECKING, Any, NamedTuple
 
 import click
 
 from ycsbpy.cli.help_pages import SHORT, group_flags
 from ycsbpy.cli.variables import name_variables
-from ycsbpy.errors import DriverError, Interrupted, YcsbpyError
+from ycsbpy.errors import DriverError, Interrupted, UsageError, YcsbpyError
 
 if TYPE_CHECKING:
     from click.shell_completion import CompletionItem
@@ -132,6 +134,8 @@ class LazyGroup(click.Group):
         for word in (word.partition("=")[0] for word in rest if not ctx.resilient_parsing):
             if word.startswith("-") and f"-{word}" in flags:  # Java YCSB's flags have one dash
                 ctx.fail(f'unknown flag "{word}"; did you mean "-{word}"?')
+        if "--prop" in flags and not ctx.resilient_parsing:
+            _check_for_loose_secrets(rest)
         ctx.meta[SHORT] = "-h" in rest
         return name, command, rest
 
@@ -150,6 +154,21 @@ class LazyGroup(click.Group):
             raise
         except KeyboardInterrupt:  # load and run handle Ctrl-C themselves
             raise ShownError(Interrupted("interrupted")) from None
+
+
+def _check_for_loose_secrets(words: list[str]) -> None:
+    """Refuse ``-p db.password SECRET`` here. Later, the secret would be quoted as a wrong argument."""
+    from ycsbpy.config.masking import resembles_secret
+    from ycsbpy.drivers.registry import driver_names
+
+    for flag, (written, following) in zip(words, pairwise(words[1:]), strict=False):
+        name, equals, value = written.partition("=")
+        name = re.split(r"[\s:]", name)[0]
+        if flag not in ("-p", "--prop") or value or following.startswith("-") or not resembles_secret(name):
+            continue
+        is_argument = following in driver_names() or "://" in following or os.path.exists(following)  # noqa: PTH110
+        if not equals or not is_argument:
+            raise UsageError(f"{flag} {name}: write name=value, without spaces around =")
 
 
 def _version(ctx: click.Context, _parameter: click.Parameter, asked: bool) -> None:

@@ -14,6 +14,7 @@ from ycsbpy.cli.shell.database import Database
 from ycsbpy.cli.shell.prompt import prompt_lines
 from ycsbpy.cli.shell.shell import Shell
 from ycsbpy.config.input_files import MIB, numbered_lines
+from ycsbpy.config.masking import safe_data
 from ycsbpy.drivers.rowcodec import field_names
 from ycsbpy.errors import Interrupted, YcsbpyError
 from ycsbpy.jobs.existing_table import described
@@ -98,4 +99,4 @@ def _work_off(session: Shell, lines: Iterable[tuple[str, str]]) -> int:
 
 
 def _notify(line: str) -> None:
-    click.echo(line, err=True)
+    click.echo(safe_data(line), err=True)

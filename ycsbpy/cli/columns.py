@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from ycsbpy.config.masking import without_controls
+
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
 
@@ -15,6 +17,7 @@ def columns(
 ) -> list[str]:
     """Format a table with a header line, which can be underlined. The columns in ``numbers`` are right-aligned."""
     lines = [list(head), *([["-" * len(name) for name in head]] if underlined else []), *[list(row) for row in rows]]
+    lines = [[without_controls(cell) for cell in line] for line in lines]  # servers choose some of them
     widths = [max(len(line[column]) for line in lines) for column in range(len(head))]
 
     def put(name: str, cell: str, width: int) -> str:

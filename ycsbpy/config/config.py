@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Self
 from ycsbpy.config import go_ycsb
 from ycsbpy.config.expansion import expanded, references
 from ycsbpy.config.input_files import file_name
-from ycsbpy.config.masking import MASK, is_secret, masked, remember, safe_text
+from ycsbpy.config.masking import MASK, is_secret, masked, remember, resembles_secret, safe_text
 from ycsbpy.config.properties import MAX_COUNT, PROPERTY_TABLE, find_property
 from ycsbpy.config.propsfile import read_properties
 from ycsbpy.config.shipped_workloads import shipped_workload, shipped_workloads
@@ -101,6 +101,8 @@ class Config:
     """Whether the program was started under go-ycsb's name."""
     files: tuple[str, ...] = dataclasses.field(default=(), compare=False, repr=False, kw_only=True)
     """The files that it was read from."""
+    _unused: frozenset[str] = dataclasses.field(default=frozenset(), compare=False, repr=False, kw_only=True)
+    """The unknown properties that no value refers to."""
 
     def value(self, name: str) -> Value | None:
         """The value of a property; None if it is unset."""
@@ -191,8 +193,8 @@ class Config:
         return {name: self._shown(name) for name, entry in self.properties.items() if not entry.ignored}
 
     def secret_names(self) -> set[str]:
-        """The names of properties declared as secret."""
-        return {name for name, entry in self.properties.items() if entry.secret}
+        """The names of properties declared as secret, and of unknown ones: each can be a misspelt secret."""
+        return {name for name, entry in self.properties.items() if entry.secret} | self._unused
 
     def _shown(self, name: str) -> str:
         value = self.value(name)
@@ -352,7 +354,9 @@ def _written_as_options(overrides: Sequence[str]) -> Iterator[_Written]:
         name = name.strip()
         place = _place(override, "-p")
         if not equals or not name:
-            shown = re.sub(r"(?s)([\s:]).+", rf"\1{MASK}", override) if is_secret(override) else override
+            shown = override
+            if is_secret(override) or resembles_secret(re.split(r"[\s:]", name)[0]):
+                shown = re.sub(r"(?s)([\s:]).+", rf"\1{MASK}", override)
             raise UsageError(f'{place} "{printable(shown)}": write name=value')
         yield _Written(name, text, place, Rank.OPTION)
 
@@ -438,7 +442,8 @@ def _build(written: Sequence[_Written], notes: list[str], *, lenient: bool, extr
             settings[item.name if entry.name.endswith(".*") else entry.name] = _setting(entry, final, notes)
     if len(notes) > _MOST_WARNINGS:
         notes[_MOST_WARNINGS:] = [f"further warnings about properties: {len(notes) - _MOST_WARNINGS:,}"]
-    return Config(table, settings, tuple(notes), unknown)
+    unused = frozenset(name for name in unknown if name.lower() not in variables)
+    return Config(table, settings, tuple(notes), unknown, _unused=unused)
 
 
 def _value_of(name: str, last: Mapping[str, _Written]) -> str:

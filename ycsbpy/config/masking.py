@@ -14,6 +14,7 @@ Masked text is for showing and storing. Compare and pass on the real values: two
 
 from __future__ import annotations
 
+import difflib
 import json
 import re
 from typing import TYPE_CHECKING
@@ -31,6 +32,7 @@ __all__ = [
     "masked_arguments",
     "masked_broadly",
     "remember",
+    "resembles_secret",
     "safe_data",
     "safe_text",
     "without_controls",
@@ -72,6 +74,8 @@ _VALUE_IN_QUERY = re.compile(r"([^&\s]+)")
 _VALUE_IN_LIST = re.compile(rf"{_QUOTED}|([^;\n]+)")
 _VALUE_IN_WORDS = re.compile(rf"{_QUOTED}|((?:\\ |\S)+)")
 _BEARER = re.compile(r"\b(?:Bearer|Authorization: Basic) ([\w.~+/=-]{8,})")
+_MECHANISM = re.compile(r"authMechanismProperties=([^&;\s]+)", re.IGNORECASE)
+_MECHANISM_PROPERTY = re.compile(r"(\w+)(?::|%3A)([^,]+)", re.IGNORECASE)
 _PART_OF_VALUE, _PART_OF_TEXT = re.compile(r"(?:://)?((?:(?!://).)++)"), re.compile(r"(?:://)?((?:(?!://)\S)++)")
 _PROPERTY_FLAG = re.compile(r"--prop=|-[a-oq-z]*p=?|")
 _CONTROLS = re.compile("[\x00-\x08\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069\ud800-\udfff]")
@@ -90,6 +94,12 @@ def is_secret(name: str, text: str = "") -> bool:
     if not _SECRET.search(name) or _ABOUT_SECRET.search(name) or _SWITCH.fullmatch(text.strip()):
         return False
     return not (_AMOUNT.search(name) and _NUMBERS.fullmatch(text.strip()))
+
+
+def resembles_secret(name: str) -> bool:
+    """Like ``is_secret``, also for a misspelt name."""
+    last_word = re.split("[._-]", name.lower())[-1]
+    return is_secret(name) or bool(difflib.get_close_matches(last_word, ("password", "secret", "token"), cutoff=0.7))
 
 
 def remember(name: str, text: str, *, secret: bool = False) -> None:
@@ -198,6 +208,8 @@ def _places(text: str, name: str) -> Iterator[tuple[int, int]]:
     property; it is empty for other text."""
     yield from _named_places(text, is_secret)
     yield from (token.span(1) for token in _BEARER.finditer(text))
+    for option in _MECHANISM.finditer(text):  # MongoDB's AWS_SESSION_TOKEN:S
+        yield from (one.span(2) for one in _MECHANISM_PROPERTY.finditer(text, *option.span(1)) if is_secret(one[1]))
     is_address = bool(name) and not _is_label(name) and bool(_ADDRESS_NAME.search(name) or _SCHEME_OR_DSN.search(text))
     for begin, end in _passwords(text, _PART_OF_VALUE if is_address else _PART_OF_TEXT):
         if _AFTER_SCHEME.search(text, max(0, begin - 300), begin) or _SERVER.match(text, end):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, fields, replace
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config.config import Config, Rank, Setting, load_config, make_config
@@ -74,9 +74,8 @@ def configured(files: Sequence[str | Scenario], *more: Any, extra: Sequence[Prop
     settings = {**config.settings, "workload": Setting(f"scenario {scenario.name}", scenario.name, Rank.FILE)}
     warnings = (*config.warnings, *_warnings(config, scenario))
     read = (*config.files, source.path) if isinstance(source, Script) else config.files
-    return ScenarioConfig(
-        config.properties, settings, warnings, as_go_ycsb=config.as_go_ycsb, files=read, source=source
-    )
+    config = replace(config, settings=settings, warnings=warnings, files=read)
+    return ScenarioConfig(**{each.name: getattr(config, each.name) for each in fields(Config)}, source=source)
 
 
 def _properties(scenario: Scenario, checksum: str | None) -> list[Property]:

@@ -23,7 +23,7 @@ __all__ = ["answer_json", "help_lines", "record_lines", "records_lines"]
 
 def record_lines(row: Row) -> list[str]:
     """Format one record with a line per field."""
-    return columns(("Field", "Value"), [(name, shown(value)) for name, value in row.items()])
+    return columns(("Field", "Value"), [(_name(name), shown(value)) for name, value in row.items()])
 
 
 def records_lines(rows: Sequence[Row], keys: Sequence[bytes] | None, width: int | None) -> list[str]:
@@ -40,15 +40,20 @@ def records_lines(rows: Sequence[Row], keys: Sequence[bytes] | None, width: int 
         [name, *(shown(row[field]) if field in row else "" for field in fields)]
         for name, row in zip(names, rows, strict=True)
     ]
-    lines = columns((head, *fields), cells)
+    lines = columns((head, *map(_name, fields)), cells)
     if width is not None and max(map(len, lines)) > width:
         lines = [line for name, row in zip(names, rows, strict=True) for line in _long(f"{head} {name}", row)]
     return [*lines, f"{len(rows)} record{'s' * (len(rows) != 1)}"]
 
 
 def _long(title: str, row: Row) -> list[str]:
-    widest = max(map(len, row), default=0)
-    return [title, *(f"  {field:<{widest}}  {shown(value)}".rstrip() for field, value in row.items())]
+    widest = max((len(_name(field)) for field in row), default=0)
+    return [title, *(f"  {_name(field):<{widest}}  {shown(value)}".rstrip() for field, value in row.items())]
+
+
+def _name(field: str) -> str:
+    """The database can have fields of any name."""
+    return shown(field.encode(errors="backslashreplace"))
 
 
 def answer_json(command: str, table: str, key: bytes, result: Result) -> str:
@@ -69,7 +74,8 @@ def answer_json(command: str, table: str, key: bytes, result: Result) -> str:
         ]
     if result.error:
         answer |= {"error": safe_text(result.error), "detail": safe_text(result.detail)}
-    return json.dumps(answer, ensure_ascii=False)
+    line = json.dumps(answer, ensure_ascii=False)
+    return "".join(char if char.isprintable() else json.dumps(char)[1:-1] for char in line)
 
 
 def _row(row: Mapping[str, bytes]) -> dict[str, Any]:
