@@ -38,7 +38,10 @@ _LOOK_S = 0.05
 _SCHEDULER = 1  # the number of its socket; those of the workers follow
 _LONGEST_FOLDER = 60
 """The path of a socket can have about 100 bytes."""
-_SETTINGS = {"distributed.worker.profile.enabled": False}  # it costs CPU time
+_SETTINGS = {
+    "distributed.worker.profile.enabled": False,  # it costs CPU time
+    "distributed.scheduler.worker-ttl": None,  # Ctrl-Z pauses all workers; the client notices silent ones itself
+}
 
 
 class _WithoutHttp:
