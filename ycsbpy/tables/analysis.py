@@ -1,0 +1,52 @@
+"""Lets the database update its statistics of a table, once all parts of the load are complete."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from typing import TYPE_CHECKING
+
+from ycsbpy.errors import ClusterError
+from ycsbpy.tables.load_parts import Part, first_missing
+from ycsbpy.tables.load_progress import stored_parts
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from ycsbpy.config import Config
+    from ycsbpy.tables.table import Table
+
+__all__ = ["analyze"]
+
+_FIRST_S, _LONGEST_S = 2.0, 60.0
+"""The pauses between the lines about the wait."""
+
+
+async def analyze(table: Table, config: Config, say: Callable[[str], None], warn: Callable[[str], None]) -> None:
+    """Call this after a load has stored its progress. Of several load generators, the last one does the work."""
+    try:
+        if table.is_lost or await _others_are_loading(table, config):
+            return
+        began_s, pause_s = time.monotonic(), _FIRST_S
+        work = asyncio.ensure_future(table.catalog.analyze(table.name))
+        try:
+            while not (await asyncio.wait([work], timeout=pause_s))[0]:
+                waited = f"{time.monotonic() - began_s:.0f} s"
+                say(f"updating the statistics of {table}, which may wait for a lock: {waited} so far …")
+                pause_s = min(2 * pause_s, _LONGEST_S)
+        finally:
+            work.cancel()
+        work.result()
+    except ClusterError as error:
+        warn(f"the statistics of {table} were not updated: {error}")
+
+
+async def _others_are_loading(table: Table, config: Config) -> bool:
+    """Without notes nobody knows which shard is the last one, so each does the work."""
+    own = Part.of(config)
+    if own.shards == 1 and (own.first, own.end) == (0, own.recordcount):
+        return False
+    await table.refresh()
+    stored = stored_parts(table, config).values()
+    parts = [part for part in stored if part is not None and part.recordcount == own.recordcount]
+    return any(first_missing(parts, part.first) < part.end for part in parts)
