@@ -185,6 +185,15 @@ def test_each_parameter(changes: dict[str, Any]) -> None:
         both.answer_some(kept=4)
 
 
+@pytest.mark.parametrize("lengths", ["constant", "uniform"])
+def test_the_seed_of_values(lengths: str) -> None:
+    given = parameters(proportions=EVERY_KIND, fieldlengthdistribution=lengths)
+    source, expected = OperationSource(**given), Oracle(**given, valueseed=7)
+    source.seed_values(7)
+    for number in range(100):
+        assert seen(source.clone().draw(RUN, number)) == seen(expected.draw(RUN, number))
+
+
 @pytest.mark.parametrize("batch", [1, 3])
 @pytest.mark.parametrize("distribution", ["latest", "zipfian"])
 def test_the_operations_of_a_shard(distribution: str, batch: int) -> None:

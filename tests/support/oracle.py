@@ -53,8 +53,11 @@ class Stream:
     def below(self, n: int) -> int:
         return (self.draw() * n) >> 64
 
-    def take(self, length: int) -> bytes:
-        return b"".join([self.draw().to_bytes(8, "little") for _ in range((length + 7) // 8)])[:length]
+    def take(self, length: int, valueseed: int = 0) -> bytes:
+        self.state += mix64(valueseed)
+        taken = b"".join([self.draw().to_bytes(8, "little") for _ in range((length + 7) // 8)])
+        self.state = (self.state - mix64(valueseed)) & M64
+        return taken[:length]
 
 
 def unit(x: int) -> float:
@@ -215,6 +218,7 @@ class Oracle:
     """Draws operations. The parameters are those of ``OperationSource``."""
 
     seed: int
+    valueseed: int = 0
     recordcount: int
     insertstart: int
     insertcount: int
@@ -477,7 +481,8 @@ class Oracle:
         length = self._length(stream)
         if self.dataintegrity:
             return deterministic_value(key, field, length, as_go_ycsb=self.go_ycsb_values)
-        return stream.take(length).translate(PRINTABLE)[: length - int(self.compressibility * length)].ljust(length)
+        value = stream.take(length, self.valueseed).translate(PRINTABLE)
+        return value[: length - int(self.compressibility * length)].ljust(length)
 
     def expected_values(self, key: bytes, fields: Sequence[str]) -> Mapping[str, bytes]:
         length, as_go_ycsb = self.fieldlength, self.go_ycsb_values

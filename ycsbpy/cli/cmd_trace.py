@@ -45,8 +45,8 @@ _PHASES = {"load": Phase.LOAD, "run": Phase.RUN}
 def trace(arguments: BenchArguments, phase: str, first: int, count: int) -> None:
     """Print operations of a workload, one JSON object per line, without a database.
 
-    A run with the same seed and properties sends the same operations, with any number of clients. With a target rate
-    or stages, each line says when its operation is due.
+    A run with the same seed and properties sends the same operations, with any number of clients, and with
+    valueseed=0 the same values. With a target rate or stages, each line says when its operation is due.
 
     \b
     ycsbpy trace -P workloada --seed 7 --from 1000000 --count 3
@@ -55,6 +55,7 @@ def trace(arguments: BenchArguments, phase: str, first: int, count: int) -> None
     job = Job.of("load" if phase == "load" else "run", arguments.database, arguments.config())
     if job.workload.own_calls(MemoryDriver(), _PHASES[phase]):
         raise NotSupportedError("trace: the calls of this workload depend on their answers; see --dry-run")
+    job.workload._ycsbpy_seed_values(job.config.optional_integer("valueseed") or 0)  # noqa: SLF001
     if job.settings.seed is None:
         echo.say(f"--seed {job.seed} repeats these operations")
     plan = phase_plans(job, load_first=False)[-1]

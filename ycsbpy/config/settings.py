@@ -25,7 +25,7 @@ from ycsbpy.errors import PropertyError, UsageError
 if TYPE_CHECKING:
     from ycsbpy.config.config import Config
 
-__all__ = ["PROPORTIONS", "Command", "RunSettings", "TikvSettings", "WorkloadSettings", "clash"]
+__all__ = ["PROPORTIONS", "Command", "RunSettings", "TikvSettings", "WorkloadSettings", "clash", "is_cache"]
 
 Command = Literal["load", "run"]
 
@@ -218,6 +218,7 @@ class RunSettings:
             _check_mix(config)
             warnings += _mix_warnings(config)
             _check_batches(config)
+            _check_misses(config)
         return cls(
             command=command,
             label=config.text("label"),
@@ -477,6 +478,16 @@ def _check_mix(config: Config) -> None:
 def _check_batches(config: Config) -> None:
     if config.integer("batch.size") > 1 and config.number("scanproportion") > 0:
         raise clash(config, "scans do not support batches", "batch.size", "scanproportion")
+
+
+def is_cache(config: Config) -> bool:
+    """Whether the user allows the database to evict data."""
+    return (config.allowed_errors("allowmisses").percent or 0) > 1
+
+
+def _check_misses(config: Config) -> None:
+    if is_cache(config) and config.text("dataintegrity") != "false":
+        raise clash(config, "a run that checks values takes each miss for wrong data", "allowmisses", "dataintegrity")
 
 
 def _check_scan_lengths(config: Config) -> None:

@@ -187,6 +187,8 @@ def _plan(document: Document, merged: Summary) -> PhasePlan:
     assert isinstance(give_up, float)
     # Only the shards know whether all records must exist. If too many are missing altogether, one of them says so.
     finds_all = any(problem.title == "Records not found" for problem in merged.problems)
+    misses = value("allowmisses") if "allowmisses" in document.everything else AllowedErrors(percent=1)
+    assert isinstance(misses, AllowedErrors)
     return PhasePlan(
         Phase[merged.phase.upper()],
         None,
@@ -194,6 +196,7 @@ def _plan(document: Document, merged: Summary) -> PhasePlan:
         give_up_after=give_up,
         allowed_errors=allowed,
         finds_all=finds_all,
+        allowed_misses=misses,
     )
 
 

@@ -11,6 +11,7 @@ from ycsbpy.clock import SystemClock
 from ycsbpy.errors import (
     ClusterError,
 )
+from ycsbpy.jobs.fresh_values import seed_values
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.running_job import not_written
 from ycsbpy.jobs.strict_checks import save_log
@@ -45,6 +46,7 @@ async def run_phases(
     files."""
     job, stop, began_ns = running.job, running.stop, time.time_ns()
     *unmeasured, measured = phase_plans(job, load_first=is_new and job.command == "run")
+    seed_values(job, workload)
     with closing(SystemClock()) as clock:
         for plan in unmeasured:
             if not stop.reason:

@@ -33,6 +33,7 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
         give_up_after=settings.give_up_seconds,
         allowed_errors=settings.allowed_errors,
         finds_all=job.finds_all,
+        allowed_misses=job.config.allowed_errors("allowmisses"),
         objectives=tuple(one for one in job.objectives if shard.is_whole or one.of_target or one.figure != "rate"),
         shard=shard,
         abort_after=settings.abort_seconds,

@@ -34,7 +34,7 @@ _PACED = 0.002
 _NOT_ABOUT_THE_RUN = ("Got slower", "Not compared", "Inconclusive", "File not written")
 _NO_MATTER = re.compile(
     r"seed|label|tikv\.pd|exporter|exportfile|operationcount|maxexecutiontime|allowerrors|giveupafter|events|force"
-    r"|diagnosis|histogram.*|writelog"
+    r"|allowmisses|diagnosis|histogram.*|writelog"
     r"|(measurement|metrics|status|output|hdrhistogram|slo|start).*"
 )
 """Properties that do not change what is measured."""

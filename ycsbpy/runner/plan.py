@@ -66,6 +66,8 @@ class PhasePlan:
     catch_up: str = "burst"
     recorded: RecordedTimes | None = None
     """When the operations of a replayed trace are due. ``target`` is then their average rate."""
+    allowed_misses: AllowedErrors = field(default_factory=lambda: AllowedErrors(percent=1))
+    """With ``finds_all``: if more operations find no record, the run did not measure what the user intended."""
 
     @property
     def target_points(self) -> tuple[tuple[float, float], ...]:

@@ -33,6 +33,7 @@ if TYPE_CHECKING:
     from ycsbpy.runner.plan import PhasePlan
 
 __all__ = [
+    "FOR_A_CACHE",
     "FOUND_IN_FIGURES",
     "after_early_warning",
     "asking",
@@ -60,8 +61,7 @@ FOUND_IN_FIGURES = (
 )
 """The titles of the problems that ``problems_of`` finds in a summary."""
 
-MISSING_SHARE = 0.01
-"""If a larger share of reads finds no record, the run did not measure what the user intended."""
+FOR_A_CACHE = "for a cache that evicts, write -p allowmisses=100%"
 
 _ON_PURPOSE = {
     "READ": "; -p absentreadfraction=SHARE asks for misses",
@@ -119,7 +119,7 @@ def missing_records(plan: PhasePlan, by_kind: Mapping[str, Accounting], *, so_fa
     """Return a problem if too many reads found no record. ``so_far`` gives the short text for a phase that is
     still running."""
     asked = asking(by_kind)
-    if not plan.finds_all or asked.not_found <= MISSING_SHARE * asked.done:
+    if not plan.finds_all or plan.allowed_misses.allows(asked.not_found, asked.done):
         return None
     counts = f"{asked.not_found:,} of {asked.done:,} operations"
     if so_far:
@@ -130,7 +130,7 @@ def missing_records(plan: PhasePlan, by_kind: Mapping[str, Accounting], *, so_fa
         "Records not found",
         f"{counts} found no record: perhaps nothing was loaded into this table, its load was interrupted "
         "(load --resume continues it), recordcount is too large, or it was loaded with another insertorder, keyprefix "
-        f"or profile{on_purpose}",
+        f"or profile{on_purpose}; {FOR_A_CACHE}",
         RunError.exit_code,
     )
 

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import asyncio
 from contextlib import suppress
+from math import ceil
 from typing import TYPE_CHECKING
 
+from ycsbpy.config.settings import is_cache
 from ycsbpy.config.values import printable
 from ycsbpy.errors import ClusterError, DataIntegrityError, RunError
 from ycsbpy.measure.problems import Problem
 from ycsbpy.ops import OpKind, Phase
-from ycsbpy.runner.run_problems import MISSING_SHARE
 from ycsbpy.tables.deleted_records import deletes
 from ycsbpy.tables.insert_position import SAMPLE, missing_share
 from ycsbpy.tables.load_parts import Part, first_missing
@@ -33,9 +34,9 @@ NOT_FOUND = "Records not found"
 _WITHIN_S = 5.0
 
 
-def may_miss(job: Work, missing: int, count: int) -> bool:
+def may_miss(job: Work, missing: float, count: int) -> bool:
     """Whether so many of ``count`` records may be missing."""
-    return missing <= MISSING_SHARE * count or bool(job.config.integer("tikv.ttl"))
+    return job.config.allowed_errors("allowmisses").allows(ceil(missing), count) or bool(job.config.integer("tikv.ttl"))
 
 
 async def check_records(
@@ -52,6 +53,9 @@ async def check_records(
                     await _check_never_loaded(job, report, table)
                 else:
                     await _check_profile(job, report, driver, records)
+                if is_cache(job.config) and table.keeps_notes and table.description is None:
+                    text = f"{table} has none; if the cache has evicted it, set the properties as for the load"
+                    report(Problem("No description", f"{text} (now recordcount={job.config.integer('recordcount')})"))
             scans = job.finds_all and OpKind.SCAN.name in job.workload.operation_names(Phase.RUN)
             if scans or deletes(job.workload):
                 await _check_sample(job, report, driver, records)
@@ -78,7 +82,7 @@ async def _check_load(
         return
     text = _unfinished(job.workload.table, rest)
     is_checked = job.workload.checks or job.workload.strict_data is not None
-    matters = is_checked or (share or 1) * len(rest) > MISSING_SHARE * len(records)
+    matters = is_checked or not may_miss(job, (share or 1) * len(rest), len(records))
     _tell(job, report, Problem(UNFINISHED, text), is_fatal=matters and (job.finds_all or share is None))
 
 
@@ -133,7 +137,7 @@ async def _check_sample(job: Work, report: Report, driver: Driver | SyncDriver, 
     """A scan succeeds with any later record, also with one that the run has inserted. Many databases call the
     delete of a missing record a success. So these operations do not notice this."""
     share = await missing_share(driver, job.workload, records)
-    if share is not None and share > 1 / SAMPLE and not may_miss(job, round(share * len(records)), len(records)):
+    if share is not None and share > 1 / SAMPLE and not may_miss(job, share * len(records), len(records)):
         text = (
             f"{share:.0%} of a sample of the {len(records):,} records are missing: perhaps nothing was loaded into "
             "this table, or recordcount is too large"

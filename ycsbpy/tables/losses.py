@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.errors import ClusterError, RunError
 from ycsbpy.measure.problems import Problem
 from ycsbpy.ops import OpKind, Phase
-from ycsbpy.runner.run_problems import asking
+from ycsbpy.runner.run_problems import FOR_A_CACHE, asking
 from ycsbpy.tables.deleted_records import deletes
 from ycsbpy.tables.insert_position import first_free, missing_share
 from ycsbpy.tables.load_parts import Part
@@ -49,17 +49,17 @@ async def loss_after(
 
 async def _after_load(job: Work, driver: Driver | SyncDriver, workload: Workload, summary: Summary) -> Problem | None:
     is_complete = summary.accounting.ok == summary.accounting.planned
-    if not is_complete or not job.follows_properties or workload.sets_ttl(Phase.LOAD) or may_miss(job, 1, 1):
+    if not is_complete or not job.follows_properties or workload.sets_ttl(Phase.LOAD):
         return None
     part, share = Part.of(job.config), 0.0
     written = range(part.first + part.shard * part.batch, part.end, part.shards * part.batch)
     for pause in _LAG_S:
         await asyncio.sleep(pause)
         share = await missing_share(driver, workload, written) or 0.0
-        if may_miss(job, round(share * len(written)), len(written)):
+        if may_miss(job, share * len(written), len(written)):
             return None
     text = f"{share:.0%} of a sample of the loaded records are gone, although the database had acknowledged them"
-    return Problem(LOST, f"{text}; load the table again", RunError.exit_code)
+    return Problem(LOST, f"{text}; load the table again, or {FOR_A_CACHE}", RunError.exit_code)
 
 
 def _vain_deletes(workload: CoreWorkload, summary: Summary) -> Problem | None:

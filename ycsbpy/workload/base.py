@@ -152,6 +152,9 @@ class Workload(ABC):
         """Whether a phase is known to write with times to live of its own. A cluster without them is then refused."""
         return False
 
+    def _ycsbpy_seed_values(self, seed: int) -> None:  # noqa: B027  optional
+        """Give the values other bytes from now on, and change nothing else. At first, this seed is 0."""
+
     def _ycsbpy_check_driver(self, driver: DriverBase) -> None:  # noqa: B027  optional
         """Raise what ``own_calls`` would, for a driver that need not be open."""
 

@@ -68,6 +68,7 @@ class CoreWorkload(Workload):
         if self._follows_settings:
             self.finds_all = not self._deletes
             self.appends_from = settings.recordcount if settings.proportions[OpKind.INSERT] else 0
+        self._ycsbpy_value_seed = 0
         self._ycsbpy_latest: list[OperationSource] = []
         """The newest source of this workload and its copies, such as those for the steps of a search."""
         self._use(_source or OperationSource(seed=seed, **settings.source_arguments()))
@@ -76,7 +77,13 @@ class CoreWorkload(Workload):
         self._source, self._draw = source, source.draw
         self._ycsbpy_latest[:] = [source]
         self.native_source = source if self._follows_settings else None
+        if self._ycsbpy_value_seed:  # a clone has that of its original
+            source.seed_values(self._ycsbpy_value_seed)
         return self
+
+    def _ycsbpy_seed_values(self, seed: int) -> None:
+        self._ycsbpy_value_seed = seed
+        self._source.seed_values(seed)
 
     @property
     def source(self) -> OperationSource:

@@ -97,6 +97,7 @@ class ReplayWorkload(Workload):
             self._noise = self._noise.translate(_PRINTABLE)
         self._needed: Rows | list[tuple[bytes, int | None]] = []
         self._load_bytes = 0
+        self._ycsbpy_value_seed = 0
 
     def plan_preload(self, *, keep_misses: bool) -> int:
         """Let a load write the records that the trace expects to exist. Return their number."""
@@ -140,6 +141,9 @@ class ReplayWorkload(Workload):
     def _ycsbpy_check_driver(self, driver: DriverBase) -> None:
         self.own_calls(driver, Phase.RUN)
 
+    def _ycsbpy_seed_values(self, seed: int) -> None:
+        self._ycsbpy_value_seed = seed % _NOISE_BYTES
+
     def _values(self, number: int, size: int | None) -> dict[str, bytes]:
         if size is not None:
             return {self._fields[0]: self._value(number, size)}
@@ -147,7 +151,7 @@ class ReplayWorkload(Workload):
         return {name: self._value(place, self._field_length) for place, name in enumerate(self._fields, first)}
 
     def _value(self, number: int, size: int) -> bytes:
-        start = number * _STRIDE % _NOISE_BYTES
+        start = (number + self._ycsbpy_value_seed) * _STRIDE % _NOISE_BYTES
         while start + size > len(self._noise):  # a stream can have larger values than its beginning
             self._noise += self._noise[:_NOISE_BYTES]
         return self._noise[start : start + size]

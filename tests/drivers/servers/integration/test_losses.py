@@ -193,3 +193,14 @@ def test_a_drop_that_deleted_nothing_leaves_the_table_usable(server, loaded, ste
             patched.setattr(ask(server, loaded, catalog_class), "drop", refuse)
         assert "cannot be dropped (not allowed); it stays as it was" in said(server, "drop --yes", 4, table=loaded)
     assert "100 of 100 records are there" in said(server, "verify data", table=loaded)
+
+
+def test_a_repeated_seed_still_changes_the_records(server, loaded):
+    async def read(driver, _):
+        return (await driver.read(loaded, b"user0", ["field0"])).row["field0"]
+
+    updates, values = {**NONE, "updateproportion": 1, "requestdistribution": "sequential", "operationcount": 2}, []
+    for more in ({}, {}, {"valueseed": 0}, {"valueseed": 0}):
+        invoke(server, "run --seed 5", table=loaded, **updates, **more)
+        values.append(ask(server, loaded, read))
+    assert values[0] != values[1] != values[2] == values[3]
