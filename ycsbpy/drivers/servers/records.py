@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from binascii import a2b_base64, b2a_base64
 from typing import TYPE_CHECKING
 
@@ -15,7 +16,7 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.ops import Row
 
-__all__ = ["DONE", "MISSING", "NO_RECORD", "Fields", "changed_json", "from_json", "in_base64", "to_json"]
+__all__ = ["DONE", "MISSING", "NO_RECORD", "Fields", "changed_json", "from_json", "json_obstacle", "to_json"]
 
 DONE, MISSING = Result(Outcome.OK), Result(Outcome.NOT_FOUND)
 NO_RECORD = Result(Outcome.FAILED, error="bad_row", detail="the stored value is not a record in go-ycsb's layout")
@@ -46,6 +47,13 @@ class Fields:
 
 def in_base64(values: Mapping[str, bytes]) -> dict[str, str]:
     return {name: b2a_base64(value, newline=False).decode() for name, value in values.items()}
+
+
+def json_obstacle(config: Config) -> str:
+    """Why the native engine cannot read and write these records as JSON; an empty string if it can."""
+    if re.fullmatch(r"[\w .:-]*", config.text("fieldnameprefix"), re.ASCII):
+        return ""
+    return "fieldnameprefix has characters that JSON may escape"
 
 
 def to_json(values: Mapping[str, bytes]) -> bytes:
