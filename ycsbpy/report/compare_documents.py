@@ -88,6 +88,7 @@ def compare_documents(
     warnings = [str(each) for each in (*before, *now) if each not in failed]
     warnings += _limits_of_searches(runs) if is_search else _limits_of_runs(runs)
     warnings += _embedded(runs)
+    warnings += _scripts_of_redis(runs)
     labels = _label(old), _label(new)
     return Comparison(
         tuple(each.name for each in old),
@@ -225,6 +226,17 @@ def _embedded(runs: Sequence[NamedDocument]) -> Iterator[str]:
         yield "the stores were embedded ones: this is not a benchmark"
     elif names:
         yield f"the stores of {', '.join(names)} were embedded ones: this is not a benchmark"
+
+
+def _scripts_of_redis(runs: Sequence[NamedDocument]) -> Iterator[str]:
+    drivers = {each.name: each.document.driver for each in runs}
+    on_hiredis = [name for name, driver in drivers.items() if driver.get("client", "").startswith("hiredis ")]
+    older = [name for name in on_hiredis if "writes" not in drivers[name]]
+    if older and len(older) < len(drivers):
+        yield (
+            f"{', '.join(older)}: an earlier ycsbpy wrote to Redis with Lua scripts, and by default on one shared "
+            "connection; that changes the figures, so repeat the old runs"
+        )
 
 
 def _differences(runs: Sequence[NamedDocument]) -> Iterator[str]:

@@ -71,6 +71,8 @@ def _origin(document: Document) -> list[tuple[str, str]]:
         return [("Cluster", f"{playground}PD {cluster['pd']}{what}"), *pairs]
     if server := document.driver.get("server"):
         address = document.driver.get("address")
+        if remark := document.driver.get("remark"):
+            pairs.insert(0, ("Calls", remark))
         return [("Server", f"{server} at {address}" if address else server), *pairs]
     return pairs
 

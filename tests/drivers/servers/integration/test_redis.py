@@ -56,7 +56,7 @@ def test_an_insert_respects_the_limit_of_memory(redis, table):
         assert session.read(table, b"key").outcome is Outcome.NOT_FOUND
 
 
-def test_a_record_may_have_more_fields_than_a_script_can_unpack(redis, table):
+def test_a_record_may_have_thousands_of_fields(redis, table):
     row = {f"field{number}": b"v" for number in range(5000)}
     with session_on(redis, table, fieldcount=5000) as session:
         assert session.insert(table, b"key", row).outcome is Outcome.OK
@@ -73,6 +73,12 @@ def redis_cluster():
     RedisCluster.require()
     with RedisCluster() as running:
         yield running
+
+
+def test_nodes_may_have_commas_between_them(redis_cluster, table):
+    nodes = ", ".join(f"127.0.0.1:{port}" for port in redis_cluster.ports)
+    invoke(redis_cluster, "load", table=table, recordcount=40, **{"redis.addr": nodes})
+    assert "40 of 40 records are there" in invoke(redis_cluster, "verify data", table=table).stdout
 
 
 def test_calls_follow_a_slot_while_it_moves(redis_cluster):

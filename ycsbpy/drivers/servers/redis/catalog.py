@@ -10,8 +10,10 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.drivers.catalog import Catalog
 from ycsbpy.drivers.servers.calls import READS, WRITES
 from ycsbpy.drivers.servers.records import from_json
+from ycsbpy.drivers.servers.redis.checks import check_can_drop, check_can_list
 from ycsbpy.drivers.servers.redis.connection import packed
-from ycsbpy.drivers.servers.redis.layouts import from_pairs, record_key
+from ycsbpy.drivers.servers.redis.hashes import from_pairs
+from ycsbpy.drivers.servers.redis.layouts import notes_key, record_key
 from ycsbpy.errors import ClusterError
 from ycsbpy.ops import Result
 
@@ -33,19 +35,25 @@ class RedisCatalog(Catalog):
 
     def __init__(self, router: Router, keyprefix: str) -> None:
         self._router = router
-        self._keyprefix = keyprefix.encode(errors="surrogateescape")
+        self._keyprefix = keyprefix
 
     async def notes(self, table: str) -> dict[str, str]:
-        (reply,) = await self._for_each(READS, "HGETALL", [_notes_key(table)])
+        key = notes_key(table)
+        reply = await self._router.send(READS, key, packed(("HGETALL", key)))
+        if isinstance(reply, Result):
+            if reply.error == "noperm":  # the checks of a job say so
+                return {}
+            raise ClusterError(f"redis: {reply.detail}")
         return {name: text.decode(errors="replace") for name, text in (from_pairs(reply) or {}).items()}
 
     async def write_note(self, table: str, name: str, text: str) -> None:
-        await self._for_each(WRITES, "HSET", [_notes_key(table)], name, text)
+        await self._for_each(WRITES, "HSET", [notes_key(table)], name, text)
 
     async def delete_note(self, table: str, name: str) -> None:
-        await self._for_each(WRITES, "HDEL", [_notes_key(table)], name)
+        await self._for_each(WRITES, "HDEL", [notes_key(table)], name)
 
     async def is_empty(self, table: str) -> bool:
+        await check_can_list(self._router)
         async with aclosing(self._pages(record_key(table, b""))) as pages:
             async for page in pages:
                 if page:
@@ -53,6 +61,7 @@ class RedisCatalog(Catalog):
         return True
 
     async def drop(self, table: str, selection: Selection) -> Sequence[str]:
+        await check_can_drop(self._router, table, self._keyprefix)
         prefix = record_key(table, b"")
         async for page in self._pages(prefix + selection.start):
             chosen = await selection.choose([key[len(prefix) :] for key in page], partial(self._rows, prefix))
@@ -71,10 +80,11 @@ class RedisCatalog(Catalog):
     async def _rows(self, prefix: bytes, keys: Sequence[bytes]) -> Mapping[bytes, Row | None]:
         """Records of both datatypes. A key with a further slash belongs to another table, such as ``a/b``."""
         rows: dict[bytes, Row | None] = {}
+        keyprefix = self._keyprefix.encode(errors="surrogateescape")
         kinds = dict(zip(keys, await self._for_each(READS, "TYPE", [prefix + key for key in keys]), strict=True))
         rows.update((key, None) for key, kind in kinds.items() if kind != b"none")
         for kind, command, decode in ((b"hash", "HGETALL", from_pairs), (b"string", "GET", from_json)):
-            some = [key for key in keys if kinds[key] == kind and b"/" not in key.removeprefix(self._keyprefix)]
+            some = [key for key in keys if kinds[key] == kind and b"/" not in key.removeprefix(keyprefix)]
             for key, reply in zip(
                 some, await self._for_each(READS, command, [prefix + key for key in some]), strict=True
             ):
@@ -87,7 +97,3 @@ class RedisCatalog(Catalog):
             if isinstance(reply, Result):
                 raise ClusterError(f"redis: {reply.detail}")
         return replies
-
-
-def _notes_key(table: str) -> bytes:
-    return record_key("ycsbpy.tables", table.encode(errors="surrogateescape"))

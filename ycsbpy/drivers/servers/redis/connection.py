@@ -17,9 +17,14 @@ if TYPE_CHECKING:
 
     from ycsbpy.drivers.servers.redis.properties import Address, RedisSettings
 
-__all__ = ["Connection", "RedisConnector", "packed"]
+__all__ = ["Connection", "RedisConnector", "is_forbidden", "packed"]
 
 packed = cast("Callable[[tuple[object, ...]], bytes]", hiredis.pack_command)
+
+
+def is_forbidden(reply: object) -> bool:
+    """Whether a reply says that the user may not use the command or its key."""
+    return isinstance(reply, hiredis.ReplyError) and str(reply).startswith("NOPERM")
 
 
 class Connection(asyncio.Protocol):
@@ -105,7 +110,11 @@ class RedisConnector(Connector[Connection]):
                 await connection.demand("AUTH", *filter(None, [settings.username]), settings.password)
             if settings.db:
                 await connection.demand("SELECT", settings.db)
-            await connection.demand("PING")  # fails without a login, and while the server loads its data
+            reply = await connection.ask(
+                packed(("PING",))
+            )  # fails without a login, and while the server loads its data
+            if isinstance(reply, hiredis.ReplyError) and not is_forbidden(reply):
+                raise reply
         except BaseException:
             connection.abort()
             raise
@@ -121,7 +130,9 @@ class RedisConnector(Connector[Connection]):
         reason = tls_problem(error) or one_line(error)
         if reason.startswith("NOAUTH"):
             return "it needs a password (redis.password)"
+        if "max number of clients" in reason:
+            return "it has too many connections; raise its maxclients, or set redis.pool_size"
         if isinstance(error, ConnectionError) and not isinstance(error, ConnectionRefusedError):
-            needed = "a client certificate (redis.tls_cert)" if self._settings.tls else "TLS (redis.tls_ca)"
+            needed = "a client certificate (redis.tls_cert)" if self._settings.tls else "TLS (redis.tls, redis.tls_ca)"
             return f"{reason}; perhaps it needs {needed}"
         return reason

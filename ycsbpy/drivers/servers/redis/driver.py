@@ -2,42 +2,43 @@
 
 from __future__ import annotations
 
-import re
-from contextlib import suppress
 from dataclasses import replace
-from typing import TYPE_CHECKING, Any, Self
+from typing import TYPE_CHECKING, Self
 
 import hiredis
 
 from ycsbpy.drivers.base import Driver
+from ycsbpy.drivers.capabilities import Capabilities
 from ycsbpy.drivers.data_limits import DataLimits
+from ycsbpy.drivers.rowcodec import field_names
 from ycsbpy.drivers.servers.calls import READS, WRITES
-from ycsbpy.drivers.servers.records import DONE, MISSING, Fields
+from ycsbpy.drivers.servers.records import MISSING, Fields
 from ycsbpy.drivers.servers.redis.catalog import RedisCatalog
+from ycsbpy.drivers.servers.redis.checks import check_intent
 from ycsbpy.drivers.servers.redis.connection import packed
-from ycsbpy.drivers.servers.redis.layouts import Hashes, Strings, record_key
+from ycsbpy.drivers.servers.redis.hashes import Hashes
+from ycsbpy.drivers.servers.redis.layouts import record_key, written
 from ycsbpy.drivers.servers.redis.properties import PROPERTIES, RedisSettings
 from ycsbpy.drivers.servers.redis.router import Router
-from ycsbpy.errors import ClusterError
+from ycsbpy.drivers.servers.redis.strings import Strings
+from ycsbpy.drivers.servers.redis.watcher import RedisWatcher, info_of
 from ycsbpy.ops import Outcome, Result
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping, Sequence
+    from collections.abc import Mapping, Sequence
 
     from ycsbpy.config import Config
+    from ycsbpy.drivers.capabilities import Intent
+    from ycsbpy.drivers.servers.redis.layouts import Write
     from ycsbpy.ops import Operation
 
 __all__ = ["RedisDriver"]
 
 _NO_SCANS = Result(Outcome.FAILED, error="no_scans", detail="Redis cannot read records in key order")
-_NO_FIELDS = Result(Outcome.FAILED, error="no_fields", detail="a hash cannot be empty")
 
 
 class RedisDriver(Driver):
     name = "redis"
-    batches = True
-    has_server = True
-    data_limits = DataLimits(scans=False)
     properties = PROPERTIES
 
     def __init__(self, config: Config) -> None:
@@ -46,8 +47,9 @@ class RedisDriver(Driver):
         # A call that is given up closes its connection. The catalog's must not take operations with them.
         self._for_catalog = Router(replace(self._settings, pool_size=0))
         fields = Fields(config)
-        self._layout = Hashes(fields) if config.text("redis.datatype") == "hash" else Strings(fields)
         self._catalog = RedisCatalog(self._for_catalog, config.text("keyprefix"))
+        layout = Hashes if config.text("redis.datatype") == "hash" else Strings
+        self._layout = layout(self._router, fields, field_names(config))
         self._server = "unknown"
 
     @classmethod
@@ -57,12 +59,10 @@ class RedisDriver(Driver):
     async def open(self) -> None:
         await self._router.open()
         await self._for_catalog.open()
-        with suppress(ClusterError):  # a proxy or an ACL may refuse INFO
-            info = await self._router.demand(self._router.masters()[0], "INFO", "server")
-            versions = dict(re.findall(r"^(\w+)_version:(\S+)", info.decode(errors="replace"), re.MULTILINE))
-            for product in ("redis", "valkey", "dragonfly"):  # the others also claim a version of Redis
-                if product in versions:
-                    self._server = f"{product.title()} {versions[product]}"
+        info = await info_of(self._for_catalog, self._for_catalog.masters()[0])
+        for product in ("redis", "valkey", "dragonfly"):  # the others also claim a version of Redis
+            if version := info.get(f"{product}_version"):
+                self._server = f"{product.title()} {version}"
 
     async def expect_clients(self, count: int) -> None:
         await self._router.expect_clients(count)
@@ -73,12 +73,19 @@ class RedisDriver(Driver):
 
     def describe(self) -> Mapping[str, str]:
         size = self._settings.pool_size
-        return {
+        facts = {
             "client": f"hiredis {hiredis.__version__}",
             "server": self._server,
-            "address": ",".join(master.connector.place.removeprefix("redis at ") for master in self._router.masters()),
-            "connections": f"up to {size:,} to each server" if size else "one to each server, shared by all clients",
+            "address": self._address(),
+            "connections": "one for each client",
+            "writes": "plain commands",
         }
+        if size == 0:
+            facts["connections"] = "shared by all clients"
+            facts["remark"] = "all clients share one pipeline (redis.pool_size=0), which is less work for Redis"
+        elif size is not None:
+            facts["connections"] = f"up to {size:,} to each server"
+        return facts
 
     def catalog(self) -> RedisCatalog:
         return self._catalog
@@ -94,49 +101,38 @@ class RedisDriver(Driver):
         return _NO_SCANS
 
     async def insert(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
-        if not values and isinstance(self._layout, Hashes):
-            return _NO_FIELDS
-        key = record_key(table, key)
-        return _written(await self._router.send(WRITES, key, self._layout.insert(key, values)))
+        return (await self._layout.insert([(record_key(table, key), values)]))[0]
 
     async def update(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
         key = record_key(table, key)
-        return _written(await self._router.send(WRITES, key, self._layout.update(key, values)))
+        if not values:
+            return (await self._without_fields(key))._replace(row=None)
+        return (await self._layout.update([(key, values)]))[0]
 
     async def delete(self, table: str, key: bytes) -> Result:
         key = record_key(table, key)
-        return _written(await self._router.send(WRITES, key, packed((b"DEL", key))))
+        return written(await self._router.send(WRITES, key, packed((b"DEL", key))))
 
     async def batch_read(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
-        replies = await self._send_all(READS, table, rows, lambda key, row: self._layout.read(key, row.fields))
+        keys = [record_key(table, row.key) for row in rows]
+        commands = [(key, self._layout.read(key, row.fields)) for key, row in zip(keys, rows, strict=True)]
         results = []
-        for row, reply in zip(rows, replies, strict=True):
+        for key, row, reply in zip(keys, rows, await self._router.send_all(READS, commands), strict=True):
             result = reply if type(reply) is Result else self._layout.result(reply, row.fields)
-            results.append(result or await self._without_fields(record_key(table, row.key)))
+            results.append(result or await self._without_fields(key))
         return results
 
     async def batch_insert(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
-        if not all(row.values for row in rows):
-            return [await self.insert(table, row.key, row.values or {}) for row in rows]
-        return await self._write_all(table, rows, lambda key, row: self._layout.insert(key, row.values or {}))
+        return await self._layout.insert(_writes(table, rows))
 
     async def batch_update(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
-        return await self._write_all(table, rows, lambda key, row: self._layout.update(key, row.values or {}))
+        if not all(row.values for row in rows):
+            return [await self.update(table, row.key, row.values or {}) for row in rows]
+        return await self._layout.update(_writes(table, rows))
 
     async def batch_delete(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
-        return await self._write_all(table, rows, lambda key, _: packed((b"DEL", key)))
-
-    async def _write_all(
-        self, table: str, rows: Sequence[Operation], command: Callable[[bytes, Operation], bytes]
-    ) -> list[Result]:
-        return [_written(reply) for reply in await self._send_all(WRITES, table, rows, command)]
-
-    async def _send_all(
-        self, if_lost: Outcome, table: str, rows: Sequence[Operation], command: Callable[[bytes, Operation], bytes]
-    ) -> list[Any]:
-        keys = [record_key(table, row.key) for row in rows]
-        commands = [(key, command(key, row)) for key, row in zip(keys, rows, strict=True)]
-        return await self._router.send_all(if_lost, commands)
+        commands = [(key, packed((b"DEL", key))) for key, _ in _writes(table, rows)]
+        return [written(reply) for reply in await self._router.send_all(WRITES, commands)]
 
     async def _without_fields(self, key: bytes) -> Result:
         """The result of a read that has found none of its fields."""
@@ -145,8 +141,26 @@ class RedisDriver(Driver):
             return reply
         return Result(Outcome.OK, {}) if reply else MISSING
 
+    def _address(self) -> str:
+        return ",".join(master.connector.place.removeprefix("redis at ") for master in self._router.masters())
 
-def _written(reply: Any) -> Result:
-    if type(reply) is Result:
-        return reply
-    return DONE if reply else MISSING
+    async def _check_server(self, intent: Intent) -> None:
+        await check_intent(self._for_catalog, intent)
+
+    def _watcher(self) -> RedisWatcher:
+        if self._server == "unknown":  # twemproxy would close the connection for the notes
+            return RedisWatcher(self._for_catalog, [])
+        return RedisWatcher(self._for_catalog, self._for_catalog.masters())
+
+    _ycsbpy_capabilities = Capabilities(
+        has_server=True,
+        batches=True,
+        data_limits=DataLimits(scans=False),
+        address=_address,
+        check_server=_check_server,
+        watcher=_watcher,
+    )
+
+
+def _writes(table: str, rows: Sequence[Operation]) -> list[Write]:
+    return [(record_key(table, row.key), row.values or {}) for row in rows]

@@ -1,59 +1,47 @@
-"""How a record is stored under its key, as in go-ycsb: the commands, and what their replies mean.
-
-A write that needs several steps is a script, so that it takes one round trip and no other client comes between them.
-"""
+"""How a record is stored under its key, as in go-ycsb: the commands, and what their replies mean."""
 
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from itertools import chain
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.drivers.servers.records import MISSING, from_json, in_base64, to_json
-from ycsbpy.drivers.servers.redis.connection import packed
+from ycsbpy.drivers.servers.records import DONE, MISSING
+from ycsbpy.ops import Result
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from ycsbpy.drivers.servers.records import Fields
-    from ycsbpy.ops import Result
+    from ycsbpy.drivers.servers.redis.router import Router
 
-__all__ = ["Hashes", "Layout", "Strings", "from_pairs", "record_key"]
+__all__ = ["Layout", "Write", "notes_key", "record_key", "written"]
 
-# HSET comes before DEL, because Redis checks its limit of memory only at the first write of a script.
-_INSERT_HASH = b"""local function set()
-for i=1,#ARGV,1000 do redis.call('HSET',KEYS[1],unpack(ARGV,i,math.min(i+999,#ARGV))) end end
-set()
-if redis.call('HLEN',KEYS[1])>#ARGV/2 then redis.call('DEL',KEYS[1]) set() end
-return 1"""
-_UPDATE_HASH = b"""if redis.call('EXISTS',KEYS[1])==0 then return 0 end
-for i=1,#ARGV,2 do redis.call('HSET',KEYS[1],ARGV[i],ARGV[i+1]) end
-return 1"""
-_UPDATE_STRING = b"""local text=redis.call('GET',KEYS[1])
-if not text then return 0 end
-local row=cjson.decode(text)
-for i=1,#ARGV,2 do row[ARGV[i]]=ARGV[i+1] end
-redis.call('SET',KEYS[1],cjson.encode(row))
-return 1"""
+Write = tuple[bytes, "Mapping[str, bytes]"]
+"""A stored key, and the values for it."""
 
 
 def record_key(table: str, key: bytes) -> bytes:
     return b"%s/%s" % (table.encode(errors="surrogateescape"), key)
 
 
-def from_pairs(reply: list[bytes]) -> dict[str, bytes] | None:
-    """The reply of ``HGETALL``; ``None`` if a name is no text."""
-    try:
-        return dict(zip(map(bytes.decode, reply[::2]), reply[1::2], strict=True))
-    except ValueError:
-        return None
+def notes_key(table: str) -> bytes:
+    return record_key("ycsbpy.tables", table.encode(errors="surrogateescape"))
+
+
+def written(reply: Any) -> Result:
+    """The result of a command that answers 0 or nil if its key is missing."""
+    if type(reply) is Result:
+        return reply
+    return DONE if reply else MISSING
 
 
 class Layout(ABC):
-    """The reply of a write is 0 if its record is missing."""
+    """``names`` are those of the configured fields. A record that has them all is whole."""
 
-    def __init__(self, fields: Fields) -> None:
+    def __init__(self, router: Router, fields: Fields, names: Sequence[str]) -> None:
+        self._router = router
         self._fields = fields
+        self._names = frozenset(names)
 
     @abstractmethod
     def read(self, key: bytes, fields: Sequence[str] | None) -> bytes: ...
@@ -63,38 +51,11 @@ class Layout(ABC):
         """What the reply of ``read`` means. ``None`` if the record either lacks these fields or does not exist."""
 
     @abstractmethod
-    def insert(self, key: bytes, values: Mapping[str, bytes]) -> bytes: ...
+    async def insert(self, writes: Sequence[Write]) -> list[Result]: ...
 
     @abstractmethod
-    def update(self, key: bytes, values: Mapping[str, bytes]) -> bytes: ...
+    async def update(self, writes: Sequence[Write]) -> list[Result]:
+        """Each write has at least one value."""
 
-
-class Hashes(Layout):
-    def read(self, key: bytes, fields: Sequence[str] | None) -> bytes:
-        return packed((b"HMGET", key, *fields) if fields else (b"HGETALL", key))
-
-    def result(self, reply: Any, fields: Sequence[str] | None) -> Result | None:
-        if not fields:
-            return self._fields.result(from_pairs(reply), fields) if reply else MISSING
-        found = {name: value for name, value in zip(fields, reply, strict=True) if value is not None}
-        return self._fields.result(found, fields) if found else None
-
-    def insert(self, key: bytes, values: Mapping[str, bytes]) -> bytes:
-        return packed((b"EVAL", _INSERT_HASH, b"1", key, *chain.from_iterable(values.items())))
-
-    def update(self, key: bytes, values: Mapping[str, bytes]) -> bytes:
-        return packed((b"EVAL", _UPDATE_HASH, b"1", key, *chain.from_iterable(values.items())))
-
-
-class Strings(Layout):
-    def read(self, key: bytes, fields: Sequence[str] | None) -> bytes:
-        return packed((b"GET", key))
-
-    def result(self, reply: Any, fields: Sequence[str] | None) -> Result:
-        return MISSING if reply is None else self._fields.result(from_json(reply), fields)
-
-    def insert(self, key: bytes, values: Mapping[str, bytes]) -> bytes:
-        return packed((b"SET", key, to_json(values)))
-
-    def update(self, key: bytes, values: Mapping[str, bytes]) -> bytes:
-        return packed((b"EVAL", _UPDATE_STRING, b"1", key, *chain.from_iterable(in_base64(values).items())))
+    def _is_whole(self, values: Mapping[str, bytes]) -> bool:
+        return values.keys() >= self._names

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Self
 
@@ -32,13 +33,13 @@ def _refused(name: str, kind: Kind, default: str | None, why: str) -> Property:
     return Property(f"redis.{name}", kind, default, f"Not supported: {why}.", refused=(Refusal(why),))
 
 
-PROPERTIES = of_go_ycsb(
+_OF_GO_YCSB = of_go_ycsb(
     Property("redis.mode", Kind.CHOICE, "single", "One server, or a Redis Cluster.", choices=("single", "cluster")),
     Property(
         "redis.addr",
         Kind.TEXT,
         "localhost:6379",
-        "The server's address; for a cluster, one or more of its nodes, separated by semicolons.",
+        "The server's address; for a cluster, one or more of its nodes, separated by semicolons or commas.",
         minimum=1,
     ),
     Property("redis.network", Kind.CHOICE, "tcp", "With unix, redis.addr is a socket's path.", choices=("tcp", "unix")),
@@ -56,11 +57,11 @@ PROPERTIES = of_go_ycsb(
     Property(
         "redis.pool_size",
         Kind.INT,
-        "0",
-        "Connections to each server, with one call at a time on each. With 0, all clients share one connection.",
+        None,
+        "Connections to each server, with one call at a time on each. With 0, all clients share one pipeline.",
         minimum=0,
         maximum=100_000,
-        differs="go-ycsb has a connection for each client, which needs more CPU",
+        unset="one for each client",
     ),
     Property(
         "redis.max_redirects",
@@ -79,9 +80,9 @@ PROPERTIES = of_go_ycsb(
     ),
     go_time_property("redis.write_timeout", None, "Replaces redis.read_timeout if it is longer."),
     go_time_property("redis.pool_timeout", None, "Replaces redis.read_timeout if it is longer."),
-    Property("redis.tls_ca", Kind.TEXT, "", "The file of the CA's certificate. Any redis.tls_ property turns on TLS."),
-    Property("redis.tls_cert", Kind.TEXT, "", "The file of the client's certificate."),
-    Property("redis.tls_key", Kind.TEXT, "", "The file of its key."),
+    Property("redis.tls_ca", Kind.PATH, "", "The file of the CA's certificate. Any redis.tls_ property turns on TLS."),
+    Property("redis.tls_cert", Kind.PATH, "", "The file of the client's certificate."),
+    Property("redis.tls_key", Kind.PATH, "", "The file of its key."),
     Property(_SKIP_VERIFY, Kind.BOOL, "false", "Accept any certificate of the server."),
     Property(
         "redis.max_retries",
@@ -96,6 +97,10 @@ PROPERTIES = of_go_ycsb(
     *(_refused(name, Kind.TEXT, "-1", _STAY_OPEN) for name in ("max_conn_age", "idle_timeout")),
     *(_refused(name, Kind.INT, None, _STAY_OPEN) for name in ("min_idle_conns", "max_idle_conns")),
 )
+PROPERTIES = (
+    *_OF_GO_YCSB,
+    Property("redis.tls", Kind.BOOL, "false", "Use TLS. Without redis.tls_ca, the system's authorities are trusted."),
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -106,7 +111,8 @@ class RedisSettings:
     username: str
     password: str = field(repr=False)
     tls: ssl.SSLContext | None
-    pool_size: int
+    pool_size: int | None
+    """``None`` means a connection for each client, and 0 one for all."""
     redirects: int
     dial_seconds: float
     call_seconds: float
@@ -124,7 +130,9 @@ class RedisSettings:
                 raise config.error("redis.network", "unix is for a single server without TLS")
             addresses: tuple[Address, ...] = ((config.text("redis.addr"), 0),)
         else:
-            parts = config.text("redis.addr").removesuffix(";").split(";")
+            if "://" in config.text("redis.addr"):
+                raise config.error("redis.addr", "takes HOST:PORT; write the URL in place of the database's name")
+            parts = re.split("[;,]", re.sub("[;,]$", "", config.text("redis.addr")))
             addresses = tuple(host_and_port(config, "redis.addr", part, 6379) for part in parts)
         if len(addresses) > 1 and not is_cluster:
             raise config.error("redis.addr", "has several addresses, which needs redis.mode=cluster")
@@ -135,7 +143,7 @@ class RedisSettings:
             config.text("redis.username"),
             config.text("redis.password"),
             tls,
-            config.integer("redis.pool_size"),
+            None if config.value("redis.pool_size") is None else config.integer("redis.pool_size"),
             redirects=max(0, config.integer("redis.max_redirects") or 3),
             dial_seconds=go_seconds(config, "redis.dial_timeout"),
             call_seconds=max(go_seconds(config, name) for name in _LIMITS),
@@ -143,6 +151,6 @@ class RedisSettings:
 
 
 def _tls(config: Config) -> ssl.SSLContext | None:
-    if not any(map(config.value, (*_TLS_FILES.values(), _SKIP_VERIFY))):
+    if not any(map(config.value, ("redis.tls", *_TLS_FILES.values(), _SKIP_VERIFY))):
         return None
     return tls_context(config, **_TLS_FILES, check="nothing" if config.boolean(_SKIP_VERIFY) else "name")

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import math
 import re
 from binascii import crc_hqx
 from contextlib import suppress
@@ -11,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 from hiredis import ReplyError
 
 from ycsbpy.drivers.servers.calls import Calls
-from ycsbpy.drivers.servers.connections import Pool, SharedConnection, one_line
+from ycsbpy.drivers.servers.connections import Connections, Pool, SharedConnection, one_line
 from ycsbpy.drivers.servers.redis.connection import Connection, RedisConnector, packed
 from ycsbpy.errors import ClusterError
 from ycsbpy.ops import Outcome, Result
@@ -19,22 +20,23 @@ from ycsbpy.ops import Outcome, Result
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ycsbpy.drivers.servers.connections import Connections
     from ycsbpy.drivers.servers.redis.properties import Address, RedisSettings
 
-    Server = Connections[Connection]
+__all__ = ["Command", "Router", "Server", "slot_of"]
 
-__all__ = ["Command", "Router", "slot_of"]
+Server = Connections[Connection]
 
 Command = tuple[bytes, bytes]
 """A key, and a packed command about it."""
 
 _SLOTS = 16384
 _REFRESH_PAUSE_S = 0.5
+_LEAST_CLIENTS = 8
+"""Outside of a phase, as in ``verify data``."""
 _ASKING = packed(("ASKING",))
 _FAILURES = (ReplyError, Result)
 _REDIRECT = re.compile(r"(?P<kind>MOVED|ASK) \d+ \[?(?P<host>\S*?)\]?:(?P<port>\d+)")
-_NOT_DONE = re.compile(r"(?!ERR )[A-Z]+ |ERR .*(unknown command|script|Protocol error)")
+_NOT_DONE = re.compile(r"(?!ERR )[A-Z]+ |ERR .*(unknown command|Protocol error)")
 """Errors of Redis itself. Others may come from a proxy that has lost the answer."""
 _HINTS = {
     "MOVED": "for a cluster, set redis.mode=cluster, or a higher redis.max_redirects",
@@ -65,6 +67,7 @@ class Router:
     def __init__(self, settings: RedisSettings) -> None:
         self._settings = settings
         self._calls = Calls(settings.call_seconds, _refusal)
+        self._clients = _LEAST_CLIENTS
         self._servers: dict[Address, Server] = {}
         seeds = [self._server(address) for address in settings.addresses]
         self._owners = [seeds[0]] * _SLOTS
@@ -78,9 +81,15 @@ class Router:
             await master.open()
 
     async def expect_clients(self, count: int) -> None:
-        for master in self.masters():
+        """In a cluster, each master gets connections for twice its share of the clients, and more on demand."""
+        self._clients = max(self._clients, count)
+        for server in self._servers.values():
+            if isinstance(server, Pool) and self._settings.pool_size is None:
+                server.size = self._clients
+        masters = self.masters()
+        for master in masters:
             if isinstance(master, Pool):
-                await master.fill(min(count, master.size))
+                await master.fill(min(count, master.size, math.ceil(2 * count / len(masters))))
             else:
                 await master.open()
 
@@ -108,6 +117,8 @@ class Router:
 
     async def send_all(self, if_lost: Outcome, commands: Sequence[Command]) -> list[Any]:
         """One pipeline for each server. Commands about the same key keep their order."""
+        if len(commands) == 1:
+            return [await self.send(if_lost, *commands[0])]
         replies: list[Any] = [None] * len(commands)
         places: dict[Server, list[int]] = {}
         for place, (key, _) in enumerate(commands):
@@ -121,7 +132,10 @@ class Router:
                 if type(replies[place]) in _FAILURES:
                     replies[place] = await self._redirected(if_lost, commands[place], server, replies[place])
 
-        await asyncio.gather(*map(send_to, places))
+        if len(places) == 1:
+            await send_to(*places)
+        else:
+            await asyncio.gather(*map(send_to, places))
         return replies
 
     def _owner(self, key: bytes) -> Server:
@@ -130,7 +144,9 @@ class Router:
     def _server(self, address: Address) -> Server:
         if address not in self._servers:
             connector, size = RedisConnector(self._settings, address), self._settings.pool_size
-            self._servers[address] = Pool(connector, size) if size else SharedConnection(connector)
+            self._servers[address] = (
+                SharedConnection(connector) if size == 0 else Pool(connector, size or self._clients)
+            )
         return self._servers[address]
 
     def _named_by(self, server: Server, host: str, port: int) -> Server:
