@@ -7,6 +7,7 @@ native (``ext/bindings/clients.pxi``).
 from __future__ import annotations
 
 import asyncio
+from contextlib import nullcontext
 from typing import TYPE_CHECKING
 
 from ycsbpy._native.workload import ClientLoop, StepCall
@@ -86,7 +87,7 @@ class _Clients(ClientLoop):
         order = self._phase.workload.key_order
         place = None if order is None else order.place()
         try:
-            with noticing_awaits():
+            with noticing_awaits() if self._phase.tallies else nullcontext():  # only a scenario has tallies
                 await self.run(place)
         finally:
             if place is not None:

@@ -1,23 +1,26 @@
 """Notices a forgotten ``await`` on a coroutine of the user's own, and tells the operation that has made it.
 
 When a coroutine that was never started is dropped, CPython calls a function of the module ``warnings``. Replacing that
-function is the only way to learn of each one: a warning is shown once for each line, and filters can remove it.
+function is the only way to learn of each one: a warning is shown once for each line, and filters can remove it. It is
+replaced only while a scenario's code runs. A Python without it gives only its own warning.
 """
 
 from __future__ import annotations
 
 import gc
 import sys
+import threading
 import warnings
 from contextlib import contextmanager
 from contextvars import ContextVar
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy._native.workload import Client
 from ycsbpy.scenario.db import MissingAwaitError
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable, Iterator
     from types import CoroutineType
 
 __all__ = ["CLIENT", "noticing_awaits"]
@@ -26,7 +29,33 @@ __all__ = ["CLIENT", "noticing_awaits"]
 CLIENT: ContextVar[Client | None] = ContextVar("client", default=None)
 
 _HOOK = "_warn_unawaited_coroutine"
-_warn = getattr(warnings, _HOOK)
+
+
+class _Hook:
+    """Takes the place of Python's function while at least one task of any thread needs it."""
+
+    def __init__(self) -> None:
+        self._lock = threading.Lock()
+        self._users = 0
+        self._own: partial[None] | None = None
+
+    def acquire(self) -> None:
+        with self._lock:
+            self._users += 1
+            if self._users == 1 and hasattr(warnings, _HOOK):
+                self._own = partial(_dropped, getattr(warnings, _HOOK))
+                setattr(warnings, _HOOK, self._own)
+
+    def release(self) -> None:
+        with self._lock:
+            self._users -= 1
+            if self._users == 0 and self._own is not None:
+                if getattr(warnings, _HOOK, None) is self._own:  # else the program has put its own there meanwhile
+                    setattr(warnings, _HOOK, self._own.args[0])
+                self._own = None
+
+
+_hook = _Hook()
 
 
 @contextmanager
@@ -34,17 +63,19 @@ def noticing_awaits() -> Iterator[Client]:
     """For a task that does one operation after another."""
     client = Client()
     token = CLIENT.set(client)
+    _hook.acquire()
     try:
         yield client
     finally:
+        _hook.release()
         CLIENT.reset(token)
 
 
-def _dropped(coroutine: CoroutineType[Any, Any, object]) -> None:
+def _dropped(warn: Callable[[object], None], coroutine: CoroutineType[Any, Any, object]) -> None:
     client = CLIENT.get()
     # What the garbage collector drops can be of any operation, such as one that a failed call has ended early.
     if client is None or client.db is None or gc.is_finalized(coroutine):
-        _warn(coroutine)
+        warn(coroutine)
         return
     frame = sys._getframe(1)  # noqa: SLF001  documented
     line = None
@@ -52,6 +83,3 @@ def _dropped(coroutine: CoroutineType[Any, Any, object]) -> None:
         line = frame.f_code.co_filename, frame.f_lineno
     forgotten = MissingAwaitError(f"the call of {coroutine.__name__} has no await", line)
     client.db._forgotten = client.db._forgotten or forgotten  # noqa: SLF001  hidden from users
-
-
-setattr(warnings, _HOOK, _dropped)
