@@ -13,11 +13,13 @@ import signal
 import tempfile
 import time
 from contextlib import AsyncExitStack, asynccontextmanager, suppress
+from importlib.metadata import version
 from multiprocessing import resource_tracker
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import dask
+import psutil
 from distributed import Scheduler, Security, Worker
 
 from ycsbpy.errors import ClusterError
@@ -74,16 +76,34 @@ async def local_workers(count: int) -> AsyncIterator[str]:
             folder = _private_folder()
             supervisor.remove_on_exit(folder)
             host = stack.enter_context(sockets_in(folder))
+            ports_of_program = _open_ports(os.getpid())
             with dask.config.set(_SETTINGS):
                 scheduler = await _Scheduler(dashboard=False, **_place(folder, host, _SCHEDULER))
             stack.push_async_callback(_close, scheduler)
+            _check_closed(count, _open_ports(os.getpid()) - ports_of_program)
             for number in range(count):
                 processes.append(_start(folder, _SCHEDULER + 1 + number))
                 supervisor.watch(processes[-1].pid or 0)
-        except (OSError, RuntimeError) as error:  # Dask wraps the reason
+        except (OSError, RuntimeError, psutil.Error) as error:  # Dask wraps the reason
             raise ClusterError(f"--workers {count}: they cannot be started: {error.__cause__ or error}") from error
         await _wait_for_all(scheduler, processes)
+        for process in processes:
+            with suppress(psutil.NoSuchProcess):  # the run reports it as lost
+                _check_closed(count, _open_ports(process.pid or 0))
         yield scheduler.address
+
+
+def _open_ports(pid: int) -> set[int]:
+    return {one.laddr.port for one in psutil.Process(pid).net_connections("tcp") if one.status == psutil.CONN_LISTEN}
+
+
+def _check_closed(count: int, ports: set[int]) -> None:
+    """Dask opens no port only as long as it calls ``_WithoutHttp.start_http_server``."""
+    if ports:
+        raise ClusterError(
+            f"--workers {count}: stopped, because the port {min(ports)} was opened, which other users could reach; "
+            f"distributed {version('distributed')} may be too new for this ycsbpy"
+        )
 
 
 def _work(folder: Path, number: int) -> None:
