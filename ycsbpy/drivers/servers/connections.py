@@ -94,12 +94,14 @@ class Connections(ABC, Generic[C]):
 
 
 class Pool(Connections[C]):
-    """One connection for each call, made when it is needed. With ``size`` calls in flight, further ones queue."""
+    """One connection for each call, made when it is needed. With ``size`` calls in flight, further ones queue.
+
+    Idle connections are used in turn. So all get the same load at any rate, and so do the servers behind them."""
 
     def __init__(self, connector: Connector[C], size: int = _LEAST_POOL) -> None:
         super().__init__(connector)
         self.size = size
-        self._idle: list[C] = []
+        self._idle: deque[C] = deque()
         self._all: dict[int, C] = {}
         self._connecting = 0
         self._waiting: deque[asyncio.Future[C | None]] = deque()
@@ -129,7 +131,7 @@ class Pool(Connections[C]):
 
     def take_idle(self) -> C | None:
         while self._idle:
-            connection = self._idle.pop()
+            connection = self._idle.popleft()
             if self.connector.is_open(connection):
                 return connection
             self.discard(connection)
