@@ -24,7 +24,7 @@ def load(words):
 
 
 def dialect(name, **properties):
-    return driver_class(name).from_config(make_config(properties, extra=driver_properties(name)))._dialect
+    return driver_class(name).from_config(make_config(properties, extra=driver_properties(name))).dialect
 
 
 @pytest.mark.parametrize(

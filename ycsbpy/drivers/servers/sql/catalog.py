@@ -1,24 +1,28 @@
-"""The tables of an SQL database. The notes about them are rows of the table ``ycsbpy_notes``."""
+"""The tables of an SQL database. The notes about them are rows of the table ``ycsbpy_notes`` in their schema."""
 # ruff: noqa: S608  the dialect quotes all names, and data are parameters
 
 from __future__ import annotations
 
+from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, TypeVar
 
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.catalog import Catalog
 from ycsbpy.drivers.servers.sql.dialect import NO_TABLE, NOT_ALLOWED
-from ycsbpy.drivers.servers.sql.settings import KEY, NOTES
+from ycsbpy.drivers.servers.sql.layout import KeyIndex, Layout, TableName
+from ycsbpy.drivers.servers.sql.settings import KEY, NAME_BYTES, NOTES, schema_and_table
 from ycsbpy.errors import UsageError
+from ycsbpy.ops import Result
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable, Mapping, Sequence
+    from collections.abc import Awaitable, Callable, Sequence
 
     from ycsbpy.drivers.catalog import Selection
     from ycsbpy.drivers.servers.calls import Calls
     from ycsbpy.drivers.servers.connections import Pool
     from ycsbpy.drivers.servers.sql.dialect import Dialect, SqlConnection
+    from ycsbpy.drivers.servers.sql.statements import Statements
 
 __all__ = ["SqlCatalog"]
 
@@ -28,62 +32,94 @@ _WHOLE_TABLE_S = 3600.0
 """The time limit of statements that work on all rows."""
 _CREATED_MEANWHILE = ("unique_violation", "duplicate_table", "duplicate_object")
 """PostgreSQL's IF NOT EXISTS fails like this if two commands create a table at the same moment."""
+_ANY_ERROR = "*"
 
 
 class SqlCatalog(Catalog):
     def __init__(
-        self, dialect: Dialect, calls: Calls, pool: Pool[SqlConnection], fields: Sequence[str], length: int
+        self,
+        dialect: Dialect,
+        calls: Calls,
+        spare: Pool[SqlConnection],
+        clients: Pool[SqlConnection],
+        statements: Statements,
+        length: int,
     ) -> None:
-        """New tables get these ``fields``, for values of up to ``length`` bytes."""
+        """New tables are for values of up to ``length`` bytes. Statements on a whole table take a connection of the
+        ``clients``, so that notes are written meanwhile."""
         self._dialect = dialect
         self._calls = calls
-        self._pool = pool
-        self._fields = fields
+        self._spare = spare
+        self._clients = clients
+        self._statements = statements
         self._length = length
+        self._names: dict[str, TableName] = {}
 
     async def notes(self, table: str) -> dict[str, str]:
-        sql, name = f"SELECT name, note FROM {NOTES} WHERE about = {self._dialect.mark(1)}", self._dialect.folded(table)
-        rows = await self._ask(lambda connection: connection.rows(sql, [name]), NO_TABLE, NOT_ALLOWED)
-        return {name.decode(): note.decode() for name, note in rows or ()}
+        notes, about = await self._place_of_notes(table)
+        sql = f"SELECT name, note FROM {notes} WHERE about = {self._dialect.mark(1)}"
+
+        async def read(connection: SqlConnection) -> dict[str, str]:
+            return {name.decode(): note.decode() for name, note in await connection.rows(sql, [about]) if note}
+
+        found = await self._ask(read, NO_TABLE, NOT_ALLOWED)
+        return {} if isinstance(found, Result) else found
 
     async def write_note(self, table: str, name: str, text: str) -> None:
         dialect = self._dialect
-        sql = dialect.replace(NOTES, ["about", "name"], ["note"], f"({dialect.marks(3)})")
+        notes, about = await self._place_of_notes(table)
+        sql = f"INSERT INTO {notes} (about, name, note) VALUES ({dialect.marks(3)}) "
+        sql += dialect.on_conflict(["about", "name"], ["note"])
 
         def write(connection: SqlConnection) -> Awaitable[int]:
-            return connection.change(sql, [dialect.folded(table), name, text])
+            return connection.change(sql, [about, name, text])
 
-        if await self._ask(write, NO_TABLE) is None:
+        if isinstance(await self._ask(write, NO_TABLE), Result):
             columns = f"about {dialect.key_type(64)}, name {dialect.key_type(32)}, note {dialect.note_type}"
-            create = f"CREATE TABLE IF NOT EXISTS {NOTES} ({columns}, PRIMARY KEY (about, name))"
+            create = f"CREATE TABLE IF NOT EXISTS {notes} ({columns}, PRIMARY KEY (about, name))"
             await self._ask(lambda connection: connection.command(create), *_CREATED_MEANWHILE)
             await self._ask(write)
 
     async def delete_note(self, table: str, name: str) -> None:
-        dialect = self._dialect
-        sql = f"DELETE FROM {NOTES} WHERE about = {dialect.mark(1)} AND name = {dialect.mark(2)}"
-        await self._ask(lambda connection: connection.change(sql, [dialect.folded(table), name]), NO_TABLE)
+        """A user who may not delete leaves an empty note, which counts as none."""
+        notes, about = await self._place_of_notes(table)
+        where = f"WHERE about = {self._dialect.mark(1)} AND name = {self._dialect.mark(2)}"
+        delete, empty = f"DELETE FROM {notes} {where}", f"UPDATE {notes} SET note = '' {where}"
+        deleted = await self._ask(lambda connection: connection.change(delete, [about, name]), NO_TABLE, NOT_ALLOWED)
+        if isinstance(deleted, Result) and deleted.error == NOT_ALLOWED:
+            await self._ask(lambda connection: connection.change(empty, [about, name]), NO_TABLE)
 
     async def is_empty(self, table: str) -> bool:
-        sql = f"SELECT 1 FROM {self._dialect.quoted(table)} LIMIT 1"
-        return not await self._ask(lambda connection: connection.rows(sql, []), NO_TABLE)
+        sql = f"SELECT 1 FROM {self._dialect.qualified(await self._name(table))} LIMIT 1"
+        rows = await self._ask(lambda connection: connection.rows(sql, []), NO_TABLE)
+        return isinstance(rows, Result) or not rows
 
     async def create(self, table: str) -> None:
-        """Raises ``UsageError`` if the table exists and cannot hold the records."""
-        columns = await self._columns(table)
-        if columns is None:
-            create = partial(self._dialect.create, table=table, fields=self._fields, length=self._length)
-            await self._ask(create, *_CREATED_MEANWHILE)
-        elif problem := self._misfit(columns):
-            raise UsageError(f"the table {printable(table)} {problem}")
+        """Raises ``UsageError`` if the table cannot be created, or exists and cannot hold the records."""
+        layout = await self.look_at(table)
+        if not layout.exists:
+            fields = self._statements.fields
+            create = partial(self._dialect.create, table=layout.name, fields=fields, length=self._length)
+            refusal = await self._ask(create, NOT_ALLOWED, *_CREATED_MEANWHILE)
+            if refusal is not None and refusal.error == NOT_ALLOWED:
+                raise UsageError(
+                    f"the table {printable(table)} does not exist, and the user may not create it: {refusal.detail}; "
+                    "grant CREATE, or let another user load it"
+                )
+            await self.look_at(table)
+        self.check_columns(table, writes=True)
+        await self.choose_insert(table)
 
     async def analyze(self, table: str) -> None:
         await self._on_whole(self._dialect.analyze, table)
 
     async def drop(self, table: str, selection: Selection) -> Sequence[str]:
-        columns = await self._columns(table)
-        if columns is None:
+        layout = await self.look_at(table)
+        if not layout.exists:
             return []
+        columns = layout.columns
+        if not columns:
+            selection.refuse("the user may not see its columns")
         if KEY.lower() not in columns or len(columns) == 1:
             selection.refuse(f"it lacks the column {KEY} or fields")
         selection.check_fields(name for name in columns if name != KEY.lower())
@@ -91,35 +127,98 @@ class SqlCatalog(Catalog):
         selection.dropped_whole()
         return []
 
-    def _misfit(self, columns: Mapping[str, int | None]) -> str:
-        if KEY.lower() not in columns:
+    # -- for the driver and its checks
+
+    async def look_at(self, table: str) -> Layout:
+        """Ask the server how the table is now, and adapt the statements to it."""
+        layout = await self._layout(await self._name(table))
+        self._statements.use(table, layout)
+        return layout
+
+    def check_columns(self, table: str, *, writes: bool) -> None:
+        """Raise ``UsageError`` if the table, as it was last seen, cannot hold the records."""
+        if problem := self._misfit(self._statements.layout(table), writes=writes):
+            raise UsageError(f"the table {printable(table)} {problem}")
+
+    async def choose_insert(self, table: str) -> None:
+        """An insert that replaces a record needs the right to update. Without that, inserts are plain."""
+        statements = self._statements
+        parameters = [""] * (1 + len(statements.fields))
+        refusal = await self.refusal_of(statements.insert(table, statements.fields, 1), parameters)
+        if refusal is not None and refusal.error == NOT_ALLOWED:
+            statements.use(table, replace(statements.layout(table), replaces=False))
+
+    async def refusal_of(self, sql: str, parameters: Sequence[object]) -> Result | None:
+        """What the server has against a statement, which is not run."""
+        answer = await self._ask(lambda connection: connection.rows(f"EXPLAIN {sql}", parameters), _ANY_ERROR)
+        return answer if isinstance(answer, Result) else None
+
+    def _misfit(self, layout: Layout, *, writes: bool) -> str:
+        if not layout.columns:
+            return ""
+        if KEY.lower() not in layout.columns:
             return f"has no column {KEY}, so it is not one of a benchmark; take another with --table"
         advice = "take another with --table, or load it anew with -p dropdata=true"
-        for name in self._fields:
-            if name.lower() not in columns:
+        for name in (KEY, *self._statements.fields):
+            column = layout.columns.get(self._dialect.column_name(name))
+            if column is None:
                 return f"has no column {printable(name)}; {advice}"
-            length = columns[name.lower()]
-            if length is not None and length < self._length:
-                return f"holds {length:,} bytes in {printable(name)}, but values have up to {self._length:,}; {advice}"
+            if not column.holds_text or (name == KEY and column.type.startswith("binary")):
+                return f"has the type {printable(column.type)} for {printable(name)}, which needs VARCHAR; {advice}"
+            if writes and name != KEY and column.length is not None and column.length < self._length:
+                lengths = f"{column.length:,} bytes in {printable(name)}, but values have up to {self._length:,}"
+                return f"holds {lengths}; {advice}"
         return ""
 
-    async def _columns(self, table: str) -> dict[str, int | None] | None:
-        return await self._ask(lambda connection: self._dialect.columns(connection, table), NO_TABLE)
+    async def _name(self, table: str) -> TableName:
+        """A name keeps its meaning while the driver is open, also if its table is dropped."""
+        if table not in self._names:
+            name = await self._meaning(table)
+            if name != self._statements.layout(table).name:
+                self._statements.use(table, Layout(name))
+            self._names[table] = name
+        return self._names[table]
+
+    async def _meaning(self, table: str) -> TableName:
+        """``a.b`` is the table b in the schema a, unless a table has that very name or there is no such schema."""
+        if (parts := schema_and_table(table)) is None:
+            return TableName(table)
+        whole, in_schema = TableName(table), TableName(parts[1], schema=parts[0])
+        if len(table.encode()) > NAME_BYTES:
+            return in_schema
+        if (await self._layout(whole)).columns:
+            return whole
+        sql, schema = self._dialect.find_schema, self._dialect.folded(in_schema.schema)
+        return in_schema if await self._ask(lambda connection: connection.rows(sql, [schema])) else whole
+
+    async def _layout(self, name: TableName) -> Layout:
+        columns = await self._ask(partial(self._dialect.columns, table=name), NO_TABLE, NOT_ALLOWED)
+        if isinstance(columns, Result):
+            return Layout(name, exists=columns.error == NOT_ALLOWED)
+        key = await self._ask(partial(self._dialect.key_index, table=name), _ANY_ERROR)
+        if isinstance(key, Result):  # a server that only speaks the protocol
+            key = KeyIndex()
+        return Layout(name, exists=True, columns=columns, key=key, replaces=key.is_unique)
+
+    async def _place_of_notes(self, table: str) -> tuple[str, str]:
+        """The table with the notes, and the name that this table has in it."""
+        name = await self._name(table)
+        return self._dialect.qualified(TableName(NOTES, name.schema)), self._dialect.folded(name.name)
 
     async def _on_whole(self, words: str, table: str) -> None:
-        sql = f"{words} {self._dialect.quoted(table)}"
-        await self._calls.ask(self._pool, lambda connection: connection.command(sql), seconds=_WHOLE_TABLE_S)
+        sql = f"{words} {self._dialect.qualified(await self._name(table))}"
+        await self._calls.ask(self._clients, lambda connection: connection.command(sql), seconds=_WHOLE_TABLE_S)
 
-    async def _ask(self, work: Callable[[SqlConnection], Awaitable[T]], *harmless: str) -> T | None:
-        """Return ``None`` for the errors whose names are ``harmless``."""
+    async def _ask(self, work: Callable[[SqlConnection], Awaitable[T]], *expected: str) -> T | Result:
+        """Errors with the ``expected`` names are returned."""
 
-        async def attempt(connection: SqlConnection) -> T | None:
+        async def attempt(connection: SqlConnection) -> T | Result:
             try:
                 return await work(connection)
             except Exception as error:
                 refusal = self._dialect.refusal(error)
-                if refusal is None or refusal.error not in harmless:
+                if refusal is None or not (refusal.error in expected or _ANY_ERROR in expected):
                     raise
-                return None
+                return refusal
 
-        return await self._calls.ask(self._pool, attempt)
+        return await self._calls.ask(self._spare, attempt)

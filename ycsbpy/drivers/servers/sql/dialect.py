@@ -6,20 +6,24 @@ answers is ``bytes``.
 
 from __future__ import annotations
 
+import itertools
 from abc import ABC, abstractmethod
 from typing import TYPE_CHECKING, Any, ClassVar
 
 from ycsbpy.drivers.servers.connections import Connector, one_line
+from ycsbpy.drivers.servers.settings import address_text
 from ycsbpy.drivers.servers.sql.settings import KEY, KEY_LENGTH
 from ycsbpy.drivers.servers.tls import tls_problem
+from ycsbpy.errors import ClusterError
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from ycsbpy.drivers.servers.sql.layout import Column, KeyIndex, TableName
     from ycsbpy.drivers.servers.sql.settings import Login
     from ycsbpy.ops import Result
 
-__all__ = ["NOT_ALLOWED", "NO_TABLE", "STATEMENTS", "Dialect", "SqlConnection", "proves_failure"]
+__all__ = ["NOT_ALLOWED", "NO_TABLE", "STATEMENTS", "Dialect", "NoTlsError", "SqlConnection", "proves_failure"]
 
 NO_TABLE, NOT_ALLOWED = "no_such_table", "not_allowed"
 """Names of errors that the shared code looks for."""
@@ -33,6 +37,11 @@ def proves_failure(sqlstate: str) -> bool:
     """Whether a statement with this error has changed nothing. After others, such as an interruption or CockroachDB's
     ambiguous result (40003), it may have been committed."""
     return sqlstate.startswith(_NOT_APPLIED)
+
+
+class NoTlsError(Exception):
+    def __init__(self) -> None:
+        super().__init__("it does not use TLS")
 
 
 class SqlConnection(ABC):
@@ -62,20 +71,65 @@ class SqlConnection(ABC):
 
 
 class Dialect(Connector[SqlConnection]):
+    """What depends on the server is right after ``identify``."""
+
     library: ClassVar[str]
     most_parameters: ClassVar[int]
     analyze: ClassVar[str]
     """The words before a table's name that update its statistics."""
     note_type: ClassVar[str]
     """The type of a column for long texts."""
+    find_schema: ClassVar[str]
+    """The query that has a row if its parameter is the name of a schema."""
+    session_setup: ClassVar[Sequence[str]] = ()
+    """The statements that follow each login."""
     index_hint = ""
     """The words after a table's name that make a read use the primary key."""
+    names_statements = True
+    """Whether a statement is prepared once for a connection. Otherwise its text is sent with each call."""
+    has_pooler = False
+    only_reads = False
+    """Whether the server is known to refuse all writes."""
+    statement_bytes = 2**30 - 2**20
+    """The most bytes in the parameters of a statement."""
 
-    def __init__(self, name: str, login: Login, address: str) -> None:
+    def __init__(self, name: str, login: Login, addresses: Sequence[tuple[str, int]] = ()) -> None:
+        """``addresses`` replace the login's, and get connections in turn."""
         self.login = login
-        self.address = address
-        self.place = f"{name} at {address}"
+        self.addresses = list(addresses) or [(login.host, login.port)]
+        self.socket = login.socket
+        self.tls = login.tls
+        self.address = self.socket or ",".join(address_text(*one) for one in self.addresses)
+        self.place = f"{name} at {self.address}"
         self.seconds = min(self.seconds, login.seconds)
+        self._name = name
+        self._turns = itertools.cycle(self.addresses)
+        self._is_tls_settled = login.needs_tls
+
+    def connections_for(self, clients: int) -> int:
+        """Each server gets the same number of connections, also if that makes more than there are clients."""
+        return clients + -clients % len(self.addresses)
+
+    async def connect(self) -> SqlConnection:
+        """With ``sslmode=prefer``, the first connection decides for all."""
+        host, port = next(self._turns)
+        try:
+            try:
+                connection = await self.connect_to(host, port)
+            except NoTlsError:
+                if self._is_tls_settled:
+                    raise
+                self.tls = None
+                connection = await self.connect_to(host, port)
+        except Exception as error:
+            address = self.socket or address_text(host, port)
+            raise ClusterError(f"cannot connect to {self._name} at {address}: {self.why_not(error)}") from error
+        self._is_tls_settled = True
+        return connection
+
+    @abstractmethod
+    async def connect_to(self, host: str, port: int) -> SqlConnection:
+        """Like ``connect``, with ``socket`` and ``tls``. Raises ``NoTlsError``, and the library's errors."""
 
     def abort(self, connection: SqlConnection) -> None:
         connection.abort()
@@ -84,9 +138,9 @@ class Dialect(Connector[SqlConnection]):
         return connection.is_open()
 
     def why_not(self, error: Exception) -> str:
-        if problem := tls_problem(error):
+        if not isinstance(error, NoTlsError) and (problem := tls_problem(error)):
             return problem
-        if isinstance(error.__cause__ or error, ConnectionRefusedError):
+        if isinstance(error.__cause__ or error, ConnectionRefusedError | FileNotFoundError):
             return "nothing listens there"
         return self.message(error)
 
@@ -98,6 +152,10 @@ class Dialect(Connector[SqlConnection]):
         """As ``Calls`` needs it."""
 
     @abstractmethod
+    def error_result(self, number: int, sqlstate: str, message: str) -> Result | None:
+        """The result of a write that the server has answered with this error; ``None`` if it ends the connection."""
+
+    @abstractmethod
     async def identify(self, connection: SqlConnection) -> str:
         """Learn which server of the family this is, and return its name and version."""
 
@@ -106,7 +164,18 @@ class Dialect(Connector[SqlConnection]):
         """The same text for all spellings that mean one table."""
 
     @abstractmethod
+    def column_name(self, name: str) -> str:
+        """The same for a column."""
+
+    @abstractmethod
     def quoted(self, name: str) -> str: ...
+
+    def qualified(self, table: TableName) -> str:
+        return ".".join(self.quoted(part) for part in (table.schema, table.name) if part)
+
+    @abstractmethod
+    def unpadded(self, column: str) -> str:
+        """The expression for a column's value without its padding."""
 
     @abstractmethod
     def mark(self, number: int) -> str:
@@ -117,21 +186,36 @@ class Dialect(Connector[SqlConnection]):
         """The type of a column whose texts are compared by their bytes."""
 
     @abstractmethod
-    def replace(self, table: str, keys: Sequence[str], others: Sequence[str], rows: str) -> str:
-        """The statement that inserts ``rows`` or replaces those that exist. The names are quoted already."""
+    def on_conflict(self, keys: Sequence[str], others: Sequence[str]) -> str:
+        """The words after an insert that make it replace rows that exist. The names are quoted already."""
 
     @abstractmethod
-    async def columns(self, connection: SqlConnection, table: str) -> dict[str, int | None]:
-        """The columns of a table, in lower case, with their lengths if they are limited."""
+    async def columns(self, connection: SqlConnection, table: TableName) -> dict[str, Column]:
+        """The columns of a table, by ``column_name``."""
 
     @abstractmethod
-    async def create(self, connection: SqlConnection, table: str, fields: Sequence[str], length: int) -> None:
+    async def key_index(self, connection: SqlConnection, table: TableName) -> KeyIndex: ...
+
+    @abstractmethod
+    def too_wide(self, count: int, length: int) -> str:
+        """Why no table can hold records with that many fields of that length; empty if one can."""
+
+    @abstractmethod
+    def too_large(self, size: int) -> str:
+        """Why the server refuses a write of that many bytes, with the remedy; empty if it does not."""
+
+    def cost_of_width(self, count: int, length: int) -> str:
+        """What the user should know before such records are loaded into a new table."""
+        return ""
+
+    @abstractmethod
+    async def create(self, connection: SqlConnection, table: TableName, fields: Sequence[str], length: int) -> None:
         """Create a table of records, unless it exists."""
 
-    def definition(self, table: str, fields: Sequence[str], value_type: str, key_option: str = "") -> str:
+    def definition(self, table: TableName, fields: Sequence[str], value_type: str, key_option: str = "") -> str:
         columns = [f"{KEY} {self.key_type(KEY_LENGTH)} PRIMARY KEY{key_option}"]
         columns += [f"{self.quoted(name)} {value_type}" for name in fields]
-        return f"CREATE TABLE IF NOT EXISTS {self.quoted(table)} ({', '.join(columns)})"
+        return f"CREATE TABLE IF NOT EXISTS {self.qualified(table)} ({', '.join(columns)})"
 
     def marks(self, count: int, first: int = 1) -> str:
         return ", ".join(self.mark(number) for number in range(first, first + count))

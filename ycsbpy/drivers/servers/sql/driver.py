@@ -6,9 +6,10 @@ from __future__ import annotations
 import asyncio
 import importlib.metadata
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any, ClassVar
+from typing import TYPE_CHECKING, Any
 
 from ycsbpy.drivers.base import Driver
+from ycsbpy.drivers.capabilities import Capabilities
 from ycsbpy.drivers.data_limits import DataLimits
 from ycsbpy.drivers.rowcodec import field_names
 from ycsbpy.drivers.servers.calls import READS, WRITES, Calls
@@ -36,68 +37,100 @@ _NO_TABLE = Result(Outcome.FAILED, error=NO_TABLE, detail="the table does not ex
 _NOT_SENT = Result(Outcome.FAILED, error="not_sent", detail="an earlier part of the batch got no answer")
 _NO_ANSWER = ("timeout", "no_connection")
 _GOODBYE_S = 1.0
+_PARAMETER_BYTES = 12
+"""What a statement needs for the type and the length of a parameter."""
 
 
 class SqlDriver(Driver):
-    batches: ClassVar[bool] = True
-    has_server: ClassVar[bool] = True
-    data_limits: ClassVar[DataLimits] = DataLimits(any_bytes=False, key_bytes=KEY_LENGTH)
+    _ycsbpy_capabilities = Capabilities(
+        batches=True,
+        has_server=True,
+        data_limits=DataLimits(any_bytes=False, key_bytes=KEY_LENGTH),
+        address=lambda driver: driver.dialect.address,
+    )
 
     def __init__(self, dialect: Dialect, config: Config) -> None:
         check_names(config)
-        self._dialect = dialect
-        self._statements = Statements(dialect, field_names(config))
+        self.dialect = dialect
+        self.statements = Statements(dialect, field_names(config))
         self._calls = Calls(dialect.login.seconds, self._refusal)
         self._pool = Pool(dialect)
         self._spare = Pool(dialect, 1)
         """For the catalog, whose notes must neither wait for the clients nor delay them."""
-        self._catalog = SqlCatalog(dialect, self._calls, self._spare, self._statements.fields, value_length(config))
+        self.value_length = value_length(config)
+        self._catalog = SqlCatalog(dialect, self._calls, self._spare, self._pool, self.statements, self.value_length)
+        self._table = config.text("table")
         self._server = ""
+        self._has_clients = False
 
     async def open(self) -> None:
-        self._server = await self._calls.ask(self._spare, self._dialect.identify)
+        self._server = await self._calls.ask(self._spare, self.dialect.identify)
+        await self._catalog.look_at(self._table)
 
     async def expect_clients(self, count: int) -> None:
-        await self._pool.fill(count)
+        """The connections of the first clients are made in one go, so that a balancer spreads them evenly."""
+        if not self._has_clients:
+            await self.release_connections()
+        await self._pool.fill(self.dialect.connections_for(count))
+        self._has_clients = True
+
+    async def release_connections(self) -> None:
+        """End the clients' connections that are idle."""
+        await _end_idle(self._pool)
 
     async def close(self) -> None:
         pools = (self._pool, self._spare)
-        goodbyes = [connection.leave() for pool in pools for connection in iter(pool.take_idle, None)]
         try:
-            with suppress(TimeoutError):
-                await asyncio.wait_for(asyncio.gather(*goodbyes, return_exceptions=True), _GOODBYE_S)
+            await asyncio.gather(*map(_end_idle, pools))
         finally:
             self._calls.close()
             for pool in pools:
                 pool.close()
 
+    def insert_bytes(self, record: int) -> int:
+        """What a statement needs for a record whose values have that many bytes."""
+        return record + KEY_LENGTH + (1 + len(self.statements.fields)) * _PARAMETER_BYTES
+
+    @property
+    def rows_per_insert(self) -> int:
+        """The most records that fit into one statement."""
+        count = len(self.statements.fields)
+        by_size = self.dialect.statement_bytes // self.insert_bytes(count * self.value_length)
+        return max(1, min(by_size, self.dialect.most_parameters // (1 + count)))
+
     def describe(self) -> Mapping[str, str]:
-        dialect = self._dialect
-        return {
+        dialect = self.dialect
+        facts = {
             "server": self._server,
             "address": dialect.address,
             "client": f"{dialect.library} {importlib.metadata.version(dialect.library)}",
-            "tls": "off" if dialect.login.tls is None else "on",
+            "tls": "off" if dialect.tls is None else "on",
+            "statements": "prepared" if dialect.names_statements else "sent with each call",
         }
+        if dialect.has_pooler and dialect.names_statements:
+            facts["remark"] = "through a pooler, with prepared statements"
+        elif dialect.has_pooler:
+            facts["remark"] = "through a pooler, so statements are not prepared, but sent with each call (pg.prepare)"
+        return facts
 
     def catalog(self) -> SqlCatalog:
         return self._catalog
 
     def _refusal(self, error: Exception) -> Result | None:
-        refusal = _NOT_TEXT if isinstance(error, UnicodeError) else self._dialect.refusal(error)
+        refusal = _NOT_TEXT if isinstance(error, UnicodeError) else self.dialect.refusal(error)
         return _MISSING if refusal is not None and refusal.error == NO_TABLE else refusal
 
     # -- one record; the most frequent calls pass a coroutine on, because each further one costs CPU time
 
     def read(self, table: str, key: bytes, fields: Sequence[str] | None) -> Coroutine[Any, Any, Result]:
-        sql, names = self._statements.read(table, fields if fields is None else tuple(fields))
+        sql, names = self.statements.read(table, fields if fields is None else tuple(fields))
         return self._calls.run(self._pool, READS, _read, sql, names, key)
 
     def update(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Coroutine[Any, Any, Result]:
         return self._calls.run(self._pool, WRITES, self._update, table, key, values)
 
     async def scan(self, table: str, start_key: bytes, count: int, fields: Sequence[str] | None) -> Result:
-        sql, names = self._statements.scan(table, fields if fields is None else tuple(fields))
+        sql, names = self.statements.scan(table, fields if fields is None else tuple(fields))
         result = await self._calls.run(self._pool, READS, _scan, sql, names, start_key, count)
         return Result(_OK, rows=[], keys=[]) if result == _MISSING else result
 
@@ -110,43 +143,42 @@ class SqlDriver(Driver):
 
     async def _insert(self, connection: SqlConnection, table: str, records: Mapping[bytes, Row]) -> Result:
         """The rows are locked in the order of their keys, so two batches cannot wait for each other."""
-        names = self._statements.fields
+        names = self.statements.fields
         if any(tuple(row) != names for row in records.values()):
-            names = self._statements.in_order([*names, *(name for row in records.values() for name in row)])
+            names = self.statements.in_order([*names, *(name for row in records.values() for name in row)])
         parameters: list[str | None] = []
         for key in sorted(records):
             row = records[key]
             parameters.append(key.decode())
             parameters += [row[name].decode() if name in row else None for name in names]
-        await connection.change(self._statements.insert(table, names, len(records)), parameters)
+        await connection.change(self.statements.insert(table, names, len(records)), parameters)
         return _DONE
 
     async def _update(self, connection: SqlConnection, table: str, key: bytes, values: Row) -> Result:
         parameters = [*map(bytes.decode, values.values()), key.decode()]
-        matched = await connection.change(self._statements.update(table, tuple(values)), parameters)
+        matched = await connection.change(self.statements.update(table, tuple(values)), parameters)
         return _DONE if matched else _MISSING
 
     # -- several records
 
     async def batch_read(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
-        return await _in_parts(table, rows, self._dialect.most_parameters, self._read_part)
+        return await _in_parts(table, rows, self.dialect.most_parameters, self._read_part)
 
     async def batch_insert(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
-        size = max(1, self._dialect.most_parameters // (1 + len(self._statements.fields)))
-        return await _in_parts(table, rows, size, self._insert_part)
+        return await _in_parts(table, rows, self.rows_per_insert, self._insert_part)
 
     async def batch_update(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
         """One statement for each row, as in go-ycsb."""
         return await _in_parts(table, rows, 1, self._update_part)
 
     async def batch_delete(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
-        return await _in_parts(table, [row.key for row in rows], self._dialect.most_parameters, self._delete_part)
+        return await _in_parts(table, [row.key for row in rows], self.dialect.most_parameters, self._delete_part)
 
     async def _read_part(self, table: str, rows: Sequence[Operation]) -> list[Result]:
         fields = None
         if all(row.fields is not None for row in rows):
-            fields = self._statements.in_order(name for row in rows for name in row.fields or ())
-        sql, names = self._statements.read_many(table, fields, len(rows))
+            fields = self.statements.in_order(name for row in rows for name in row.fields or ())
+        sql, names = self.statements.read_many(table, fields, len(rows))
         found = await self._calls.run(self._pool, READS, _read_many, sql, names, [row.key for row in rows])
         if isinstance(found, Result):
             return [found] * len(rows)
@@ -163,7 +195,7 @@ class SqlDriver(Driver):
     async def _delete_part(self, table: str, keys: Sequence[bytes]) -> list[Result]:
         """The server says only how many records were missing. They are taken to be the first ones, because workloads
         delete the oldest records first."""
-        deleted = await self._calls.run(self._pool, WRITES, _delete, self._statements.delete(table, len(keys)), keys)
+        deleted = await self._calls.run(self._pool, WRITES, _delete, self.statements.delete(table, len(keys)), keys)
         if isinstance(deleted, Result):
             return [deleted] * len(keys)
         return [_MISSING] * (len(keys) - deleted) + [_DONE] * deleted
@@ -185,7 +217,7 @@ class SqlDriver(Driver):
         keys: Sequence[bytes],
         change: Callable[[Sequence[Row]], Sequence[Row]],
     ) -> Result | ValueError:
-        sql, names = self._statements.read(table, None)
+        sql, names = self.statements.read(table, None)
         await connection.command("BEGIN")
         try:
             reads = {key: await _read(connection, f"{sql} FOR UPDATE", names, key) for key in sorted(keys)}
@@ -202,6 +234,17 @@ class SqlDriver(Driver):
             raise
         await connection.command("COMMIT")
         return _DONE
+
+
+async def _end_idle(pool: Pool[SqlConnection]) -> None:
+    idle = list(iter(pool.take_idle, None))
+    try:
+        with suppress(TimeoutError):
+            async with asyncio.timeout(_GOODBYE_S):
+                await asyncio.gather(*(connection.leave() for connection in idle), return_exceptions=True)
+    finally:
+        for connection in idle:
+            pool.discard(connection)
 
 
 async def _read(connection: SqlConnection, sql: str, names: Names, key: bytes) -> Result:

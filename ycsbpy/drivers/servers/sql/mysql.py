@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
-import itertools
+import json
 import re
+from contextlib import suppress
+from pathlib import Path
 from typing import TYPE_CHECKING, Any, ClassVar, Self
 
 from asyncmy.connection import Connection
@@ -13,17 +15,26 @@ from asyncmy.errors import MySQLError
 from ycsbpy.config.masking import safe_text
 from ycsbpy.config.property_class import Property, Tool
 from ycsbpy.config.values import Kind
-from ycsbpy.drivers.servers.settings import address_text, host_and_port
-from ycsbpy.drivers.servers.sql.dialect import NO_TABLE, NOT_ALLOWED, STATEMENTS, Dialect, SqlConnection, proves_failure
+from ycsbpy.drivers.servers.settings import host_and_port
+from ycsbpy.drivers.servers.sql.dialect import (
+    NO_TABLE,
+    NOT_ALLOWED,
+    STATEMENTS,
+    Dialect,
+    NoTlsError,
+    SqlConnection,
+    proves_failure,
+)
 from ycsbpy.drivers.servers.sql.driver import SqlDriver
-from ycsbpy.drivers.servers.sql.settings import Login, login_properties
-from ycsbpy.errors import ClusterError
+from ycsbpy.drivers.servers.sql.layout import Column, KeyIndex
+from ycsbpy.drivers.servers.sql.settings import KEY, Login, login_properties
 from ycsbpy.ops import Outcome, Result
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Mapping, Sequence
 
     from ycsbpy.config import Config
+    from ycsbpy.drivers.servers.sql.layout import TableName
 
 __all__ = ["MysqlDriver"]
 
@@ -31,14 +42,40 @@ _PORT = 3306
 _STRICT = "SET SESSION sql_mode = CONCAT(@@sql_mode, ',STRICT_ALL_TABLES')"
 """Otherwise a server may cut a value and report success."""
 _ERROR_NAMES = {number: name.lower() for name, number in vars(ER).items() if isinstance(number, int)}
-_ERROR_NAMES |= {ER.NO_SUCH_TABLE: NO_TABLE, ER.TABLEACCESS_DENIED_ERROR: NOT_ALLOWED, 9007: "write_conflict"}
-_NOT_APPLIED = frozenset({1114, 1205, 1290, 1366, 1836, 8002, 8004, 8005, 8022, 8025, 8028, 9007})
+_ERROR_NAMES |= {ER.NO_SUCH_TABLE: NO_TABLE, 9007: "write_conflict"}
+_ERROR_NAMES |= dict.fromkeys((ER.TABLEACCESS_DENIED_ERROR, ER.COLUMNACCESS_DENIED_ERROR), NOT_ALLOWED)
+_NOT_APPLIED = frozenset({1114, 1205, 1290, 1364, 1366, 1836, 8002, 8004, 8005, 8022, 8025, 8028, 9007})
 """Errors with the general SQLSTATE that prove a failure: a full table, a lock that was not free, a server that only
-reads, text that a column cannot hold, and TiDB's write conflicts, size limits and changed schema. If TiDB does not know
-what became of a commit, it closes the connection."""
+reads, values that a column cannot hold or needs, and TiDB's write conflicts, size limits and changed schema."""
+_TIDB_FAILURES = {
+    8027: "schema_out_of_date",
+    8113: "schema_changed",
+    9001: "pd_timeout",
+    9002: "tikv_timeout",
+    9003: "tikv_busy",
+    9004: "resolve_lock_timeout",
+    9005: "region_unavailable",
+}
+"""These prove a failure too: if TiDB does not know what became of a commit, it closes the connection instead. ProxySQL
+has some of the numbers for errors that prove nothing."""
+_TIDB_LOST_TABLE = "Schema change caused error: [schema:1146]"
+"""How error 8113 begins if the table was dropped after the statement was prepared."""
 _CLOSING = frozenset({1927, 4031})
 """The server ends the connection after these, and after SQLSTATE 08."""
-_LIMITED = re.compile(rb"(?:var)?char\(([0-9]+)\)")
+_TEXT_TYPE = re.compile(
+    r"(?P<name>(?:var)?(?:char|binary)|(?P<size>tiny|medium|long|)(?:text|blob))\b(?:\((?P<length>[0-9]+)\))?"
+)
+_TEXT_BYTES = {"tiny": 2**8 - 1, "": 2**16 - 1, "medium": 2**24 - 1}
+_VARIABLES = (
+    "SHOW VARIABLES WHERE Variable_name IN ('lower_case_table_names', 'max_allowed_packet', 'default_storage_engine', "
+    "'innodb_page_size', 'tidb_txn_entry_size_limit', 'tidb_config')"
+)
+_MOST_COLUMNS = 1017
+_TIDB_ROW_BYTES = 6 * 2**20
+_INNODB_POINTER = 22
+"""What stays in a row of a value that InnoDB has moved to a page of its own."""
+_INNODB_NEVER_MOVED = 40
+"""Values of up to this many bytes always stay in their row."""
 
 
 class _Connection(SqlConnection):
@@ -86,27 +123,34 @@ class _Mysql(Dialect):
     most_parameters = 65535
     analyze = "ANALYZE TABLE"
     note_type = "MEDIUMTEXT CHARACTER SET utf8mb4"
+    find_schema = "SELECT 1 FROM information_schema.schemata WHERE schema_name = ?"
+    session_setup = (_STRICT,)
 
     def __init__(self, config: Config) -> None:
-        login = Login.from_config(config, "mysql")
+        socket = str(Path(config.text("mysql.socket")).expanduser()) if config.value("mysql.socket") else ""
         instances = [host_and_port(config, "tidb.instances", one, _PORT) for one in config.items("tidb.instances")]
-        instances = instances or [(login.host, login.port)]
-        super().__init__("mysql", login, ",".join(address_text(*one) for one in instances))
-        self._instances = itertools.cycle(instances)
+        if socket and instances:
+            raise config.error("mysql.socket", "names another server than tidb.instances; set only one")
+        super().__init__("mysql", Login.from_config(config, "mysql", socket), instances)
         self._key_option = " /*T![clustered_index] CLUSTERED */" if config.boolean("tidb.cluster_index") else ""
-        self._ignores_case = False
+        self._ignores_case = self._is_tidb = False
+        self._most_columns = 4096
+        self._page_bytes = 0
+        """The size of InnoDB's pages, if new tables are InnoDB's."""
+        self._tidb_row_bytes = 0
         if config.boolean("mysql.force_index"):
             self.index_hint = " FORCE INDEX(`PRIMARY`)"
 
-    async def connect(self) -> SqlConnection:
-        login, (host, port) = self.login, next(self._instances)
+    async def connect_to(self, host: str, port: int) -> SqlConnection:
+        login = self.login
         library = Connection(  # type: ignore[no-untyped-call]
             host=host,
             port=port,
+            unix_socket=self.socket or None,
             user=login.user,
             password=login.password.encode(),
             database=login.database,
-            ssl=login.tls,
+            ssl=self.tls,
             autocommit=True,
             use_unicode=False,
             client_flag=CLIENT.FOUND_ROWS,  # an update that changes nothing has still found its record
@@ -116,9 +160,9 @@ class _Mysql(Dialect):
         try:
             await library.connect()
         except MySQLError as error:
-            lacks_tls = login.tls is not None and not getattr(library, "server_capabilities", CLIENT.SSL) & CLIENT.SSL
-            reason = "it does not use TLS" if lacks_tls else self.why_not(error)
-            raise ClusterError(f"cannot connect to mysql at {address_text(host, port)}: {reason}") from error
+            if self.tls is not None and not getattr(library, "server_capabilities", CLIENT.SSL) & CLIENT.SSL:
+                raise NoTlsError from error
+            raise
         return _Connection(library)
 
     def message(self, error: Exception) -> str:
@@ -129,20 +173,49 @@ class _Mysql(Dialect):
 
     def refusal(self, error: Exception) -> Result | None:
         sqlstate = getattr(error, "sqlstate", None)
-        if not isinstance(error, MySQLError) or not sqlstate or sqlstate.startswith("08") or error.args[0] in _CLOSING:
+        if not isinstance(error, MySQLError) or not sqlstate:
             return None
-        number = error.args[0]
+        return self.error_result(error.args[0], sqlstate, str(error.args[-1]))
+
+    def error_result(self, number: int, sqlstate: str, message: str) -> Result | None:
+        if sqlstate.startswith("08") or number in _CLOSING:
+            return None
+        detail = safe_text(" ".join(message.split()))
+        if self._is_tidb and number in _TIDB_FAILURES:
+            name = NO_TABLE if message.startswith(_TIDB_LOST_TABLE) else _TIDB_FAILURES[number]
+            return Result(Outcome.FAILED, error=name, detail=detail)
         outcome = Outcome.FAILED if proves_failure(sqlstate) or number in _NOT_APPLIED else Outcome.UNKNOWN
-        return Result(outcome, error=_ERROR_NAMES.get(number, f"mysql_{number}"), detail=self.message(error))
+        return Result(outcome, error=_ERROR_NAMES.get(number, f"mysql_{number}"), detail=detail)
 
     async def identify(self, connection: SqlConnection) -> str:
-        assert isinstance(connection, _Connection)
-        ((version, lower_case),) = await connection.query("SELECT VERSION(), @@lower_case_table_names")
-        self._ignores_case = int(lower_case) != 0
-        return server_name(safe_text(version.decode(errors="replace")))
+        ((version,),) = await _texts(connection, "SELECT VERSION()")
+        self.learn(version, {name: value for name, value, *_ in await _texts(connection, _VARIABLES)})
+        return server_name(safe_text(version))
+
+    def learn(self, version: str, variables: Mapping[str, str]) -> None:
+        """Take the server's limits from those of its variables that it has."""
+        self._is_tidb = "-TiDB-" in version
+        self._ignores_case = _number(variables.get("lower_case_table_names")) != 0
+        self.statement_bytes = _number(variables.get("max_allowed_packet")) or self.statement_bytes
+        if self._is_tidb:
+            settings = {}
+            with suppress(ValueError, KeyError, TypeError):  # TiDB can hide them
+                everything = json.loads(variables["tidb_config"])
+                settings = everything | everything["performance"]
+            self._most_columns = _number(settings.get("table-column-count-limit")) or _MOST_COLUMNS
+            usual = _number(settings.get("txn-entry-size-limit")) or _TIDB_ROW_BYTES
+            self._tidb_row_bytes = _number(variables.get("tidb_txn_entry_size_limit")) or usual
+        elif variables.get("default_storage_engine") == "InnoDB":
+            self._most_columns, self._page_bytes = _MOST_COLUMNS, _number(variables.get("innodb_page_size"))
 
     def folded(self, table: str) -> str:
         return table.lower() if self._ignores_case else table
+
+    def column_name(self, name: str) -> str:
+        return name.lower()
+
+    def unpadded(self, column: str) -> str:
+        return f"TRIM(TRAILING x'00' FROM {column})"
 
     def quoted(self, name: str) -> str:
         return "`" + name.replace("`", "``") + "`"
@@ -153,24 +226,95 @@ class _Mysql(Dialect):
     def key_type(self, length: int) -> str:
         return f"VARCHAR({length}) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin"
 
-    def replace(self, table: str, keys: Sequence[str], others: Sequence[str], rows: str) -> str:
-        return f"REPLACE INTO {table} ({', '.join([*keys, *others])}) VALUES {rows}"  # noqa: S608  names are quoted
+    def on_conflict(self, keys: Sequence[str], others: Sequence[str]) -> str:
+        """REPLACE would need the right to delete."""
+        return "ON DUPLICATE KEY UPDATE " + ", ".join(f"{name} = VALUES({name})" for name in others)
 
-    async def columns(self, connection: SqlConnection, table: str) -> dict[str, int | None]:
-        assert isinstance(connection, _Connection)
-        columns: dict[str, int | None] = {}
-        for name, kind, *_ in await connection.query(f"SHOW COLUMNS FROM {self.quoted(table)}"):
-            limited = _LIMITED.match(kind)
-            columns[name.decode().lower()] = int(limited[1]) if limited else None
+    async def columns(self, connection: SqlConnection, table: TableName) -> dict[str, Column]:
+        rows = await _texts(connection, f"SHOW COLUMNS FROM {self.qualified(table)}")
+        columns = {}
+        for name, kind, nullable, _, default, extra, *_ in rows:
+            is_required = nullable == "NO" and default is None and not extra
+            columns[name.lower()] = _column(kind, is_required=is_required)
         return columns
 
-    async def create(self, connection: SqlConnection, table: str, fields: Sequence[str], length: int) -> None:
-        try:
-            await connection.command(self.definition(table, fields, f"VARCHAR({length})", self._key_option))
-        except MySQLError as error:
-            if error.args[0] not in (ER.TOO_BIG_FIELDLENGTH, ER.TOO_BIG_ROWSIZE):
-                raise
-            await connection.command(self.definition(table, fields, "LONGTEXT", self._key_option))
+    async def key_index(self, connection: SqlConnection, table: TableName) -> KeyIndex:
+        unique: dict[str, list[str]] = {}
+        for _, is_not_unique, index, _, column, *_ in await _texts(
+            connection, f"SHOW INDEX FROM {self.qualified(table)}"
+        ):
+            if not _number(is_not_unique):
+                unique.setdefault(index, []).append(str(column).upper())
+        return KeyIndex(is_unique=[KEY] in unique.values(), is_primary=unique.get("PRIMARY", [])[:1] == [KEY])
+
+    def too_wide(self, count: int, length: int) -> str:
+        if count >= self._most_columns:
+            return f"a table has at most {self._most_columns - 1:,} fields"
+        if not self._fits_in_row(count, min(length + 1, _INNODB_POINTER)):
+            return "InnoDB keeps a part of each field in the row, which must fit into half a page"
+        return ""
+
+    def too_large(self, size: int) -> str:
+        if 0 < self._tidb_row_bytes < size:
+            return f"a row in TiDB has at most {self._tidb_row_bytes:,}; raise tidb_txn_entry_size_limit"
+        if size > self.statement_bytes:
+            return f"the server takes {self.statement_bytes:,} at once; raise its max_allowed_packet"
+        return ""
+
+    def cost_of_width(self, count: int, length: int) -> str:
+        if self._fits_in_row(count, length + 1) or length * 10 > self._page_bytes:
+            return ""
+        return (
+            f"{count:,} fields of {length:,} bytes do not fit into a row of InnoDB, which moves some to pages of their "
+            f"own: each of these takes {self._page_bytes:,} bytes"
+        )
+
+    def _fits_in_row(self, count: int, each: int) -> bool:
+        """A row has half a page. Its header has a bit for each field, and with a usual key about 50 bytes more."""
+        return not self._page_bytes or count * (each + 1 / 8) + 50 < min(self._page_bytes // 2 - 66, 2**14)
+
+    async def create(self, connection: SqlConnection, table: TableName, fields: Sequence[str], length: int) -> None:
+        """The fields are VARCHAR as in go-ycsb, if rows can be that wide."""
+        long_type = "LONGTEXT"
+        if length <= _INNODB_NEVER_MOVED and not self._fits_in_row(len(fields), length + 1):
+            long_type += " CHARACTER SET utf16"  # with two bytes for each character, values are long enough to be moved
+        elif await _fits(connection, self.definition(table, fields, f"VARCHAR({length})", self._key_option)):
+            return
+        definition = self.definition(table, fields, long_type, self._key_option)
+        if not await _fits(connection, definition):  # MySQL assumes that each value stays in the row with 40 bytes
+            await connection.command("SET SESSION innodb_strict_mode = OFF")
+            await connection.command(definition)
+
+
+async def _fits(connection: SqlConnection, definition: str) -> bool:
+    """Create a table, unless its rows would be too wide."""
+    try:
+        await connection.command(definition)
+    except MySQLError as error:
+        if error.args[0] not in (ER.TOO_BIG_FIELDLENGTH, ER.TOO_BIG_ROWSIZE):
+            raise
+        return False
+    return True
+
+
+async def _texts(connection: SqlConnection, sql: str) -> list[list[Any]]:
+    """The rows of a query that cannot be prepared everywhere, with ``str`` for text."""
+    assert isinstance(connection, _Connection)
+    rows = await connection.query(sql)
+    return [[cell.decode(errors="replace") if isinstance(cell, bytes) else cell for cell in row] for row in rows]
+
+
+def _number(value: object) -> int:
+    return int(str(value)) if str(value).isdecimal() else 0
+
+
+def _column(kind: str, *, is_required: bool) -> Column:
+    """The server itself takes the padding from a CHAR."""
+    text = _TEXT_TYPE.match(kind)
+    if text is None:
+        return Column(kind, holds_text=False, length=None, is_padded=False, is_required=is_required)
+    length = int(text["length"]) if text["length"] else _TEXT_BYTES.get(text["size"])
+    return Column(kind, holds_text=True, length=length, is_padded=text["name"] == "binary", is_required=is_required)
 
 
 def server_name(version: str) -> str:
@@ -185,7 +329,8 @@ def server_name(version: str) -> str:
 class MysqlDriver(SqlDriver):
     name: ClassVar[str] = "mysql"
     properties: ClassVar[Sequence[Property]] = (
-        *login_properties("mysql", _PORT, go_has_tls=False),
+        *login_properties("mysql", _PORT, go_has_tls=False, host="The server's name or address, perhaps with :PORT."),
+        Property("mysql.socket", Kind.PATH, None, "The server's Unix socket. It replaces mysql.host and mysql.port."),
         Property(
             "mysql.force_index", Kind.BOOL, "true", "Tell reads and scans to use the primary key.", tools=(Tool.GO,)
         ),

@@ -12,27 +12,50 @@ from typing import TYPE_CHECKING, Any, ClassVar, Self
 import asyncpg
 
 from ycsbpy.config.masking import safe_text
-from ycsbpy.drivers.servers.settings import address_text
-from ycsbpy.drivers.servers.sql.dialect import NO_TABLE, NOT_ALLOWED, STATEMENTS, Dialect, SqlConnection, proves_failure
+from ycsbpy.config.property_class import Property
+from ycsbpy.config.values import Kind
+from ycsbpy.drivers.servers.sql.dialect import (
+    NO_TABLE,
+    NOT_ALLOWED,
+    STATEMENTS,
+    Dialect,
+    NoTlsError,
+    SqlConnection,
+    proves_failure,
+)
 from ycsbpy.drivers.servers.sql.driver import SqlDriver
-from ycsbpy.drivers.servers.sql.settings import Login, login_properties
+from ycsbpy.drivers.servers.sql.layout import Column, KeyIndex
+from ycsbpy.drivers.servers.sql.settings import KEY, Login, login_properties
 from ycsbpy.ops import Outcome, Result
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ycsbpy.config import Config, Property
+    from ycsbpy.config import Config
+    from ycsbpy.drivers.servers.sql.layout import TableName
 
 __all__ = ["PostgresDriver"]
 
 _LONGEST_VARCHAR = 10 * 2**20
-_TYPE_HEADER = 4
-"""``atttypmod`` of a VARCHAR is its length and this."""
-_COLUMNS = (
-    "SELECT attname::text, atttypmod FROM pg_catalog.pg_attribute "
-    "WHERE attrelid = $1::text::regclass AND attnum > 0 AND NOT attisdropped"
+_MOST_COLUMNS = 1600
+_ROW_BYTES = 8160 - 48
+"""What a page has for the fields of a row, beside its header and a usual key."""
+_NEVER_MOVED, _POINTER = 23, 18
+"""Longer values can leave their row, and a pointer stays."""
+_TEXT_TYPE = re.compile(
+    r"(?P<name>text|bytea|character varying|character|bpchar)(?:\((?P<length>[0-9]+)\))?(?: COLLATE .*)?"
 )
-_ERROR_NAMES = {"42P01": NO_TABLE, "42501": NOT_ALLOWED}
+_IDENTITY = "SELECT version(), pg_backend_pid(), current_setting('transaction_read_only')"
+_COLUMNS = (
+    "SELECT attname::text, format_type(atttypid, atttypmod), attnotnull AND NOT atthasdef AND attidentity::text = '' "
+    "FROM pg_catalog.pg_attribute WHERE attrelid = $1::text::regclass AND attnum > 0 AND NOT attisdropped"
+)
+_UNIQUE_KEYS = (
+    "SELECT indisprimary FROM pg_catalog.pg_index JOIN pg_catalog.pg_attribute "
+    "ON attrelid = indrelid AND attnum = indkey[0] WHERE indrelid = $1::text::regclass AND attname::text = $2 "
+    "AND indisunique AND indimmediate AND indisvalid AND indnkeyatts = 1 AND indpred IS NULL"
+)
+_ERROR_NAMES = {"42P01": NO_TABLE, "3F000": NO_TABLE, "42501": NOT_ALLOWED}
 _CLOSING = ("08", "57P")
 """The server ends the connection after these."""
 _LOWER_CASE = str.maketrans(string.ascii_uppercase, string.ascii_lowercase)
@@ -89,49 +112,73 @@ class _Postgres(Dialect):
     most_parameters = 32767
     analyze = "ANALYZE"
     note_type = "TEXT"
+    find_schema = "SELECT 1 FROM pg_catalog.pg_namespace WHERE nspname::text = $1"
 
     def __init__(self, config: Config) -> None:
-        login = Login.from_config(_with_usual_files(config), "pg")
-        super().__init__("pg", login, address_text(login.host, login.port))
-        self._is_cockroach = False
+        host, socket = config.text("pg.host"), ""
+        if host.startswith("/"):
+            socket = str(Path(host, f".s.PGSQL.{config.integer('pg.port')}"))
+        super().__init__("pg", Login.from_config(_with_usual_files(config), "pg", socket))
+        self._prepare = config.text("pg.prepare")
+        self._is_cockroach, self._has_pages = False, True
         self.names_statements = False
 
-    async def connect(self) -> SqlConnection:
+    async def connect_to(self, host: str, port: int) -> SqlConnection:
         login = self.login
-        library = await asyncpg.connect(
-            host=login.host,
-            port=login.port,
-            user=login.user,
-            password=login.password or None,  # then PGPASSWORD or ~/.pgpass, as for Go's library
-            database=login.database,
-            ssl=login.tls or False,
-            statement_cache_size=0,  # then the library names no statement, and sends one without a name with each call
-        )
-        for name in ("text", "varchar"):  # this does not wait for the server
+        try:
+            library = await asyncpg.connect(
+                host=host,
+                port=port,
+                user=login.user,
+                password=login.password or None,  # then PGPASSWORD or ~/.pgpass, as for Go's library
+                database=login.database,
+                ssl=self.tls or False,
+                statement_cache_size=0,  # then the library names no statement, and sends such a one with each call
+            )
+        except ConnectionError as error:
+            if "rejected SSL upgrade" in str(error):
+                raise NoTlsError from error
+            raise
+        for name in ("text", "varchar", "bpchar", "bytea"):  # this does not wait for the server
             await library.set_type_codec(name, schema="pg_catalog", encoder=str.encode, decoder=bytes, format="binary")
         return _Connection(library, names_statements=self.names_statements)
 
-    def why_not(self, error: Exception) -> str:
-        return "it does not use TLS" if "rejected SSL upgrade" in str(error) else super().why_not(error)
-
     def refusal(self, error: Exception) -> Result | None:
         sqlstate = getattr(error, "sqlstate", None)
-        if not isinstance(error, asyncpg.PostgresError) or not sqlstate or sqlstate.startswith(_CLOSING):
+        if not isinstance(error, asyncpg.PostgresError) or not sqlstate:
             return None
-        name = re.sub(r"(?<=[a-z])(?=[A-Z])", "_", type(error).__name__.removesuffix("Error")).lower()
+        return self.error_result(0, sqlstate, str(error))
+
+    def error_result(self, number: int, sqlstate: str, message: str) -> Result | None:
+        if sqlstate.startswith(_CLOSING):
+            return None
+        kind = asyncpg.PostgresError.get_message_class_for_sqlstate(sqlstate)
+        name = re.sub(r"(?<=[a-z])(?=[A-Z])", "_", kind.__name__.removesuffix("Error")).lower()
         outcome = Outcome.FAILED if proves_failure(sqlstate) else Outcome.UNKNOWN
-        return Result(outcome, error=_ERROR_NAMES.get(sqlstate, name), detail=self.message(error))
+        return Result(outcome, error=_ERROR_NAMES.get(sqlstate, name), detail=safe_text(" ".join(message.split())))
 
     async def identify(self, connection: SqlConnection) -> str:
         assert isinstance(connection, _Connection)
-        ((version, process),) = await connection.rows("SELECT version(), pg_backend_pid()", [])
-        self.names_statements = process == connection.announced_process()
+        ((version, process, read_only),) = await connection.rows(_IDENTITY, [])
+        self.has_pooler = process != connection.announced_process()
+        self.names_statements = self._prepare == "always" or (self._prepare == "auto" and not self.has_pooler)
+        self.only_reads = read_only == b"on"
         self._is_cockroach = version.startswith(b"CockroachDB")
+        self._has_pages = not self._is_cockroach and b"-YB-" not in version
+        if self._is_cockroach:
+            self.statement_bytes = 16 * 2**20
         return server_name(safe_text(version.decode(errors="replace")))
 
     def folded(self, table: str) -> str:
         """go-ycsb does not quote names, so the server takes them in lower case."""
         return table.translate(_LOWER_CASE)
+
+    def column_name(self, name: str) -> str:
+        return self.folded(name)
+
+    def unpadded(self, column: str) -> str:
+        """A cast would keep the column's name, and ORDER BY would then sort without the index."""
+        return f"rtrim({column})"
 
     def quoted(self, name: str) -> str:
         return '"' + self.folded(name).replace('"', '""') + '"'
@@ -143,18 +190,43 @@ class _Postgres(Dialect):
         """CockroachDB compares bytes anyway, and may not know the collation."""
         return f"VARCHAR({length})" if self._is_cockroach else f'VARCHAR({length}) COLLATE "C"'
 
-    def replace(self, table: str, keys: Sequence[str], others: Sequence[str], rows: str) -> str:
-        insert = f"INSERT INTO {table} ({', '.join([*keys, *others])}) VALUES {rows}"  # noqa: S608  names are quoted
+    def on_conflict(self, keys: Sequence[str], others: Sequence[str]) -> str:
         changes = ", ".join(f"{name} = excluded.{name}" for name in others)
-        return f"{insert} ON CONFLICT ({', '.join(keys)}) DO UPDATE SET {changes}"
+        return f"ON CONFLICT ({', '.join(keys)}) DO UPDATE SET {changes}"
 
-    async def columns(self, connection: SqlConnection, table: str) -> dict[str, int | None]:
-        rows = await connection.rows(_COLUMNS, [self.quoted(table)])
-        return {name.decode().lower(): size - _TYPE_HEADER if size > 0 else None for name, size in rows}
+    async def columns(self, connection: SqlConnection, table: TableName) -> dict[str, Column]:
+        rows = await connection.rows(_COLUMNS, [self.qualified(table)])
+        return {name.decode(): _column(kind.decode(), is_required=required) for name, kind, required in rows}
 
-    async def create(self, connection: SqlConnection, table: str, fields: Sequence[str], length: int) -> None:
+    async def key_index(self, connection: SqlConnection, table: TableName) -> KeyIndex:
+        rows = await connection.rows(_UNIQUE_KEYS, [self.qualified(table), KEY.lower()])
+        return KeyIndex(is_unique=bool(rows), is_primary=any(is_primary for (is_primary,) in rows))
+
+    def too_wide(self, count: int, length: int) -> str:
+        if self._is_cockroach:
+            return ""
+        if count >= _MOST_COLUMNS:
+            return f"a table has at most {_MOST_COLUMNS - 1:,} fields"
+        if self._has_pages and count * (length + 1 if length <= _NEVER_MOVED else _POINTER) > _ROW_BYTES:
+            return "PostgreSQL keeps a part of each field in the row, which must fit into a page"
+        return ""
+
+    def too_large(self, size: int) -> str:
+        if self._is_cockroach or size <= self.statement_bytes:  # CockroachDB's limit can be raised
+            return ""
+        return f"the server takes {self.statement_bytes:,} at once; lower fieldcount or fieldlength"
+
+    async def create(self, connection: SqlConnection, table: TableName, fields: Sequence[str], length: int) -> None:
         value_type = f"VARCHAR({length})" if length <= _LONGEST_VARCHAR else "TEXT"
         await connection.command(self.definition(table, fields, value_type))
+
+
+def _column(kind: str, *, is_required: bool) -> Column:
+    text = _TEXT_TYPE.fullmatch(kind)
+    if text is None:
+        return Column(kind, holds_text=False, length=None, is_padded=False, is_required=is_required)
+    length = int(text["length"]) if text["length"] else None
+    return Column(kind, holds_text=True, length=length, is_padded=text["name"] == "character", is_required=is_required)
 
 
 def server_name(version: str) -> str:
@@ -179,7 +251,22 @@ def _with_usual_files(config: Config) -> Config:
 
 class PostgresDriver(SqlDriver):
     name: ClassVar[str] = "pg"
-    properties: ClassVar[Sequence[Property]] = login_properties("pg", 5432, go_has_tls=True)
+    properties: ClassVar[Sequence[Property]] = (
+        *login_properties(
+            "pg",
+            5432,
+            go_has_tls=True,
+            host="The server's name or address, perhaps with :PORT; or the folder of its Unix socket.",
+        ),
+        Property(
+            "pg.prepare",
+            Kind.CHOICE,
+            "auto",
+            "Whether a connection prepares each statement once. Otherwise, the text is sent with each call, which any "
+            "pooler can pass on. auto prepares unless there is a pooler.",
+            choices=("auto", "always", "never"),
+        ),
+    )
 
     @classmethod
     def from_config(cls, config: Config) -> Self:

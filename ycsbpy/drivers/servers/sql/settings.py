@@ -9,21 +9,34 @@ from typing import TYPE_CHECKING, Literal
 from ycsbpy.config.lengths import read_length_histogram
 from ycsbpy.config.property_class import Property, Section, Tool
 from ycsbpy.config.values import Kind
-from ycsbpy.drivers.servers.settings import timeout_property
+from ycsbpy.drivers.servers.settings import host_and_port, timeout_property
 from ycsbpy.drivers.servers.tls import tls_context
 
 if TYPE_CHECKING:
+    from collections.abc import Mapping
     from ssl import SSLContext
 
     from ycsbpy.config import Config
 
-__all__ = ["KEY", "KEY_LENGTH", "NOTES", "Login", "check_names", "login_properties", "value_length"]
+__all__ = [
+    "KEY",
+    "KEY_LENGTH",
+    "NAME_BYTES",
+    "NOTES",
+    "Login",
+    "check_names",
+    "login_properties",
+    "schema_and_table",
+    "value_length",
+]
+
+Check = Literal["nothing", "issuer", "name"]
 
 KEY, KEY_LENGTH = "YCSB_KEY", 64
 NOTES = "ycsbpy_notes"
 """The table with the notes about all others."""
 
-_NAME_BYTES = 63
+NAME_BYTES = 63
 """PostgreSQL silently cuts longer names, so two tables could become one."""
 _TLS_FILES = {
     "sslrootcert": "File with the certificates of the authorities that are trusted.",
@@ -32,10 +45,11 @@ _TLS_FILES = {
 }
 
 
-def login_properties(prefix: str, port: int, *, go_has_tls: bool) -> tuple[Property, ...]:
+def login_properties(prefix: str, port: int, *, go_has_tls: bool, host: str) -> tuple[Property, ...]:
+    """``host`` is the meaning of that property."""
     go, section = (Tool.GO,), Section.DRIVER
     return (
-        Property(f"{prefix}.host", Kind.TEXT, "127.0.0.1", "The server's name or address.", section, go, minimum=1),
+        Property(f"{prefix}.host", Kind.TEXT, "127.0.0.1", host, section, go, minimum=1),
         Property(f"{prefix}.port", Kind.INT, str(port), "The server's port.", section, go, minimum=1, maximum=65535),
         Property(f"{prefix}.user", Kind.TEXT, "root", "The user.", section, go, minimum=1),
         Property(f"{prefix}.password", Kind.TEXT, "", "The user's password.", section, go),
@@ -45,10 +59,11 @@ def login_properties(prefix: str, port: int, *, go_has_tls: bool) -> tuple[Prope
             Kind.CHOICE,
             "disable",
             "Whether to use TLS. verify-ca checks who signed the server's certificate, and verify-full also its name. "
-            f"require checks nothing, unless {prefix}.sslrootcert is set; then it is verify-ca.",
+            f"require checks nothing, unless {prefix}.sslrootcert is set; then it is verify-ca. prefer is require if "
+            "the server has TLS.",
             section,
             go if go_has_tls else (),
-            choices=("disable", "require", "verify-ca", "verify-full"),
+            choices=("disable", "prefer", "require", "verify-ca", "verify-full"),
         ),
         *(Property(f"{prefix}.{name}", Kind.PATH, None, meaning) for name, meaning in _TLS_FILES.items()),
         timeout_property(prefix),
@@ -59,55 +74,92 @@ def login_properties(prefix: str, port: int, *, go_has_tls: bool) -> tuple[Prope
 class Login:
     host: str
     port: int
+    socket: str
+    """The path of a Unix socket, which replaces the host; or empty."""
     user: str
     password: str = field(repr=False)
     database: str
     tls: SSLContext | None
+    needs_tls: bool
+    """If not, ``tls`` is only for a server that has TLS."""
+    tls_check: Check
+    tls_files: Mapping[str, str]
+    """The paths of ``ca``, ``cert`` and ``key``, as far as they are set."""
     seconds: float
 
     @classmethod
-    def from_config(cls, config: Config, prefix: str) -> Login:
+    def from_config(cls, config: Config, prefix: str, socket: str) -> Login:
         """Raises ``PropertyError``."""
-        database = config.text(f"{prefix}.db")
+        database, mode = config.text(f"{prefix}.db"), config.text(f"{prefix}.sslmode")
         if "?" in database and "=" in database:  # go-ycsb pastes the name into an address
             reason = f"options after the name are those of Go's library; for TLS, set {prefix}.sslmode"
             raise config.error(f"{prefix}.db", reason)
+        needs_tls = mode not in ("disable", "prefer")
+        if socket and needs_tls:
+            raise config.error(f"{prefix}.sslmode", "a Unix socket has no TLS; write disable")
+        host, port = config.text(f"{prefix}.host"), config.integer(f"{prefix}.port")
+        if not socket:
+            host, port = _address(config, prefix)
+        names = dict(zip(("ca", "cert", "key"), (f"{prefix}.{name}" for name in _TLS_FILES), strict=True))
+        files = {role: str(Path(config.text(name)).expanduser()) for role, name in names.items() if config.value(name)}
+        if mode == "disable" and files:
+            raise config.error(names[next(iter(files))], f"needs TLS; add -p {prefix}.sslmode=verify-full")
+        check = _check(mode, has_ca="ca" in files)
         return cls(
-            host=config.text(f"{prefix}.host").removeprefix("[").removesuffix("]"),
-            port=config.integer(f"{prefix}.port"),
+            host=host,
+            port=port,
+            socket=socket,
             user=config.text(f"{prefix}.user"),
             password=config.text(f"{prefix}.password"),
             database=database,
-            tls=_tls(config, prefix),
+            tls=None if mode == "disable" or socket else tls_context(config, check=check, **names),
+            needs_tls=needs_tls,
+            tls_check=check,
+            tls_files=files,
             seconds=config.number(f"{prefix}.timeout"),
         )
 
 
-def _tls(config: Config, prefix: str) -> SSLContext | None:
-    mode = config.text(f"{prefix}.sslmode")
-    ca, cert, key = (f"{prefix}.{name}" for name in _TLS_FILES)
-    if mode == "disable":
-        for name in (ca, cert, key):
-            if config.value(name):
-                raise config.error(name, f"needs TLS; add -p {prefix}.sslmode=verify-full")
-        return None
-    check: Literal["nothing", "issuer", "name"] = "nothing"
+def _address(config: Config, prefix: str) -> tuple[str, int]:
+    """The host may come with its port."""
+    name = f"{prefix}.host"
+    text, usual = config.text(name).strip(), config.integer(f"{prefix}.port")
+    if "://" in text or "@" in text:
+        raise config.error(name, "takes only a host; write a URL in place of the database's name")
+    if prefix == "mysql" and text.startswith("/"):
+        raise config.error(name, "takes only a host; for a Unix socket, set mysql.socket")
+    if prefix == "mysql" and "," in text:
+        raise config.error(name, "takes only one host; for several, set tidb.instances")
+    if text.count(":") > 1 and not text.startswith("["):  # IPv6
+        return text, usual
+    host, port = host_and_port(config, name, text, usual)
+    if port != usual and config.was_set(f"{prefix}.port"):
+        raise config.error(name, f"has the port {port}, but {prefix}.port is {usual}; set only one")
+    return host, port
+
+
+def _check(mode: str, *, has_ca: bool) -> Check:
     if mode == "verify-full":
-        check = "name"
-    elif mode == "verify-ca" or config.value(ca):
-        check = "issuer"
-    return tls_context(config, ca=ca, cert=cert, key=key, check=check)
+        return "name"
+    return "issuer" if mode == "verify-ca" or has_ca else "nothing"
+
+
+def schema_and_table(table: str) -> tuple[str, str] | None:
+    """The parts of a name that can mean a table in a schema."""
+    schema, _, name = table.partition(".")
+    return (schema, name) if schema and name and "." not in name else None
 
 
 def check_names(config: Config) -> None:
     """Raise ``PropertyError`` if the table or its fields cannot have their names in SQL."""
+    parts = schema_and_table(config.text("table")) or (config.text("table"),)
     last_field = f"{config.text('fieldnameprefix')}{config.integer('fieldcount') - 1}"
-    for name, text in (("table", config.text("table")), ("fieldnameprefix", last_field)):
+    for name, text in (*(("table", part) for part in parts), ("fieldnameprefix", last_field)):
         if not text.isprintable():
             raise config.error(name, "a name in SQL must be printable text")
-        if len(text.encode()) > _NAME_BYTES:
-            raise config.error(name, f"a name in SQL has at most {_NAME_BYTES} bytes")
-    if config.text("table").lower() == NOTES:
+        if len(text.encode()) > NAME_BYTES:
+            raise config.error(name, f"a name in SQL has at most {NAME_BYTES} bytes")
+    if parts[-1].lower() == NOTES:
         raise config.error("table", "has the descriptions of all tables; take another name")
 
 
