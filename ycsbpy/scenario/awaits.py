@@ -50,8 +50,9 @@ class _Hook:
         with self._lock:
             self._users -= 1
             if self._users == 0 and self._own is not None:
+                (original,) = self._own.args
                 if getattr(warnings, _HOOK, None) is self._own:  # else the program has put its own there meanwhile
-                    setattr(warnings, _HOOK, self._own.args[0])
+                    setattr(warnings, _HOOK, original)
                 self._own = None
 
 
