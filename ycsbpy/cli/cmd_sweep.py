@@ -18,6 +18,7 @@ from ycsbpy.cli.variables import SharedOption
 from ycsbpy.config.masking import safe_text
 from ycsbpy.experiment.folder import Folder
 from ycsbpy.experiment.plan import RELOADS, Options, Plan, parse_vary
+from ycsbpy.experiment.released_sweeps import default_folder
 from ycsbpy.experiment.sweeping import perform_sweep
 from ycsbpy.jobs.event_loop import run_and_close, stopped_by_signals
 from ycsbpy.measure.progress import Silent
@@ -130,7 +131,7 @@ def sweep(
 
     shared = Options(arguments.database, **options)
     plan = Plan.of(arguments.property_files, map(parse_vary, vary), configure, shared, suite=suite)
-    folder = Path(out or plan.folder_name)
+    folder = Path(out) if out else default_folder(plan)
     if dry_run:
         echo.show("\n".join(plan.lines(Folder(folder, plan).left)))
         return

@@ -12,6 +12,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
 from ycsbpy.experiment.other_settings import other_settings
 from ycsbpy.experiment.plan import Run
+from ycsbpy.experiment.released_sweeps import released_checksum
 from ycsbpy.jobs.job_files import inputs_of, measurement_files
 from ycsbpy.report.distinct_files import SWEEP_STATE, check_distinct, named
 from ycsbpy.report.files import check_writable
@@ -38,6 +39,12 @@ class Folder:
         self.state = state = SweepState.read(path) if STATE_FILE in files else SweepState(secrets.randbits(32))
         of_case = {case: plan.checksum(case) for case in plan.cases}
         checksums = {run.file: of_case[run.case] for run in plan.runs}
+        released = {case: released_checksum(plan, case) for case in plan.cases}
+        for run in plan.runs:
+            if state.checksums.get(run.file) == released[run.case]:
+                state.checksums[run.file] = checksums[run.file]
+        self.has_same_variants = state.checksums.items() <= checksums.items()
+        """Whether all runs that were ever planned here are runs of this plan."""
         if found := sorted(files.intersection(state.checksums)):
             before, now = (", ".join(each) or "nothing" for each in (state.variants[0].values, plan.cases[0].shown))
             if before != now:

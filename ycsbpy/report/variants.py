@@ -7,6 +7,7 @@ from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import TYPE_CHECKING
 
+from ycsbpy.config.properties import PROPERTIES
 from ycsbpy.errors import ObjectiveMissed, RunError
 from ycsbpy.measure.capacity import Limit
 from ycsbpy.measure.problems import Problem
@@ -21,6 +22,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
     from ycsbpy.measure.capacity import Capacity
+    from ycsbpy.report.document import Document
     from ycsbpy.report.measured import NamedDocument
     from ycsbpy.statistics.comparison import Estimate, Range
 
@@ -53,6 +55,8 @@ class Point:
     is_embedded: bool = False
     is_private: bool = False
     subject: Subject | None = field(default=None, repr=False)
+    _made_by: tuple[str, ...] = field(default=(), repr=False)
+    """The version of ycsbpy, and the properties that it knew: builds between two releases differ only in these."""
 
     @classmethod
     def of(cls, named: NamedDocument) -> Point:
@@ -71,6 +75,7 @@ class Point:
             is_embedded=document.is_embedded,
             is_private=document.is_private,
             subject=Subject.of(document),
+            _made_by=_version_of(document),
         )
         if not named.has_figures or (failure and failure.exit_code != ObjectiveMissed.exit_code):
             return point
@@ -82,6 +87,11 @@ class Point:
         return replace(
             point, figures=figures, target=None if point.capacity else named.run.target, limit=limit, why=why
         )
+
+
+def _version_of(document: Document) -> tuple[str, ...]:
+    known = [entry.name for entry in PROPERTIES if not entry.ignored and entry.name in document.everything]
+    return (str(document.environment.get("versions", {}).get("ycsbpy")), *known)
 
 
 def _limit(named: NamedDocument) -> tuple[str, str]:
