@@ -14,6 +14,7 @@ from ycsbpy.cli import complete_words, echo
 from ycsbpy.cli.cmd_load_run import report
 from ycsbpy.cli.options import MEASURING, BenchArguments, bench_options, without_options
 from ycsbpy.commands.replay import replay_job
+from ycsbpy.config.database_url import is_url
 from ycsbpy.config.properties import MAX_COUNT
 from ycsbpy.drivers.memory import MemoryDriver
 from ycsbpy.drivers.registry import DATABASE_TIKV, driver_names
@@ -91,7 +92,7 @@ def _trace_files(command: Callable[..., None]) -> Callable[..., None]:
 
 
 def _is_trace(word: str) -> bool:
-    if word in driver_names() or is_script(word):
+    if word in driver_names() or is_script(word) or is_url(word):
         return False
     looks_like_file = ("." in word or "/" in word) and "=" not in word
     return word == "-" or looks_like_file or os.path.isfile(word)  # noqa: PTH113  it raises nothing

@@ -113,7 +113,7 @@ class BenchArguments:
 def record_options(command: Callable[..., None]) -> Callable[..., None]:
     """Add the argument DB and the flags for properties to a command. It is called with ``BenchArguments``."""
 
-    @click.argument("database", metavar="[DB|SCENARIO.py]", default="tikv", shell_complete=complete_words.databases)
+    @click.argument("database", metavar="[DB|URL|SCENARIO.py]", default="tikv", shell_complete=complete_words.databases)
     @click.option(
         "-P",
         "--property-file",
@@ -163,11 +163,14 @@ def record_options(command: Callable[..., None]) -> Callable[..., None]:
         force: bool = False,
         **rest: Any,
     ) -> None:
+        from ycsbpy.config.database_url import split_database
+
+        database, flags = split_database(database)
         if _is_scenario(database):
             database, property_files = "tikv", (database, *property_files)
         _check_database(database)
         given = {"tikv.pd": ("pd", pd), "table": ("table", table)}
-        flags = {name: placed(flag, value) for name, (flag, value) in given.items() if value is not None}
+        flags |= {name: placed(flag, value) for name, (flag, value) in given.items() if value is not None}
         _check_cluster(flags.get("tikv.pd"), properties)
         if force:
             flags["force"] = placed("force", "true")

@@ -38,6 +38,8 @@ __all__ = ["Config", "Placed", "Rank", "Setting", "load_config", "make_config", 
 _SHIPPED = "shipped "
 """The names of shipped workloads begin with this where a value's origin is told."""
 _ARGUMENT = "argument"
+IN_URL = "the URL"
+"""The place of the values that a database's URL has set."""
 _MOST_WARNINGS = 20
 
 
@@ -339,7 +341,9 @@ def _find_file(name: str) -> tuple[Path, str]:
     except (FileNotFoundError, NotADirectoryError):
         pass
     except (OSError, RuntimeError, ValueError) as error:  # too long, no permission, unknown home folder, or a NUL byte
-        raise UsageError(f"{place} {shown_name}: {getattr(error, 'strerror', None) or error}") from error
+        raise UsageError(f"{place} {safe_text(shown_name)}: {getattr(error, 'strerror', None) or error}") from error
+    if "://" in name:
+        raise UsageError(f"{place}: a URL is no file; write it in place of the database's name, in Python as database=")
     base = path.name if str(path.parent) == "workloads" else name
     if base == Path(base).name and (shipped := shipped_workload(base)) is not None:
         return shipped, f"{_SHIPPED}{base}"
@@ -399,7 +403,7 @@ def _last(written: Iterable[_Written]) -> dict[str, _Written]:
 
 
 def _expanded(item: _Written, last: Mapping[str, _Written]) -> tuple[_Written, dict[str, bool]]:
-    if item.where == _ARGUMENT or not references(item.text):
+    if item.where in (_ARGUMENT, IN_URL) or not references(item.text):
         return item, {}
     try:
         text, used = expanded(
@@ -455,7 +459,7 @@ def _unknown(item: _Written, table: Mapping[str, Property], *, lenient: bool, wi
     """Raise the error for an unknown property, or return it as a warning."""
     name = printable(item.name)
     hint = hint_for(name, table) if with_hint or not lenient else ""
-    if not hint and not lenient and item.rank is Rank.FILE:  # perhaps the file is for several databases
+    if not hint and not lenient and (item.rank is Rank.FILE or item.where == IN_URL):  # it may serve other programs too
         hint = "; --lenient ignores it"
     error = PropertyError(name, f"unknown property{hint}", item.where)
     if not lenient:

@@ -15,8 +15,10 @@ Masked text is for showing and storing. Compare and pass on the real values: two
 from __future__ import annotations
 
 import difflib
+import hashlib
 import json
 import re
+from functools import lru_cache
 from typing import TYPE_CHECKING
 from urllib.parse import quote, quote_plus, unquote
 
@@ -35,6 +37,7 @@ __all__ = [
     "resembles_secret",
     "safe_data",
     "safe_text",
+    "trace_of",
     "without_controls",
 ]
 
@@ -59,7 +62,7 @@ _ADDRESS_NAME = re.compile(
     r"ur[il]|dsn|addr|host|endpoint|conn|server|proxy|instances|(^|[._-])(pd|db)$", re.IGNORECASE
 )
 _LABEL_NAME = re.compile(r"(label|image|tag|version|build|branch|commit|title|note|comment)s?$", re.IGNORECASE)
-_ACCOUNT_NAME = re.compile(r"\.(user|username|db|authdb|database|host)$", re.IGNORECASE)
+_ACCOUNT_NAME = re.compile(r"\.(user|username|db|authdb|database|host)$|^database$", re.IGNORECASE)
 _SCHEME_OR_DSN = re.compile(r"^\s*[\w+:.-]++://|@(?:tcp|unix)\(")
 _AFTER_SCHEME = re.compile(r"://\S*\Z")
 _SERVER = re.compile(r"@(?!sha\d+:)(?:[\w.-]*+(?::[0-9]|/|\()|\[|(?:[0-9]+\.){3}[0-9])")
@@ -134,6 +137,13 @@ def masked_broadly(name: str, text: str) -> str:
     if _SECRET.search(name):
         return MASK if text else ""
     return _without(text, [*_named_places(text, lambda one, _: _SECRET.search(one)), *_passwords(text, _PART_OF_VALUE)])
+
+
+@lru_cache(maxsize=1024)
+def trace_of(secret: str) -> str:
+    """Lets a later command notice another value. It is stored, so it is slow to compute, and too short to single out a
+    guess."""
+    return hashlib.pbkdf2_hmac("sha256", secret.encode(errors="replace"), b"ycsbpy sweep", 20_000, 2).hex()
 
 
 def safe_text(text: str) -> str:

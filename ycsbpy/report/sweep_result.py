@@ -140,9 +140,7 @@ class SweepResult:
             if setting in found_out and {*variables, "file"}.isdisjoint(self.variants[0].values):
                 yield Problem("Unequal runs", f"they differ in {setting}, which was not to vary")
         if self.is_sweep and len({point._made_by for point in self.points} - {()}) > 1:  # noqa: SLF001
-            yield Problem(
-                "Unequal runs", "several versions of ycsbpy made them; another --out repeats them all"
-            )
+            yield Problem("Unequal runs", "several versions of ycsbpy made them; another --out repeats them all")
         if any(point.is_embedded for point in self.points):
             yield Problem("Not a benchmark", "the stores were embedded ones")
 
