@@ -29,12 +29,13 @@ from ycsbpy.commands.verify_data import Verification
 from ycsbpy.commands.verify_data import verify_data as verified
 from ycsbpy.config import Config, Placed
 from ycsbpy.drivers.base import Driver, SyncDriver
-from ycsbpy.drivers.registry import DATABASE_TIKV, driver_properties
+from ycsbpy.drivers.capabilities import capabilities_of
+from ycsbpy.drivers.registry import DATABASE_TIKV, driver_properties, own_properties
 from ycsbpy.errors import Interrupted, UsageError
 from ycsbpy.jobs.bench import perform, perform_async
 from ycsbpy.jobs.conclusion import baseline_of, concluded, with_reports
+from ycsbpy.jobs.described_job import LoadComplete, job_for, resumed_job
 from ycsbpy.jobs.event_loop import run_blocking
-from ycsbpy.jobs.existing_table import job_for, resumed_job
 from ycsbpy.measure.problems import Problem
 from ycsbpy.measure.summary import Accounting, Summary
 from ycsbpy.runner.stop import StopSignal
@@ -48,6 +49,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.commands.drop import Dropped
     from ycsbpy.config import Command
+    from ycsbpy.drivers.base import DriverBase
     from ycsbpy.jobs.baseline import Baseline
     from ycsbpy.jobs.job import Job, Perform
     from ycsbpy.report.document import Document
@@ -87,8 +89,10 @@ def load(
     then. The summary's ``stopped_by`` is then ``interrupt``.
     """
     call = _Call(files, database, {**(properties or {}), **more}, driver, workload, workers, save)
-    job = call.resumed() if resume else call.job("load")
-    return _nothing_loaded() if job is None else _summary(call.do(job))
+    try:
+        return _summary(call.do(call.resumed() if resume else call.job("load")))
+    except LoadComplete:
+        return _nothing_loaded()
 
 
 def run(
@@ -134,8 +138,11 @@ async def load_async(
 
     ``stop.request()`` ends the load, and you get the results until then. The other arguments are those of ``load``."""
     call = _Call(files, database, {**(properties or {}), **more}, driver, workload, workers, save)
-    job = await asyncio.to_thread(call.resumed) if resume else call.job("load")
-    return _nothing_loaded() if job is None else _summary(await call.do_async(job, stop))
+    try:
+        job = await asyncio.to_thread(call.resumed) if resume else call.job("load")
+        return _summary(await call.do_async(job, stop))
+    except LoadComplete:
+        return _nothing_loaded()
 
 
 async def run_async(
@@ -186,10 +193,8 @@ def capacity(
     """
     call = _Call(files, database, {**(properties or {}), **more}, driver, workload, workers, save)
     earlier = baseline_of(baseline, fail_on, fail_inconclusive=fail_inconclusive)
-    search, on_workers = capacity_search(minutes, call.how(), max_rate), workers is not None
-    job = capacity_job(
-        call.name, call.config(), minutes, driver=driver, workload=call.own_workload, on_workers=on_workers
-    )
+    search = capacity_search(minutes, call.how(), max_rate)
+    job = capacity_job(call.name, call.config(), minutes, driver=driver, workload=call.own_workload)
     return call.do(job, earlier, junit, search)
 
 
@@ -234,6 +239,8 @@ def verify_data(
     Raises ``DataIntegrityError`` if a record is missing or wrong, and ``ClusterError`` if one cannot be read.
     """
     call = _Call(files, database, {**(properties or {}), **more}, driver, None, workers, save)
+    if driver is not None and not driver.needs_tikv:
+        _check_loop(driver, "name the database instead")
     names = [str(log) for log in ((logs,) if isinstance(logs, str | Path) else logs)]
     result = verified(call.name, call.config(), call.do, logs=names, driver=driver, on_workers=workers is not None)
     if result.error is not None:
@@ -245,6 +252,7 @@ def drop(
     files: Files = (),
     *,
     database: str = DATABASE_TIKV,
+    driver: Driver | SyncDriver | None = None,
     properties: Mapping[str, object] | None = None,
     all_keys: bool = False,
     **more: Any,
@@ -256,7 +264,10 @@ def drop(
     """
     from ycsbpy.commands import drop as dropping
 
-    return dropping.drop(database, _Call(files, database, {**(properties or {}), **more}).config(), all_keys=all_keys)
+    call = _Call(files, database, {**(properties or {}), **more}, driver)
+    if driver is not None and not driver.needs_tikv:
+        _check_loop(driver, "name the database instead")
+    return dropping.drop(call.name, call.config(), all_keys=all_keys, driver=driver)
 
 
 def table(summary: Summary) -> str:
@@ -301,7 +312,7 @@ class _Call:
         values = dict(self.values)
         duration = values.pop("duration", None)
         if self.driver is not None:
-            extra = type(self.driver).properties
+            extra = own_properties(self.driver)
         else:
             extra = driver_properties(self.database, str(values.get("tikv.driver")))
         flags = {} if duration is None else {"maxexecutiontime": Placed(str(duration), "duration")}
@@ -309,12 +320,9 @@ class _Call:
         return configured(names, flags=flags, arguments=values, extra=extra)
 
     def job(self, command: Command) -> Job:
-        config, on_workers = self.config(), self.workers is not None
-        return job_for(
-            command, self.name, config, driver=self.driver, workload=self.own_workload, on_workers=on_workers
-        )
+        return job_for(command, self.name, self.config(), driver=self.driver, workload=self.own_workload)
 
-    def resumed(self) -> Job | None:
+    def resumed(self) -> Job:
         if self.own_workload is not None:
             raise UsageError("resume: the workload is made from the stored properties; name it instead of passing it")
         return resumed_job(self.name, self.config(), driver=self.driver)
@@ -349,10 +357,14 @@ def _perform(job: Job, how: Perform) -> Document:
     Ctrl-C stops the job; the results until then are returned."""
     if not _has_event_loop():
         return perform(job, how=how)
-    if isinstance(job.driver, Driver) and not job.driver.any_loop:
-        raise UsageError(f"this driver belongs to the running event loop: write await ycsbpy.{job.command}_async(...)")
+    _check_loop(job.driver, f"write await ycsbpy.{job.command}_async(...)")
     stop = StopSignal()
     return run_blocking(how(job, stop=stop), stop.request)
+
+
+def _check_loop(driver: DriverBase | None, advice: str) -> None:
+    if _has_event_loop() and isinstance(driver, Driver) and not capabilities_of(driver).any_loop:
+        raise UsageError(f"this driver belongs to the running event loop: {advice}")
 
 
 def _has_event_loop() -> bool:

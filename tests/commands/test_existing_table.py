@@ -10,11 +10,12 @@ from typing import TYPE_CHECKING, NoReturn
 import pytest
 import reportkit
 
+import ycsbpy
 from ycsbpy.config import load_config, make_config
 from ycsbpy.drivers.memory import MemoryDriver, MemoryTables
 from ycsbpy.errors import ClusterError, NoClusterError
 from ycsbpy.jobs import existing_table
-from ycsbpy.jobs.existing_table import with_advice
+from ycsbpy.jobs.conclusion import with_advice
 from ycsbpy.jobs.job import Job
 from ycsbpy.ops import Outcome, Result
 from ycsbpy.tables.description import completed, description_of
@@ -39,9 +40,13 @@ def test_a_description_that_cannot_be_read_is_not_taken_for_a_missing_one(monkey
         yield Failing(MemoryTables(["field0"]))
 
     monkeypatch.setattr(existing_table, "connected", connected)
-    for read in (existing_table.described, existing_table.resumed_job):
-        with pytest.raises(ClusterError, match="cannot be read: not_leader"):
-            read("tikv", make_config({"recordcount": "100"}))
+    with pytest.raises(ClusterError, match="cannot be read: not_leader"):
+        existing_table.described("tikv", make_config({"recordcount": "100"}))
+    monkeypatch.setattr("ycsbpy.tikv.database.TikvDatabase.found", lambda *_, **__: nullcontext())
+    with pytest.raises(ClusterError, match="cannot be read: not_leader"):
+        ycsbpy.run("workloada", driver=Failing())
+    with pytest.raises(ClusterError, match="cannot be read: not_leader"):
+        ycsbpy.load("workloada", driver=Failing(), resume=True)
 
 
 @pytest.mark.parametrize("error", [ClusterError("no PD answers"), NoClusterError("no --pd given")])

@@ -8,7 +8,8 @@ from blocking import BlockingMemoryDriver
 
 import ycsbpy
 from ycsbpy.drivers.memory import MemoryTables
-from ycsbpy.jobs import connection
+from ycsbpy.jobs import opening
+from ycsbpy.jobs.database import Database
 from ycsbpy.jobs.job import Job
 from ycsbpy.report.details import details
 
@@ -28,8 +29,8 @@ def test_a_driver_that_cannot_close_does_not_cost_the_result(how, monkeypatch):
             await (asyncio.Event().wait() if how == "waits" else asyncio.to_thread(released.wait))
 
     driver = Blocking(MemoryTables()) if how == "blocks" else Waiting()
-    monkeypatch.setattr(connection, "_make_driver", lambda *_: (driver, True))
-    monkeypatch.setattr(connection, "CLOSE_S", 0.01)
+    monkeypatch.setattr(Database, "_new_driver", lambda *_: driver)
+    monkeypatch.setattr(opening, "CLOSE_S", 0.01)
     try:
         summary = ycsbpy.load(database="memory", recordcount=10)
     finally:

@@ -12,7 +12,7 @@ from ycsbpy.config import TikvSettings, make_config
 from ycsbpy.drivers.tikv.keyspace import KeyCodec
 from ycsbpy.drivers.tikv.pd_directory import PdDirectory
 from ycsbpy.errors import ClusterError
-from ycsbpy.tables.pre_split import split_and_scatter
+from ycsbpy.tikv.pre_split import split_and_scatter
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

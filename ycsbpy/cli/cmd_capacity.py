@@ -45,7 +45,7 @@ def capacity(
     ycsbpy capacity -P workloadb --slo 'p99.9 < 20ms' --slo 'errors < 0.1%'
     """
     search = capacity_search(minutes, how, max_rate)
-    job = capacity_job(arguments.database, arguments.config(), minutes, on_workers=how is not None)
+    job = capacity_job(arguments.database, arguments.config(), minutes)
     report(job, arguments, search, baseline, junit_file=junit_file)
 
 

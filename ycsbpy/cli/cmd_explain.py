@@ -19,10 +19,13 @@ from ycsbpy.cli.options import (
     without_options,
 )
 from ycsbpy.config.stages import mean_rate
+from ycsbpy.drivers.capabilities import capabilities_of
+from ycsbpy.drivers.registry import DATABASE_TIKV, driver_class
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.jobs.conclusion import with_reports
-from ycsbpy.jobs.connection import driver_of
+from ycsbpy.jobs.described_job import resumed_job
 from ycsbpy.jobs.job import Job
+from ycsbpy.jobs.job_checks import check_job
 from ycsbpy.jobs.job_files import inputs_of
 from ycsbpy.report.distinct_files import check_distinct, check_files, report_files
 from ycsbpy.report.files import write_whole
@@ -64,20 +67,31 @@ set_help(explain_command, json_file="Write these figures and all split keys as J
 
 
 def dry_run(
-    command: Command, arguments: BenchArguments, baseline: Baseline | None = None, junit_file: str = ""
+    command: Command,
+    arguments: BenchArguments,
+    *,
+    baseline: Baseline | None = None,
+    junit_file: str = "",
+    on_workers: bool = False,
+    resume: bool = False,
 ) -> None:
-    """Show what a command would do and which driver it would use. Raises the same errors as the command itself."""
+    """Do the first step of a command's job, and show what it would do with which driver."""
     job = _job(command, arguments)
     if isinstance(job, UsageError):
         raise job
+    if resume:
+        job = resumed_job(job.database, job.config)
     with_reports(job, arguments.json_file, arguments.html_file, baseline, junit_file)
     if baseline is not None:  # --json writes the explanation here, not a report
         check_distinct(baseline.files, report_files(arguments.json_file))
-    choice, tikv = driver_of(job)
+    if on_workers:
+        from ycsbpy.fleet.workers import check_for_workers
+
+        check_for_workers(job)
+    database = check_job(job, lambda line: echo.say(f"warning: {line}"), is_local=not on_workers)
     show({command: job}, arguments)
-    pd = ",".join(tikv.pd) if tikv is not None else ""
-    where = f", PD at {pd}" if pd else ", on the cluster that is found when it runs" * (tikv is not None)
-    echo.show(f"driver   {choice.name}{where}\nNothing was sent: this is a dry run.")
+    driver = ", ".join(filter(None, (database.choice.name, database.address())))
+    echo.show(f"driver   {driver}\nNothing was sent: this is a dry run.")
 
 
 def show(jobs: dict[Command, Job | UsageError], arguments: BenchArguments) -> None:
@@ -102,7 +116,12 @@ def show(jobs: dict[Command, Job | UsageError], arguments: BenchArguments) -> No
         return
     operations = _operations(plan) if "run" in jobs else []
     splits = [key.decode(errors="backslashreplace") for key in _boundaries(jobs, workload)]
-    lines = [*_records(plan), *_splits(splits), *(_command(name, job) for name, job in jobs.items()), *operations]
+    lines = [
+        *_records(plan, has_regions=_is_tikv(usable[0])),
+        *_splits(splits),
+        *(_command(name, job) for name, job in jobs.items()),
+        *operations,
+    ]
     run = jobs.get("run")
     if isinstance(run, Job) and run.config.is_example("recordcount"):
         lines.append("note     a run uses all loaded records; -p recordcount=N shows its figures for N")
@@ -124,7 +143,11 @@ def _job(command: Command, arguments: BenchArguments) -> Job | UsageError:
         return error
 
 
-def _records(plan: Explanation) -> list[str]:
+def _is_tikv(job: Job) -> bool:
+    return job.database == DATABASE_TIKV or capabilities_of(driver_class(job.database)).needs_tikv
+
+
+def _records(plan: Explanation, *, has_regions: bool) -> list[str]:
     lines = [f"records  {plan.records:,}, first key {plan.key_example or 'none'}"]
     if plan.records:
         record_bytes = plan.key_bytes + plan.row_bytes
@@ -135,15 +158,16 @@ def _records(plan: Explanation) -> list[str]:
         lines += [
             f"row      {plan.row_bytes:,.0f} bytes, key {plan.key_bytes:,.0f} bytes, together {record_bytes:,.0f}",
             f"size     {plan.total_bytes / MIB:,.1f} MiB per replica, before compression",
-            f"Regions  {regions}",
         ]
+        if has_regions:
+            lines.append(f"Regions  {regions}")
     return lines
 
 
 def _boundaries(jobs: dict[Command, Job | UsageError], workload: Workload) -> list[bytes]:
     """The keys at which the load would split the table. A number that depends on the cluster is not known here."""
     load = jobs.get("load")
-    if not isinstance(load, Job) or load.settings.pre_split == 1:
+    if not isinstance(load, Job) or not load.splits or not _is_tikv(load):
         return []
     return region_boundaries(workload, load.settings.pre_split or suggested_regions(workload, stores=_USUAL_STORES))
 

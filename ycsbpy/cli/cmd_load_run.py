@@ -25,7 +25,7 @@ from ycsbpy.cli.printers import printer_for
 from ycsbpy.cli.signals import end_at_once, saving_first, stopped_by_sigterm
 from ycsbpy.jobs.bench import perform, verdict
 from ycsbpy.jobs.conclusion import baseline_of, concluded, with_reports
-from ycsbpy.jobs.existing_table import job_for, resumed_job
+from ycsbpy.jobs.described_job import LoadComplete, job_for, resumed_job
 from ycsbpy.jobs.running_job import not_written
 from ycsbpy.report.live import live_line
 from ycsbpy.runner.stop import StopSignal
@@ -82,14 +82,19 @@ def load(arguments: BenchArguments, dry_run: bool, how: Perform | None, resume: 
     ycsbpy load mysql -P workloada -p mysql.port=4000
     """
     if dry_run:
-        _dry_run("load", arguments)
+        _dry_run("load", arguments, how, resume=resume)
     elif not resume:
         report(job_for("load", arguments.database, arguments.config()), arguments, how)
-    elif (job := resumed_job(arguments.database, arguments.config())) is None:
-        click.echo("the load is complete; nothing was written")
     else:
-        click.echo(f"--resume: the load begins at record {job.config.integer('insertstart'):,}", err=True)
-        report(job, arguments, how)
+        try:
+            job = resumed_job(arguments.database, arguments.config())
+            report(job, arguments, how, first_line=_resumed_at)
+        except LoadComplete:
+            click.echo("the load is complete; nothing was written")
+
+
+def _resumed_at(job: Job) -> str:
+    return f"--resume: the load begins at record {job.config.integer('insertstart'):,}"
 
 
 @click.command()
@@ -111,18 +116,16 @@ def run(
     ycsbpy run mysql -P workloadc -p mysql.port=4000 --report report.html
     """
     if dry_run:
-        _dry_run("run", arguments, baseline, junit_file)
+        _dry_run("run", arguments, how, baseline=baseline, junit_file=junit_file)
     else:
-        job = job_for("run", arguments.database, arguments.config(), on_workers=how is not None)
+        job = job_for("run", arguments.database, arguments.config())
         report(job, arguments, how, baseline, junit_file=junit_file)
 
 
-def _dry_run(
-    command: Command, arguments: BenchArguments, baseline: Baseline | None = None, junit_file: str = ""
-) -> None:
+def _dry_run(command: Command, arguments: BenchArguments, how: Perform | None, **options: Any) -> None:
     from ycsbpy.cli import cmd_explain
 
-    cmd_explain.dry_run(command, arguments, baseline, junit_file)
+    cmd_explain.dry_run(command, arguments, on_workers=how is not None, **options)
 
 
 def report(
@@ -132,6 +135,7 @@ def report(
     baseline: Baseline | None = None,
     checked: Callable[[Document], Document] = lambda document: document,
     junit_file: str = "",
+    first_line: Callable[[Job], str] | None = None,
 ) -> None:
     """Do a job, show its progress and its result, and write the report. ``how`` is the argument of ``perform``.
     ``checked`` adds the results of checks after the run. Raises the job's worst problem, which can be a change since
@@ -139,8 +143,18 @@ def report(
     job = with_reports(job, arguments.json_file, arguments.html_file, baseline, junit_file)
     line = live_line()
     printer = printer_for(job, line, verbose=arguments.verbose, summary=arguments.summary)
-    for warning in job.warnings:
-        printer.notify(f"warning: {warning}")
+
+    def begin(complete: Job) -> None:
+        printer.follow(complete)
+        if first_line is not None:
+            printer.notify(first_line(complete))
+        for warning in complete.warnings:
+            printer.notify(f"warning: {warning}")
+
+    if job.completion is None:
+        begin(job)
+    else:
+        job = replace(job, completion=replace(job.completion, then=begin))
     stop, problems = StopSignal(last_resort=end_at_once), []
 
     def lost(error: OSError) -> None:

@@ -63,6 +63,10 @@ class Printer(ABC):
         self._about_clients: Problem | None = None
         """The early warning that the clients are too few."""
 
+    def follow(self, job: Job) -> None:
+        """Take the job as its table has completed it."""
+        self._job = job
+
     @abstractmethod
     def interval(self, interval: Interval) -> None:
         """Print the figures of an interval."""

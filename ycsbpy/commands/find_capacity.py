@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import math
 from dataclasses import dataclass, field, replace
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy._native.recording import LatencyCounts
@@ -18,7 +19,7 @@ from ycsbpy.diagnosis.conclusion import diagnose
 from ycsbpy.drivers.base import SyncDriver
 from ycsbpy.errors import ClusterError, Interrupted, ObjectiveMissed, RunError, UsageError
 from ycsbpy.jobs.bench import perform_async
-from ycsbpy.jobs.existing_table import described
+from ycsbpy.jobs.described_job import described_job
 from ycsbpy.jobs.job import Job
 from ycsbpy.measure.capacity import Capacity, CapacityPoint, Limit
 from ycsbpy.measure.histogram import percentiles
@@ -74,12 +75,10 @@ def capacity_job(
     *,
     driver: DriverBase | None = None,
     workload: Workload | None = None,
-    on_workers: bool = False,
 ) -> Job:
     """Like ``search_job``, with what the database knows about the table."""
-    if workload is None:
-        config = described(database, config, driver=driver, on_workers=on_workers)
-    return search_job(database, config, minutes, driver=driver, workload=workload)
+    make = partial(search_job, database, minutes=minutes, driver=driver, workload=workload)
+    return described_job(make, database, config, driver) if workload is None else make(config)
 
 
 def search_job(

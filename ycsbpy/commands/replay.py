@@ -13,8 +13,8 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config.settings import RunSettings, WorkloadSettings
 from ycsbpy.config.stages import MAX_RATE, mean_rate
-from ycsbpy.drivers.registry import data_limits, tikv_settings
 from ycsbpy.errors import NotSupportedError, UsageError
+from ycsbpy.jobs.database import database_of
 from ycsbpy.jobs.job import Job
 from ycsbpy.measure.problems import TARGET_MISSED, Problem, worst_first
 from ycsbpy.ops import OpKind
@@ -74,8 +74,10 @@ def replay_job(
     is_limited = any(config.value(name) for name in ("operationcount", "maxexecutiontime", "stages"))
     limits = RunSettings.from_config(config, "run") if is_limited else None
     speed_used = None if _other_rate(config) else speed or 1.0
-    has_tikv = tikv_settings(database, config) is not None if driver is None else driver.needs_tikv
-    can_expire = has_tikv and config.text("tikv.type") == "raw" and config.text("tikv.apiversion") != "V1"
+    capabilities = database_of(database, config, driver).capabilities
+    can_expire = (
+        capabilities.needs_tikv and config.text("tikv.type") == "raw" and config.text("tikv.apiversion") != "V1"
+    )
     with closing(TraceStore()) as store, closing(TraceStream(files, config.text("table"))) as stream:
         with closing(TraceReader(files, config.text("table"))) as reader:
             needed = _needed_part(reader, limits, speed_used, say)
@@ -97,7 +99,7 @@ def replay_job(
         rest = "; the rest is read during the run" * streams
         say(f"{reader.name}: {reader.format_name}; read {counted(store.count, 'operation')}{length}{rest}")
         with_ttls = can_expire and (streams or OpKind.INSERT in store.kinds_with_ttl)
-        holds = data_limits(database) if driver is None else driver.data_limits
+        holds = capabilities.data_limits
         workload = ReplayWorkload(
             store, config, with_ttls=with_ttls, stream=stream if streams else None, as_text=not holds.any_bytes
         )

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.settings import WorkloadSettings
 from ycsbpy.errors import ClusterError, DataIntegrityError, DriverError, Interrupted, RunError, UsageError, YcsbpyError
-from ycsbpy.jobs.connection import connected, settings_of
+from ycsbpy.jobs.connection import connected
 from ycsbpy.jobs.event_loop import run_blocking
 from ycsbpy.jobs.existing_table import described, undeleted
 from ycsbpy.jobs.job import Job, Say
@@ -131,10 +131,8 @@ def check_table(database: str, config: Config, say: Say = lambda _: None, driver
     workload = make_workload(config, config.optional_integer("seed") or 0)
 
     async def check() -> str:
-        if driver is not None and settings_of(driver) is None:
-            return await workload.check_table(driver, say)
         async with connected(database, config, say, may_start=False, like=driver) as opened:
-            if not opened.keeps_data:
+            if driver is None and not opened.keeps_data:
                 raise ClusterError(f"{opened.name} keeps no data between commands, so there is nothing to verify")
             if workload.describes_table:
                 await check_finished(opened, config)

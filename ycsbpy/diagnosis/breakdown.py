@@ -10,7 +10,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.diagnosis.metrics import READS, WRITES
-from ycsbpy.drivers.tikv.tikv_errors import WRITE_CONFLICT
+from ycsbpy.drivers.access import WRITE_CONFLICT
 from ycsbpy.measure.diagnosis import IN_STORES, PARTS, Breakdown
 from ycsbpy.measure.windows import added
 from ycsbpy.ops import TOTAL, Outcome

@@ -22,6 +22,7 @@ if TYPE_CHECKING:
 
 __all__ = [
     "CONFLICTS",
+    "WRITE_CONFLICT",
     "Access",
     "AccessError",
     "AutoCommit",
@@ -35,7 +36,10 @@ __all__ = [
 Pair = tuple[bytes, bytes]
 Answer = TypeVar("Answer")
 
-CONFLICTS = frozenset({"write_conflict", "deadlock", "lock_lost"})
+WRITE_CONFLICT = "write_conflict"
+"""The name of the failure of a transaction that began before another one changed the same record."""
+
+CONFLICTS = frozenset({WRITE_CONFLICT, "deadlock", "lock_lost"})
 """The errors of a transaction that has lost against another one."""
 
 RENEWAL_S = 10.0

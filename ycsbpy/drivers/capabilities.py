@@ -46,6 +46,8 @@ _FLAGS = {
 """The fields that are also attributes of drivers, with the types that count. The first release had the first three."""
 
 _TIKV_CATALOG = "ycsbpy.drivers.tikv.catalog:TikvCatalog"
+_TIKV_DATABASE = "ycsbpy.tikv.database:TikvDatabase"
+"""What each driver that ``needs_tikv`` gets. They are imported when they are needed."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -116,6 +118,11 @@ class Capabilities:
     def is_remote(self) -> bool:
         """Whether the database works in other processes."""
         return self.has_server or self.needs_tikv
+
+    @property
+    def database_class(self) -> str:
+        """The subclass of ``jobs.database.Database`` that finds and observes the database; empty if it needs none."""
+        return _TIKV_DATABASE if self.needs_tikv else ""
 
 
 _USUAL = Capabilities()

@@ -11,13 +11,13 @@ from __future__ import annotations
 import dataclasses
 import importlib
 import importlib.metadata
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy.config import PROPERTY_TABLE, TikvSettings
 from ycsbpy.config.go_ycsb import ONLY_IN_GO_YCSB
 from ycsbpy.deprecated import OLD_DRIVERS, current_driver
 from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver
-from ycsbpy.drivers.data_limits import DataLimits
+from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.servers.names import SERVER_DRIVERS, missing_library
 from ycsbpy.errors import DriverError, NotSupportedError, UsageError, did_you_mean
 
@@ -30,15 +30,11 @@ __all__ = [
     "DATABASE_TIKV",
     "ENTRY_POINT_GROUP",
     "DriverChoice",
-    "checked_driver",
     "choose_driver",
-    "create_driver",
-    "data_limits",
     "driver_class",
     "driver_names",
     "driver_properties",
-    "has_catalog",
-    "tikv_settings",
+    "own_properties",
 ]
 
 ENTRY_POINT_GROUP = "ycsbpy.drivers"
@@ -95,28 +91,8 @@ def driver_class(name: str) -> type[DriverBase]:
     return _checked(name, _home(entries[0]), entries[0].load)
 
 
-def has_catalog(driver: type[DriverBase]) -> bool:
-    """Whether a driver of this class knows tables, once it is open."""
-    return driver.catalog is not DriverBase.catalog or (driver.needs_tikv and issubclass(driver, Driver))
-
-
-def data_limits(database: str) -> DataLimits:
-    """What the database of a command's DB argument cannot hold. Raises the errors of ``driver_class``."""
-    return DataLimits() if database == DATABASE_TIKV else driver_class(database).data_limits
-
-
-def tikv_settings(database: str, config: Config) -> TikvSettings | None:
-    """The settings for TiKV, or ``None`` if the command's DB argument does not need TiKV. Raises the errors of
-    ``driver_class``, and ``PropertyError`` for invalid settings."""
-    if database != DATABASE_TIKV and not driver_class(database).needs_tikv:
-        return None
-    return TikvSettings.from_config(config)
-
-
-def choose_driver(database: str, config: Config, *, tikv: TikvSettings | None = None) -> DriverChoice:
+def choose_driver(database: str, config: Config) -> DriverChoice:
     """Select the driver for a command's DB argument.
-
-    ``tikv`` are the settings for TiKV; without them they are read from ``config``.
 
     Raises ``UsageError`` for an unknown name, ``DriverError`` if the driver cannot be imported, and
     ``NotSupportedError`` if no TiKV driver supports the properties.
@@ -125,7 +101,7 @@ def choose_driver(database: str, config: Config, *, tikv: TikvSettings | None = 
         return DriverChoice(database, driver_class(database))
     name = config.text("tikv.driver")
     if name == "auto":
-        return _choose_tikv_driver(tikv or TikvSettings.from_config(config))
+        return _choose_tikv_driver(TikvSettings.from_config(config))
     return DriverChoice(name, driver_class(name))
 
 
@@ -138,16 +114,20 @@ def driver_properties(database: str, tikv_driver: str | None = None) -> list[Pro
     errors of ``driver_class``.
     """
     if database != DATABASE_TIKV:
-        chosen = driver_class(database)
-        return (
-            [*chosen.properties, _DROPDATA] if has_catalog(chosen) and not chosen.needs_tikv else [*chosen.properties]
-        )
+        return own_properties(driver_class(database))
     others = sorted(_entry_points())
     if not others:
         return []
     known = PROPERTY_TABLE["tikv.driver"]
     extra = [dataclasses.replace(known, choices=(*known.choices, *others))]
     return extra + list(driver_class(tikv_driver).properties) if tikv_driver in others else extra
+
+
+def own_properties(driver: DriverBase | type[DriverBase]) -> list[Property]:
+    """The properties that have an effect only with this driver."""
+    capabilities = capabilities_of(driver)
+    declared = (driver if isinstance(driver, type) else type(driver)).properties
+    return [*declared, _DROPDATA] if capabilities.has_catalog and not capabilities.needs_tikv else [*declared]
 
 
 def _unknown(name: str) -> UsageError:
@@ -168,50 +148,17 @@ def _choose_tikv_driver(tikv: TikvSettings) -> DriverChoice:
     refused = False
     for name in _TIKV_DRIVERS[tikv.type]:
         try:
-            driver = driver_class(name)
+            driver: Any = driver_class(name)  # a TikvDriver
         except DriverError as error:
             passed_over.append(str(error))
             continue
-        refusals = _refusals(driver, tikv)
+        refusals = driver.refusals(tikv)
         if not refusals:
             return DriverChoice(name, driver, "; ".join(passed_over))
         refused = True
         passed_over += [f"{prop}: {why}" for prop, why in refusals.items()]
     message = f"no TiKV driver can be used: {'; '.join(passed_over)}"
     raise NotSupportedError(message) if refused else DriverError(message)
-
-
-def checked_driver(database: str, config: Config) -> tuple[DriverChoice, TikvSettings | None]:
-    """Select the driver and check that it supports the properties. No cluster is needed for that. Return it with the
-    settings for TiKV, or ``None`` if it does not need TiKV. Raises the errors of ``tikv_settings`` and
-    ``choose_driver``."""
-    tikv = tikv_settings(database, config)
-    choice = choose_driver(database, config, tikv=tikv)
-    chosen = choice.driver_class
-    for name, reason in _refusals(chosen, tikv).items():
-        raise NotSupportedError(f"{name}: {reason}")
-    if config.integer("batch.size") > 1 and not chosen.batches:
-        raise NotSupportedError(f"batch.size: {chosen.name} has no calls for more than one record; write 1")
-    return choice, tikv if chosen.needs_tikv else None
-
-
-def create_driver(chosen: type[DriverBase], config: Config, tikv: TikvSettings | None) -> Driver | SyncDriver:
-    """Create a driver, not yet connected. Raises ``NotSupportedError`` if it does not support the properties."""
-    from ycsbpy.drivers.tikv.tikv_driver import TikvDriver
-
-    if tikv is not None and issubclass(chosen, TikvDriver):
-        return chosen.from_settings(tikv, config)
-    driver = chosen.from_config(config)
-    assert isinstance(driver, Driver | SyncDriver)  # driver_class has checked the class
-    return driver
-
-
-def _refusals(chosen: type[DriverBase], tikv: TikvSettings | None) -> Mapping[str, str]:
-    if tikv is None:
-        return {}
-    from ycsbpy.drivers.tikv.tikv_driver import TikvDriver
-
-    return chosen.refusals(tikv) if issubclass(chosen, TikvDriver) else {}
 
 
 def _entry_points() -> dict[str, list[importlib.metadata.EntryPoint]]:

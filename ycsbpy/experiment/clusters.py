@@ -6,10 +6,8 @@ import asyncio
 from typing import TYPE_CHECKING
 
 from ycsbpy.errors import ClusterError
-from ycsbpy.jobs.connection import driver_of
+from ycsbpy.jobs.database import Database, database_of
 from ycsbpy.jobs.existing_table import is_empty
-from ycsbpy.jobs.find_cluster import cluster_for
-from ycsbpy.jobs.guard import Guard
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -17,7 +15,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.experiment.plan import Case
-    from ycsbpy.jobs.find_cluster import Cluster
     from ycsbpy.jobs.job import Say
 
 __all__ = ["Clusters"]
@@ -28,32 +25,26 @@ class Clusters:
 
     def __init__(self, stack: AsyncExitStack, say: Say) -> None:
         self._stack, self._say = stack, say
-        self._found: dict[tuple[object, ...], Cluster] = {}
+        self._found: dict[tuple[object, ...], Database] = {}
 
     async def check(self, cases: Sequence[Case], *, may_be_down: bool) -> None:
         """Raise ``UsageError`` if a variant would harm its cluster, and ``ClusterError`` if no cluster answers."""
         places, errors = {_place(case): case for case in cases}, []
-        kinds: dict[str, str] = {}
         for place, case in places.items():
-            tikv = driver_of(case.job)[1]
+            database = database_of(case.database, case.config)
             try:
-                cluster = await self._stack.enter_async_context(cluster_for(case.config, tikv, self._say))
-                if tikv is None and case.has_tables:  # only to see whether the server answers
+                await self._stack.enter_async_context(database.found(self._say))
+                if case.server and case.has_tables:  # only to see whether the server answers
                     await asyncio.to_thread(is_empty, case.database, case.config)
             except ClusterError as error:
-                if tikv is not None and not case.config.items("tikv.pd"):
+                if not database.is_named:
                     raise
                 errors.append(error)
                 continue
-            self._found[place] = cluster
-            if (tikv := cluster.tikv) is None:
-                continue
-            guard = Guard(cluster, lambda _: None)  # each run warns
-            guard.check_writes()
-            await guard.check_raw_keys(case.config.text("table"))
-            identity = cluster.facts.get("cluster_id", cluster.facts["pd"])
-            if kinds.setdefault(identity, tikv.type) != tikv.type and tikv.apiversion != "V2" and not guard.is_own():
-                guard.refuse("raw and transactional variants harm each other's data", "use two clusters, or API V2")
+            database.check_writes(lambda _: None)  # each run warns
+            await database.check_calls(lambda _: None)
+            database.check_beside(self._found.values())
+            self._found[place] = database
         if len(errors) == len(places) and not may_be_down:
             raise errors[0]
         for reason in errors:
@@ -61,14 +52,12 @@ class Clusters:
 
     def config(self, case: Case) -> Config:
         """The configuration of a variant, with the address of its cluster."""
-        cluster = self._found.get(_place(case))
-        if cluster is None or cluster.tikv is None:
-            return case.config
-        return case.config.with_value("tikv.pd", cluster.facts["pd"], "the sweep")
+        database = self._found.get(_place(case))
+        return case.config if database is None else database.placed(case.config)
 
     def ends_with_sweep(self, case: Case) -> bool:
         """Whether the cluster of a variant was started for this sweep."""
-        return _place(case) in self._found and self._found[_place(case)].fresh
+        return _place(case) in self._found and self._found[_place(case)].is_fresh
 
 
 def _place(case: Case) -> tuple[object, ...]:

@@ -19,10 +19,11 @@ from ycsbpy.config import Config, Placed
 from ycsbpy.config.masking import MASK, masked, remember
 from ycsbpy.config.shipped_workloads import shipped_workload
 from ycsbpy.config.values import printable
-from ycsbpy.drivers.registry import driver_properties, has_catalog
+from ycsbpy.drivers.registry import driver_properties
 from ycsbpy.errors import UsageError
-from ycsbpy.jobs.connection import driver_of
+from ycsbpy.jobs.database import database_of
 from ycsbpy.jobs.job import Job
+from ycsbpy.jobs.job_checks import check_job
 from ycsbpy.jobs.job_files import measurement_files
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.report.variants import WORKLOAD, name_of
@@ -105,16 +106,16 @@ class Case:
     def server(self) -> tuple[str, ...]:
         """A database other than TiKV, and the values of its driver's properties without secrets. Each of them can name
         another server or another layout."""
-        choice, tikv = driver_of(self.job)
-        if tikv is not None:
+        database = database_of(self.database, self.job.config)
+        if database.capabilities.needs_tikv:
             return ()
         values = self.config.everything()
-        return (self.database, *(values.get(entry.name, "") for entry in choice.driver_class.properties))
+        return (self.database, *(values.get(entry.name, "") for entry in database.choice.driver_class.properties))
 
     @property
     def has_tables(self) -> bool:
         """Whether the sweep can load and drop tables in its database."""
-        return has_catalog(driver_of(self.job)[0].driver_class)
+        return database_of(self.database, self.job.config).capabilities.has_catalog
 
     @property
     def seconds(self) -> float | None:
@@ -313,7 +314,9 @@ def _checked(database: str, config: Config, options: Options) -> Job:
     if not config.integer("recordcount"):  # the description of the table may have it
         config = config.with_value("recordcount", "1000", "the sweep")
     job = options.job(database, config)
-    driver_of(job)
+    checked = check_job(job, lambda _: None, is_local=options.workers is None)  # each run warns
+    if checked.capabilities.has_catalog and job.settings.pre_split != 1:
+        checked.check_job(replace(job, command="load"))
     plan = phase_plans(job, load_first=False)[-1]
     if plan.count is None and not plan.seconds:
         raise UsageError("this run would never end; write for example --duration 1m")

@@ -4,6 +4,7 @@ loads and later drops."""
 from __future__ import annotations
 
 import asyncio
+from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from ycsbpy.commands.drop import drop
@@ -11,7 +12,8 @@ from ycsbpy.config.property_class import Section
 from ycsbpy.config.values import printable
 from ycsbpy.experiment.plan import checksum
 from ycsbpy.jobs.bench import verdict
-from ycsbpy.jobs.existing_table import is_empty, resumed_job, stored_description
+from ycsbpy.jobs.described_job import LoadComplete, resumed_job
+from ycsbpy.jobs.existing_table import is_empty, stored_description
 from ycsbpy.jobs.job import Job
 from ycsbpy.ops import Phase
 from ycsbpy.report.sweep_state import OwnTable
@@ -116,8 +118,11 @@ class Tables:
         config = _for_load(self._at(config, self._mark(key, "loading")))
         if not case.job.workload.operation_names(Phase.LOAD):
             return
-        job = await asyncio.to_thread(resumed_job, database, config) if can_resume else Job.of("load", database, config)
-        if job is not None:
+        with suppress(LoadComplete):
+            if can_resume:
+                job = await asyncio.to_thread(resumed_job, database, config)
+            else:
+                job = Job.of("load", database, config)
             self._say(f"loading {job.settings.operations or 0:,} records into the table {config.text('table')}")
             if (error := verdict(await self._perform(job))) is not None:
                 raise type(error)(f"its table was not loaded: {error}")

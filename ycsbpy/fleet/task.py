@@ -23,6 +23,7 @@ import uvloop
 from ycsbpy.errors import YcsbpyError
 from ycsbpy.jobs.bench import perform_async
 from ycsbpy.jobs.job import Job
+from ycsbpy.jobs.job_checks import check_job
 from ycsbpy.measure.histogram import decode, encode
 from ycsbpy.measure.progress import Progress
 from ycsbpy.measure.summary import TOTAL, Series
@@ -43,7 +44,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Interval, Summary
     from ycsbpy.runner.plan import PhasePlan
 
-__all__ = ["TOPIC", "Order", "deliver", "facts", "run_shard", "unpacked"]
+__all__ = ["TOPIC", "Order", "deliver", "facts", "refusal_of", "run_shard", "unpacked"]
 
 TOPIC = "ycsbpy"
 BEAT_S = 1.0
@@ -78,6 +79,15 @@ def deliver(key: str, message: int | str) -> bool:
     with suppress(RuntimeError):  # the task has just ended
         shard.loop.call_soon_threadsafe(shard.receive, message)
     return True
+
+
+def refusal_of(order: Order) -> tuple[int, str]:
+    """Do only the first step of a shard. Return the exit code and the message of its error, or 0."""
+    try:
+        check_job(Job.of(order.command, order.database, order.config), lambda _: None, has_client=True)
+    except YcsbpyError as error:
+        return error.exit_code, str(error)
+    return 0, ""
 
 
 def run_shard(order: Order) -> tuple[int, bytes]:

@@ -23,26 +23,28 @@ import time
 import zlib
 from contextlib import AsyncExitStack, asynccontextmanager, suppress
 from dataclasses import replace
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.clock import NS_PER_SECOND, SystemClock
 from ycsbpy.config.config import Rank, Setting
 from ycsbpy.config.property_class import Section
 from ycsbpy.config.shard import MAX_SHARDS, Shard
-from ycsbpy.drivers.registry import tikv_settings
 from ycsbpy.errors import ClusterError, DriverError, NotSupportedError, UsageError, of_exit_code
 from ycsbpy.fleet.live import Live
 from ycsbpy.fleet.member import Member
 from ycsbpy.fleet.merge import merge_shards
 from ycsbpy.fleet.search_phases import SearchPhases
-from ycsbpy.fleet.task import TOPIC, Order, deliver, facts, run_shard
-from ycsbpy.jobs.connection import connected
-from ycsbpy.jobs.find_cluster import cluster_for
+from ycsbpy.fleet.task import TOPIC, Order, deliver, facts, refusal_of, run_shard
+from ycsbpy.jobs.database import Database, database_of
+from ycsbpy.jobs.existing_table import unread
 from ycsbpy.jobs.job import Job
+from ycsbpy.jobs.job_checks import check_job
 from ycsbpy.jobs.plans import phase_plans
-from ycsbpy.jobs.prepare_table import asks_to_drop, drop_data
-from ycsbpy.jobs.running_job import not_written
-from ycsbpy.jobs.watchers import shown_by_playground, with_metrics
+from ycsbpy.jobs.prepare_table import drop_data
+from ycsbpy.jobs.running_job import RunningJob, not_written
+from ycsbpy.jobs.server_checks import check_server, connect, found
+from ycsbpy.jobs.watchers import with_metrics
 from ycsbpy.measure.problems import Problem
 from ycsbpy.measure.progress import Observers, Silent
 from ycsbpy.report.document import environment, from_json
@@ -89,6 +91,7 @@ def on_workers(where: str) -> Perform:
 
     async def perform(job: Job, **options: Any) -> Document:
         check_for_workers(job)
+        check_job(job, lambda _: None, is_local=False)  # before workers are started; they warn
         async with open_fleet(where) as fleet:
             return await fleet.perform(job, **options)
 
@@ -185,17 +188,24 @@ class Fleet:
         stop: StopSignal | None = None,
     ) -> Document:
         """Do a job on all workers, like ``perform_async``."""
-        stop, config = stop or StopSignal(), job.config
-        tikv = tikv_settings(job.database, config)
-        if tikv is not None and tikv.pd:
-            tikv = None  # perhaps only the workers can reach it
+        stop, database = stop or StopSignal(), database_of(job.database, job.config)
         async with AsyncExitStack() as stack:
-            files = stack.enter_context(recording(job.outputs, job.settings.shown_latency, job.workload.kind_names))
-            cluster = await stack.enter_async_context(cluster_for(config, tikv, say, may_start=not job.existing_data))
             observers = await stack.enter_async_context(with_metrics(observer or Silent(), job, say))
-            observers = stack.enter_context(shown_by_playground(observers, cluster))
-            job = await _after_dropdata(replace(job, config=cluster.config), say)
-            if cluster.fresh and job.command == "run":
+            is_found_here = not database.is_named  # otherwise perhaps only the workers can reach it
+            if is_found_here:
+                await stack.enter_async_context(found(job, database, say))
+            running = RunningJob(job, observers, say, stop)
+            if job.completion is not None or job.drops:
+                await stop.unless_requested(self._before_shards(running, database, is_found=is_found_here))
+            if stop.reason:
+                return running.document()
+            job = replace(running.job, config=database.placed(running.job.config))
+            if job.drops:
+                job = replace(job, config=job.config.without("dropdata"))
+            files = stack.enter_context(recording(job.outputs, job.settings.shown_latency, job.workload.kind_names))
+            if is_found_here:
+                observers = stack.enter_context(database.shown(observers))
+            if database.is_fresh and job.command == "run":
                 say("loading the records first, unmeasured")
                 load = Job.of("load", job.database, _seeded(job).with_value("allowerrors", "0", "--workers"))
                 loaded = await self.run_shards(load, Live(Silent()), say, stop)
@@ -208,27 +218,46 @@ class Fleet:
                     plan, job.workload, None, SystemClock(), stop=stop, observer=observers, run=phases.run
                 )
                 return phases.with_result(measured)
-            sinks = job.journal.following(files.sinks, plan, job.document((), cluster=cluster.facts), say)
+            sinks = job.journal.following(files.sinks, plan, job.document((), cluster=database.facts), say)
             live = Live(Observers(observers, job.journal), sinks, job.settings.interval_seconds, plan, stop)
             document = await self.run_shards(job, live, say, stop)
             if live.objectives.problem is not None:
                 document = replace(document, problems=(*document.problems, live.objectives.problem))
             if document.phases:
                 document = await _with_files(files, document, say)
-        return replace(document, cluster={**document.cluster, **(cluster.facts if tikv is not None else {})})
+        return replace(document, cluster={**document.cluster, **(database.facts if is_found_here else {})})
+
+    async def _before_shards(self, running: RunningJob, database: Database, *, is_found: bool) -> None:
+        """Complete the job by its table, or drop that. Each worker would also drop what the others have loaded."""
+        job = running.job
+        async with AsyncExitStack() as stack:
+            try:
+                if not is_found:
+                    await stack.enter_async_context(database.found(running.say, may_start=False))
+                ready = await connect(running, database, stack)
+            except (ClusterError, DriverError) as error:
+                if job.command == "load" or job.completion is None:
+                    raise
+                running.job = job.completed(unread(job.completion.config, error))
+                return
+            if job.drops and ready.table is not None:
+                await check_server(running, database, ready, stack)
+                await self._check_shards(job)
+                await drop_data(job, ready.table, running.say)
+
+    async def _check_shards(self, job: Job) -> None:
+        """Raise what the first step of a worker would."""
+        job = replace(job, config=job.config.without("dropdata"))
+        for index, address in enumerate(sorted(self._hosts)):
+            config = _config_for(job, Shard(index, len(self._hosts)))
+            order = Order("", job.command, job.database, config, job.existing_data)
+            code, message = await _ask(self._client, address, partial(refusal_of, order))
+            if code:
+                raise of_exit_code(code, f"worker {address}: {message}", DriverError)
 
     async def run_shards(self, job: Job, live: Live, say: Say, stop: StopSignal) -> Document:
         """Run one shard of a job on each worker, and merge their documents."""
         return await _Run(self._client, self._hosts, job, live, say, stop).document()
-
-
-async def _after_dropdata(job: Job, say: Say) -> Job:
-    """Drop the table once, here. Each worker would also drop what the others have loaded."""
-    if job.command != "load" or not asks_to_drop(job.config):
-        return job
-    async with connected(job.database, job.config, say, may_start=False) as driver:
-        await drop_data(job, driver, say, say)
-    return replace(job, config=job.config.without("dropdata"))
 
 
 def _seeded(job: Job) -> Config:

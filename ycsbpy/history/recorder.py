@@ -18,9 +18,10 @@ if TYPE_CHECKING:
     from typing import Self, TextIO
 
     from ycsbpy.config import Config
+    from ycsbpy.drivers.base import DriverBase
     from ycsbpy.ops import Row
 
-__all__ = ["HistoryFile", "check_history_settings"]
+__all__ = ["HistoryFile", "check_history_settings", "check_recordable"]
 
 _NEEDED = {"writeallfields": "true", "readallfields": "true", "dataintegrity": "false"}
 _WITHOUT = ("scanproportion", "deleteproportion")
@@ -49,6 +50,13 @@ def check_history_settings(config: Config) -> Config:
     return config
 
 
+def check_recordable(driver: DriverBase) -> Driver:
+    """Return the driver. Raises ``NotSupportedError`` if its calls cannot be recorded."""
+    if not isinstance(driver, Driver):
+        raise NotSupportedError(f"--history: {driver.name} is a driver with blocking calls, which are not recorded")
+    return driver
+
+
 class HistoryFile:
     """The open file of a history. After an error, further calls are not recorded, so that the run can complete."""
 
@@ -59,9 +67,7 @@ class HistoryFile:
 
     def recorded(self, driver: Driver | SyncDriver) -> Driver:
         """Return a driver that passes calls on to ``driver`` and records them."""
-        if not isinstance(driver, Driver):
-            raise NotSupportedError(f"--history: {driver.name} is a driver with blocking calls, which are not recorded")
-        return _RecordingDriver(driver, self)
+        return _RecordingDriver(check_recordable(driver), self)
 
     def add(self, kind: str, key: bytes, value: str | None, began_ns: int, outcome: Outcome) -> None:
         """Record a call that began at ``began_ns`` and has just ended."""
@@ -109,9 +115,6 @@ class _RecordingDriver(Driver):
     @property
     def unwrapped(self) -> Driver:
         return self._inner
-
-    def unreachable_stores(self) -> Sequence[tuple[int, str]]:
-        return self._inner.unreachable_stores()
 
     async def read(self, table: str, key: bytes, fields: Sequence[str] | None) -> Result:
         return await self._recorded("read", key, None, self._inner.read(table, key, fields))

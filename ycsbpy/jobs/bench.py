@@ -1,27 +1,28 @@
-"""Performs one ``load`` or ``run``: finds or starts a cluster, connects a driver, runs the phases, and returns the
-report's document.
+"""Performs one ``load`` or ``run`` in three steps, and returns the report's document.
 
-The drivers, the clusters, the runner and the reports do not know each other. This module connects them.
+The first step needs no server (``job_checks``). The second opens the driver, and only reads (``server_checks``). The
+third writes (``prepare_table``, ``job_phases``). So nothing is dropped, created or noted before the last refusal.
 """
 
 from __future__ import annotations
 
 import time
+from contextlib import AsyncExitStack, nullcontext
 from typing import TYPE_CHECKING
 
 import uvloop
 
-from ycsbpy.jobs.connection import chosen_for, driver_for
 from ycsbpy.jobs.event_loop import run_and_close, stopped_by_signals
-from ycsbpy.jobs.find_cluster import cluster_for
+from ycsbpy.jobs.job_checks import check_job
 from ycsbpy.jobs.job_phases import run_phases
 from ycsbpy.jobs.memory_check import check_memory
-from ycsbpy.jobs.prepare_table import check_inserts_of_shard, guarded, prepared_table
+from ycsbpy.jobs.prepare_table import prepared_table
 from ycsbpy.jobs.running_job import RunningJob
-from ycsbpy.jobs.watchers import watched, with_metrics
+from ycsbpy.jobs.server_checks import Ready, check_server, connect, found
+from ycsbpy.jobs.watchers import with_metrics, with_watcher
 from ycsbpy.measure.progress import Observer, Observers, Silent
 from ycsbpy.processes.memory_limit import memory_errors_in_one_line
-from ycsbpy.report.recording import check_outputs
+from ycsbpy.report.recording import recording
 from ycsbpy.runner.common_start import CommonStart, start_text
 from ycsbpy.runner.stop import StopSignal
 
@@ -29,6 +30,7 @@ if TYPE_CHECKING:
     from ycsbpy.errors import (
         YcsbpyError,
     )
+    from ycsbpy.jobs.database import Database
     from ycsbpy.jobs.job import Job, Perform, Say
     from ycsbpy.report.document import Document
 
@@ -74,28 +76,37 @@ async def perform_async(
 
 
 async def _performed(running: RunningJob, *, has_client: bool) -> Document:
-    job, say = running.job, running.say
-    choice, tikv = chosen_for(job)
-    check_memory(job, choice)
-    check_outputs(job.outputs)
-    async with (
-        with_metrics(running.observer, job, say) as running.observer,
-        cluster_for(job.config, tikv, say, may_start=job.settings.shard.is_whole and not job.existing_data) as cluster,
-        driver_for(running, choice, cluster) as driver,
-        guarded(running, cluster, driver),
-        watched(running, cluster, has_client=has_client) as files,
-    ):
-        is_new = job.driver is None and (cluster.fresh or not driver.keeps_data)
-        async with prepared_table(running, driver, is_new=is_new) as (workload, table):
-            await run_phases(running, workload, driver, table, files, is_new=is_new)
+    job, stop = running.job, running.stop
+    database = check_job(job, running.warn_once, has_client=has_client)
+    async with AsyncExitStack() as stack:
+        running.observer = await stack.enter_async_context(with_metrics(running.observer, job, running.say))
+        await stack.enter_async_context(found(job, database, running.say))
+        running.cluster = database.facts
+        if database.choice.reason:
+            running.say(f"driver {database.choice.name}: {database.choice.reason}")
+        ready = await stop.unless_requested(connect(running, database, stack))
+        if ready is not None and not stop.reason:
+            if job.completion is not None:
+                check_memory(running.job, None)  # the table may have larger records
+            ready = await stop.unless_requested(check_server(running, database, ready, stack))
+        if ready is not None and not stop.reason:
+            await _write(running, database, ready, has_client=has_client)
     return running.document()
 
 
+async def _write(running: RunningJob, database: Database, ready: Ready, *, has_client: bool) -> None:
+    """A worker ``has_client``, which shows the progress."""
+    job = running.job = with_watcher(running.job, database.capabilities, ready.driver)
+    with (
+        recording(job.outputs, job.settings.shown_latency, job.workload.kind_names) as files,
+        nullcontext(running.observer) if has_client else database.shown(running.observer) as running.observer,
+    ):
+        async with database.watched(running), prepared_table(running, database, ready):
+            await run_phases(running, ready.workload, ready.driver, ready.table, files, is_new=ready.is_new)
+
+
 def _own_start(job: Job) -> CommonStart | None:
-    if job.settings.start_at_ns is not None:
-        return CommonStart.at(job.settings.start_at_ns)
-    check_inserts_of_shard(job)
-    return None
+    return None if job.settings.start_at_ns is None else CommonStart.at(job.settings.start_at_ns)
 
 
 def verdict(document: Document) -> YcsbpyError | None:

@@ -8,13 +8,15 @@ from typing import TYPE_CHECKING
 from ycsbpy.errors import UsageError
 from ycsbpy.jobs.baseline import Baseline
 from ycsbpy.jobs.conflicts import with_conflicts_allowed
-from ycsbpy.jobs.existing_table import with_advice
+from ycsbpy.jobs.existing_table import is_described
 from ycsbpy.jobs.job_files import inputs_of, measurement_files
 from ycsbpy.jobs.journal import Journal
 from ycsbpy.jobs.saving import saved, saved_reports
 from ycsbpy.report.distinct_files import check_distinct, report_files
 from ycsbpy.report.files import check_writable
 from ycsbpy.report.junit import write_junit
+from ycsbpy.report.recording import check_outputs
+from ycsbpy.tables.users import LOST_TABLE
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -23,7 +25,9 @@ if TYPE_CHECKING:
     from ycsbpy.report.document import Document
     from ycsbpy.report.sources import Sources
 
-__all__ = ["baseline_of", "concluded", "with_reports"]
+__all__ = ["baseline_of", "check_files", "concluded", "with_advice", "with_reports"]
+
+_ADVICE = "Load can continue: --resume starts at the first missing record"
 
 
 def baseline_of(reports: Sources | None, fail_on: str | Sequence[str], *, fail_inconclusive: bool) -> Baseline | None:
@@ -42,14 +46,20 @@ def with_reports(
 ) -> Job:
     """Return the job with what ``concluded`` has to do. Raises ``UsageError`` if a file cannot be written, or
     would replace another file of the job. Only the JSON report may replace its baseline."""
-    reports, measurements = report_files(json_file, html_file, junit_file), measurement_files(job)
+    job = replace(job, json_file=json_file, html_file=html_file, junit_file=junit_file, baseline=baseline)
+    check_files(job)
+    return replace(job, journal=Journal(json_file or html_file))
+
+
+def check_files(job: Job) -> None:
+    """Raise the errors of ``with_reports``."""
+    reports, measurements = report_files(job.json_file, job.html_file, job.junit_file), measurement_files(job)
     check_distinct([*inputs_of(job.config), *job.inputs], [*reports, *measurements])
-    if baseline is not None:
-        check_distinct(baseline.files, [*report_files(None, html_file, junit_file), *measurements])
+    if job.baseline is not None:
+        check_distinct(job.baseline.files, [*report_files(None, job.html_file, job.junit_file), *measurements])
     for report in reports:
         check_writable(report.path)
-    job = replace(job, journal=Journal(json_file or html_file))
-    return replace(job, json_file=json_file, html_file=html_file, junit_file=junit_file, baseline=baseline)
+    check_outputs(job.outputs)
 
 
 def concluded(job: Job, document: Document) -> tuple[Document, list[str]]:
@@ -63,3 +73,15 @@ def concluded(job: Job, document: Document) -> tuple[Document, list[str]]:
         job = replace(job, json_file=json_file)
     document = saved_reports(job, document)
     return saved(document, job.junit_file, write_junit) if job.junit_file else document, comparison
+
+
+def with_advice(job: Job, document: Document) -> Document:
+    """Say in the document of a load that it can be continued, if records are missing and the cluster still runs."""
+    is_complete = all(phase.accounting.ok == phase.accounting.planned for phase in document.phases)
+    is_gone = document.cluster.get("kind") == "embedded"  # it was started for this load
+    if job.command != "load" or is_complete or is_gone or not job.follows_properties:
+        return document
+    is_lost = any(problem.title == LOST_TABLE for problem in document.problems)
+    if is_lost or not is_described(job.database, job.config, job.driver):
+        return document
+    return replace(document, warnings=(*document.warnings, _ADVICE))

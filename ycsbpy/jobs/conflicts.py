@@ -8,7 +8,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ycsbpy.drivers.tikv.tikv_errors import WRITE_CONFLICT
+from ycsbpy.drivers.access import WRITE_CONFLICT
 from ycsbpy.measure.problems import Problem, worst_first
 
 if TYPE_CHECKING:

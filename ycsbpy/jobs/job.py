@@ -22,18 +22,19 @@ from ycsbpy.workload.namesakes import without_namesakes
 from ycsbpy.workload.registry import make_workload
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping
+    from collections.abc import Awaitable, Iterable, Mapping
 
     from ycsbpy.config import Config
-    from ycsbpy.drivers.base import DriverBase
+    from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver
     from ycsbpy.jobs.baseline import Baseline
     from ycsbpy.measure.events import ClusterEvent
     from ycsbpy.measure.problems import Problem
     from ycsbpy.measure.summary import Summary
     from ycsbpy.report.distinct_files import NamedFile
+    from ycsbpy.tables.table import Table
     from ycsbpy.workload.base import Workload
 
-__all__ = ["Job", "Perform", "Say"]
+__all__ = ["Completion", "Job", "Perform", "Say"]
 
 Say = Callable[[str], None]
 """Shows a line to the user that is not a result."""
@@ -43,8 +44,23 @@ Perform = Callable[..., Coroutine[Any, Any, "Document"]]
 
 _OF_RECORDS = attrgetter("table", "insertstart", "insertcount", "fieldnames", "fieldlength", "keyprefix", "zeropadding",
                          "insertorder", "dataintegrity")  # fmt: skip
+_OF_PROPERTIES = ("config", "settings", "seed", "workload", "outputs", "warnings")
 _SEED_BITS = 53
 """Tools like jq change larger numbers in a JSON document."""
+
+
+@dataclass(frozen=True, slots=True)
+class Completion:
+    """How a job takes properties from its table. ``read`` completes the user's ``config`` by the table's notes, and
+    ``make`` creates the job for the result."""
+
+    config: Config
+    read: Callable[[Driver | SyncDriver, Table, Config], Awaitable[Config]]
+    make: Callable[[Config], Job]
+    otherwise: UsageError | None = None
+    """Why there is no job without the table. The present one then only stands in for it."""
+    then: Callable[[Job], None] = lambda _: None
+    """Gets the completed job."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -81,6 +97,7 @@ class Job:
     """How many records a run loads first, unmeasured. By default it loads all, and only into a new database."""
     inputs: tuple[NamedFile, ...] = ()
     """Files that it reads beside those of its configuration, such as a trace."""
+    completion: Completion | None = None
 
     @classmethod
     def of(
@@ -114,6 +131,27 @@ class Job:
         warnings = dict.fromkeys((*config.warnings, *settings.warnings, *workload.warnings, *outputs.warnings))
         job = cls(command, database, config, settings, seed, workload, driver, outputs, tuple(warnings), objectives)
         return replace(job, has_own_workload=is_own)
+
+    def completed(self, config: Config) -> Job:
+        """This job with the properties that its ``completion`` has read. Raises ``UsageError``."""
+        completion, job = self.completion, replace(self, completion=None)
+        assert completion is not None
+        if config != completion.config or completion.otherwise is not None:
+            new = completion.make(config)
+            job = replace(job, **{name: getattr(new, name) for name in _OF_PROPERTIES})
+        completion.then(job)
+        return job
+
+    @property
+    def drops(self) -> bool:
+        """Whether this is a load with ``dropdata``, in a database that honours it."""
+        config = self.config
+        return self.command == "load" and config.boolean("dropdata") and not config.properties["dropdata"].ignored
+
+    @property
+    def splits(self) -> bool:
+        """Whether this is a load that splits its table first."""
+        return self.command == "load" and self.settings.pre_split != 1
 
     @property
     def finds_all(self) -> bool:

@@ -55,6 +55,11 @@ class RunningJob:
         self.warnings.append(line)
         self.say(f"warning: {safe_text(line)}")
 
+    def warn_once(self, line: str) -> None:
+        """The same for a check that is repeated."""
+        if line not in self.warnings:
+            self.warn(line)
+
     def report(self, problem: Problem) -> None:
         """Show a problem now, and keep it for the report."""
         self.problems.append(problem)

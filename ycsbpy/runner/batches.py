@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 __all__ = ["BatchedWorkload", "check_batches", "whole"]
 
 
-def check_batches(driver: DriverBase, workload: Workload) -> None:
+def check_batches(driver: DriverBase | type[DriverBase], workload: Workload) -> None:
     """Raise ``NotSupportedError`` if the driver or the workload does not support batches."""
     if not workload.batches:
         raise NotSupportedError(f"batch.size: the workload {type(workload).__name__} draws no batches; write 1")

@@ -11,12 +11,12 @@ from ycsbpy.ops import Operation, OpKind, Outcome, Phase, Result
 from ycsbpy.runner.batches import BatchedWorkload
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable, Sequence
+    from collections.abc import Awaitable, Callable, Mapping, Sequence
 
     from ycsbpy.drivers.base import SyncDriver
     from ycsbpy.workload.base import Workload
 
-__all__ = ["INTERRUPTED", "Methods", "abandoned", "checked", "method_table", "raised", "with_own_calls"]
+__all__ = ["INTERRUPTED", "Methods", "abandoned", "checked", "method_table", "own_calls_of", "raised", "with_own_calls"]
 
 INTERRUPTED = "interrupted"
 """The error name of operations that were interrupted in flight."""
@@ -41,11 +41,18 @@ def method_table(driver: Driver | SyncDriver, workload: Workload) -> Methods:
 
 def with_own_calls(methods: Methods, driver: Driver | SyncDriver, workload: Workload, phase: Phase) -> Methods:
     """Return the methods, with those that the workload provides itself."""
+    by_kind = {**dict(enumerate(methods)), **own_calls_of(driver, workload, phase)}
+    return tuple(by_kind.get(kind, _never) for kind in range(len(workload.kind_names)))
+
+
+def own_calls_of(
+    driver: Driver | SyncDriver, workload: Workload, phase: Phase
+) -> Mapping[int, Callable[[Operation], Any]]:
+    """The calls that the workload provides itself. Raises ``NotSupportedError`` if the driver cannot make them."""
     own = workload.own_calls(driver, phase)
     if own and not isinstance(driver, Driver):
         raise NotSupportedError(f"the calls of {driver.name} block, and this workload needs coroutines")
-    by_kind = {**dict(enumerate(methods)), **own}
-    return tuple(by_kind.get(kind, _never) for kind in range(len(workload.kind_names)))
+    return own
 
 
 def _checked_scan(driver: Driver | SyncDriver, scan: Callable[[Operation], Any]) -> Callable[[Operation], Any]:

@@ -1,7 +1,7 @@
 """Describes a loaded table in the database itself, so that later commands need no properties for it.
 
 A load writes a note outside of the loaded table. It contains the properties that determine the keys and the rows. Later
-commands use them (``jobs.existing_table``).
+commands use them (``as_loaded``).
 """
 
 from __future__ import annotations
@@ -22,6 +22,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from ycsbpy.config import Config
+    from ycsbpy.errors import UsageError
 
 __all__ = [
     "DELETES",
@@ -32,6 +33,7 @@ __all__ = [
     "completed",
     "description_of",
     "is_explicit",
+    "may_be_cured",
 ]
 
 DESCRIPTION, DROPPING, DELETES = "", "drop", "deletes"
@@ -189,6 +191,12 @@ class Description:
 def is_explicit(config: Config, name: str) -> bool:
     """Whether the user has chosen a value. Those of the shipped workloads are only examples."""
     return config.was_set(name) and not config.is_example(name)
+
+
+def may_be_cured(config: Config, error: UsageError, *more: str) -> bool:
+    """Whether a refusal speaks of a property that the table's description may still change, or of ``more``."""
+    names = (*_PROPERTIES, *_KEY_LENGTHS, *_OF_LOAD, *_parameters(config), "insertcount", *more)
+    return any(name in str(error) and not is_explicit(config, name) for name in names)
 
 
 def completed(config: Config, text: str, records: int = 0) -> Config:

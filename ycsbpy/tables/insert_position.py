@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.properties import MAX_COUNT
 from ycsbpy.drivers.base import Driver
+from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.errors import ClusterError, NotSupportedError
 from ycsbpy.ops import Outcome
 from ycsbpy.runner.blocking import to_its_end
@@ -117,7 +118,9 @@ async def exist(driver: Driver | SyncDriver, workload: Workload, numbers: Iterab
     """Whether each of these records exists. Raises ``ClusterError`` if a read fails."""
     keys = [workload.key(number) for number in numbers]
     if isinstance(driver, Driver):
-        fields = () if driver.has_server else None  # an SQL table may have other fields than are configured so far
+        fields = (
+            () if capabilities_of(driver).has_server else None
+        )  # an SQL table may have other fields than are configured so far
         results = await asyncio.gather(*(driver.read(workload.table, key, fields) for key in keys))
     else:
         given_up = threading.Event()

@@ -8,13 +8,14 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config.values import printable
-from ycsbpy.drivers.base import Driver, DriverBase
+from ycsbpy.drivers.capabilities import catalog_of
 from ycsbpy.errors import ClusterError
 from ycsbpy.tables.description import DELETES, DESCRIPTION, DROPPING, Description
 from ycsbpy.tables.load_parts import Part
 
 if TYPE_CHECKING:
     from ycsbpy.config import Config
+    from ycsbpy.drivers.base import DriverBase
     from ycsbpy.drivers.catalog import Catalog
     from ycsbpy.formats import Format
 
@@ -39,11 +40,7 @@ class Table:
     @classmethod
     def of(cls, driver: DriverBase, config: Config, name: str = "") -> Table | None:
         """The table of a configuration, or the one with this name; ``None`` if the driver has no catalog."""
-        catalog = driver.catalog()
-        if catalog is None and driver.needs_tikv and isinstance(driver, Driver):
-            from ycsbpy.drivers.tikv.catalog import TikvCatalog
-
-            catalog = TikvCatalog(driver, config, lambda: _known_names(config))
+        catalog = catalog_of(driver, config, lambda: _known_names(config))
         if catalog is None:
             return None
         return cls(catalog, name or config.text("table"), keeps_notes=not config.boolean("ignoremanifest"))

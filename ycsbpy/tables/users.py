@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from ycsbpy.tables.table import Table
     from ycsbpy.tables.work import Report
 
-__all__ = ["LOST_TABLE", "Presence", "User", "check_not_dropped", "each_second", "users_of", "using"]
+__all__ = ["LOST_TABLE", "Presence", "User", "check_not_dropped", "check_not_used", "each_second", "users_of", "using"]
 
 FORMAT = Format("user of a table", key="format")
 
@@ -128,6 +128,12 @@ async def check_not_dropped(table: Table) -> None:
         raise RunError(
             f"the drop of {table} was interrupted, so records are missing; repeat it, or load the table anew"
         )
+
+
+async def check_not_used(table: Table, user: User) -> None:
+    """Raise ``UsageError`` if a living command contradicts this one, which has not written its note yet."""
+    if (other := await _first_alive(table, lambda _, other: bool(user.contradicts(other)))) is not None:
+        raise _refusal(table, other, user.contradicts(other))
 
 
 def _refusal(table: Table, other: User, doing: str) -> UsageError:

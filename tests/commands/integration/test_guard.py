@@ -19,14 +19,14 @@ from ycsbpy.drivers.tikv.region_calls import CallFailed
 from ycsbpy.drivers.tikv.tikv_errors import UNREACHABLE_PD
 from ycsbpy.drivers.tikv.tikv_python import TikvPythonDriver
 from ycsbpy.errors import ClusterError, UsageError
-from ycsbpy.jobs import disk_space
-from ycsbpy.jobs.disk_reserve import Reserve, reserve_of
 from ycsbpy.jobs.existing_table import is_empty
-from ycsbpy.jobs.find_cluster import Cluster
-from ycsbpy.jobs.guard import OWN_CLUSTERS, Guard
 from ycsbpy.measure.progress import Progress
 from ycsbpy.minicluster import MiniCluster
 from ycsbpy.proto import pdpb_pb2 as pdpb
+from ycsbpy.tikv import disk_space
+from ycsbpy.tikv.disk_reserve import Reserve, reserve_of
+from ycsbpy.tikv.find_cluster import Cluster
+from ycsbpy.tikv.guard import OWN_CLUSTERS, Guard
 
 OF_A_NEW_CLUSTER = [bytes.fromhex("7800000000000000FB"), bytes.fromhex("7800000100000000FB")]
 FOUND = "has transactional data (the column family write has the key"

@@ -11,7 +11,7 @@ from ycsbpy.config import TikvSettings
 from ycsbpy.drivers.tikv.pd_directory import PdDirectory
 from ycsbpy.proto import metapb_pb2 as metapb
 from ycsbpy.proto import pdpb_pb2 as pdpb
-from ycsbpy.tables.pre_split import split_and_scatter
+from ycsbpy.tikv.pre_split import split_and_scatter
 
 SETTINGS = TikvSettings(("pd:1",), "auto", "raw", "V1", 1, 20.0)
 

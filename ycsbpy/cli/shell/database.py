@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Self
 import uvloop
 
 from ycsbpy.drivers.base import SyncDriver
+from ycsbpy.drivers.capabilities import catalog_of
 from ycsbpy.jobs.connection import connected
 
 if TYPE_CHECKING:
@@ -26,7 +27,7 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import Driver
     from ycsbpy.drivers.catalog import Catalog
-    from ycsbpy.jobs.guard import Guard
+    from ycsbpy.jobs import database
     from ycsbpy.jobs.job import Say
     from ycsbpy.ops import Result
 
@@ -47,7 +48,7 @@ class Database:
         self._thread = threading.Thread(target=self._run, name="database")
         self._calls = ThreadPoolExecutor(1, thread_name_prefix="blocking driver")
         self._given_up = False
-        self._unchecked: list[Guard] = []
+        self._unchecked: list[database.Database] = []
         self._existing: set[object] = set()
 
     def __enter__(self) -> Self:
@@ -78,10 +79,10 @@ class Database:
         """Call a method of the driver and wait for the result. Ctrl-C cancels the call and raises
         ``KeyboardInterrupt``."""
         if self._unchecked and method not in ("read", "scan"):
-            self._unchecked[0].check_writes()
+            self._unchecked[0].check_writes(self._notify)
             self._unchecked.clear()
         function: Callable[..., Any] = getattr(self._driver, method)
-        catalog = self._driver.catalog() if method == "insert" else None
+        catalog = catalog_of(self._driver, self._config) if method == "insert" and not self._driver.needs_tikv else None
         waiting: Future[Result]
         with _noted_interrupts() as interrupts:
             if isinstance(self._driver, SyncDriver):

@@ -20,6 +20,7 @@ import enum
 import re
 from typing import TYPE_CHECKING, NamedTuple
 
+from ycsbpy.drivers.access import WRITE_CONFLICT
 from ycsbpy.ops import Outcome, Result
 
 if TYPE_CHECKING:
@@ -71,8 +72,6 @@ LOST_ATTEMPT = Failure("lost", Proof.NOTHING, "the result of an earlier attempt 
 UNREACHABLE_PD = Failure("pd_unreachable", Proof.ATTEMPT_DEAD)
 """PD did not answer the query for the Region or the store, so the request was not sent."""
 
-WRITE_CONFLICT = "write_conflict"
-"""The name of the failure of a transaction that began before another one changed the same record."""
 
 LOCK_LOST = Failure(
     "lock_lost", Proof.ATTEMPT_DEAD, "a store has lost a lock of the transaction, and another one has used the key"

@@ -14,7 +14,7 @@ import ycsbpy
 from ycsbpy.config import make_config
 from ycsbpy.drivers.registry import driver_properties
 from ycsbpy.errors import ClusterError
-from ycsbpy.jobs.existing_table import _ask
+from ycsbpy.jobs import existing_table
 from ycsbpy.tables import losses, users
 from ycsbpy.tables.deletion import Deletion
 from ycsbpy.tables.load_progress import ProgressKeeper
@@ -38,7 +38,7 @@ def server(request, tikv_clusters):
 
 def ask(server, table, question):
     config = make_config({**server.properties, "table": table}, extra=driver_properties(server.database))
-    return _ask(server.database, config, None, question, None)
+    return existing_table.ask(server.database, config, None, question, None)
 
 
 def notes(server, table):

@@ -7,7 +7,14 @@ import os
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
+from ycsbpy.cluster.benchmark_feed import playground_at
 from ycsbpy.config import Rank
+from ycsbpy.drivers.tikv.keyspace import KeyCodec
+from ycsbpy.drivers.tikv.pd_directory import PdDirectory
+from ycsbpy.drivers.tikv.storage_api import refuses_ttl
+from ycsbpy.drivers.tikv.tikv_driver import TikvDriver
+from ycsbpy.drivers.tikv.tikv_python import new_calls
+from ycsbpy.drivers.tikv.transaction_signs import transaction_signs
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.measure.problems import Problem
 
@@ -15,8 +22,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from ycsbpy.drivers.base import DriverBase
-    from ycsbpy.drivers.tikv.pd_directory import PdDirectory
-    from ycsbpy.jobs.find_cluster import Cluster
+    from ycsbpy.tikv.find_cluster import Cluster
 
 __all__ = ["OWN_CLUSTERS", "Guard"]
 
@@ -40,10 +46,6 @@ class Guard:
 
     def directory(self) -> PdDirectory:
         """Create a directory of the cluster. The caller must close it."""
-        from ycsbpy.drivers.tikv.pd_directory import PdDirectory
-        from ycsbpy.drivers.tikv.tikv_driver import TikvDriver
-
-        assert self.cluster.tikv is not None
         if isinstance(self.driver, TikvDriver) and self.driver.settings == self.cluster.tikv:
             return self.driver.directory()
         return PdDirectory(self.cluster.tikv)
@@ -64,7 +66,7 @@ class Guard:
         """Refuse raw writes to the column families of transactions. TiKV's resolved-ts worker takes them for parts of
         transactions, and panics."""
         tikv = self.cluster.tikv
-        if tikv is not None and tikv.cf != "default" and not (self.cluster.is_embedded and self.is_own()):
+        if tikv.cf != "default" and not (self.cluster.is_embedded and self.is_own()):
             danger = f"tikv.cf={tikv.cf}: raw writes to this column family crash TiKV's stores"
             self.refuse(danger, "write tikv.cf=default")
 
@@ -72,10 +74,8 @@ class Guard:
         """Refuse raw work beside transactional data. With API V1, both kinds share Regions. TiKV splits a Region at a
         raw key when it grows or gets many reads, and then clients with transactions cannot use it."""
         tikv = self.cluster.tikv
-        if tikv is None or tikv.type == "txn" or tikv.apiversion == "V2" or self.cluster.fresh:
+        if tikv.type == "txn" or tikv.apiversion == "V2" or self.cluster.fresh:
             return
-        from ycsbpy.drivers.tikv.transaction_signs import transaction_signs
-
         may_mix = self.is_own() and not splits
         seconds = _OWN_S if may_mix or self.is_forced else max(_PATIENCE_S, tikv.timeout_seconds)  # for elections
         # The embedded stores of release 0.1 raised the safe point without any transaction, and playgrounds keep it.
@@ -101,12 +101,8 @@ class Guard:
     async def check_ttl(self, table: str, *, by_workload: bool) -> None:
         """Refuse writes with a time to live, by ``tikv.ttl`` or by the workload, if each of them would fail."""
         tikv = self.cluster.tikv
-        if tikv is None or tikv.type == "txn" or tikv.apiversion == "V2" or not (tikv.ttl or by_workload):
+        if tikv.type == "txn" or tikv.apiversion == "V2" or not (tikv.ttl or by_workload):
             return
-        from ycsbpy.drivers.tikv.keyspace import KeyCodec
-        from ycsbpy.drivers.tikv.storage_api import refuses_ttl
-        from ycsbpy.drivers.tikv.tikv_python import new_calls
-
         calls = new_calls(tikv, KeyCodec(), directory=self.directory())
         try:
             if await refuses_ttl(calls, f"{table}:".encode(errors="replace"), _PATIENCE_S):
@@ -120,9 +116,6 @@ class Guard:
 
     def is_own(self) -> bool:
         """Whether the cluster is a playground of this user, or was started for this command."""
-        from ycsbpy.cluster.benchmark_feed import playground_at
-
-        assert self.cluster.tikv is not None
         pd = self.cluster.tikv.pd
         if self.cluster.fresh or set(pd) <= set(os.environ.get(OWN_CLUSTERS, "").split(",")):
             return True

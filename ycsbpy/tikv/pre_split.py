@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.tikv.pd_directory import PdDirectory
     from ycsbpy.workload.base import Workload
 
-__all__ = ["pre_split", "split_and_scatter"]
+__all__ = ["check_pre_split", "pre_split", "split_and_scatter"]
 
 _WITHIN_S = 60.0
 _OPERATORS_S = 10.0
@@ -36,15 +36,17 @@ _PAUSE_S = 0.2
 _SCATTER_RETRIES = 6
 
 
-async def pre_split(workload: Workload, driver: DriverBase, regions: int) -> str:
-    """Split the table of a workload. With 0 ``regions``, the number depends on the records and the stores.
-
-    Return one line about the result. Raises ``NotSupportedError`` for other workloads and drivers.
-    """
-    if not isinstance(driver, TikvPythonDriver):
+def check_pre_split(workload: Workload, driver: type[DriverBase]) -> None:
+    """Raise ``NotSupportedError`` for a workload or a driver with which no table can be split."""
+    if not issubclass(driver, TikvPythonDriver):
         raise NotSupportedError(f"presplit: needs the driver native or python, not {driver.name}")
     if not workload.load_keys():
         raise NotSupportedError(f"presplit: {type(workload).__name__} does not say which keys it loads (load_keys)")
+
+
+async def pre_split(workload: Workload, driver: TikvPythonDriver, regions: int) -> str:
+    """Split the table of a workload, and return one line about the result. With 0 ``regions``, the number depends on
+    the records and the stores."""
     pd = PdHttp(driver.settings.pd, tls=driver.settings.tls_files)
     directory = driver.directory()
 

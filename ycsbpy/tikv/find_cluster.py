@@ -24,11 +24,11 @@ __all__ = ["Cluster", "cluster_for"]
 
 @dataclass(slots=True)
 class Cluster:
-    """The cluster that a job uses. ``fresh`` is True if it has no records yet; ``tikv`` is None without TiKV."""
+    """The cluster that a job uses. ``fresh`` is True if it has no records yet."""
 
     facts: dict[str, str]
     config: Config
-    tikv: TikvSettings | None = None
+    tikv: TikvSettings
     fresh: bool = False
 
     @property
@@ -39,12 +39,9 @@ class Cluster:
 
 @asynccontextmanager
 async def cluster_for(
-    config: Config, tikv: TikvSettings | None, say: Say, *, may_start: bool = True
+    config: Config, tikv: TikvSettings, say: Say, *, may_start: bool = True
 ) -> AsyncIterator[Cluster]:
     """Find the cluster that the user names or that runs on this machine, or start one for the job."""
-    if tikv is None:
-        yield Cluster({"kind": "none"}, config)
-        return
     from ycsbpy.cluster.locate import Kind, locate
 
     located = await locate(tikv.pd, tls=tikv.tls_files)

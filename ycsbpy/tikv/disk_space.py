@@ -7,12 +7,12 @@ from contextlib import asynccontextmanager, closing, suppress
 from typing import TYPE_CHECKING
 
 from ycsbpy.errors import ClusterError
-from ycsbpy.jobs.disk_reserve import NO_RESERVE, SHARE, Reserve, reserve_of, reserves_of
 from ycsbpy.measure.problems import Problem
 from ycsbpy.measure.progress import Observers, Silent
 from ycsbpy.observe.pd_http import PdHttp, answer_or
 from ycsbpy.observe.snapshot import wanted_voters
 from ycsbpy.runner.stop import LOW_DISK
+from ycsbpy.tikv.disk_reserve import NO_RESERVE, SHARE, Reserve, reserve_of, reserves_of
 from ycsbpy.wording import counted
 
 if TYPE_CHECKING:
@@ -20,9 +20,9 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import TikvSettings
     from ycsbpy.drivers.tikv.pd_directory import Disk, PdDirectory
-    from ycsbpy.jobs.guard import Guard
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.measure.progress import Progress
+    from ycsbpy.tikv.guard import Guard
 
 __all__ = ["DiskWatch", "check_room_to_write", "disks_watched"]
 

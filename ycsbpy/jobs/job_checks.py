@@ -1,0 +1,139 @@
+"""The first step of a job: makes all refusals that need no server. ``--dry-run`` ends after it."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from ycsbpy.config import Rank
+from ycsbpy.config.settings import WorkloadSettings
+from ycsbpy.drivers.capabilities import Intent, capabilities_of
+from ycsbpy.errors import ClusterError, NotSupportedError
+from ycsbpy.history.recorder import check_recordable
+from ycsbpy.jobs.database import database_of
+from ycsbpy.jobs.memory_check import check_memory
+from ycsbpy.jobs.plans import phase_plans
+from ycsbpy.ops import OpKind, Phase
+from ycsbpy.runner.batches import check_batches
+from ycsbpy.runner.native_choice import not_native, operations_of
+
+if TYPE_CHECKING:
+    from ycsbpy.drivers.base import DriverBase
+    from ycsbpy.drivers.data_limits import DataLimits
+    from ycsbpy.jobs.database import Database
+    from ycsbpy.jobs.job import Job, Say
+
+__all__ = ["check_driver", "check_job", "intent_of"]
+
+_HASH_DIGITS = 19
+
+
+def check_job(job: Job, warn: Say, *, is_local: bool = True, has_client: bool = False) -> Database:
+    """Return the database of a job. Raises ``UsageError``, and ``DriverError`` if its driver cannot be imported.
+
+    Unless the job ``is_local``, workers do it. If it ``has_client``, it is the shard of one of them.
+    """
+    database = database_of(job.database, job.config, job.driver)
+    capabilities, settings = database.capabilities, job.settings
+    is_new = job.driver is None and not capabilities.keeps_data
+    if job.existing_data and is_new:
+        raise ClusterError(f"{database.choice.name} keeps no data between commands, so there is nothing to verify")
+    if is_local:
+        check_memory(job, database.choice if job.driver is None else None)
+    if settings.batch > 1:
+        check_batches(job.driver or database.choice.driver_class, job.workload)
+    if settings.start_at_ns is None and not has_client:
+        _check_inserts_of_shard(job)
+    _check_limits(job, capabilities.data_limits)
+    if (driver := database.driver_to_check()) is not None:
+        check_driver(job, driver, intent_of(job, warn, is_new=is_new))
+    database.check_job(job)
+    _check_dropdata(job, warn)
+    if capabilities.has_server and not capabilities.needs_tikv and job.config.rank("tikv.pd") >= Rank.OPTION:
+        place = database.address() or "server that its own properties name"
+        warn(f"--pd: has no effect: it is the address of TiKV, and {job.database} uses the {place}")
+    return database
+
+
+def check_driver(job: Job, driver: DriverBase, intent: Intent) -> None:
+    """The refusals that ask the driver, which need not be open. They are repeated when the table is known."""
+    capabilities, workload = capabilities_of(driver), job.workload
+    _check_limits(job, capabilities.data_limits)
+    workload._ycsbpy_check_driver(driver)  # noqa: SLF001  ours
+    if job.outputs.history:
+        check_recordable(driver)
+    if workload.strict_data is not None:
+        why = not_native(driver, workload, phase_plans(job, load_first=False)[-1])
+        if why:
+            raise job.config.error("dataintegrity", f"strict needs the driver native, but {why}")
+    if capabilities.check_job is not None:
+        capabilities.check_job(driver, intent)
+
+
+def intent_of(job: Job, warn: Say, *, is_new: bool) -> Intent:
+    """What a job is going to do. If the database ``is_new``, a run loads the records first."""
+    loads = job.command == "load" or is_new or bool(job.preload)
+    operations = operations_of(job.workload, Phase.RUN) if job.command == "run" else frozenset()
+    if loads:
+        operations |= operations_of(job.workload, Phase.LOAD)
+    settings = getattr(job.workload, "settings", None)
+    return Intent(
+        command=job.command,
+        config=job.config,
+        table=job.workload.table,
+        operations=operations,
+        loads=loads,
+        writes=loads or job.writes,
+        drops=job.drops,
+        largest_record=settings.largest_record if isinstance(settings, WorkloadSettings) else 0,
+        warn=warn,
+    )
+
+
+def _check_dropdata(job: Job, warn: Say) -> None:
+    if job.drops and (not job.settings.shard.is_whole or job.config.integer("insertstart")):
+        raise job.config.error("dropdata", "a part of a load would drop the other parts; use ycsbpy drop before them")
+    if job.command != "load" and replace(job, command="load").drops:
+        warn("dropdata: has no effect: a table is dropped only before a load")
+
+
+def _check_inserts_of_shard(job: Job) -> None:
+    """Raise ``UsageError`` if another shard could insert records while this one looks for the first unused record
+    number."""
+    settings, workload = job.settings, job.workload
+    if job.command == "load" or settings.shard.is_whole or not settings.insert_from_found:
+        return
+    if workload.appends_from:
+        raise job.config.error(
+            "shard",
+            "shards that insert records need --start-at TIME, because each has to find the first free record number "
+            "before another one inserts; or write -p insertfrom=recordcount",
+        )
+
+
+def _check_limits(job: Job, limits: DataLimits) -> None:
+    """Raises ``NotSupportedError``. What a workload of the user's does not declare fails operation by operation."""
+    workload, database = job.workload, job.database
+    names = workload.operation_names(Phase.RUN)
+    if job.command == "run" and not limits.scans and OpKind.SCAN.name in names and names != workload.kind_names:
+        raise NotSupportedError(f"{database} cannot read records in key order, and this workload has scans")
+    settings = getattr(workload, "settings", None)
+    if not isinstance(settings, WorkloadSettings):
+        return
+    if limits.key_bytes is not None and (longest := _longest_key(settings)) > limits.key_bytes:
+        raise NotSupportedError(
+            f"keys have up to {longest:,} bytes, and {database} holds {limits.key_bytes:,}; "
+            "shorten keyprefix, zeropadding or maxkeylength"
+        )
+    if limits.record_bytes is not None and settings.largest_record > limits.record_bytes:
+        raise NotSupportedError(
+            f"records have up to {settings.largest_record:,} bytes, and {database} holds {limits.record_bytes:,}; "
+            "lower fieldcount or fieldlength"
+        )
+
+
+def _longest_key(settings: WorkloadSettings) -> int:
+    digits = _HASH_DIGITS
+    if settings.insertorder == "ordered":
+        digits = len(str(settings.recordcount + settings.operationcount))
+    return max(settings.maxkeylength, len(settings.keyprefix.encode()) + max(settings.zeropadding, digits))

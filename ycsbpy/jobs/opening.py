@@ -1,0 +1,64 @@
+"""Opens a driver, and closes it."""
+
+from __future__ import annotations
+
+import asyncio
+import threading
+from concurrent.futures import Future
+from contextlib import asynccontextmanager
+from typing import TYPE_CHECKING
+
+from ycsbpy.drivers.base import Driver, SyncDriver
+from ycsbpy.drivers.capabilities import capabilities_of
+from ycsbpy.runner.blocking import to_its_end
+
+if TYPE_CHECKING:
+    from collections.abc import AsyncIterator, Callable
+
+    from ycsbpy.jobs.job import Say
+
+__all__ = ["opened"]
+
+CLOSE_S = 5.0
+"""How long a driver may take to close."""
+
+
+@asynccontextmanager
+async def opened(driver: Driver | SyncDriver, say: Say, warn: Say | None = None) -> AsyncIterator[None]:
+    """The driver is open while the block runs."""
+    if reports_waits_to := capabilities_of(driver).reports_waits_to:
+        reports_waits_to(driver, say)
+    try:
+        if isinstance(driver, SyncDriver):
+            await to_its_end(driver.open)
+        else:
+            await driver.open()
+        yield
+    finally:
+        await _close(driver, warn or (lambda line: say(f"warning: {line}")))
+
+
+async def _close(driver: Driver | SyncDriver, warn: Say) -> None:
+    """Close a driver. One that hangs or fails costs a warning, and not the results."""
+    closing = _on_daemon(driver.close) if isinstance(driver, SyncDriver) else asyncio.ensure_future(driver.close())
+    await asyncio.wait([closing], timeout=CLOSE_S)
+    if closing.cancel():
+        warn(f"driver {driver.name}: close() did not return within {CLOSE_S:g} s")
+    elif not closing.cancelled() and (error := closing.exception()) is not None:
+        warn(f"driver {driver.name}: close() raised {type(error).__name__}")
+
+
+def _on_daemon(call: Callable[[], None]) -> asyncio.Future[None]:
+    """Run a call on a thread for which the process does not wait at its end."""
+    done: Future[None] = Future()
+    done.set_running_or_notify_cancel()
+
+    def work() -> None:
+        try:
+            call()
+            done.set_result(None)
+        except Exception as error:  # noqa: BLE001  the future passes it on
+            done.set_exception(error)
+
+    threading.Thread(target=work, name="closing driver", daemon=True).start()
+    return asyncio.wrap_future(done)

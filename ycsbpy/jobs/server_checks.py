@@ -1,0 +1,181 @@
+"""The second step of a job: opens its driver, reads what the database has, and makes the refusals that need that.
+
+Nothing is written here.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import AsyncExitStack, asynccontextmanager
+from typing import TYPE_CHECKING, NamedTuple
+
+from ycsbpy.clock import SystemClock
+from ycsbpy.errors import ClusterError, NoClusterError
+from ycsbpy.jobs.conclusion import check_files
+from ycsbpy.jobs.job_checks import check_driver, intent_of
+from ycsbpy.jobs.opening import opened
+from ycsbpy.ops import Phase
+from ycsbpy.runner.calls import own_calls_of
+from ycsbpy.tables.deleted_records import deletes
+from ycsbpy.tables.description import Description
+from ycsbpy.tables.extent import on_remaining
+from ycsbpy.tables.insert_position import first_free
+from ycsbpy.tables.load_parts import Part
+from ycsbpy.tables.loaded_records import check_records
+from ycsbpy.tables.table import Table
+from ycsbpy.tables.users import User, check_not_dropped, check_not_used
+from ycsbpy.workload.core import CoreWorkload, records_of
+
+if TYPE_CHECKING:
+    from collections.abc import AsyncIterator
+
+    from ycsbpy.drivers.base import Driver, SyncDriver
+    from ycsbpy.jobs.database import Database
+    from ycsbpy.jobs.job import Job, Say
+    from ycsbpy.jobs.running_job import RunningJob
+    from ycsbpy.workload.base import Workload
+
+__all__ = ["Ready", "check_server", "connect", "found", "user_of"]
+
+_WITHIN_S = 5.0
+
+
+class Ready(NamedTuple):
+    """What a job works with. It has a ``table`` if that outlives the job and is known to the driver. The workload is
+    that on the records which the table has now. If the database ``is_new``, it has no records yet."""
+
+    driver: Driver | SyncDriver
+    table: Table | None
+    workload: Workload
+    is_new: bool
+
+
+@asynccontextmanager
+async def found(job: Job, database: Database, say: Say) -> AsyncIterator[None]:
+    """Find the database of a job, or start it for the time of the block."""
+    refusal = None if job.completion is None else job.completion.otherwise
+    may_start = job.settings.shard.is_whole and not job.existing_data and refusal is None
+    async with AsyncExitStack() as stack:
+        try:
+            await stack.enter_async_context(database.found(say, may_start=may_start))
+        except NoClusterError as error:
+            raise refusal or error from None
+        yield
+
+
+async def connect(running: RunningJob, database: Database, stack: AsyncExitStack) -> Ready:
+    """Open the driver until ``stack`` closes, read the notes about the table, and complete the job by them. The
+    database must have been found."""
+    connection = await stack.enter_async_context(AsyncExitStack())
+    await _open(running, database, connection)
+    ready, completion = await _with_table(running.job, database), running.job.completion
+    if completion is None:
+        return ready
+    config = completion.config
+    if ready.table is not None:
+        config = await completion.read(ready.driver, ready.table, config)
+    running.job = running.job.completed(config)
+    check_files(running.job)
+    if database.reconfigure(running.job.config):  # a driver cannot change the form of its records
+        await connection.aclose()
+        await _open(running, database, connection)
+    return await _with_table(running.job, database)
+
+
+async def _open(running: RunningJob, database: Database, stack: AsyncExitStack) -> None:
+    driver = database.driver()
+    if database.given is None:
+        await stack.enter_async_context(opened(driver, running.say, running.warn))
+    running.driver = {"name": driver.name} | {name: str(fact) for name, fact in driver.describe().items()}
+
+
+async def _with_table(job: Job, database: Database) -> Ready:
+    driver = database.driver()
+    is_new = database.given is None and (database.is_fresh or not driver.keeps_data)
+    table = None if is_new else Table.of(driver, job.config, job.workload.table)
+    if table is not None:
+        await _read_notes(table, is_needed=job.command == "load" or job.completion is not None)
+    return Ready(driver, table, job.workload, is_new)
+
+
+async def check_server(running: RunningJob, database: Database, ready: Ready, stack: AsyncExitStack) -> Ready:
+    """Make the last refusals. The database's guard stays until ``stack`` closes."""
+    job, driver, table = running.job, ready.driver, ready.table
+    intent = intent_of(job, running.warn_once, is_new=ready.is_new)
+    check_driver(job, driver, intent)
+    own_calls_of(driver, job.workload, Phase.LOAD if job.command == "load" else Phase.RUN)
+    await stack.enter_async_context(database.guarded(running, driver, intent))
+    if database.capabilities.check_server is not None:
+        await database.capabilities.check_server(driver, intent)
+    workload = job.workload
+    if job.command == "run" and not ready.is_new:
+        workload = await _on_existing_records(running, driver, table)
+        workload = await _insert_after_existing(running, driver, workload)
+    if table is not None and job.writes:
+        await check_not_used(table, User("drop") if job.drops else user_of(job))
+    return ready._replace(workload=workload)
+
+
+async def _read_notes(table: Table, *, is_needed: bool) -> None:
+    """A run can do without them. It then reports itself what is wrong with the database."""
+    try:
+        async with asyncio.timeout(None if is_needed else _WITHIN_S):
+            await table.refresh()
+    except (ClusterError, TimeoutError):
+        if is_needed:
+            raise
+        table.keeps_notes = False
+
+
+async def _on_existing_records(running: RunningJob, driver: Driver | SyncDriver, table: Table | None) -> Workload:
+    job, workload = running.job, running.job.workload
+    if table is not None:
+        await check_not_dropped(table)
+    if not job.existing_data:  # a verification has chosen its records
+        workload, line = await on_remaining(job, running.report, driver, table)
+        if line:
+            running.warnings.append(line)
+            running.say(line)
+    if job.follows_properties and job.config.integer("recordcount") and job.config.value("insertcount") != 0:
+        wanted = Part.of(job.config)
+        records = records_of(workload) if isinstance(workload, CoreWorkload) else range(wanted.first, wanted.end)
+        await check_records(job, running.report, driver, table, records)
+    return workload
+
+
+async def _insert_after_existing(running: RunningJob, driver: Driver | SyncDriver, workload: Workload) -> Workload:
+    """Return the workload with its inserts after the records that earlier runs have inserted."""
+    job = running.job
+    if not workload.appends_from or not job.settings.insert_from_found:
+        return workload
+    free = await first_free(driver, workload, workload.appends_from)
+    start_ns = job.settings.start_at_ns
+    if not job.settings.shard.is_whole and start_ns is not None and SystemClock().wall_ns() >= start_ns:
+        raise ClusterError(
+            "too late for --start-at: other shards may insert already, so the first free record number cannot be "
+            "found; start all shards again with a later time"
+        )
+    if free == workload.appends_from:
+        return workload
+    line = (
+        f"the table has records up to {free - 1}, beyond recordcount={workload.appends_from}: inserts begin at {free} "
+        "(insertfrom=recordcount writes over them)"
+    )
+    running.warnings.append(line)
+    running.say(line)
+    return workload.with_inserts_from(free)
+
+
+def user_of(job: Job) -> User:
+    """What other commands need to know about a job that writes."""
+    records = {}
+    if job.follows_properties:
+        described = Description.of(job.config)
+        records = {**described.shape, "workload": described.workload}
+        if job.command == "run" and not described.is_scenario:  # the built-in workloads can run on each other's records
+            del records["workload"]
+        if job.command == "run" and not job.workload.checks:  # it may write other sizes than the load
+            records = {name: text for name, text in records.items() if not name.startswith("fieldlength")}
+    numbers = job.command == "run" and (bool(job.workload.appends_from) or deletes(job.workload))
+    shard = job.settings.shard
+    return User(job.command, records, numbers, shard.index, f"{shard.count} shards, seed {job.seed}")

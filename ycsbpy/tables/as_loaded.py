@@ -1,0 +1,73 @@
+"""Completes the properties of a command by the description of its table, and by the records that it has now."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ycsbpy.config import make_config
+from ycsbpy.drivers.capabilities import capabilities_of
+from ycsbpy.errors import PropertyError
+from ycsbpy.tables.description import DELETES, DESCRIPTION, Description, completed, is_explicit
+from ycsbpy.tables.extent import end_of_records
+from ycsbpy.tables.insert_position import exist
+from ycsbpy.workload.registry import CORE_NAMES, make_workload
+
+if TYPE_CHECKING:
+    from ycsbpy.config import Config
+    from ycsbpy.drivers.base import Driver, SyncDriver
+    from ycsbpy.tables.table import Table
+    from ycsbpy.workload.base import Workload
+
+__all__ = ["as_loaded"]
+
+_SAMPLE = 16
+
+
+async def as_loaded(driver: Driver | SyncDriver, table: Table, config: Config) -> Config:
+    """Raises ``PropertyError`` if the user has set a value that contradicts the description.
+
+    The notes stay if go-ycsb drops a table and loads it anew. They do not count then, because the records with the
+    user's keys are there, and the described ones are not.
+    """
+    try:
+        return await _as_it_is(driver, table, config)
+    except PropertyError:
+        if (stored := table.description) is None or not capabilities_of(driver).has_server:
+            raise
+        first = range(min(_SAMPLE, stored.all_records, config.integer("recordcount") or _SAMPLE))
+        wanted = await exist(driver, _keys_of(Description.of(config), table.name), first)
+        if not all(wanted) or all(await exist(driver, _keys_of(stored, table.name), first)):
+            raise
+    config = config.with_warning(f"another tool has loaded {table} anew, so its description is not used")
+    return config.with_value("ignoremanifest", "true", f"the records of {table}")
+
+
+async def _as_it_is(driver: Driver | SyncDriver, table: Table, config: Config) -> Config:
+    """Complete the configuration. Records that were added after the load count if the user asks for them."""
+    text, stored = table.notes.get(DESCRIPTION, ""), table.description
+    if stored is None or not stored.applies_to(config) or config.text("workload") not in CORE_NAMES:
+        return completed(config, text)
+    has_count = is_explicit(config, "recordcount")
+    if has_count and config.integer("recordcount") <= stored.all_records:
+        return completed(config, text)
+    records = await end_of_records(driver, _keys_of(stored, table.name), stored.all_records)
+    config = completed(config, text, records)
+    if records > stored.all_records and not has_count and DELETES not in table.notes:
+        used = f"the first {config.integer('recordcount'):,} are used, and all with -p recordcount={records}"
+        return config.with_warning(f"{table} has grown to {records:,} records since its load; {used}")
+    return config
+
+
+def _keys_of(stored: Description, table: str) -> Workload:
+    """A workload that knows the keys of a described table, whatever the command asks for."""
+    names = (
+        "profile",
+        "keyprefix",
+        "zeropadding",
+        "insertorder",
+        "minkeylength",
+        "maxkeylength",
+        "keylengthdistribution",
+    )
+    values = {name: stored.properties[name] for name in names if name in stored.properties}
+    return make_workload(make_config({**values, "table": table, "recordcount": 1}), 0)
