@@ -199,25 +199,17 @@ class BuildPy(build_py):
 
 extensions = [  # those that take longest first
     extension(
-        *(
-            "engine",
-            "engine",
-            "generators",
-            "grpc",
-            "http2",
-            "integrity",
-            "kvproto",
-            "loop",
-            "pacing",
-            "recording",
-            "tikv",
+        "engine",
+        *(folder.name for folder in ROOT.glob("ext/*") if folder.name != "nullstore"),
+        native=(
+            "ext/engine/engine.cpp",
+            "ext/phase/phase_engine.cpp",
         ),
-        native=("ext/engine/engine.cpp",),
         tls=bool(BUILDS) and check_compiler(),
         zlib=bool(BUILDS) and has_zlib(),
     ),
     extension("workload", "generators", "integrity", "pacing"),
-    extension("calls", "engine", "loop"),
+    extension("calls", "engine", "loop", "phase"),
     extension("nullstore", "generators", "grpc", "http2", "kvproto", "loop", "nullstore", "recording"),
     extension("recording", "recording"),
 ]

@@ -1,4 +1,4 @@
-// How a worker handles batches: it draws them, divides them into parts, and processes the responses to the parts.
+// How a worker handles batches: it divides them into parts, and processes the responses to the parts.
 //
 // A part is represented by a `Client` of the worker, so it shares the code for timeouts, retries and finding Regions.
 // Only its requests and responses differ. The operation ends when its last part has ended.
@@ -26,27 +26,6 @@ namespace ycsbpy::engine {
 template <class Worker>
 class BatchParts {
   protected:
-    /// Draw the client's next operation. All rows of a batch have the kind of operation drawn for the first row.
-    void draw(Client& client, std::uint64_t number) {
-        if (client.batch == nullptr) {
-            self()._source.draw(self()._plan.domain, number, client.op);
-            return;
-        }
-        Batch& batch = *client.batch;
-        const std::uint64_t first = number * self()._plan.batch_size;
-        batch.begin(static_cast<std::size_t>(std::min(self()._plan.batch_size, self()._plan.count - first)));
-        self()._source.draw(self()._plan.domain, first, batch.rows[0].op);
-        client.op = batch.rows[0].op;
-        for (std::size_t i = 0; i < batch.count; ++i) {
-            BatchRow& row = batch.rows[i];
-            if (i != 0) {
-                self()._source.draw_as(client.op.kind, self()._plan.domain, first + i, row.op);
-            }
-            row.key.assign(self()._key_room.data(), self()._source.write_key(row.op.record, self()._key_room.data()));
-        }
-        batch.sort();
-    }
-
     [[nodiscard]] Batch& batch_of(const Client& part) { return *self()._clients[part.owner].batch; }
 
     /// Start with one part that has all rows.

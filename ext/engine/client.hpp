@@ -9,17 +9,9 @@
 #include <vector>
 
 #include "engine/time_sums.hpp"
-#include "generators/operation.hpp"
+#include "phase/phase_client.hpp"
 
 namespace ycsbpy::engine {
-
-inline constexpr std::uint32_t kNoClient = 0xFFFFFFFF;
-
-/// The values match `ycsbpy.ops.Outcome`.
-enum class Outcome : std::uint8_t { ok = 0, not_found = 1, failed = 2, unknown = 3 };
-inline constexpr std::size_t kOutcomes = 4;
-/// A read-modify-write consists of two inner operations: a read and an update.
-inline constexpr std::size_t kInnerKinds = 2;
 
 /// The most rows that one request of a scan asks for, as in TiKV's Go client. For a transactional scan, a store
 /// allocates room for all of them at once, and ends if it cannot.
@@ -49,23 +41,14 @@ enum class Wait : std::uint8_t {
     lock,       ///< the control plane's answer to a question about a lock or its transaction
 };
 
-struct Batch;
 struct Call;
 struct Transaction;
 
-struct Client {
-    Operation op;     ///< for a batch: the operation of its first row
-    std::string key;  ///< without the table's prefix; for a scan: the next start key, with the prefix
-    std::string row;  ///< the row that an update has read and will change
-    std::int64_t intended_ns = 0;
-    std::int64_t start_ns = 0;
+/// For a scan, `key` is the next start key, with the table's prefix.
+struct Client : PhaseClient {
+    std::string row;           ///< the row that an update has read and will change
     std::int64_t sent_ns = 0;  ///< when the current attempt was sent
-    std::int64_t read_ns = 0;  ///< when the read of a read-modify-write ended; 0 if it has not
-    std::int64_t deadline_ns = 0;
-    std::uint64_t turn = 0;  ///< increases with each wait, so that timers of earlier waits can be ignored
     std::uint64_t scanned = 0;
-    std::uint32_t older = kNoClient;           ///< list of running operations: the one that began before this one
-    std::uint32_t younger = kNoClient;         ///< list of running operations: the one that began after this one
     std::uint32_t attempts = 0;                ///< attempts of the current request
     std::uint32_t connection = 0;              ///< connection of the current attempt
     std::uint32_t slot = 0;                    ///< slot of the current attempt on that connection
@@ -73,7 +56,6 @@ struct Client {
     std::uint64_t store_id = 0;                ///< store that the current attempt was sent to
     std::uint32_t owner = kNoClient;           ///< for a part of a batch: the client that the batch belongs to
     std::vector<std::uint32_t> rows;           ///< for a part of a batch: its rows, sorted by key
-    std::shared_ptr<Batch> batch;              ///< only if the client sends batches
     std::shared_ptr<Transaction> transaction;  ///< only if operations are transactions; parts of batches have none
     Call* call = nullptr;                      ///< only if the operation, or that of this part, is a call from Python
     Stage stage = Stage::read;
@@ -91,23 +73,6 @@ struct Client {
     }
 };
 
-/// All clients of a thread. References stay valid when clients are added. Lookup is faster than in a std::deque.
-class Clients {
-  public:
-    explicit Clients(std::size_t count) {
-        _all.reserve(count);
-        for (std::size_t i = 0; i < count; ++i) {
-            add();
-        }
-    }
-    void add() { _all.push_back(std::make_unique<Client>()); }
-
-    [[nodiscard]] std::size_t size() const noexcept { return _all.size(); }
-    [[nodiscard]] Client& operator[](std::size_t number) noexcept { return *_all[number]; }
-    [[nodiscard]] const Client& operator[](std::size_t number) const noexcept { return *_all[number]; }
-
-  private:
-    std::vector<std::unique_ptr<Client>> _all;
-};
+using Clients = ClientList<Client>;
 
 }  // namespace ycsbpy::engine

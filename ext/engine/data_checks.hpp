@@ -13,17 +13,13 @@
 #include "generators/operation_source.hpp"
 #include "integrity/strict_data.hpp"
 #include "loop/clock.hpp"
+#include "phase/violations.hpp"
 
 namespace ycsbpy::engine {
 
 /// Base class of `Worker` (CRTP).
 template <class Worker>
 class DataChecks {
-  public:
-    /// Number of reads that returned wrong data, and a description of the first one.
-    [[nodiscard]] std::uint64_t violations() const noexcept { return _violations; }
-    [[nodiscard]] const std::string& violation() const noexcept { return _violation; }
-
   protected:
     /// Why a read has failed although the store has answered. `error` is empty if it has not.
     struct Problem {
@@ -36,7 +32,7 @@ class DataChecks {
                                      const std::string_view* value) {
         if (is_absent(op.record)) [[unlikely]] {
             const bool is_checked = self()._plan.strict != nullptr || self()._source.spec().dataintegrity;
-            return wrong(noted(key, is_checked && value != nullptr ? "there is a record that was never written" : ""));
+            return wrong(noted(key, is_checked && value != nullptr ? kNeverWritten : ""));
         }
         if (stage == Stage::read && self()._plan.strict != nullptr) {
             return wrong(strictly_checked(op, key, value));  // also finds values that cannot be decoded
@@ -53,8 +49,7 @@ class DataChecks {
         if (value != nullptr) {
             return wrong(noted(key, difference(spec, key, op.read_field, *value)));
         }
-        const bool deletes = spec.proportions[static_cast<std::size_t>(OpKind::remove)] > 0;
-        return wrong(noted(key, deletes ? "" : "the record is missing"));
+        return wrong(noted(key, missing_record(spec)));
     }
 
     /// Log the writes of an operation that has ended.
@@ -95,16 +90,8 @@ class DataChecks {
                                         : noted(key, "expected " + difference.expected + ", found " + difference.found);
     }
 
-    /// Count a problem, and describe it together with its key.
     [[nodiscard]] std::string noted(std::string_view key, std::string_view problem) {
-        if (problem.empty()) {
-            return {};
-        }
-        const std::string detail = std::string(key).append(": ").append(problem);
-        if (_violations++ == 0) {
-            _violation = detail;
-        }
-        return detail;
+        return problem.empty() ? std::string() : self()._violations.add(key, problem);
     }
 
     /// `uncertain`: an earlier attempt may still be applied, even if a later one has succeeded.
@@ -121,9 +108,6 @@ class DataChecks {
 
     [[nodiscard]] Worker& self() noexcept { return static_cast<Worker&>(*this); }
     [[nodiscard]] const Worker& self() const noexcept { return static_cast<const Worker&>(*this); }
-
-    std::uint64_t _violations = 0;
-    std::string _violation;
 };
 
 }  // namespace ycsbpy::engine

@@ -1,14 +1,11 @@
 #include "engine/engine.hpp"
 
 #include <algorithm>
-#include <exception>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <stdexcept>
 #include <string>
-#include <thread>
 #include <utility>
 #include <vector>
 
@@ -17,7 +14,6 @@
 #include "generators/operation_source.hpp"
 #include "loop/fd.hpp"
 #include "loop/tls.hpp"
-#include "recording/recorder.hpp"
 
 namespace ycsbpy::engine {
 
@@ -27,10 +23,6 @@ Plan fitted(Plan plan) {
     plan.threads =
         static_cast<std::uint32_t>(std::max<std::uint64_t>(1, std::min<std::uint64_t>(plan.threads, plan.clients)));
     return plan;
-}
-
-std::uint64_t share(std::uint64_t all, std::uint32_t parts, std::uint32_t part) noexcept {
-    return all / parts + (part < all % parts ? 1 : 0);
 }
 
 /// The smallest valid workload, for workers without clients.
@@ -51,9 +43,6 @@ struct Engine::Parts {
     /// fewer threads if each would have few clients for each store, and fewer connections if too few files may be open.
     void make_workers() {
         Plan& p = shared.plan;
-        if (!workers.empty()) {
-            return;
-        }
         const std::uint64_t stores = std::max<std::uint64_t>(1, shared.regions.latest().first->addresses()->size());
         const std::uint64_t enough = p.clients * p.batch_size / (p.clients_per_store * stores);
         p.threads = static_cast<std::uint32_t>(std::clamp<std::uint64_t>(enough, 1, p.threads));
@@ -72,38 +61,11 @@ struct Engine::Parts {
         }
     }
 
-    /// Run `work`. If it throws, stop the phase and keep the error message.
-    template <class Work>
-    void guard(Work&& work) {
-        try {
-            work();
-        } catch (const std::exception& error) {
-            const std::lock_guard lock(broken_mutex);
-            broken = error.what();
-            shared.request_stop(Stop::at_once);
-        }
-    }
-
     /// Call `use(worker)` for each worker, between two passes of its event loop.
     template <class Use>
     void for_each(Use&& use) {
         for (const auto& worker : workers) {
-            worker->between_passes(use);
-        }
-    }
-
-    template <class RecorderOf>
-    void move_into(Recorder& recorder, std::size_t kinds, RecorderOf&& recorder_of) {
-        if (recorder.kinds() < kinds) {
-            throw std::invalid_argument("the recorder has not all kinds of operations that are recorded");
-        }
-        for (const auto& worker : workers) {
-            Recorder taken(kinds, kOutcomes, shared.plan.paced);
-            worker->between_passes([&](Worker& one) {
-                recorder_of(one).swap(taken);
-                recorder_of(one).flush_samples();
-            });
-            recorder.add(taken);
+            worker->between_passes([&] { use(*worker); });
         }
     }
 
@@ -111,20 +73,10 @@ struct Engine::Parts {
     Shared shared;
     Wanted asked;
     std::vector<std::unique_ptr<Worker>> workers;
-    std::vector<std::thread> threads;
-    std::mutex broken_mutex;
-    std::string broken;
 };
 
-Engine::Engine(Plan plan, const OperationSource& source) : _parts(std::make_unique<Parts>(std::move(plan), source)) {
-    const Plan& p = _parts->shared.plan;
-    if (p.batch_size == 0) {
-        throw std::invalid_argument("batch_size: an operation has one row at the least");
-    }
-    if (p.batch_size > 1 && source.spec().proportions[static_cast<std::size_t>(OpKind::scan)] > 0) {
-        throw std::invalid_argument("batch_size: a scan is one request by itself; it cannot be part of a batch");
-    }
-}
+Engine::Engine(Plan plan, const OperationSource& source)
+    : PhaseEngine(plan, source), _parts(std::make_unique<Parts>(std::move(plan), source)) {}
 
 Engine::Engine(Plan plan) : Engine(std::move(plan), unused_source()) {}
 
@@ -187,91 +139,31 @@ void Engine::lock_answered(LockAnswer answer) {
     _parts->shared.inboxes.at(answer.ticket.thread).put(std::move(answer));
 }
 
-void Engine::connect(std::int64_t until) {
-    Parts& parts = *_parts;
-    parts.make_workers();
-    for (const auto& worker : parts.workers) {
-        parts.threads.emplace_back([&parts, &one = *worker, until] { parts.guard([&] { one.connect(until); }); });
+// ---- the threads
+
+PhasePlan& Engine::plan() noexcept {
+    return _parts->shared.plan;
+}
+
+SharedPhase& Engine::shared() const noexcept {
+    return _parts->shared;
+}
+
+std::vector<LoopThread*> Engine::make_workers() {
+    _parts->make_workers();
+    std::vector<LoopThread*> all;
+    for (const auto& worker : _parts->workers) {
+        all.push_back(worker.get());
     }
-    join();
-    parts.threads.clear();
+    return all;
 }
 
-void Engine::start(std::int64_t origin_ns, std::int64_t deadline_ns) {
-    Parts& parts = *_parts;
-    Shared& shared = parts.shared;
-    parts.make_workers();
-    shared.plan.origin_ns = origin_ns;
-    shared.plan.deadline_ns = deadline_ns;
-    shared.running.store(static_cast<std::uint32_t>(parts.workers.size()));
-    for (const auto& worker : parts.workers) {
-        parts.threads.emplace_back([&parts, &shared, &one = *worker] {
-            parts.guard([&] { one.run(); });
-            if (shared.running.fetch_sub(1) == 1) {
-                shared.questions.close();
-                shared.lock_questions.close();
-            }
-        });
-    }
-}
-
-bool Engine::is_running() const noexcept {
-    return _parts->shared.running.load() != 0;
-}
-
-void Engine::stop(bool at_once) noexcept {
-    _parts->shared.request_stop(at_once ? Stop::at_once : Stop::gently);
-}
-
-void Engine::join() {
-    for (std::thread& thread : _parts->threads) {
-        if (thread.joinable()) {
-            thread.join();
-        }
-    }
+void Engine::all_ended() {
+    _parts->shared.questions.close();
+    _parts->shared.lock_questions.close();
 }
 
 // ---- results
-
-Totals Engine::totals() {
-    Totals all;
-    _parts->for_each([&](const Worker& one) {
-        all.begun += one.begun();
-        all.dropped += one.dropped();
-        all.requests += one.requests();
-        all.recorded += one.recorder().recorded();
-        all.errors += one.errors().total();
-        if (all.violations == 0) {
-            all.violation = one.violation();
-        }
-        all.violations += one.violations();
-        all.ended_ns = std::max(all.ended_ns, one.ended_ns());
-        all.worst_lag_ns = std::max(all.worst_lag_ns, one.worst_lag_ns());
-    });
-    return all;
-}
-
-std::vector<ThreadLoad> Engine::loads() {
-    std::vector<ThreadLoad> all;
-    _parts->for_each([&](const Worker& one) { all.push_back(one.load()); });
-    return all;
-}
-
-std::vector<ErrorRow> Engine::errors() {
-    ErrorCounts all;
-    _parts->for_each([&](const Worker& one) { all.add(one.errors()); });
-    return all.rows();
-}
-
-std::map<std::string, std::uint64_t> Engine::attempts() {
-    std::map<std::string, std::uint64_t> all;
-    _parts->for_each([&](const Worker& one) {
-        for (const auto& [name, count] : one.attempts().counts()) {
-            all[name] += count;
-        }
-    });
-    return all;
-}
 
 std::vector<LostStore> Engine::lost_stores() {
     StoreContacts all;
@@ -300,20 +192,6 @@ std::vector<SentKey> Engine::take_keys() {
     KeySample all(static_cast<std::uint64_t>(loop::now_ns()));
     _parts->for_each([&](Worker& one) { one.key_sample().move_to(all); });
     return all.take();
-}
-
-void Engine::merge_into(Recorder& recorder) {
-    _parts->move_into(recorder, _parts->shared.plan.kinds(),
-                      [](Worker& worker) -> Recorder& { return worker.recorder(); });
-}
-
-void Engine::merge_inner_into(Recorder& recorder) {
-    _parts->move_into(recorder, kInnerKinds, [](Worker& worker) -> Recorder& { return worker.inner(); });
-}
-
-std::string Engine::broken() {
-    const std::lock_guard lock(_parts->broken_mutex);
-    return _parts->broken;
 }
 
 }  // namespace ycsbpy::engine

@@ -1,4 +1,4 @@
-// Runs one phase: starts and stops the worker threads and merges their results.
+// Runs one phase on TiKV.
 //
 // This header and those that it includes are all that the bindings see. `engine.cpp` includes the rest.
 #pragma once
@@ -14,26 +14,21 @@
 
 #include "engine/messages.hpp"
 #include "engine/plan.hpp"
+#include "phase/phase_engine.hpp"
 
-namespace ycsbpy {
-class OperationSource;
-class Recorder;
-}  // namespace ycsbpy
 namespace ycsbpy::tikv {
 class RegionMap;
 }
 
 namespace ycsbpy::engine {
 
-class Engine {
+class Engine final : public PhaseEngine {
   public:
     /// Throws std::invalid_argument if the plan is inconsistent or does not fit the workload.
     Engine(Plan plan, const OperationSource& source);
     /// An engine that draws nothing, for a plan with calls.
     explicit Engine(Plan plan);
-    Engine(const Engine&) = delete;
-    Engine& operator=(const Engine&) = delete;
-    ~Engine();
+    ~Engine() override;
 
     /// Whether the engine was compiled with TLS.
     [[nodiscard]] static bool has_tls() noexcept;
@@ -66,28 +61,7 @@ class Engine {
     [[nodiscard]] std::optional<LockQuestion> lock_question(std::int64_t wait_ns);
     void lock_answered(LockAnswer answer);
 
-    /// Connect all threads to all known stores. Returns when each connection is established or has failed, at `until`
-    /// at the latest, or after `stop`.
-    void connect(std::int64_t until);
-
-    /// Start the phase. Operation 0 is due at `origin_ns`; no operation begins after `deadline_ns` (-1: no limit).
-    void start(std::int64_t origin_ns, std::int64_t deadline_ns);
-
-    [[nodiscard]] bool is_running() const noexcept;
-    void stop(bool at_once) noexcept;
-    void join();
-
     // ---- results, also during the phase
-
-    [[nodiscard]] Totals totals();
-
-    /// CPU use of each thread; zeros for threads that are still running.
-    [[nodiscard]] std::vector<ThreadLoad> loads();
-
-    [[nodiscard]] std::vector<ErrorRow> errors();
-
-    /// Number of failed attempts by the name of their error.
-    [[nodiscard]] std::map<std::string, std::uint64_t> attempts();
 
     /// Stores that do not respond to any thread.
     [[nodiscard]] std::vector<LostStore> lost_stores();
@@ -104,16 +78,12 @@ class Engine {
     /// A uniform sample of the requests since the last call.
     [[nodiscard]] std::vector<SentKey> take_keys();
 
-    /// Move everything recorded since the last call into `recorder`, which must have at least the plan's kinds.
-    void merge_into(Recorder& recorder);
-
-    /// Like `merge_into`, for the reads and updates inside read-modify-writes.
-    void merge_inner_into(Recorder& recorder);
-
-    /// Why a thread has failed; empty if none has.
-    [[nodiscard]] std::string broken();
-
   private:
+    [[nodiscard]] PhasePlan& plan() noexcept override;
+    [[nodiscard]] SharedPhase& shared() const noexcept override;
+    [[nodiscard]] std::vector<LoopThread*> make_workers() override;
+    void all_ended() override;
+
     struct Parts;
     std::unique_ptr<Parts> _parts;
 };

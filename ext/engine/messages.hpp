@@ -1,4 +1,4 @@
-// What an engine asks and reports.
+// What the engine for TiKV asks and reports.
 #pragma once
 
 #include <cstddef>
@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "phase/reports.hpp"
 #include "tikv/key_range.hpp"
 
 namespace ycsbpy::engine {
@@ -54,40 +55,11 @@ struct LockAnswer {
 
 // ---- reports
 
-/// Sums over all threads so far.
-struct Totals {
-    std::uint64_t begun = 0;
-    std::uint64_t dropped = 0;  ///< operations that were too late to begin
-    std::uint64_t requests = 0;
-    std::uint64_t recorded = 0;
-    std::uint64_t errors = 0;
-    std::uint64_t violations = 0;
-    std::string violation;
-    std::int64_t ended_ns = 0;
-    std::int64_t worst_lag_ns = 0;
-};
-
 /// Summary of a response from PD: the number of Regions, and the end key of the last one as PD encodes it (empty: it is
 /// unbounded).
 struct Learnt {
     std::size_t count = 0;
     std::string end;
-};
-
-/// How a thread spent its time, in nanoseconds. It was idle for the rest of `lived_ns`.
-struct ThreadLoad {
-    std::int64_t lived_ns = 0;   ///< total time
-    std::int64_t cpu_ns = 0;     ///< running on a CPU
-    std::int64_t waited_ns = 0;  ///< ready to run, but waiting for a CPU
-};
-
-/// One row of the error report.
-struct ErrorRow {
-    int kind = 0;
-    int outcome = 0;
-    std::string name;
-    std::uint64_t count = 0;
-    std::string example;
 };
 
 /// A store that does not respond to requests or refuses connections.

@@ -1,22 +1,13 @@
-// What an engine has to do in one phase.
+// What the engine for TiKV has to do in one phase.
 #pragma once
 
-#include <algorithm>
-#include <array>
-#include <cstddef>
 #include <cstdint>
-#include <limits>
 #include <memory>
 #include <string>
 
-#include "generators/operation.hpp"
-#include "generators/rng.hpp"
 #include "loop/tls_files.hpp"
-#include "pacing/schedule.hpp"
+#include "phase/phase_plan.hpp"
 
-namespace ycsbpy {
-class SampleQueue;
-}  // namespace ycsbpy
 namespace ycsbpy::integrity {
 class StrictData;
 }
@@ -24,11 +15,6 @@ class StrictData;
 namespace ycsbpy::engine {
 
 class CallQueue;
-
-inline constexpr std::uint64_t kNoCount = std::numeric_limits<std::uint64_t>::max();
-
-/// One number for each kind of operation.
-using KindNumbers = std::array<std::uint8_t, kOpKinds>;
 
 /// Which replicas are asked to read.
 enum class ReplicaRead : std::uint8_t { leader = 0, follower = 1, mixed = 2 };
@@ -42,23 +28,11 @@ struct TransactionOptions {
     std::uint64_t retries = 0;     ///< how often a transaction is repeated after a write conflict
 };
 
-/// Settings of the phase and the cluster. Times are nanoseconds of CLOCK_MONOTONIC.
-struct Plan {
-    std::uint32_t threads = 1;
-    std::uint64_t clients = 1;
+/// Settings of the phase and the cluster.
+struct Plan : PhasePlan {
     std::uint32_t clients_per_store = 1;  ///< how many each thread has at least; limits the number of threads
     std::uint32_t connections = 1;        ///< to each store, divided among the threads; each thread has at least one
     std::uint32_t batch_limit = 128;
-    Domain domain = Domain::run;
-    std::uint64_t count = kNoCount;  ///< rows of the whole phase
-    std::uint64_t shard = 0;         ///< if several engines share the phase, this one does the operations `shard`,
-    std::uint64_t shards = 1;        ///< `shard + shards`, …
-    bool paced = false;              ///< whether operations are due at the times of `schedule`
-    pacing::Schedule schedule;       ///< of the operations of the whole phase, not of rows
-    pacing::CatchUp catch_up = pacing::CatchUp::burst;
-    std::int64_t origin_ns = 0;     ///< start of the phase; `Engine::start` sets it and `deadline_ns`
-    std::int64_t deadline_ns = -1;  ///< no operation begins after this time; -1: no limit
-    std::int64_t timeout_ns = 20'000'000'000;
     bool repeats_writes =
         false;  ///< whether an insert without a response may be sent again; safe in a load, where nothing else writes
     std::string key_prefix;
@@ -69,32 +43,11 @@ struct Plan {
     std::uint64_t ttl = 0;  ///< seconds
     TransactionOptions transactions;
     ReplicaRead replica_read = ReplicaRead::leader;
-    std::uint64_t batch_size = 1;               ///< rows per operation; `count` counts rows
-    KindNumbers recorded_as{0, 1, 2, 3, 4, 5};  ///< the kind under which each kind is recorded
-    std::uint8_t absent_as = 0;                 ///< the same for a single read of an absent key
-
-    SampleQueue* samples = nullptr;           ///< receives a sample of each operation; null: none
     integrity::StrictData* strict = nullptr;  ///< for `dataintegrity=strict`; null: off
-    bool samples_inner = false;  ///< also record samples of the read and the update inside each read-modify-write
     loop::TlsFiles tls;
     /// If not null, one thread serves these calls until it is stopped. Then the clients are in Python, and there is no
     /// key prefix.
     std::shared_ptr<CallQueue> calls;
-
-    /// Number of operations of this engine. The last operation of the phase may have fewer rows.
-    [[nodiscard]] std::uint64_t operations() const noexcept {
-        if (count == kNoCount) {
-            return kNoCount;
-        }
-        const std::uint64_t all = count / batch_size + (count % batch_size != 0 ? 1 : 0);
-        return (all - shard + shards - 1) / shards;
-    }
-    [[nodiscard]] std::size_t kinds() const noexcept {
-        return std::max<std::size_t>(kOpKinds, std::max(absent_as, std::ranges::max(recorded_as)) + std::size_t{1});
-    }
-    [[nodiscard]] std::uint8_t recorded_kind(const Operation& op) const noexcept {
-        return is_absent(op.record) && batch_size == 1 ? absent_as : recorded_as[static_cast<std::size_t>(op.kind)];
-    }
 };
 
 }  // namespace ycsbpy::engine

@@ -1,5 +1,4 @@
-// State that the threads of one phase share: the counter of operations, the schedule, the stop flag, and the queues to
-// and from the control plane. The hot path uses only the atomic counter.
+// State that the threads of a phase on TiKV share: the Regions, and the queues to and from the control plane.
 #pragma once
 
 #include <algorithm>
@@ -25,7 +24,7 @@
 #include "loop/reactor.hpp"
 #include "loop/resolver.hpp"
 #include "loop/tls.hpp"
-#include "pacing/schedule.hpp"
+#include "phase/shared_phase.hpp"
 #include "recording/samples.hpp"
 #include "tikv/region_map.hpp"
 
@@ -85,39 +84,23 @@ class Inbox {
     std::vector<LockAnswer> _lock_answers;
 };
 
-enum class Stop : int { no = 0, gently = 1, at_once = 2 };
-
-struct Shared {
+struct Shared final : SharedPhase {
     /// Throws std::runtime_error if TLS is configured but cannot be set up.
     explicit Shared(Plan given)
-        : plan(std::move(given)),
-          operations(plan.operations()),
+        : SharedPhase(given),
+          plan(std::move(given)),
           tls(plan.tls.ca.empty() ? nullptr : std::make_unique<const loop::TlsContext>(plan.tls)),
           regions(static_cast<std::uint64_t>(plan.timeout_ns / 1'000'000), plan.api_version, plan.keyspace_id,
                   plan.transactions.are_on, plan.replica_read != ReplicaRead::leader),
           inboxes(plan.threads) {}
 
-    Plan plan;  ///< constant while threads run
-    const std::uint64_t operations;
+    Plan plan;                                          ///< constant while threads run
     const std::unique_ptr<const loop::TlsContext> tls;  ///< null: no TLS
     tikv::RegionMap regions;
-    alignas(64) std::atomic<std::uint64_t> next{0};
-    alignas(64) std::atomic<int> stop{0};
-    std::atomic<std::int64_t> late_start_ns{0};  ///< when the last late operation begins
-    std::atomic<std::uint32_t> running{0};       ///< threads that have not ended
     Questions questions;
     LockQuestions lock_questions;
     loop::Resolver resolver;
     std::vector<Inbox> inboxes;
-
-    /// The next operation's number, or `kNoCount` when there is none.
-    [[nodiscard]] std::uint64_t take() noexcept {
-        if (stop.load(std::memory_order_relaxed) != 0) {
-            return kNoCount;
-        }
-        const std::uint64_t number = next.fetch_add(1, std::memory_order_relaxed);
-        return number < operations ? plan.shard + number * plan.shards : kNoCount;
-    }
 
     /// The next questions for PD. For each store that may be down, they include the key ranges of its Regions.
     [[nodiscard]] Wanted questions_due(std::int64_t wait_ns) {
@@ -148,14 +131,13 @@ struct Shared {
         _pd_leader = std::make_shared<const PdLeader>(std::move(leader));
     }
 
-    void request_stop(Stop how) noexcept {
-        stop.store(static_cast<int>(how));
+  private:
+    void wake_threads() noexcept override {
         for (const Inbox& inbox : inboxes) {
             inbox.nudge();
         }
     }
 
-  private:
     std::mutex _pd_mutex;
     std::shared_ptr<const PdLeader> _pd_leader;
 };

@@ -1,16 +1,14 @@
-// One thread of the engine: its clients, connections, cached Regions and recorder, and its event loop.
+// One thread of the engine for TiKV: its connections, its cached Regions, and what an operation does between its begin
+// and its outcome. `ClientLoop` does the rest.
 //
-// Each pass of the loop waits for events, reads responses and continues their operations, handles messages from the
-// control plane, runs timers, and writes pending requests with about one system call per connection. On the hot path,
-// threads share only the counter of operations. The loop does not use the Python interpreter. Other threads read
-// results between passes (`between_passes`).
+// Each pass of the loop reads responses and continues their operations, handles messages from the control plane, runs
+// timers, and writes pending requests with about one system call per connection. The loop does not use the Python
+// interpreter.
 #pragma once
 
 #include <algorithm>
 #include <cstdint>
 #include <memory>
-#include <mutex>
-#include <queue>
 #include <span>
 #include <string>
 #include <string_view>
@@ -22,15 +20,12 @@
 #include "engine/command_writer.hpp"
 #include "engine/connections.hpp"
 #include "engine/data_checks.hpp"
-#include "engine/error_counts.hpp"
 #include "engine/key_sample.hpp"
 #include "engine/messages.hpp"
-#include "engine/pacer.hpp"
 #include "engine/pessimistic_locks.hpp"
 #include "engine/region_search.hpp"
 #include "engine/request_queue.hpp"
 #include "engine/row_reads.hpp"
-#include "engine/running_operations.hpp"
 #include "engine/served_calls.hpp"
 #include "engine/shared.hpp"
 #include "engine/silent_stores.hpp"
@@ -39,8 +34,7 @@
 #include "engine/timestamps.hpp"
 #include "engine/transactions.hpp"
 #include "generators/operation_source.hpp"
-#include "loop/thread_clock.hpp"
-#include "recording/recorder.hpp"
+#include "phase/client_loop.hpp"
 #include "tikv/backoff.hpp"
 #include "tikv/follower_reads.hpp"
 #include "tikv/region_map.hpp"
@@ -48,49 +42,39 @@
 
 namespace ycsbpy::engine {
 
-class Worker : private BatchParts<Worker>,
-               private DataChecks<Worker>,
-               private SilentStores<Worker>,
-               private RegionSearch<Worker>,
-               private RequestQueue<Worker>,
-               private PessimisticLocks<Worker>,
-               private RowReads<Worker>,
-               private ServedCalls<Worker>,
-               private Transactions<Worker> {
+/// Its `_clients` are followed by the parts of batches, and by those that commit in the background.
+class Worker final : public ClientLoop<Worker, Client, Shared>,
+                     private BatchParts<Worker>,
+                     private DataChecks<Worker>,
+                     private SilentStores<Worker>,
+                     private RegionSearch<Worker>,
+                     private RequestQueue<Worker>,
+                     private PessimisticLocks<Worker>,
+                     private RowReads<Worker>,
+                     private ServedCalls<Worker>,
+                     private Transactions<Worker> {
   public:
     using Connection = StoreConnection<Worker>;
 
     Worker(Shared& shared, std::uint32_t number, const OperationSource& source, std::uint64_t clients,
            std::uint32_t connections)
-        : _shared(shared),
-          _plan(shared.plan),
-          _number(number),
-          _source(source),
-          _pacer(shared),
+        : ClientLoop(shared, number, source, shared.plan.calls == nullptr ? clients : 0),
           _writer(_plan, _source),
           _transaction_writer(_plan, _writer),
-          _clients(_plan.calls == nullptr ? clients : 0),
-          _operations(_clients),
           _regions(shared.regions),
-          _recorder(_plan.kinds(), kOutcomes, _plan.paced, _plan.samples),
-          _inner(kInnerKinds, kOutcomes, _plan.paced, _plan.samples_inner ? _plan.samples : nullptr),
           _chance(SplitMix64{mix64(number + 1), kGolden}),
           _links(*this, _reactor, shared.resolver, connections, clients, shared.tls.get()),
           _timestamps(*this, shared, _reactor) {
-        _key_room.resize(source.key_room());
         _reactor.add(_shared.inboxes[_number].fd(), loop::kReadable, kInbox);
         for (std::size_t i = 0; i < _clients.size(); ++i) {
-            _clients[i].batch = _plan.batch_size > 1 ? std::make_shared<Batch>() : nullptr;
             _clients[i].transaction = _plan.transactions.are_on ? std::make_shared<Transaction>() : nullptr;
         }
     }
-    Worker(const Worker&) = delete;
-    Worker& operator=(const Worker&) = delete;
 
     /// Connect to the stores that lead Regions before the phase begins, so that the first operations do not have to
     /// wait. Connections that are not ready at `until` continue during the phase. If the phase begins later, call this
     /// again every few seconds: it answers the stores' PINGs, and replaces lost connections.
-    void connect(std::int64_t until) {
+    void connect(std::int64_t until) override {
         for (auto events = _reactor.wait(0); !events.empty(); events = _reactor.wait(0)) {
             handle_events(events);
             flush_all(loop::now_ns());
@@ -112,52 +96,12 @@ class Worker : private BatchParts<Worker>,
         }
     }
 
-    /// Run the phase. Returns when all clients have ended.
-    void run() {
-        const std::int64_t began = loop::now_ns();
-        const loop::ThreadTimes before = loop::thread_times();
-        begin_all();
-        if (_plan.calls != nullptr) {
-            _reactor.add(_plan.calls->sent.fd(), loop::kReadable, kCalls);
-        }
-        while (_running != 0 || (_plan.calls != nullptr && !_told_stop)) {
-            pass();
-        }
-        wait_for_helpers();
-        _links.close();
-        _timestamps.close();
-        const loop::ThreadTimes after = loop::thread_times();
-        const std::lock_guard lock(_counts_mutex);
-        _load = {loop::now_ns() - began, after.cpu_ns - before.cpu_ns, after.waited_ns - before.waited_ns};
-    }
-
     // ---- results; other threads may call these only inside `between_passes`
 
-    template <class Look>
-    void between_passes(Look&& look) {
-        const std::lock_guard lock(_counts_mutex);
-        look(*this);
-    }
-    [[nodiscard]] Recorder& recorder() noexcept { return _recorder; }
-    [[nodiscard]] const Recorder& recorder() const noexcept { return _recorder; }
-    /// Recorder for the reads and updates inside read-modify-writes.
-    [[nodiscard]] Recorder& inner() noexcept { return _inner; }
     [[nodiscard]] StoreCounts& store_counts() noexcept { return _store_counts; }
     [[nodiscard]] TimeSums& times() noexcept { return _times; }
     [[nodiscard]] KeySample& key_sample() noexcept { return _key_sample; }
-    [[nodiscard]] const ErrorCounts& errors() const noexcept { return _errors; }
-    [[nodiscard]] const AttemptCounts& attempts() const noexcept { return _attempts; }
-    /// Number of commands given to connections. An operation may need several.
-    [[nodiscard]] std::uint64_t requests() const noexcept { return _requests; }
-    [[nodiscard]] std::uint64_t begun() const noexcept { return _begun; }
-    [[nodiscard]] std::uint64_t dropped() const noexcept { return _pacer.dropped(); }
-    using DataChecks<Worker>::violation;
-    using DataChecks<Worker>::violations;
-    [[nodiscard]] std::int64_t ended_ns() const noexcept { return _ended_ns; }
-    [[nodiscard]] std::int64_t worst_lag_ns() const noexcept { return _worst_lag_ns; }
     using SilentStores<Worker>::stores;
-    /// Available when the thread has ended.
-    [[nodiscard]] const ThreadLoad& load() const noexcept { return _load; }
 
     // ---- called by connections
 
@@ -204,6 +148,7 @@ class Worker : private BatchParts<Worker>,
     }
 
   private:
+    friend class ClientLoop<Worker, Client, Shared>;
     friend class BatchParts<Worker>;
     friend class DataChecks<Worker>;
     friend class PessimisticLocks<Worker>;
@@ -217,31 +162,18 @@ class Worker : private BatchParts<Worker>,
     static constexpr std::uint64_t kInbox = ~std::uint64_t{0};
     static constexpr std::uint64_t kCalls = kInbox - 1;
     static constexpr std::int64_t kLastNs = 2'000'000'000;  ///< time for the next commit in the background
-    static constexpr std::uint64_t kMostDropped = 10'000;   ///< late operations that a client drops at a time
-
-    struct Timer {
-        std::int64_t at;
-        std::uint32_t client;
-        std::uint64_t turn;
-        bool operator>(const Timer& other) const noexcept { return at > other.at; }
-    };
 
     // ---- the loop
 
-    /// The first pass: all clients begin their first operation.
-    void begin_all() {
-        const std::lock_guard lock(_counts_mutex);
-        _running = _clients.size();
-        for (std::uint32_t client = 0, all = static_cast<std::uint32_t>(_clients.size()); client < all; ++client) {
-            take(client);
+    void starting() {
+        if (_plan.calls != nullptr) {
+            _reactor.add(_plan.calls->sent.fd(), loop::kReadable, kCalls);
         }
-        flush_all(loop::now_ns());
     }
 
-    void pass() {
-        wait_for_writer();
-        const auto events = _reactor.wait(wake_at());
-        const std::lock_guard lock(_counts_mutex);
+    [[nodiscard]] bool has_work() const noexcept { return _running != 0 || (_plan.calls != nullptr && !_told_stop); }
+
+    void serve(std::span<const loop::Event> events) {
         handle_events(events);
         const std::int64_t now = loop::now_ns();
         drain_lost(now);
@@ -249,6 +181,12 @@ class Worker : private BatchParts<Worker>,
         check_responses(now);
         flush_all(now);
         return_calls();
+    }
+
+    void wind_up() {
+        wait_for_helpers();
+        _links.close();
+        _timestamps.close();
     }
 
     /// Wait for the last commits in the background, as long as they make progress.
@@ -289,94 +227,30 @@ class Worker : private BatchParts<Worker>,
         }
     }
 
-    /// Wait while the queue of samples is full, unless the phase is ending.
-    void wait_for_writer() const {
-        while (_plan.samples != nullptr && _plan.samples->is_full() && !is_stopped(loop::now_ns())) {
-            _plan.samples->wait_for_room();
-        }
-    }
-
-    [[nodiscard]] std::int64_t wake_at() const noexcept {
-        std::int64_t at = next_check_ns();
-        const auto earlier = [&at](std::int64_t other) { at = std::min(at, other); };
-        if (!_timers.empty()) {
-            earlier(_timers.top().at);
-        }
-        if (_operations.oldest() != kNoClient) {
-            earlier(_clients[_operations.oldest()].deadline_ns);
-        }
-        if (_plan.deadline_ns >= 0 && _waiting_due != 0) {
-            earlier(_plan.deadline_ns);
-        }
-        if (_timestamps.next_try_ns() >= 0) {
-            earlier(_timestamps.next_try_ns());
-        }
-        return at;
+    [[nodiscard]] std::int64_t next_look_ns() const noexcept {
+        const std::int64_t next_try = _timestamps.next_try_ns();
+        return next_try >= 0 ? std::min(next_check_ns(), next_try) : next_check_ns();
     }
 
     // ---- time
 
-    void run_timers(std::int64_t now) {
-        const bool forced = _shared.stop.load(std::memory_order_relaxed) == static_cast<int>(Stop::at_once);
-        if (is_stopped(now) && !_told_stop) {
-            _told_stop = true;
-            end_waiting();
-            if (_plan.calls != nullptr) {
-                take_calls();  // the last rollbacks
-            }
-        }
-        if (forced && !_told_forced) {
-            _told_forced = true;
-            interrupt_all(now);
-        }
-        while (!_timers.empty() && _timers.top().at <= now) {
-            const Timer timer = _timers.top();
-            _timers.pop();
-            Client& client = _clients[timer.client];
-            if (client.turn != timer.turn) {
-                continue;
-            }
-            if (client.wait == Wait::due) {
-                --_waiting_due;
-                begin(timer.client, now);
-            } else if (client.wait == Wait::pause && client.deadline_ns > now) {  // otherwise it times out below
-                client.sent_ns = now;
-                issue(timer.client);
-            }
-        }
-        while (_operations.oldest() != kNoClient && _clients[_operations.oldest()].deadline_ns <= now) {
-            timed_out(_operations.oldest(), now);
+    void stopping() {
+        if (_plan.calls != nullptr) {
+            take_calls();  // the last rollbacks
         }
     }
 
-    /// Whether no new operation may begin.
-    [[nodiscard]] bool is_stopped(std::int64_t now) const noexcept {
-        return _shared.stop.load(std::memory_order_relaxed) != 0 ||
-               (_plan.deadline_ns >= 0 && now >= _plan.deadline_ns);
-    }
-
-    void set_timer(Client& client, std::uint32_t index, std::int64_t at, Wait wait) {
-        client.wait = wait;
-        _timers.push({at, index, ++client.turn});
-    }
-
-    /// End all clients whose next operation is not due yet.
-    void end_waiting() {
-        for (std::uint32_t index = 0; index < _clients.size(); ++index) {
-            if (_clients[index].wait == Wait::due) {
-                --_waiting_due;
-                never_begun(_clients[index]);
-            }
+    void timer_rang(Client& client, std::uint32_t index, std::int64_t now) {
+        if (client.wait == Wait::pause && client.deadline_ns > now) {  // otherwise it times out
+            client.sent_ns = now;
+            issue(index);
         }
     }
 
-    void interrupt_all(std::int64_t now) {
-        for (std::uint32_t index = 0; index < _clients.size(); ++index) {
-            Client& client = _clients[index];
-            if (client.wait != Wait::nothing && client.wait != Wait::due && client.wait != Wait::parts) {
-                abandon_attempt(client);
-                finish(client, index, outcome_without_answer(client), "interrupted", {}, now);
-            }
+    void interrupt(Client& client, std::uint32_t index, std::int64_t now) {
+        if (client.wait != Wait::parts) {
+            abandon_attempt(client);
+            finish(client, index, outcome_without_answer(client), "interrupted", {}, now);
         }
     }
 
@@ -419,60 +293,11 @@ class Worker : private BatchParts<Worker>,
 
     // ---- beginning operations
 
-    void take(std::uint32_t index) {
-        Client& client = _clients[index];
-        for (std::uint64_t dropped = 0;; ++dropped) {
-            const std::uint64_t number = _told_stop ? kNoCount : _shared.take();
-            if (number == kNoCount) {
-                client.wait = Wait::nothing;
-                --_running;
-                return;
-            }
-            draw(client, number);
-            const std::int64_t now = loop::now_ns();
-            std::int64_t start = now;
-            if (_plan.paced && !is_stopped(now)) {
-                client.intended_ns = _pacer.due_ns(number);
-                // After many dropped operations, one begins, so that the pass ends.
-                start = dropped < kMostDropped ? _pacer.start_ns(number, client.intended_ns, now) : client.intended_ns;
-                if (start == pacing::kNever) {
-                    drop_late(client, now);
-                    continue;
-                }
-            }
-            if (start <= now) {
-                begin(index, now);
-            } else {
-                ++_waiting_due;
-                set_timer(client, index, start, Wait::due);
-            }
-            return;
-        }
-    }
+    static void drawn(Batch& batch) { batch.sort(); }
 
-    void drop_late(const Client& client, std::int64_t now) {
-        acknowledge_all(client, Outcome::failed);
-        _recorder.record_dropped(_plan.recorded_kind(client.op), client.intended_ns, now);
-        if (client.op.kind == OpKind::read_modify_write && client.batch == nullptr) {
-            _inner.record_dropped(static_cast<std::size_t>(OpKind::read), client.intended_ns, now);
-            _inner.record_dropped(static_cast<std::size_t>(OpKind::update), client.intended_ns, now);
-        }
-    }
-
-    void begin(std::uint32_t index, std::int64_t now) {
-        Client& client = _clients[index];
-        if (is_stopped(now)) {
-            never_begun(client);
-            return;
-        }
-        ++_begun;
+    void begin_operation(Client& client, std::uint32_t index, std::int64_t now) {
         client.times = {_plan.recorded_kind(client.op)};
-        client.start_ns = client.sent_ns = now;
-        if (_plan.paced) {
-            _worst_lag_ns = std::max(_worst_lag_ns, now - client.intended_ns);
-        }
-        client.deadline_ns = now + _plan.timeout_ns;
-        _operations.add(index);
+        client.sent_ns = now;
         make_fresh(client);
         if (_plan.transactions.are_on) {
             begin_transaction(client, index);
@@ -508,31 +333,6 @@ class Worker : private BatchParts<Worker>,
         static constexpr Stage kFirst[kOpKinds] = {Stage::read, Stage::read_for_update, Stage::write, Stage::scan,
                                                    Stage::read, Stage::remove};
         return _source.spec().writes_blindly(kind) ? Stage::write : kFirst[static_cast<std::size_t>(kind)];
-    }
-
-    void never_begun(Client& client) {
-        acknowledge_all(client, Outcome::failed);
-        client.wait = Wait::nothing;
-        ++client.turn;
-        --_running;
-    }
-
-    void acknowledge(const Operation& op, bool is_there) {
-        if (op.kind == OpKind::insert) {
-            _source.acknowledge(_plan.domain, op, is_there);
-        }
-    }
-
-    /// Like `acknowledge`, for each row of a batch.
-    void acknowledge_all(const Client& client, Outcome outcome) {
-        if (client.batch == nullptr) {
-            acknowledge(client.op, outcome == Outcome::ok);
-            return;
-        }
-        for (std::size_t i = 0; i < client.batch->count; ++i) {
-            const BatchRow& row = client.batch->rows[i];
-            acknowledge(row.op, outcome != Outcome::failed && row.outcome == Outcome::ok);
-        }
     }
 
     // ---- requests
@@ -624,70 +424,21 @@ class Worker : private BatchParts<Worker>,
         if (client.call != nullptr) {
             return call_ended(client, index, outcome, error, detail);
         }
-        const std::uint8_t kind = _plan.recorded_kind(client.op);
-        _recorder.record(kind, static_cast<std::size_t>(outcome), client.intended_ns, client.start_ns, now);
-        if (client.op.kind == OpKind::read_modify_write && client.batch == nullptr) {
-            record_inner(client, static_cast<std::size_t>(outcome), now);
-        }
-        _ended_ns = now;
-        _operations.remove(index);
-        if (outcome == Outcome::failed || outcome == Outcome::unknown) {
-            _errors.add(kind, static_cast<int>(outcome), error, detail);
-        }
-        acknowledge_all(client, outcome);
         log_writes(client, outcome);
-        client.wait = Wait::nothing;
-        ++client.turn;
-        take(index);
+        end_operation(client, index, outcome, error, detail, now);
     }
 
-    void record_inner(const Client& client, std::size_t outcome, std::int64_t now) {
-        constexpr auto kRead = static_cast<std::size_t>(OpKind::read);
-        constexpr auto kUpdate = static_cast<std::size_t>(OpKind::update);
-        if (client.read_ns == 0) {
-            _inner.record(kRead, outcome, client.intended_ns, client.start_ns, now);
-            return;
-        }
-        constexpr auto kOk = static_cast<std::size_t>(Outcome::ok);
-        _inner.record(kRead, kOk, client.intended_ns, client.start_ns, client.read_ns);
-        _inner.record(kUpdate, outcome, client.intended_ns, client.read_ns, now);
-    }
-
-    Shared& _shared;
-    const Plan& _plan;
-    std::uint32_t _number;
-    OperationSource _source;
-    Pacer _pacer;
     CommandWriter _writer;
     TransactionWriter _transaction_writer;
-    Clients _clients;  ///< followed by the parts of batches, and by those that commit in the background
-    RunningOperations _operations;
-    std::uint64_t _running = 0;
     tikv::RegionReader _regions;
-    loop::Reactor _reactor;
-    std::mutex _counts_mutex;
-    Recorder _recorder;
-    Recorder _inner;
     SplitMix64 _chance;
     Connections<Worker> _links;
     Timestamps<Worker> _timestamps;  ///< only used by transactions, like `_transaction_writer`
-    std::vector<char> _key_room;
     std::string _whole_key;
-    std::priority_queue<Timer, std::vector<Timer>, std::greater<>> _timers;
-    std::uint64_t _waiting_due = 0;
-    bool _told_stop = false;
-    bool _told_forced = false;
     StoreCounts _store_counts;
     TimeSums _times;
     KeySample _key_sample{_number};
     tikv::FollowerReads _followers{_shared.regions, _plan.replica_read == ReplicaRead::mixed};
-    ErrorCounts _errors;
-    AttemptCounts _attempts;
-    std::uint64_t _requests = 0;
-    std::uint64_t _begun = 0;
-    std::int64_t _ended_ns = 0;
-    std::int64_t _worst_lag_ns = 0;
-    ThreadLoad _load;
 };
 
 }  // namespace ycsbpy::engine

@@ -15,6 +15,7 @@
 #include "engine_kit.hpp"
 #include "loop/reactor.hpp"
 #include "nullstore/null_stores.hpp"
+#include "phase/phase_engine.cpp"
 #include "slow_names.hpp"
 
 using namespace ycsbpy;

@@ -3,14 +3,15 @@
 
 #include <cstdint>
 
-#include "engine/client.hpp"
+#include "phase/phase_client.hpp"
 
 namespace ycsbpy::engine {
 
 /// A linked list of clients, by their number.
+template <class Client>
 class RunningOperations {
   public:
-    explicit RunningOperations(Clients& clients) : _clients(clients) {}
+    explicit RunningOperations(ClientList<Client>& clients) : _clients(clients) {}
 
     void add(std::uint32_t index) noexcept {
         Client& client = _clients[index];
@@ -30,7 +31,7 @@ class RunningOperations {
     [[nodiscard]] std::uint32_t oldest() const noexcept { return _oldest; }
 
   private:
-    Clients& _clients;
+    ClientList<Client>& _clients;
     std::uint32_t _oldest = kNoClient;
     std::uint32_t _youngest = kNoClient;
 };

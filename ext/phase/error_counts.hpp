@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "engine/messages.hpp"
+#include "phase/reports.hpp"
 
 namespace ycsbpy::engine {
 

@@ -6,29 +6,27 @@
 #include <atomic>
 #include <cstdint>
 
-#include "engine/shared.hpp"
 #include "pacing/schedule.hpp"
+#include "phase/shared_phase.hpp"
 
 namespace ycsbpy::engine {
 
 class Pacer {
   public:
-    explicit Pacer(Shared& shared) : _shared(shared), _schedule(shared.plan.schedule) {}
+    Pacer(SharedPhase& shared, const PhasePlan& plan) : _shared(shared), _plan(plan), _schedule(plan.schedule) {}
 
-    [[nodiscard]] std::int64_t due_ns(std::uint64_t number) {
-        return _shared.plan.origin_ns + _schedule.due_ns(number);
-    }
+    [[nodiscard]] std::int64_t due_ns(std::uint64_t number) { return _plan.origin_ns + _schedule.due_ns(number); }
 
     /// When an operation may begin that was due at `due`; `pacing::kNever` if it is so late that it must be dropped.
     [[nodiscard]] std::int64_t start_ns(std::uint64_t number, std::int64_t due, std::int64_t now) {
-        if (now - due <= pacing::kLateNs || _shared.plan.catch_up == pacing::CatchUp::burst) [[likely]] {
+        if (now - due <= pacing::kLateNs || _plan.catch_up == pacing::CatchUp::burst) [[likely]] {
             return due;
         }
-        if (_shared.plan.catch_up == pacing::CatchUp::none) {
+        if (_plan.catch_up == pacing::CatchUp::none) {
             ++_dropped;
             return pacing::kNever;
         }
-        return paced(_schedule.gap_before(number) * static_cast<std::int64_t>(_shared.plan.shards), now);
+        return paced(_schedule.gap_before(number) * static_cast<std::int64_t>(_plan.shards), now);
     }
 
     [[nodiscard]] std::uint64_t dropped() const noexcept { return _dropped; }
@@ -45,7 +43,8 @@ class Pacer {
         return start;
     }
 
-    Shared& _shared;
+    SharedPhase& _shared;
+    const PhasePlan& _plan;
     pacing::Schedule _schedule;
     std::uint64_t _dropped = 0;
 };

@@ -1,0 +1,38 @@
+// What each engine reports about a phase.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+namespace ycsbpy::engine {
+
+/// Sums over all threads so far.
+struct Totals {
+    std::uint64_t begun = 0;
+    std::uint64_t dropped = 0;  ///< operations that were too late to begin
+    std::uint64_t requests = 0;
+    std::uint64_t recorded = 0;
+    std::uint64_t errors = 0;
+    std::uint64_t violations = 0;
+    std::string violation;
+    std::int64_t ended_ns = 0;
+    std::int64_t worst_lag_ns = 0;
+};
+
+/// How a thread spent its time, in nanoseconds. It was idle for the rest of `lived_ns`.
+struct ThreadLoad {
+    std::int64_t lived_ns = 0;   ///< total time
+    std::int64_t cpu_ns = 0;     ///< running on a CPU
+    std::int64_t waited_ns = 0;  ///< ready to run, but waiting for a CPU
+};
+
+/// One row of the error report.
+struct ErrorRow {
+    int kind = 0;
+    int outcome = 0;
+    std::string name;
+    std::uint64_t count = 0;
+    std::string example;
+};
+
+}  // namespace ycsbpy::engine
