@@ -203,6 +203,8 @@ extensions = [  # those that take longest first
         *(folder.name for folder in ROOT.glob("ext/*") if folder.name != "nullstore"),
         native=(
             "ext/engine/engine.cpp",
+            "ext/servers/codecs.cpp",
+            "ext/servers/server_engine.cpp",
             "ext/phase/phase_engine.cpp",
         ),
         tls=bool(BUILDS) and check_compiler(),

@@ -66,13 +66,9 @@ cdef extern from "engine/plan.hpp" namespace "ycsbpy::engine" nogil:
     cdef enum class ReplicaRead(uint8_t):
         pass
 
-    cdef cppclass Plan:
-        ReplicaRead replica_read
+    cdef cppclass PhasePlan:
         uint32_t threads
-        uint32_t clients_per_store
         uint64_t clients
-        uint32_t connections
-        uint32_t batch_limit
         Domain domain
         uint64_t count
         uint64_t shard
@@ -81,6 +77,17 @@ cdef extern from "engine/plan.hpp" namespace "ycsbpy::engine" nogil:
         Schedule schedule
         CatchUp catch_up
         int64_t timeout_ns
+        CxxSampleQueue* samples
+        bool samples_inner
+        uint64_t batch_size
+        KindNumbers recorded_as
+        uint8_t absent_as
+
+    cdef cppclass Plan(PhasePlan):
+        ReplicaRead replica_read
+        uint32_t clients_per_store
+        uint32_t connections
+        uint32_t batch_limit
         bool repeats_writes
         string key_prefix
         string key_end
@@ -89,12 +96,7 @@ cdef extern from "engine/plan.hpp" namespace "ycsbpy::engine" nogil:
         uint64_t keyspace_id
         uint64_t ttl
         TransactionOptions transactions
-        CxxSampleQueue* samples
-        bool samples_inner
         CxxStrictData* strict
-        uint64_t batch_size
-        KindNumbers recorded_as
-        uint8_t absent_as
         TlsFiles tls
         shared_ptr[CallQueue] calls
 
@@ -182,16 +184,7 @@ cdef extern from "engine/messages.hpp" namespace "ycsbpy::engine" nogil:
 cdef extern from "engine/engine.hpp" namespace "ycsbpy::engine" nogil:
     bool has_tls "ycsbpy::engine::Engine::has_tls"()
 
-    cdef cppclass CxxEngine "ycsbpy::engine::Engine":
-        CxxEngine(const Plan&, const CxxOperationSource&) except +
-        Learnt learn(string_view, uint32_t) except +
-        void set_address(uint64_t, const string&) except +
-        vector[uint64_t] stores_without_address() except +
-        Wanted questions(int64_t) except +
-        void answered(string) except +
-        void set_pd_leader(const string&, uint64_t) except +
-        optional[LockQuestion] lock_question(int64_t) except +
-        void lock_answered(LockAnswer) except +
+    cdef cppclass CxxPhaseEngine "ycsbpy::engine::PhaseEngine":
         void connect(int64_t) except +
         void start(int64_t, int64_t) except +
         bool is_running()
@@ -201,11 +194,23 @@ cdef extern from "engine/engine.hpp" namespace "ycsbpy::engine" nogil:
         vector[ThreadLoad] loads() except +
         vector[ErrorRow] errors() except +
         cppmap[string, uint64_t] attempts() except +
+        void merge_into(CxxRecorder&) except +
+        void merge_inner_into(CxxRecorder&) except +
+        string broken()
+
+    cdef cppclass CxxEngine "ycsbpy::engine::Engine"(CxxPhaseEngine):
+        CxxEngine(const Plan&) except +
+        CxxEngine(const Plan&, const CxxOperationSource&) except +
+        Learnt learn(string_view, uint32_t) except +
+        void set_address(uint64_t, const string&) except +
+        vector[uint64_t] stores_without_address() except +
+        Wanted questions(int64_t) except +
+        void answered(string) except +
+        void set_pd_leader(const string&, uint64_t) except +
+        optional[LockQuestion] lock_question(int64_t) except +
+        void lock_answered(LockAnswer) except +
         vector[LostStore] lost_stores() except +
         cppmap[uint64_t, string] addresses() except +
         vector[StoreRow] take_store_counts() except +
         vector[TimeRow] take_times() except +
         vector[SentKey] take_keys() except +
-        void merge_into(CxxRecorder&) except +
-        void merge_inner_into(CxxRecorder&) except +
-        string broken()

@@ -28,6 +28,9 @@ class Link {
     [[nodiscard]] int fd() const noexcept { return _fd.get(); }
     [[nodiscard]] bool is_plain() const noexcept { return _tls == nullptr; }
 
+    /// Go on with TLS on a connection that has begun without it.
+    void start_tls(const TlsContext& tls, const std::string& host) { _tls = std::make_unique<TlsSession>(tls, host); }
+
     /// Continue the TLS handshake. With TLS, call this after connecting until it is done.
     [[nodiscard]] TlsSession::Handshake handshake() { return _tls->handshake(_fd.get()); }
 

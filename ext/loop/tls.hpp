@@ -1,5 +1,5 @@
-// TLS for non-blocking sockets, with OpenSSL and memory BIOs. Requires TLS 1.2 or newer and "h2" by ALPN. The peer's
-// certificate must be signed by the given authority and must match the host name or IP address.
+// TLS for non-blocking sockets, with OpenSSL and memory BIOs. Requires TLS 1.2 or newer. `TlsRules` says what is
+// checked.
 //
 // If the package was built without OpenSSL's headers (YCSBPY_TLS is not 1), the constructor of `TlsContext` throws, and
 // the other functions are never called.
@@ -63,16 +63,21 @@ class TlsContext {
   public:
     /// Throws std::runtime_error with a message of one line if a file is invalid or the key does not match the
     /// certificate.
-    explicit TlsContext(const TlsFiles& files) : _context(SSL_CTX_new(TLS_client_method())) {
+    explicit TlsContext(const TlsFiles& files, const TlsRules& rules = {})
+        : _context(SSL_CTX_new(TLS_client_method())), _rules(rules) {
         check(_context != nullptr, "no TLS context");
         SSL_CTX* const context = _context.get();
         check(SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION) == 1, "TLS 1.2");
-        SSL_CTX_set_verify(context, SSL_VERIFY_PEER, nullptr);
+        SSL_CTX_set_verify(context, rules.check == TlsCheck::nothing ? SSL_VERIFY_NONE : SSL_VERIFY_PEER, nullptr);
         SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS);
         static constexpr unsigned char kH2[] = {2, 'h', '2'};
-        check(SSL_CTX_set_alpn_protos(context, kH2, sizeof kH2) == 0, "ALPN");
+        check(!rules.is_http2 || SSL_CTX_set_alpn_protos(context, kH2, sizeof kH2) == 0, "ALPN");
         const auto authorities = certificates(files.ca);
-        check(!authorities.empty(), "tikv.ca holds no certificate");
+        if (!rules.ca_folder.empty()) {
+            check(SSL_CTX_load_verify_locations(context, nullptr, rules.ca_folder.c_str()) == 1, "the authorities");
+        } else if (rules.check != TlsCheck::nothing) {
+            check(!authorities.empty(), "tikv.ca holds no certificate");
+        }
         for (const Certificate& one : authorities) {
             check(X509_STORE_add_cert(SSL_CTX_get_cert_store(context), one.get()) == 1, "tikv.ca");
         }
@@ -82,6 +87,7 @@ class TlsContext {
     }
 
     [[nodiscard]] SSL_CTX* get() const noexcept { return _context.get(); }
+    [[nodiscard]] const TlsRules& rules() const noexcept { return _rules; }
 
   private:
     using Certificate = detail::Owned<X509, &X509_free>;
@@ -126,6 +132,7 @@ class TlsContext {
     }
 
     detail::Owned<SSL_CTX, &SSL_CTX_free> _context;
+    TlsRules _rules;
 };
 
 /// The TLS state of one connection. The caller keeps ownership of the file descriptor.
@@ -134,7 +141,8 @@ class TlsSession {
     enum class Handshake : std::uint8_t { waiting, done, failed };
 
     /// `host` is a host name or an IP address.
-    TlsSession(const TlsContext& context, const std::string& host) : _ssl(SSL_new(context.get())) {
+    TlsSession(const TlsContext& context, const std::string& host)
+        : _ssl(SSL_new(context.get())), _is_http2(context.rules().is_http2) {
         BIO* const in = BIO_new(BIO_s_mem());
         BIO* const out = BIO_new(BIO_s_mem());
         if (_ssl == nullptr || in == nullptr || out == nullptr) {
@@ -149,6 +157,10 @@ class TlsSession {
             X509_VERIFY_PARAM_set_hostflags(rules, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
             SSL_set1_host(_ssl.get(), host.c_str());
             SSL_set_tlsext_host_name(_ssl.get(), host.c_str());
+        }
+        if (context.rules().check != TlsCheck::name) {
+            X509_VERIFY_PARAM_set1_ip(rules, nullptr, 0);
+            SSL_set1_host(_ssl.get(), nullptr);
         }
         ERR_clear_error();
         SSL_set_connect_state(_ssl.get());
@@ -170,14 +182,15 @@ class TlsSession {
                 return Handshake::failed;
             }
             if (result == 1) {
-                return agreed_on_h2() ? Handshake::done : fail("the store does not offer HTTP/2 by ALPN");
+                return !_is_http2 || agreed_on_h2() ? Handshake::done
+                                                    : fail("the server does not offer HTTP/2 by ALPN");
             }
             const std::ptrdiff_t count = pull(fd);
             if (count == -1) {
                 return Handshake::waiting;
             }
             if (count <= 0) {
-                return fail("the store closed the connection during the handshake");
+                return fail("the server closed the connection during the handshake");
             }
         }
     }
@@ -185,6 +198,7 @@ class TlsSession {
     /// Like `read_some`, but reads until `room` is full or no more data is available.
     [[nodiscard]] std::ptrdiff_t read(int fd, std::span<std::byte> room) {
         std::size_t filled = 0;
+        bool is_drained = false;  // then a further system call would nearly always find nothing
         while (filled < room.size()) {
             ERR_clear_error();
             std::size_t count = 0;
@@ -195,7 +209,8 @@ class TlsSession {
             std::ptrdiff_t pulled = 0;
             switch (SSL_get_error(_ssl.get(), 0)) {
                 case SSL_ERROR_WANT_READ:
-                    pulled = pull(fd);
+                    pulled = is_drained && filled != 0 ? -1 : pull(fd);
+                    is_drained = pulled < static_cast<std::ptrdiff_t>(kPulled);
                     break;
                 case SSL_ERROR_ZERO_RETURN:
                     break;
@@ -249,6 +264,7 @@ class TlsSession {
 
   private:
     static constexpr std::size_t kRecord = 16384;  ///< maximum size of a TLS record
+    static constexpr std::size_t kPulled = 2 * kRecord;
 
     Handshake fail(const char* why) {
         if (_problem.empty()) {
@@ -261,7 +277,7 @@ class TlsSession {
         const long verified = SSL_get_verify_result(_ssl.get());
         if (verified != X509_V_OK) {
             ERR_clear_error();
-            return std::string("the store's certificate: ") + X509_verify_cert_error_string(verified);
+            return std::string("the server's certificate: ") + X509_verify_cert_error_string(verified);
         }
         return detail::openssl_error("the handshake failed");
     }
@@ -275,7 +291,7 @@ class TlsSession {
 
     /// Move data from the socket to OpenSSL. Returns the same values as `read_some`.
     [[nodiscard]] std::ptrdiff_t pull(int fd) {
-        std::array<std::byte, 2 * kRecord> room;
+        std::array<std::byte, kPulled> room;
         const std::ptrdiff_t count = read_some(fd, room);
         if (count > 0) {
             BIO_write(SSL_get_rbio(_ssl.get()), room.data(), static_cast<int>(count));
@@ -310,6 +326,7 @@ class TlsSession {
     }
 
     detail::Owned<SSL, &SSL_free> _ssl;
+    bool _is_http2;
     std::string _problem;
     std::vector<char> _record = std::vector<char>(kRecord);
 };
@@ -320,7 +337,7 @@ inline constexpr bool kHasTls = false;
 
 class TlsContext {
   public:
-    explicit TlsContext(const TlsFiles&) {
+    explicit TlsContext(const TlsFiles&, const TlsRules& = {}) {
         throw std::runtime_error("TLS: this build of ycsbpy has none: OpenSSL's headers were not there");
     }
 };

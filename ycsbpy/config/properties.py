@@ -450,6 +450,25 @@ _RUN_PROPERTIES = (
         maximum=100_000,
         flag="--threads",
     ),
+    Property(
+        "engine",
+        Kind.CHOICE,
+        "auto",
+        "Where the clients run. auto takes the native engine if it can do the work, and otherwise Python; the result "
+        "says which, and why. native refuses what the engine cannot do.",
+        _RUN,
+        choices=("auto", "native", "python"),
+    ),
+    Property(
+        "native.threads",
+        Kind.INT,
+        "0",
+        "Maximum number of OS threads of the native engine. Clients and connections are divided among them. 0 means "
+        "one thread per core, each with at least 16 clients, or on TiKV 8 for each store.",
+        _RUN,
+        minimum=0,
+        maximum=1024,
+    ),
     *RATE_PROPERTIES,
     Property(
         "presplit",

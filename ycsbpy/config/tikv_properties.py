@@ -141,17 +141,6 @@ TIKV_PROPERTIES = (
         maximum=65536,
     ),
     Property(
-        "native.threads",
-        Kind.INT,
-        "0",
-        "Maximum number of OS threads of tikv.driver=native. Clients and connections are divided among them. Each "
-        "thread has at least one client for each store, so there may be fewer threads. 0 means one thread per core, "
-        "each with at least 8 clients for each store.",
-        _TIKV,
-        minimum=0,
-        maximum=1024,
-    ),
-    Property(
         "tikv.timeout",
         Kind.DURATION,
         "60",

@@ -6,11 +6,17 @@ from abc import ABC, abstractmethod
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
+from ycsbpy.errors import NotSupportedError
+
 if TYPE_CHECKING:
-    from ycsbpy._native.engine import Engine
+    from ycsbpy._native.engine import PhaseEngine
     from ycsbpy._native.workload import OperationSource
 
-__all__ = ["NativeEngine", "NativePath", "NativeWork"]
+__all__ = ["NativeEngine", "NativePath", "NativeWork", "NeedsPythonError"]
+
+
+class NeedsPythonError(NotSupportedError):
+    """The engine cannot connect, but the driver can. The text says why, like an ``obstacle``."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -25,12 +31,12 @@ class NativeWork:
 class NativeEngine(ABC):
     """An engine for one database, with the helpers that answer its questions."""
 
-    engine: Engine
+    engine: PhaseEngine
 
     @abstractmethod
     def connect(self, seconds: float) -> None:
         """Learn where the servers are, and wait up to ``seconds`` for connections to them. This blocks, and is called
-        before the time of the phase starts."""
+        before the time of the phase starts. Raises ``ClusterError`` and ``NeedsPythonError``."""
 
     @abstractmethod
     def start(self) -> None:
@@ -54,9 +60,9 @@ class NativePath(ABC):
         be open."""
 
     @abstractmethod
-    def phase_engine(self, source: OperationSource, table: str, **plan: Any) -> NativeEngine:
-        """Create an engine that runs one phase. ``plan`` has the arguments of ``Engine`` that are the same for all
-        databases. The driver is open."""
+    def phase_engine(self, source: OperationSource, table: str, threads: int = 0, **plan: Any) -> NativeEngine:
+        """Create an engine that runs one phase. With no ``threads``, the path chooses their number. ``plan`` has the
+        arguments of ``PhaseEngine``, and ``strict`` and ``repeats_writes`` of ``Engine``. The driver is open."""
 
     def call_engine(self, table: str, clients: int) -> NativeEngine | None:
         """Create an engine for clients that run in Python, if the driver sends their calls through one."""

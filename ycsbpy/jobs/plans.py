@@ -40,6 +40,8 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
         stages=settings.stages,
         arrival_seed=job.seed if settings.arrivals == "poisson" else None,
         catch_up=settings.catch_up,
+        engine=job.config.text("engine"),
+        threads=job.config.integer("native.threads"),
     )
     if settings.stages:
         times = due_times(measured)
@@ -57,6 +59,7 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
                 clients=clients,
                 insert_retries=measured.insert_retries,
                 give_up_after=measured.give_up_after,
+                engine="python" if measured.engine == "python" else "auto",
             )
         )
     if settings.warmup_seconds:

@@ -344,6 +344,10 @@ class Summary:
     """Where the time went, what limited the phase, and the stores. Only phases on TiKV have one."""
     calls: Mapping[str, CallCounts] = field(default_factory=dict)
     """What the calls of each operation did. Only scenarios have this."""
+    engine: str = ""
+    """Where the clients ran: ``native`` or ``python``; ``mixed`` if load generators differ. Old reports have none."""
+    why_python: str = ""
+    """Why the native engine did not run the clients, if the driver has one."""
 
     @property
     def findings(self) -> tuple[Finding, ...]:
@@ -512,6 +516,8 @@ class Summary:
                 kind: added(one.times.get(kind, {}) for one in (self, other)) for kind in {**self.times, **other.times}
             },
             calls=added((self.calls, other.calls)),
+            engine=_common_engine(self.engine, other.engine),
+            why_python=self.why_python or other.why_python,
             short_batch=self.short_batch + other.short_batch,
             problems=worst_first((*self.problems, *other.problems)),
             load_generators=(*self.load_generators, *other.load_generators),
@@ -520,6 +526,12 @@ class Summary:
             else None,
             attempts=None if self.attempts is None or other.attempts is None else self.attempts + other.attempts,
         )
+
+
+def _common_engine(one: str, other: str) -> str:
+    if one and other and one != other:
+        return "mixed"
+    return one or other
 
 
 def _columns(series: Series | WindowSeries, percentiles_ns: Mapping[float, int], seconds: float) -> dict[str, float]:

@@ -133,4 +133,9 @@ def _client(summary: Summary) -> str:
             parts[0] += ", which limited the rate"
     if summary.accounting.done and summary.cpu_ns:
         parts.append(f"{duration(summary.cpu_ns / summary.accounting.done)} of CPU time per operation")
+    if summary.engine == "native":
+        parts.append("in the native engine")
+    elif summary.why_python:
+        where = "partly in Python" if summary.engine == "mixed" else "in Python"
+        parts.append(f"{where}, because {summary.why_python}")
     return ", ".join(parts)

@@ -25,7 +25,7 @@ from ycsbpy.runner.phase_state import ClientsResult
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable, Coroutine, Mapping, Sequence
 
-    from ycsbpy._native.engine import Engine
+    from ycsbpy._native.engine import PhaseEngine
     from ycsbpy._native.recording import Recorder
     from ycsbpy.clock import Clock
     from ycsbpy.drivers.native_path import NativeEngine, NativePath
@@ -115,7 +115,7 @@ class EngineResult(NamedTuple):
 class CountingEngine:
     """What an engine counts during a phase. One that serves calls records no operations, only requests."""
 
-    def __init__(self, engine: Engine) -> None:
+    def __init__(self, engine: PhaseEngine) -> None:
         self._engine = engine
 
     def attempts(self) -> Attempts:
@@ -185,7 +185,7 @@ class ReadyEngine(CountingEngine):
         return EngineResult(_clients_result(engine, origin_ns), begun, given_up, stopped_by, stopped_ns)
 
 
-def _clients_result(engine: Engine, origin_ns: int) -> ClientsResult:
+def _clients_result(engine: PhaseEngine, origin_ns: int) -> ClientsResult:
     totals = engine.totals()
     return ClientsResult(
         ended_ns=int(totals["ended_ns"]) or origin_ns,
@@ -201,6 +201,7 @@ def _make_engine(plan: PhasePlan, path: NativePath, workload: Workload, sinks: S
     return path.phase_engine(
         workload.native_source,
         workload.table,
+        threads=plan.threads,
         clients=plan.busy_clients,
         domain=int(plan.phase),
         count=plan.count,

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.capabilities import native_path_of
 from ycsbpy.drivers.native_path import NativeWork
+from ycsbpy.errors import NotSupportedError
 
 if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
@@ -13,18 +14,28 @@ if TYPE_CHECKING:
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.workload.base import Workload
 
-__all__ = ["not_native", "operations_of"]
+__all__ = ["check_python_allowed", "not_native", "operations_of"]
 
 
 def not_native(driver: DriverBase, workload: Workload, plan: PhasePlan) -> str:
     """Why the engine cannot run a phase by itself; an empty string if it can. The driver need not be open."""
+    if plan.engine == "python":
+        return "engine=python is set"
     if workload.native_source is None:
-        return "its engine does not draw a workload that is written in Python"
+        return "the engine does not draw a workload that is written in Python"
     if plan.insert_retries.limit:
-        return "its engine leaves retries of inserts to Python"
+        return "the engine leaves retries of inserts to Python"
     if (path := native_path_of(driver)) is None:
         return f"the driver is {driver.name}"
     return path.obstacle(NativeWork(operations_of(workload, plan.phase), plan.batch, workload.strict_data is not None))
+
+
+def check_python_allowed(reason: str, workload: Workload, plan: PhasePlan) -> None:
+    """Raise ``NotSupportedError`` if the phase needs the engine. ``reason`` is why that cannot run it."""
+    if workload.strict_data is not None:
+        raise NotSupportedError(f"dataintegrity: strict needs the native engine, but {reason}")
+    if plan.engine == "native":
+        raise NotSupportedError(f"engine: native cannot run this phase, because {reason}; write auto")
 
 
 def operations_of(workload: Workload, phase: Phase) -> frozenset[str]:

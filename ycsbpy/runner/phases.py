@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.drivers.base import Driver, SyncDriver
 from ycsbpy.drivers.capabilities import capabilities_of, native_path_of, unwrapped
-from ycsbpy.errors import NotSupportedError
+from ycsbpy.drivers.native_path import NeedsPythonError
 from ycsbpy.measure.collector import Collector
 from ycsbpy.measure.problems import worst_first
 from ycsbpy.measure.progress import Observer, Progress, Silent
@@ -29,7 +29,7 @@ from ycsbpy.runner.blocking import to_its_end
 from ycsbpy.runner.client_estimate import ClientEstimate
 from ycsbpy.runner.coroutines import run_coroutines
 from ycsbpy.runner.live_objectives import LiveObjectives
-from ycsbpy.runner.native_choice import not_native
+from ycsbpy.runner.native_choice import check_python_allowed, not_native
 from ycsbpy.runner.phase_state import PhaseState
 from ycsbpy.runner.run_monitor import Watch
 from ycsbpy.runner.run_problems import problems_of, started_late
@@ -74,21 +74,24 @@ async def run_phase(
     stop, observer, sinks = stop or StopSignal(), observer or Silent(), sinks or Sinks()
     async with AsyncExitStack() as stack:
         engine, inner = None, unwrapped(driver)
-        path = native_path_of(inner)
-        if path is not None and not not_native(driver, workload, plan):
+        path, reason = native_path_of(inner), not_native(driver, workload, plan)
+        if path is not None and not reason:
             from ycsbpy.runner.engine import ready_engine
 
-            engine = await stack.enter_async_context(ready_engine(plan, workload, path, stop, sinks))
-        elif workload.strict_data is not None:
-            reason = f"strict needs the native engine, which does not run this phase (driver {driver.name})"
-            raise NotSupportedError(f"dataintegrity: {reason}")
-        elif capabilities_of(inner).expects_clients:
-            await stop.unless_requested(_expect_clients(inner, plan.busy_clients))
+            try:
+                engine = await stack.enter_async_context(ready_engine(plan, workload, path, stop, sinks))
+            except NeedsPythonError as error:
+                reason = str(error)
+        if engine is None:
+            check_python_allowed(reason, workload, plan)
+            if capabilities_of(inner).expects_clients:
+                await stop.unless_requested(_expect_clients(inner, plan.busy_clients))
         counting = engine or await _serving_engine(path, workload, stop, plan.busy_clients)
         origin_ns, late_ns = await _beginning(start, plan, clock, stop, engine)
         in_engine = engine is not None
         state = PhaseState(plan, workload, driver, clock, stop, sinks, in_engine=in_engine, origin_ns=origin_ns)
         summary = await _PhaseRun(state, observer, sinks, engine, counting).run()
+    summary = replace(summary, engine="native" if in_engine else "python", why_python=reason if path else "")
     if late_ns:
         summary = replace(summary, problems=worst_first((*summary.problems, started_late(late_ns))))
     return summary

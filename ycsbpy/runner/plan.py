@@ -68,6 +68,10 @@ class PhasePlan:
     """When the operations of a replayed trace are due. ``target`` is then their average rate."""
     allowed_misses: AllowedErrors = field(default_factory=lambda: AllowedErrors(percent=1))
     """With ``finds_all``: if more operations find no record, the run did not measure what the user intended."""
+    engine: str = "auto"
+    """Where the clients must run: ``native`` or ``python``."""
+    threads: int = 0
+    """Of the native engine; with 0, it chooses."""
 
     @property
     def target_points(self) -> tuple[tuple[float, float], ...]:

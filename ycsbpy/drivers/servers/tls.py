@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import ssl
 from pathlib import Path
 from typing import TYPE_CHECKING, Literal
@@ -9,14 +10,45 @@ from typing import TYPE_CHECKING, Literal
 from ycsbpy.config.tls import file_problem
 
 if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from ycsbpy._native.engine import Tls
     from ycsbpy.config import Config
 
-__all__ = ["tls_context", "tls_problem"]
+__all__ = ["TlsContext", "tls_context", "tls_problem"]
+
+
+class TlsContext(ssl.SSLContext):
+    """It remembers its files, because the native engine has an OpenSSL of its own."""
+
+    files: Mapping[str, Path]
+    """By their role: ``ca``, ``cert`` and ``key``."""
+    _for_engine: Tls | None = None
+
+    def for_engine(self, *, http2: bool) -> Tls:
+        """The same settings for the engine. Raises ``OSError`` and ``RuntimeError``."""
+        from ycsbpy._native.engine import Tls
+
+        if self._for_engine is None:
+            files, folder = dict(self.files), None
+            check = "name" if self.check_hostname else "issuer"
+            if self.verify_mode == ssl.CERT_NONE:
+                check = "nothing"
+            elif "ca" not in files:
+                system = ssl.get_default_verify_paths()
+                folder = system.capath
+                if system.cafile:
+                    files["ca"] = Path(system.cafile)
+            ca, cert, key = (files[role].read_bytes() if role in files else b"" for role in ("ca", "cert", "key"))
+            self._for_engine = Tls(
+                ca=ca, ca_folder=os.fsencode(folder or ""), cert=cert, key=key, check=check, http2=http2
+            )
+        return self._for_engine
 
 
 def tls_context(
     config: Config, *, ca: str, cert: str = "", key: str = "", check: Literal["nothing", "issuer", "name"] = "name"
-) -> ssl.SSLContext:
+) -> TlsContext:
     """``ca``, ``cert`` and ``key`` are names of properties, which may be unset. Without a CA, the system's are trusted.
     ``check`` says how much of the server's certificate must be right. Raises ``PropertyError``."""
     names = {"ca": ca, "cert": cert, "key": key}
@@ -28,7 +60,8 @@ def tls_context(
     if files and (problem := file_problem(files[first], files.get("cert"), files.get("key"))):
         role, reason = problem
         raise config.error(names[first if role == "ca" else role], reason)
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context = TlsContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.files = files
     context.check_hostname = check == "name"
     if check == "nothing":
         context.verify_mode = ssl.CERT_NONE

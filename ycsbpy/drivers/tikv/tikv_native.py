@@ -44,15 +44,15 @@ class _TikvPath(NativePath):
 
     def obstacle(self, work: NativeWork) -> str:
         if self._driver.settings.pessimistic:
-            return "its engine leaves the steps of pessimistic transactions to Python"
+            return "the engine leaves the steps of pessimistic transactions to Python"
         return ""
 
-    def phase_engine(self, source: OperationSource, table: str, **plan: Any) -> NativeEngine:
+    def phase_engine(self, source: OperationSource, table: str, threads: int = 0, **plan: Any) -> NativeEngine:
         driver = self._driver
         start, end = map(driver.codec.key, table_range(table, b""))
         engine = driver.new_engine(
             source,
-            threads=driver.threads,
+            threads=threads or driver.threads,
             clients_per_store=1 if driver.settings.native_threads else _CLIENTS_PER_STORE,
             key_prefix=start,
             key_end=end,

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import re
 from contextlib import suppress
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, ClassVar, Self
 
@@ -27,6 +28,7 @@ from ycsbpy.drivers.servers.sql.dialect import (
 )
 from ycsbpy.drivers.servers.sql.driver import SqlDriver
 from ycsbpy.drivers.servers.sql.layout import Column, KeyIndex
+from ycsbpy.drivers.servers.sql.native import MysqlPath
 from ycsbpy.drivers.servers.sql.settings import KEY, Login, login_properties
 from ycsbpy.ops import Outcome, Result
 
@@ -327,6 +329,7 @@ def server_name(version: str) -> str:
 
 
 class MysqlDriver(SqlDriver):
+    _ycsbpy_capabilities = replace(SqlDriver._ycsbpy_capabilities, native=MysqlPath)
     name: ClassVar[str] = "mysql"
     properties: ClassVar[Sequence[Property]] = (
         *login_properties("mysql", _PORT, go_has_tls=False, host="The server's name or address, perhaps with :PORT."),

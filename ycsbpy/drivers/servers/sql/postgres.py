@@ -6,6 +6,7 @@ import os
 import re
 import secrets
 import string
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, ClassVar, Self
 
@@ -25,6 +26,7 @@ from ycsbpy.drivers.servers.sql.dialect import (
 )
 from ycsbpy.drivers.servers.sql.driver import SqlDriver
 from ycsbpy.drivers.servers.sql.layout import Column, KeyIndex
+from ycsbpy.drivers.servers.sql.native import PostgresPath
 from ycsbpy.drivers.servers.sql.settings import KEY, Login, login_properties
 from ycsbpy.ops import Outcome, Result
 
@@ -250,6 +252,7 @@ def _with_usual_files(config: Config) -> Config:
 
 
 class PostgresDriver(SqlDriver):
+    _ycsbpy_capabilities = replace(SqlDriver._ycsbpy_capabilities, native=PostgresPath)
     name: ClassVar[str] = "pg"
     properties: ClassVar[Sequence[Property]] = (
         *login_properties(

@@ -13,10 +13,8 @@ from ycsbpy.drivers.servers.settings import host_and_port, timeout_property
 from ycsbpy.drivers.servers.tls import tls_context
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
-    from ssl import SSLContext
-
     from ycsbpy.config import Config
+    from ycsbpy.drivers.servers.tls import TlsContext
 
 __all__ = [
     "KEY",
@@ -79,11 +77,9 @@ class Login:
     user: str
     password: str = field(repr=False)
     database: str
-    tls: SSLContext | None
+    tls: TlsContext | None
     needs_tls: bool
     """If not, ``tls`` is only for a server that has TLS."""
-    tls_check: Check
-    tls_files: Mapping[str, str]
     """The paths of ``ca``, ``cert`` and ``key``, as far as they are set."""
     seconds: float
 
@@ -114,8 +110,6 @@ class Login:
             database=database,
             tls=None if mode == "disable" or socket else tls_context(config, check=check, **names),
             needs_tls=needs_tls,
-            tls_check=check,
-            tls_files=files,
             seconds=config.number(f"{prefix}.timeout"),
         )
 

@@ -1,0 +1,141 @@
+# What the engines for all databases have in common. `engine.pyx` includes this.
+
+
+@cython.no_gc_clear
+cdef class PhaseEngine:
+    cdef unique_ptr[CxxPhaseEngine] _engine
+    cdef list _kept  # what the threads use, and must outlive them
+
+    def __cinit__(self):
+        self._kept = []
+
+    def __dealloc__(self):
+        with nogil:  # a thread may wait for the GIL
+            self._engine.reset()
+
+    cdef fill(self, PhasePlan* plan, dict given):
+        plan.threads = given.pop("threads", 1)
+        plan.clients = given.pop("clients", 0)
+        plan.domain = <Domain> <unsigned char> given.pop("domain", 0)
+        count = given.pop("count", None)
+        plan.count = kNoCount if count is None else count
+        plan.shard, plan.shards = given.pop("shard", (0, 1))
+        schedule = given.pop("schedule", None)
+        plan.paced = schedule is not None
+        if schedule is not None:
+            plan.schedule = dereference(<CxxSchedule*> PyCapsule_GetPointer(schedule._capsule(), "ycsbpy.Schedule"))
+        plan.catch_up = <CatchUp> <unsigned char> given.pop("catch_up", 0)
+        plan.timeout_ns = given.pop("timeout_ns")
+        samples = given.pop("samples", None)
+        if samples is not None:
+            self._kept.append(samples)
+            plan.samples = <CxxSampleQueue*> PyCapsule_GetPointer(samples._capsule(), "ycsbpy.SampleQueue")
+        plan.samples_inner = given.pop("samples_inner", False)
+        plan.batch_size = given.pop("batch_size", 1)
+        plan.absent_as = given.pop("absent_as", 0)
+        recorded_as = given.pop("recorded_as", (0, 1, 2, 3, 4, 5))
+        if len(recorded_as) != <Py_ssize_t> plan.recorded_as.size():
+            raise ValueError(f"recorded_as: {plan.recorded_as.size()} kinds have a number each")
+        for kind, number in enumerate(recorded_as):
+            plan.recorded_as.data()[<size_t> kind] = number
+        if given:
+            raise TypeError(f"unknown arguments: {', '.join(given)}")
+
+    cdef CxxPhaseEngine* phase(self) except NULL:
+        if self._engine == NULL:
+            raise ValueError("the engine was made without its parameters")
+        return self._engine.get()
+
+    def connect(self, int64_t until_ns):
+        cdef CxxPhaseEngine* engine = self.phase()
+        with nogil:
+            engine.connect(until_ns)
+
+    def start(self, int64_t origin_ns, int64_t deadline_ns=-1):
+        self.phase().start(origin_ns, deadline_ns)
+
+    def stop(self, *, cbool at_once=False):
+        self.phase().stop(at_once)
+
+    def join(self):
+        cdef CxxPhaseEngine* engine = self.phase()
+        with nogil:
+            engine.join()
+
+    @property
+    def running(self):
+        return self.phase().is_running()
+
+    @property
+    def broken(self):
+        return self.phase().broken().decode(errors="replace")
+
+    def totals(self):
+        cdef CxxPhaseEngine* engine = self.phase()
+        cdef Totals totals
+        with nogil:
+            totals = engine.totals()
+        return {
+            "begun": totals.begun,
+            "dropped": totals.dropped,
+            "requests": totals.requests,
+            "recorded": totals.recorded,
+            "errors": totals.errors,
+            "violations": totals.violations,
+            "violation": totals.violation.decode(errors="replace"),
+            "ended_ns": totals.ended_ns,
+            "worst_lag_ns": totals.worst_lag_ns,
+        }
+
+    def loads(self):
+        cdef CxxPhaseEngine* engine = self.phase()
+        cdef vector[ThreadLoad] loads
+        with nogil:
+            loads = engine.loads()
+        return [(load.lived_ns, load.cpu_ns, load.waited_ns) for load in loads]
+
+    def errors(self):
+        cdef CxxPhaseEngine* engine = self.phase()
+        cdef vector[ErrorRow] rows
+        with nogil:
+            rows = engine.errors()
+        return [
+            (row.kind, row.outcome, row.name.decode(errors="replace"), row.count, row.example.decode(errors="replace"))
+            for row in rows
+        ]
+
+    def attempts(self):
+        cdef CxxPhaseEngine* engine = self.phase()
+        cdef cppmap[string, uint64_t] counts
+        with nogil:
+            counts = engine.attempts()
+        return {one.first.decode(): one.second for one in counts}
+
+    def merge_into(self, recorder):
+        cdef CxxRecorder* into = <CxxRecorder*> PyCapsule_GetPointer(recorder._capsule(), "ycsbpy.Recorder")
+        cdef CxxPhaseEngine* engine = self.phase()
+        with nogil:  # an engine thread may wait for the writer of samples, which needs the GIL
+            engine.merge_into(dereference(into))
+
+    def merge_inner_into(self, recorder):
+        cdef CxxRecorder* into = <CxxRecorder*> PyCapsule_GetPointer(recorder._capsule(), "ycsbpy.Recorder")
+        cdef CxxPhaseEngine* engine = self.phase()
+        with nogil:
+            engine.merge_inner_into(dereference(into))
+
+    # Only TiKV has stores.
+
+    def lost_stores(self):
+        return []
+
+    def addresses(self):
+        return {}
+
+    def take_store_counts(self):
+        return []
+
+    def take_times(self):
+        return []
+
+    def take_keys(self):
+        return []

@@ -1,0 +1,126 @@
+# The engine for database servers (`ext/servers`). `engine.pyx` includes this.
+
+cdef extern from *:
+    """
+    #include <stdexcept>
+    /// `answer` returns false if Python has raised; its words are then the message.
+    static ycsbpy::servers::Ask ask_through(
+        bool (*answer)(void*, const ycsbpy::servers::Words&, ycsbpy::servers::Words&), void* function) {
+        return [=](const ycsbpy::servers::Words& question) {
+            ycsbpy::servers::Words words;
+            if (!answer(function, question, words)) {
+                throw std::runtime_error(words.at(0));
+            }
+            return words;
+        };
+    }
+    """
+    Ask ask_through(cbool (*)(void*, const vector[string]&, vector[string]&) noexcept nogil, void*) except +
+
+
+cdef list encoded(words):
+    result = []
+    for word in words:
+        if isinstance(word, int):
+            word = "%d" % word
+        result.append(word.encode(errors="surrogateescape") if isinstance(word, str) else word)
+    return result
+
+
+cdef cbool answered(void* function, const vector[string]& question, vector[string]& words) noexcept with gil:
+    cdef vector[string] answer
+    cdef list asked
+    cdef cbool is_answered = True
+    try:
+        asked = question
+        answer = encoded((<object> function)(asked))
+    except BaseException as error:
+        answer = [repr(error).encode(errors="replace")]
+        is_answered = False
+    words.swap(answer)
+    return is_answered
+
+
+@cython.final
+cdef class Tls:
+    cdef shared_ptr[TlsContext] _context
+
+    def __cinit__(self, *, bytes ca not None, bytes ca_folder not None, bytes cert not None, bytes key not None,
+                  str check not None, cbool http2):
+        cdef TlsFiles files
+        cdef TlsRules rules
+        files.ca, files.cert, files.key = ca, cert, key
+        rules.check = <TlsCheck> <unsigned char> ("nothing", "issuer", "name").index(check)
+        rules.is_http2 = http2
+        rules.ca_folder = ca_folder
+        self._context = make_tls(files, rules)
+
+
+@cython.final
+cdef class Link:
+    cdef unique_ptr[CxxWire] _wire
+
+    def __cinit__(self, int fd):
+        self._wire = make_unique[CxxWire](fd)
+
+    cdef CxxWire* checked(self) except NULL:
+        if self._wire == NULL:
+            raise RuntimeError("the connection is closed")
+        return self._wire.get()
+
+    def start_tls(self, Tls tls not None, str host not None):
+        self.checked().start_tls(dereference(tls._context), host.encode())
+
+    def handshake(self):
+        return self.checked().handshake()
+
+    def read(self, size_t count):
+        return <bytes> self.checked().read(count)
+
+    def write(self, bytes data not None):
+        return self.checked().write(data)
+
+    def has_unsent(self):
+        return self.checked().has_unsent()
+
+    def close(self):
+        self._wire.reset()
+
+
+@cython.final
+@cython.no_gc_clear
+cdef class ServerEngine(PhaseEngine):
+    def __init__(self, source, str codec not None, answer, *, uint64_t longest_message, **general):
+        cdef ServerPlan plan
+        self.fill(&plan, general)
+        plan.codec = codec.encode()
+        plan.longest_message = longest_message
+        self._kept.append(answer)
+        cdef CxxOperationSource* drawn = <CxxOperationSource*> PyCapsule_GetPointer(
+            source._capsule(), "ycsbpy.OperationSource"
+        )
+        self._engine.reset(new CxxServerEngine(plan, dereference(drawn), ask_through(answered, <void*> answer)))
+
+    cdef CxxServerEngine* checked(self) except NULL:
+        return <CxxServerEngine*> self.phase()
+
+    def add(self, uint32_t thread, uint32_t pool, uint64_t ticket, Link link not None, login):
+        self.checked().add(thread, pool, ticket, dereference(link.checked()), encoded(login))
+        link.close()
+
+    def lost_fd(self):
+        return self.checked().lost_fd()
+
+    def take_lost(self):
+        return self.checked().take_lost()
+
+    def set_problem(self, uint32_t pool, str problem not None):
+        self.checked().set_problem(pool, problem.encode(errors="replace"))
+
+    def tell(self, news):
+        self.checked().tell(encoded(news))
+
+    def disconnect(self):
+        cdef CxxServerEngine* engine = self.checked()
+        with nogil:
+            engine.disconnect()

@@ -1,0 +1,223 @@
+// The extended query protocol of PostgreSQL and CockroachDB, with binary parameters and results.
+//
+// One request has all that a statement needs: Parse unless it is prepared, Bind, Execute and Sync. The commit follows
+// CommandComplete and can still fail, so a statement has succeeded only at ReadyForQuery.
+#pragma once
+
+#include <charconv>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "sql/sql_session.hpp"
+
+namespace ycsbpy::postgres {
+
+using servers::expect;
+using servers::Reader;
+
+class Session final : public sql::SqlSession {
+  public:
+    /// The login's word begins the names of statements. No other connection has it, in case a pooler is in between.
+    Session(sql::Statements& statements, const servers::Words& login) : SqlSession(statements), _prefix(login.at(0)) {}
+
+    [[nodiscard]] std::size_t receive(std::string_view bytes, std::int64_t) override {
+        Reader messages(bytes);
+        while (messages.rest().size() >= 5) {
+            Reader next = messages;
+            const std::uint8_t type = next.byte();
+            const std::uint64_t size = next.big_endian(4);
+            expect(size >= 4 && size <= settings().longest_message, "a message has an impossible length");
+            if (next.rest().size() < size - 4) {
+                break;
+            }
+            message(type, Reader(next.bytes(size - 4)));
+            messages = next;
+        }
+        return bytes.size() - messages.rest().size();
+    }
+
+    void leave() override { end_message(begin_message('X')); }
+
+  private:
+    enum class Next : std::uint8_t { nothing, parsed, bound, rows, ready };
+
+    // ---- requests
+
+    void prepare() override {
+        parse();
+        end_message(begin_message('S'));
+    }
+
+    void execute() override {
+        _next = Next::bound;
+        if (const auto prepared = find_prepared(); prepared != _prepared.end()) {
+            _handle = prepared->handle;
+        } else {
+            parse();
+        }
+        std::size_t start = begin_message('B');
+        out.text("");  // the portal
+        write_name(_handle);
+        all_binary();
+        out.big_endian(statement().parameters, 2);
+        write_parameters([this](std::uint64_t size) { out.big_endian(size, 4); },
+                         [this](std::uint64_t limit) {
+                             out.big_endian(8, 4);
+                             out.big_endian(limit, 8);
+                         });
+        all_binary();
+        end_message(start);
+        start = begin_message('E');
+        out.text("");
+        out.big_endian(0, 4);  // all rows
+        end_message(start);
+        end_message(begin_message('S'));
+    }
+
+    void parse() {
+        if (const auto oldest = make_room()) {
+            const std::size_t start = begin_message('C');
+            out.byte('S');
+            write_name(oldest->handle);
+            end_message(start);
+        }
+        _handle = ++_last_handle;
+        const std::size_t start = begin_message('P');
+        write_name(_handle);
+        out.text(statement().text);
+        out.big_endian(0, 2);  // the server infers the types
+        end_message(start);
+        _next = Next::parsed;
+    }
+
+    void write_name(std::uint32_t handle) {
+        if (settings().most_prepared != 0) {
+            char digits[16];
+            out.bytes(_prefix);
+            out.bytes({digits, std::to_chars(digits, digits + sizeof digits, handle).ptr});
+        }
+        out.byte(0);
+    }
+
+    void all_binary() {
+        out.big_endian(1, 2);
+        out.big_endian(1, 2);
+    }
+
+    [[nodiscard]] std::size_t begin_message(char type) {
+        out.byte(static_cast<std::uint8_t>(type));
+        out.big_endian(0, 4);
+        return out.size() - 4;
+    }
+
+    void end_message(std::size_t start) { servers::Output::set_big_endian(out.at(start), out.size() - start, 4); }
+
+    // ---- replies
+
+    void message(std::uint8_t type, Reader reader) {
+        switch (type) {
+            case 'N':  // a notice, a changed setting and a notification can come at any time
+            case 'S':
+            case 'A':
+                return;
+            case 'E':
+                return error(reader);
+            case '3':  // CloseComplete
+                return go_on(Next::parsed, Next::parsed);
+            case '1':
+                go_on(Next::parsed, Next::bound);
+                return parsed();
+            case '2':
+                return go_on(Next::bound, Next::rows);
+            case 'D':
+                go_on(Next::rows, Next::rows);
+                return row(reader);
+            case 'C':
+                go_on(Next::rows, Next::ready);
+                return completed(reader.text());
+            case 'Z':
+                go_on(Next::ready, Next::nothing);
+                expect(reader.rest() == "I", "the statement is not committed");
+                return ready();
+            default:
+                servers::bad_reply("a message has an unknown type");
+        }
+    }
+
+    void go_on(Next expected, Next then) {
+        expect(_next == expected, "messages are out of order");
+        _next = then;
+    }
+
+    void parsed() {
+        if (settings().most_prepared != 0) {
+            _prepared.push_back({statement().id, _handle});
+        }
+        if (!has_call()) {
+            _next = Next::ready;
+        }
+    }
+
+    void row(Reader reader) {
+        static constexpr std::uint64_t kNull = 0xFFFFFFFF;
+        _columns.resize(reader.big_endian(2));
+        for (sql::Column& column : _columns) {
+            const std::uint64_t size = reader.big_endian(4);
+            column = size == kNull ? sql::Column() : reader.bytes(size);
+        }
+        expect(reader.empty(), "a row is longer than its columns");
+        row_arrived();
+    }
+
+    /// The tag is the statement's first word, and ends with the number of rows.
+    void completed(std::string_view tag) {
+        const std::string_view count = tag.substr(tag.rfind(' ') + 1);
+        const auto [end, problem] = std::from_chars(count.data(), count.data() + count.size(), _matched);
+        expect(problem == std::errc() && end == count.data() + count.size(), "a statement has no number of rows");
+        expect(tag.substr(0, 7) == std::string_view(statement().text).substr(0, 7), "another statement has ended");
+    }
+
+    void error(Reader reader) {
+        bool is_fatal = false;
+        _code = "0/";
+        _text.clear();
+        for (std::uint8_t field = reader.byte(); field != 0; field = reader.byte()) {
+            const std::string_view value = reader.text();
+            if (field == 'C') {
+                _code.append(value);
+            } else if (field == 'M') {
+                _text = value;
+            } else if (field == 'S' || field == 'V') {  // the first can be translated, and poolers send only that
+                is_fatal = is_fatal || value == "FATAL" || value == "PANIC";
+            }
+        }
+        if (is_fatal || _next == Next::nothing) {
+            throw servers::Lost(_text.substr(0, 500));
+        }
+        _next = Next::ready;
+    }
+
+    void ready() {
+        if (_code.empty()) {
+            return has_call() ? finished(_matched) : prepare_next();
+        }
+        // The table has other columns now, or the server has forgotten the statement.
+        if (const auto stale = find_prepared();
+            stale != _prepared.end() && (_code == "0/0A000" || _code == "0/26000")) {
+            _prepared.erase(stale);
+        }
+        refused(std::exchange(_code, {}), _text);
+    }
+
+    std::string _prefix;
+    Next _next = Next::nothing;
+    std::uint32_t _handle = 0;  ///< of the current statement
+    std::uint32_t _last_handle = 0;
+    std::uint64_t _matched = 0;
+    std::string _code;  ///< of the current statement's error; empty if it has none
+    std::string _text;
+};
+
+}  // namespace ycsbpy::postgres

@@ -1,0 +1,22 @@
+// The codecs by their names.
+#include <memory>
+#include <stdexcept>
+#include <string>
+
+#include "mysql/session.hpp"
+#include "postgres/session.hpp"
+#include "servers/codec.hpp"
+
+namespace ycsbpy::servers {
+
+std::unique_ptr<Codec> make_codec(std::string_view name, Context& context) {
+    if (name == "mysql") {
+        return std::make_unique<sql::SqlCodec<mysql::Session>>(context);
+    }
+    if (name == "postgres") {
+        return std::make_unique<sql::SqlCodec<postgres::Session>>(context);
+    }
+    throw std::invalid_argument("there is no codec " + std::string(name));
+}
+
+}  // namespace ycsbpy::servers

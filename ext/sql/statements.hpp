@@ -1,0 +1,135 @@
+// The statements of one thread. Python writes their texts (`ycsbpy/drivers/servers/sql/statements.py`).
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <span>
+#include <string>
+#include <unordered_map>
+#include <vector>
+
+#include "servers/call.hpp"
+
+namespace ycsbpy::sql {
+
+using servers::Verb;
+
+/// The numbers of some fields, in ascending order. None stands for all.
+using Fields = std::span<const std::uint32_t>;
+
+struct Statement {
+    std::uint64_t id = 0;  ///< no other statement of the thread ever has it
+    std::string text;
+    std::size_t parameters = 0;
+    std::vector<std::uint32_t> fields;  ///< of the columns of its rows
+    bool returns_key = false;           ///< in a further column
+
+    [[nodiscard]] std::size_t columns() const noexcept { return fields.size() + (returns_key ? 1 : 0); }
+};
+
+struct Settings {
+    explicit Settings(const servers::Words& words)
+        : is_load(servers::number(words.at(0)) != 0),
+          is_batch(servers::number(words.at(1)) != 0),
+          most_keys(servers::number(words.at(2))),
+          most_inserts(servers::number(words.at(3))),
+          most_prepared(servers::number(words.at(4))),
+          longest_message(servers::number(words.at(5))) {}
+
+    bool is_load;
+    bool is_batch;
+    std::size_t most_keys;      ///< of one read or delete
+    std::size_t most_inserts;   ///< rows of one insert
+    std::size_t most_prepared;  ///< of one connection; 0 if it must keep none, as behind a pooler
+    std::size_t longest_message;
+};
+
+class Statements {
+  public:
+    explicit Statements(servers::Context& context) : _context(context), _settings(context.ask({"settings"})) {
+        if (!_settings.is_batch) {
+            find_usual();
+        }
+    }
+
+    [[nodiscard]] const Settings& settings() const noexcept { return _settings; }
+    [[nodiscard]] std::size_t field_count() const noexcept { return _context.fields().size(); }
+
+    /// Those that the phase will need, if they are few. They are prepared before its time begins.
+    [[nodiscard]] const std::vector<std::shared_ptr<const Statement>>& usual() const noexcept { return _usual; }
+
+    [[nodiscard]] const std::shared_ptr<const Statement>& get(Verb verb, std::size_t rows, Fields fields) {
+        _key.assign(1, static_cast<char>(verb));
+        _key.append(reinterpret_cast<const char*>(&rows), sizeof rows);
+        _key.append(reinterpret_cast<const char*>(fields.data()), fields.size_bytes());
+        if (const auto known = _known.find(_key); known != _known.end()) [[likely]] {
+            return known->second;
+        }
+        if (_known.size() >= kMostKnown) {
+            _known.clear();
+        }
+        return _known[_key] = asked(verb, rows, fields);
+    }
+
+  private:
+    static constexpr std::size_t kMostKnown = 4096;
+    static constexpr std::size_t kMostUsualFields = 16;
+
+    [[nodiscard]] std::shared_ptr<const Statement> asked(Verb verb, std::size_t rows, Fields fields) {
+        static constexpr const char* kTopics[] = {"read", "scan", "insert", "update", "delete"};
+        const bool reads_many = verb == Verb::read && _settings.is_batch;
+        servers::Words question{reads_many ? "read_many" : kTopics[static_cast<int>(verb)], std::to_string(rows)};
+        std::vector<std::uint32_t> named(fields.begin(), fields.end());
+        for (std::uint32_t field = 0; fields.empty() && field < _context.fields().size(); ++field) {
+            named.push_back(field);
+        }
+        for (const std::uint32_t field : named) {
+            question.push_back(_context.fields()[field]);
+        }
+        Statement statement{++_last_id, _context.ask(question).at(0), rows, {}, reads_many || verb == Verb::scan};
+        if (verb == Verb::scan) {
+            statement.parameters = 2;
+        } else if (verb == Verb::insert || verb == Verb::update) {
+            statement.parameters = rows * (1 + named.size());
+        }
+        if (verb == Verb::read || verb == Verb::scan) {
+            statement.fields = std::move(named);
+        }
+        return std::make_shared<const Statement>(std::move(statement));
+    }
+
+    void find_usual() {
+        const WorkloadSpec& spec = _context.spec();
+        const auto occurs = [&](OpKind kind) {
+            return _settings.is_load ? kind == OpKind::insert : spec.proportions[static_cast<std::size_t>(kind)] > 0;
+        };
+        const bool modifies = occurs(OpKind::read_modify_write);
+        const bool updates = occurs(OpKind::update);
+        add_usual(occurs(OpKind::read) || modifies, Verb::read, spec.readallfields);
+        add_usual(occurs(OpKind::scan), Verb::scan, spec.readallfields);
+        add_usual(occurs(OpKind::insert) || (updates && spec.blindupdates), Verb::insert, true);
+        add_usual(modifies || (updates && !spec.blindupdates), Verb::update, spec.writeallfields);
+        add_usual(occurs(OpKind::remove), Verb::remove, true);
+    }
+
+    void add_usual(bool is_needed, Verb verb, bool has_all_fields) {
+        const std::size_t count = _context.fields().size();
+        if (is_needed && (has_all_fields || count == 1)) {
+            _usual.push_back(get(verb, 1, {}));
+        } else if (is_needed && count <= kMostUsualFields) {
+            for (std::uint32_t field = 0; field < count; ++field) {
+                _usual.push_back(get(verb, 1, {&field, 1}));
+            }
+        }
+    }
+
+    servers::Context& _context;
+    Settings _settings;
+    std::unordered_map<std::string, std::shared_ptr<const Statement>> _known;
+    std::vector<std::shared_ptr<const Statement>> _usual;
+    std::string _key;
+    std::uint64_t _last_id = 0;
+};
+
+}  // namespace ycsbpy::sql

@@ -1,0 +1,102 @@
+"""What the engine's codecs for SQL servers get from the driver: statements, errors, addresses and logins."""
+
+from __future__ import annotations
+
+import secrets
+from abc import abstractmethod
+from collections import Counter
+from typing import TYPE_CHECKING, ClassVar
+
+from ycsbpy.drivers.servers.native_path import ServerPath
+from ycsbpy.drivers.servers.sql.dialect import NO_TABLE, STATEMENTS
+from ycsbpy.ops import Outcome
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from ycsbpy.drivers.servers.native_path import Words
+    from ycsbpy.drivers.servers.sql.driver import SqlDriver
+    from ycsbpy.drivers.servers.wire import Wire
+    from ycsbpy.ops import Result
+
+__all__ = ["MysqlPath", "PostgresPath"]
+
+
+class _SqlPath(ServerPath):
+    def __init__(self, driver: SqlDriver) -> None:
+        self._driver, self._dialect = driver, driver.dialect
+        self.place, self.seconds = self._dialect.place, self._dialect.login.seconds
+        self.connect_seconds = self._dialect.seconds
+        self._failures: Counter[int] = Counter()
+
+    def pool_sizes(self, clients: int, threads: int) -> Mapping[int, int]:
+        """Each thread has the same number of connections to each server."""
+        if len(self._dialect.addresses) == 1:
+            return {0: clients}
+        return {0: threads * self._dialect.connections_for(-(-clients // threads))}
+
+    async def prepare(self) -> None:
+        await self._driver.release_connections()
+
+    async def log_in(self, wire: Wire, pool: int, number: int) -> Words:
+        """After a failure, the connection tries the next server."""
+        addresses = self._dialect.addresses
+        address = addresses[(number + self._failures[number]) % len(addresses)]
+        self._failures[number] += 1
+        await wire.connect(self._dialect.socket or address)
+        words = await self._log_in(wire, address)
+        del self._failures[number]
+        return words
+
+    @abstractmethod
+    async def _log_in(self, wire: Wire, address: tuple[str, int]) -> Words: ...
+
+    def meaning(self, code: str, message: str) -> Result | None:
+        number, _, sqlstate = code.partition("/")
+        result = self._dialect.error_result(int(number), sqlstate, message)
+        if result is not None and result.error == NO_TABLE:
+            return result._replace(outcome=Outcome.NOT_FOUND)
+        return result
+
+    def answer(self, topic: str, words: Sequence[bytes]) -> Words:
+        """``ext/sql/statements.hpp`` has the questions."""
+        dialect, statements, table = self._dialect, self._driver.statements, self.table
+        if topic == "settings":
+            prepared = STATEMENTS if dialect.names_statements else 0
+            inserts = self._driver.rows_per_insert
+            return self.is_load, self.batch > 1, dialect.most_parameters, inserts, prepared, self.longest_message
+        rows, fields = int(words[0]), tuple(word.decode() for word in words[1:])
+        match topic:
+            case "read":
+                text, _ = statements.read(table, fields)
+            case "read_many":
+                text, _ = statements.read_many(table, fields, rows)
+            case "scan":
+                text, _ = statements.scan(table, fields)
+            case "insert":
+                text = statements.insert(table, fields, rows)
+            case "update":
+                text = statements.update(table, fields)
+            case _:
+                text = statements.delete(table, rows)
+        return (text,)
+
+
+class MysqlPath(_SqlPath):
+    codec: ClassVar[str] = "mysql"
+
+    async def _log_in(self, wire: Wire, address: tuple[str, int]) -> Words:
+        from ycsbpy.drivers.servers.sql.mysql_login import log_in
+
+        await log_in(wire, self._dialect, address[0])
+        return ()
+
+
+class PostgresPath(_SqlPath):
+    codec: ClassVar[str] = "postgres"
+
+    async def _log_in(self, wire: Wire, address: tuple[str, int]) -> Words:
+        from ycsbpy.drivers.servers.sql.postgres_login import log_in
+
+        await log_in(wire, self._dialect, address)
+        return (f"ycsbpy_{secrets.token_hex(12)}_",)

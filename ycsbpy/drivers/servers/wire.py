@@ -1,0 +1,101 @@
+"""A connection of the native engine during its login. Python writes and reads the messages; TLS is the engine's."""
+
+from __future__ import annotations
+
+import asyncio
+import socket
+from contextlib import contextmanager
+from typing import TYPE_CHECKING, Any
+
+from ycsbpy._native.engine import HAS_TLS, Link
+from ycsbpy.drivers.native_path import NeedsPythonError
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from ycsbpy.drivers.servers.tls import TlsContext
+
+__all__ = ["Wire"]
+
+_LONGEST_MESSAGE = 1 << 20
+
+
+class Wire:
+    """Its methods raise ``OSError``, and have no time limit of their own."""
+
+    link: Link
+
+    def __init__(self) -> None:
+        self._fd = -1
+
+    async def connect(self, address: tuple[str, int] | str) -> None:
+        """Connect to a host and port, or to the path of a Unix socket."""
+        loop = asyncio.get_running_loop()
+        if isinstance(address, str):
+            await self._connect(socket.AF_UNIX, address)
+            return
+        *others, last = await loop.getaddrinfo(*address, type=socket.SOCK_STREAM)
+        for family, _, _, _, place in others:
+            try:
+                await self._connect(family, place)
+            except OSError:
+                continue
+            return
+        await self._connect(last[0], last[4])
+
+    async def start_tls(self, context: TlsContext, host: str, *, http2: bool = False) -> None:
+        if not HAS_TLS:
+            raise NeedsPythonError("the engine was built without OpenSSL, so it has no TLS")
+        with _as_os_error():
+            self.link.start_tls(context.for_engine(http2=http2), host)
+            while not self.link.handshake():
+                await self._ready(to_write=self.link.has_unsent())
+
+    async def send(self, data: bytes) -> None:
+        with _as_os_error():
+            while (data := data[self.link.write(data) :]) or self.link.has_unsent():
+                await self._ready(to_write=True)
+
+    async def receive(self, count: int) -> bytes:
+        """Exactly ``count`` bytes. No more are read, so nothing that arrives before TLS can pass for a part of it."""
+        if not 0 <= count <= _LONGEST_MESSAGE:
+            raise ConnectionError("it speaks another protocol")
+        data = b""
+        with _as_os_error():
+            while len(data) < count:
+                if not (more := self.link.read(count - len(data))):
+                    await self._ready(to_write=False)
+                data += more
+        return data
+
+    def close(self) -> None:
+        if self._fd >= 0:
+            self.link.close()
+            self._fd = -1
+
+    async def _connect(self, family: int, place: Any) -> None:
+        self.close()
+        with socket.socket(family, socket.SOCK_STREAM) as own:
+            own.setblocking(False)
+            if family != socket.AF_UNIX:
+                own.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            await asyncio.get_running_loop().sock_connect(own, place)
+            self._fd = own.detach()
+        self.link = Link(self._fd)
+
+    async def _ready(self, *, to_write: bool) -> None:
+        loop, is_ready = asyncio.get_running_loop(), asyncio.Event()
+        add, remove = (loop.add_writer, loop.remove_writer) if to_write else (loop.add_reader, loop.remove_reader)
+        add(self._fd, is_ready.set)
+        try:
+            await is_ready.wait()
+        finally:
+            remove(self._fd)
+
+
+@contextmanager
+def _as_os_error() -> Iterator[None]:
+    try:
+        yield
+    except RuntimeError as error:
+        raise ConnectionError(str(error)) from None
