@@ -432,6 +432,7 @@ class PostgreSQL(Server):
         for name in ("ca", "server", "server-key") if self.certificates else ():
             shutil.copy(self.pem(name), self.folder)
         rules = [
+            "local all root trust",
             "host all root 127.0.0.1/32 trust",
             "hostssl all bench 127.0.0.1/32 scram-sha-256 clientcert=verify-ca",
         ]
@@ -445,8 +446,10 @@ class PostgreSQL(Server):
         )
 
     def commands(self) -> list[list[object]]:
-        (self.folder / "data" / "postmaster.pid").unlink(missing_ok=True)
-        settings = {"listen_addresses": "127.0.0.1", "port": self.port, "unix_socket_directories": "", "fsync": "off"}
+        for lock in (self.folder / "data" / "postmaster.pid", *self.folder.glob(".s.PGSQL.*.lock")):
+            lock.unlink(missing_ok=True)
+        settings = {"listen_addresses": "127.0.0.1", "port": self.port, "fsync": "off"}
+        settings |= {"unix_socket_directories": self.folder}
         settings |= {"hba_file": self.folder / "rules", "dynamic_shared_memory_type": "mmap"}
         if self.certificates:
             settings |= {"ssl": "on", "ssl_ca_file": "../ca.pem", "ssl_cert_file": "../server.pem"}

@@ -32,6 +32,12 @@ def dialect(name, **properties):
     [
         ("tidb -p tidb.instances=a:b", '"a:b" is not an address'),
         ("mysql -p mysql.db=test?tls=true", "for TLS, set mysql.sslmode"),
+        ("mysql -p mysql.host=127.0.0.1:1", "has the port 1, but mysql.port is"),
+        ("mysql -p mysql.host=127.0.0.1,127.0.0.2", "set tidb.instances"),
+        ("mysql -p mysql.host=/no/mysql.sock", "set mysql.socket"),
+        ("mysql -p mysql.socket=/no/mysql.sock -p mysql.sslmode=require", "a Unix socket has no TLS"),
+        ("pg -p pg.host=postgres://me:secret@127.0.0.1/db", "write a URL in place of the database's name"),
+        ("pg --table other.ycsbpy_notes", "has the descriptions of all tables"),
         ("mariadb -p mysql.sslrootcert=ca.pem", "needs TLS; add -p mysql.sslmode=verify-full"),
         ("pg -p pg.sslmode=require -p pg.sslrootcert=/no/ca.pem", "pg.sslrootcert: /no/ca.pem: No such file"),
         (f"cdb --table {'t' * 64}", "at most 63 bytes"),
@@ -44,6 +50,15 @@ def test_bad_input_is_one_line(words, reason):
     result = load(words)
     assert (result.exit_code, len(result.stderr.splitlines())) == (2, 1), result.output
     assert reason in result.stderr
+    assert "secret" not in result.stderr
+
+
+@pytest.mark.parametrize(
+    ("host", "address"),
+    [("db_1:4000", ("db_1", 4000)), ("[::1]:4000", ("::1", 4000)), ("[::1]", ("::1", 3306)), ("::1", ("::1", 3306))],
+)
+def test_a_host_may_have_a_port(host, address):
+    assert dialect("mysql", **{"mysql.host": host}).addresses == [address]
 
 
 def test_a_missing_library_is_one_line_with_the_command(monkeypatch):
@@ -84,6 +99,43 @@ def test_what_an_error_of_mysql_proves(number, sqlstate, outcome):
     error.sqlstate = sqlstate
     refusal = dialect("mysql").refusal(error)
     assert (refusal and refusal.outcome) == outcome
+
+
+def tidb(**variables):
+    server = dialect("tidb")
+    server.learn("8.0.11-TiDB-v8.5.1", {"max_allowed_packet": str(64 * 2**20), **variables})
+    return server
+
+
+@pytest.mark.parametrize("number", [8027, 8113, 9001, 9002, 9003, 9004, 9005])
+def test_errors_that_prove_a_failure_only_in_tidb(number):
+    assert tidb().error_result(number, "HY000", "text").outcome is Outcome.FAILED
+    assert dialect("mysql").error_result(number, "HY000", "text").outcome is Outcome.UNKNOWN
+
+
+def test_a_table_that_tidb_has_lost_since_the_statement_was_prepared():
+    lost = "Schema change caused error: [schema:1146]Table 'test.usertable' doesn't exist"
+    assert tidb().error_result(8113, "HY000", lost).error == "no_such_table"
+    assert tidb().error_result(8113, "HY000", "Schema change caused error: [planner:1054]").error == "schema_changed"
+
+
+@pytest.mark.parametrize(
+    ("variables", "mebibytes"),
+    [
+        ({}, 6),
+        ({"tidb_txn_entry_size_limit": "0", "tidb_config": "hidden"}, 6),
+        ({"tidb_config": '{"performance": {"txn-entry-size-limit": 8388608}}'}, 8),
+        ({"tidb_txn_entry_size_limit": str(10 * 2**20), "tidb_config": '{"performance": {}}'}, 10),
+    ],
+)
+def test_the_largest_row_of_tidb(variables, mebibytes):
+    assert tidb(**variables).too_large(mebibytes * 2**20) == ""
+    assert "raise tidb_txn_entry_size_limit" in tidb(**variables).too_large(mebibytes * 2**20 + 1)
+
+
+def test_tidb_has_a_limit_of_columns_but_no_pages():
+    server = tidb(default_storage_engine="InnoDB", innodb_page_size="16384")
+    assert (server.too_wide(1016, 100), server.too_wide(1017, 1)) == ("", "a table has at most 1,016 fields")
 
 
 @pytest.mark.parametrize(

@@ -1,5 +1,6 @@
 """What only the SQL drivers have to get right: names, tables that exist already, transactions and statements."""
 
+import asyncio
 import json
 
 import pytest
@@ -131,3 +132,19 @@ def test_workers_load_after_one_drop(server, table):
     with started(server, "load --workers 2 --threads 4", table=table, recordcount=20, dropdata=True) as load:
         output, _ = load.communicate()
     assert (load.returncode, server.sql(f"SELECT count(field9) FROM {table}")) == (0, "20"), output
+
+
+def test_notes_are_written_while_the_statistics_wait_for_a_lock(server, table):
+    async def meanwhile(driver):
+        holder, catalog = await driver.dialect.connected(), driver.catalog()
+        await holder.command(f"BEGIN; LOCK {table}" if server.database == "pg" else f"LOCK TABLES {table} WRITE")
+        analysis = asyncio.ensure_future(catalog.analyze(table))
+        await asyncio.sleep(0)
+        await catalog.write_note(table, "alive", "yes")
+        has_waited = not analysis.done()
+        await holder.leave()
+        await analysis
+        return has_waited
+
+    with session_on(server, table) as session:
+        assert session.finish(meanwhile(session.driver))
