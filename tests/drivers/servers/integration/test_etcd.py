@@ -38,6 +38,10 @@ def new_user(etcd, name, rights):
     return {"etcd.username": name, "etcd.password": PASSWORD}
 
 
+def words(text):
+    return " ".join(text.split())
+
+
 def counters(etcd):
     """The Raft proposals, and the calls of the service KV."""
     with urlopen(f"{etcd.url}/metrics", timeout=60) as answer:
@@ -52,10 +56,11 @@ def test_an_update_is_one_proposal_also_on_a_contended_record(etcd, table, blind
     invoke(etcd, "load", table=table, recordcount=2)
     updates = {"readproportion": 0, "updateproportion": 1, "blindupdates": blind, "operationcount": 200}
     before = counters(etcd)
-    invoke(etcd, "run --threads 32 --ignore-manifest", table=table, recordcount=2, **updates)
+    result = invoke(etcd, "run --threads 32 --ignore-manifest", table=table, recordcount=2, **updates)
     proposals, calls = (now - then for now, then in zip(counters(etcd), before, strict=True))
     assert 200 <= proposals <= 202  # the command also checks its rights
     assert 0 <= calls - 200 * calls_each < 20
+    assert ("blindupdates=true makes it one call" in words(result.output)) == (blind == "false")
 
 
 @pytest.mark.parametrize("in_batch", [False, True])
@@ -109,6 +114,24 @@ def test_the_rights_in_the_manual_are_enough(with_users, table):
     invoke(with_users, "drop --yes", table=table, **writer)
 
 
+def test_rights_on_the_table_alone_cost_only_the_notes(with_users, table):
+    records = {"table": table, "recordcount": 20, "operationcount": 20}
+    user = new_user(with_users, table, {f"{table}:": "readwrite"})
+    for command in ("load", "run -P workloada"):
+        assert "the table has no description" in words(invoke(with_users, command, **records, **user).output)
+    assert "20 keys" in invoke(with_users, "drop --yes", table=table, **user).stdout
+
+
+@pytest.mark.parametrize("command", ["load", "load -p dropdata=true", "run -P workloada", "drop --yes"])
+def test_a_user_who_may_only_read_is_refused_and_changes_nothing(with_users, table, command):
+    invoke(with_users, "load", table=table, recordcount=5, **{"etcd.username": "root", "etcd.password": PASSWORD})
+    user = new_user(with_users, table, {f"{table}:": "read", "ycsbpy.tables:": "readwrite"})
+    before = with_users.cli("get", "--prefix", "")
+    refusal = invoke(with_users, command, 2, table=table, recordcount=5, operationcount=5, **user).stderr
+    assert f"--prefix readwrite {table}:" in refusal
+    assert with_users.cli("get", "--prefix", "") == before
+
+
 @pytest.mark.parametrize(("count", "size"), [(300, 10), (5, 400_000)])
 def test_a_batch_may_be_larger_than_a_transaction(etcd, table, count, size):
     with session_on(etcd, table) as session:
@@ -119,9 +142,11 @@ def test_a_batch_may_be_larger_than_a_transaction(etcd, table, count, size):
         assert [read.row for read in reads] == [{"field0": value}] * count
 
 
-def test_a_member_that_is_down_gets_no_calls(etcd, table):
+def test_a_member_that_is_down_gets_no_calls_and_is_named(etcd, table):
     with reserved_port() as port:
-        invoke(etcd, "load", table=table, recordcount=20, **{"etcd.endpoints": f"127.0.0.1:{port},{etcd.url}"})
+        result = invoke(etcd, "load", table=table, recordcount=20, **{"etcd.endpoints": f"127.0.0.1:{port},{etcd.url}"})
+    assert "Member left out: 1 of 2 in etcd.endpoints" in words(result.output)
+    assert f"cannot connect to etcd at 127.0.0.1:{port}" in words(result.output)
 
 
 def test_drop_keeps_the_keys_of_others(etcd, table):

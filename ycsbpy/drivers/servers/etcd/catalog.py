@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.drivers.catalog import Catalog
 from ycsbpy.drivers.rowcodec import table_prefix
+from ycsbpy.drivers.servers.etcd.checks import ask_if_allowed, check_not_pd, check_writable, notes_prefix
 from ycsbpy.drivers.servers.records import from_json
-from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.proto.etcdpb_pb2 import DeleteRangeRequest, PutRequest, RangeRequest, RequestOp, TxnRequest
 
 if TYPE_CHECKING:
@@ -22,7 +22,6 @@ __all__ = ["MOST_REQUESTS", "EtcdCatalog"]
 MOST_REQUESTS = 127
 """In one transaction. By default etcd allows 128, and a nested transaction counts its own request too."""
 _PAGE = 5000
-_KEY_OF_PD = b"/pd/cluster_id"
 _SPACE = "etcd keeps the old revisions; etcdctl compact and etcdctl defrag free their space"
 
 
@@ -32,35 +31,29 @@ class EtcdCatalog(Catalog):
         self._force = force
 
     async def notes(self, table: str) -> dict[str, str]:
-        prefix = _notes_prefix(table)
-        answer = await self._ask(RangeRequest(key=prefix, range_end=_end(prefix)))
+        prefix = notes_prefix(table)
+        answer = await ask_if_allowed(self._ask, RangeRequest(key=prefix, range_end=_end(prefix)))
+        if answer is None:  # the checks of a job say so
+            return {}
         return {_text(pair.key[len(prefix) :]): _text(pair.value) for pair in answer.kvs}
 
     async def write_note(self, table: str, name: str, text: str) -> None:
-        await self._ask(PutRequest(key=_notes_prefix(table) + name.encode(), value=text.encode()))
+        await self._ask(PutRequest(key=notes_prefix(table) + name.encode(), value=text.encode()))
 
     async def delete_note(self, table: str, name: str) -> None:
-        await self._ask(DeleteRangeRequest(key=_notes_prefix(table) + name.encode()))
+        await self._ask(DeleteRangeRequest(key=notes_prefix(table) + name.encode()))
 
     async def is_empty(self, table: str) -> bool:
         prefix = table_prefix(table)
         return not (await self._ask(RangeRequest(key=prefix, range_end=_end(prefix), limit=1, keys_only=True))).kvs
 
     async def create(self, table: str) -> None:
-        """PD contains an etcd, and has the same default port. A load could fill it, which stops its TiKV cluster."""
-        try:
-            is_pd = bool((await self._ask(RangeRequest(key=_KEY_OF_PD, keys_only=True))).kvs)
-        except ClusterError:  # the user may be limited to the table's keys
-            return
-        if is_pd and not self._force:
-            raise UsageError(
-                "etcd.endpoints names the PD of a TiKV cluster, and writes would harm it; "
-                "name another etcd, or add --force"
-            )
+        await check_not_pd(self._ask, force=self._force)
 
     async def drop(self, table: str, selection: Selection) -> Sequence[str]:
         prefix, has_deleted = table_prefix(table), False
         start, end = prefix + selection.start, _end(prefix + selection.start)
+        await check_writable(self._ask, table, start)
         while page := (await self._ask(RangeRequest(key=start, range_end=end, limit=_PAGE, keys_only=True))).kvs:
             chosen = await selection.choose([pair.key[len(prefix) :] for pair in page], partial(self._rows, prefix))
             start = page[-1].key + b"\0"
@@ -81,10 +74,6 @@ class EtcdCatalog(Catalog):
         for at in range(0, len(requests), MOST_REQUESTS):
             answers += (await self._ask(TxnRequest(success=requests[at : at + MOST_REQUESTS]))).responses
         return answers
-
-
-def _notes_prefix(table: str) -> bytes:
-    return b"ycsbpy.tables:" + table_prefix(table)
 
 
 def _end(prefix: bytes) -> bytes:

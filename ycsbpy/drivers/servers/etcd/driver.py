@@ -11,10 +11,13 @@ from typing import TYPE_CHECKING, Any, Self
 import grpc
 
 from ycsbpy.drivers.base import Driver
+from ycsbpy.drivers.capabilities import Capabilities
 from ycsbpy.drivers.data_limits import DataLimits
 from ycsbpy.drivers.rowcodec import record_key, table_prefix, table_range
 from ycsbpy.drivers.servers.calls import READS, WRITES, Calls
 from ycsbpy.drivers.servers.etcd.catalog import MOST_REQUESTS, EtcdCatalog
+from ycsbpy.drivers.servers.etcd.checks import check_intent
+from ycsbpy.drivers.servers.etcd.left_out import LeftOut
 from ycsbpy.drivers.servers.etcd.members import Channel, Members, refusal
 from ycsbpy.drivers.servers.etcd.properties import PROPERTIES, connectors
 from ycsbpy.drivers.servers.records import DONE, MISSING, NO_RECORD, Fields, changed_json, from_json, to_json
@@ -25,6 +28,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
     from ycsbpy.config import Config
+    from ycsbpy.drivers.capabilities import Intent
     from ycsbpy.ops import Operation, Row
 
     Request = RangeRequest | PutRequest | DeleteRangeRequest | TxnRequest
@@ -39,28 +43,38 @@ _DELETED_MEANWHILE = "etcdserver: key not found"
 
 class EtcdDriver(Driver):
     name = "etcd"
-    batches = True
-    has_server = True
-    data_limits = DataLimits(record_bytes=3 * 1536 * 1024 // 4)  # base64 needs four bytes for three
+    _ycsbpy_capabilities = Capabilities(
+        has_server=True,
+        batches=True,
+        data_limits=DataLimits(record_bytes=3 * 1536 * 1024 // 4),  # base64 needs four bytes for three
+        address=lambda driver: ",".join(member.address for member in driver.members.connectors),
+        check_job=lambda driver, intent: driver.note_intent(intent),
+        check_server=lambda driver, intent: check_intent(driver.ask, intent),
+        watcher=lambda driver: LeftOut(driver.members),
+    )
     properties = PROPERTIES
 
     def __init__(self, config: Config) -> None:
         table_prefix(config.text("table"))
-        self._members = Members(connectors(config))
+        self.members = Members(connectors(config))
         self._calls = Calls(config.number("etcd.timeout"), refusal)
         self._fields = Fields(config)
         self._serializable = config.boolean("etcd.serializable_reads")
-        self._catalog = EtcdCatalog(self._ask, force=config.boolean("force"))
+        self._catalog = EtcdCatalog(self.ask, force=config.boolean("force"))
         self._facts: dict[str, str] = {}
 
     @classmethod
     def from_config(cls, config: Config) -> Self:
         return cls(config)
 
+    def note_intent(self, intent: Intent) -> None:
+        if "UPDATE" in intent.operations and not intent.config.boolean("blindupdates"):
+            self._facts["remark"] = "an update reads and then writes; -p blindupdates=true makes it one call"
+
     async def open(self) -> None:
-        await self._members.open()
-        reached = self._members.reached()
-        self._facts = {
+        await self.members.open()
+        reached = self.members.reached()
+        self._facts |= {
             "client": f"grpcio {grpc.__version__}",
             "server": "etcd " + ", ".join(sorted({member.version for member in reached})),
             "address": ",".join(member.address for member in reached),
@@ -69,8 +83,8 @@ class EtcdDriver(Driver):
 
     async def close(self) -> None:
         self._calls.close()
-        self._members.close()
-        await self._members.wait_closed()
+        self.members.close()
+        await self.members.wait_closed()
 
     def describe(self) -> Mapping[str, str]:
         return self._facts
@@ -80,14 +94,14 @@ class EtcdDriver(Driver):
 
     async def read(self, table: str, key: bytes, fields: Sequence[str] | None) -> Result:
         request = RangeRequest(key=record_key(table, key), serializable=self._serializable)
-        return self._read(await self._calls.run(self._members, READS, Channel.call, request), fields)
+        return self._read(await self._calls.run(self.members, READS, Channel.call, request), fields)
 
     async def scan(self, table: str, start_key: bytes, count: int, fields: Sequence[str] | None) -> Result:
         if count <= 0:  # etcd would take it for no limit
             return Result(Outcome.OK, rows=[])
         first, end = table_range(table, start_key)
         request = RangeRequest(key=first, range_end=end, limit=count, serializable=self._serializable)
-        answer = await self._calls.run(self._members, READS, Channel.call, request)
+        answer = await self._calls.run(self.members, READS, Channel.call, request)
         if isinstance(answer, Result):
             return answer
         rows = []
@@ -99,16 +113,16 @@ class EtcdDriver(Driver):
 
     async def insert(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
         request = PutRequest(key=record_key(table, key), value=to_json(values))
-        answer = await self._calls.run(self._members, WRITES, Channel.call, request)
+        answer = await self._calls.run(self.members, WRITES, Channel.call, request)
         return answer if isinstance(answer, Result) else DONE
 
     async def update(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
         key = record_key(table, key)
-        value = _changed(await self._calls.run(self._members, READS, Channel.call, RangeRequest(key=key)), values)
+        value = _changed(await self._calls.run(self.members, READS, Channel.call, RangeRequest(key=key)), values)
         if isinstance(value, Result):
             return value
         request = PutRequest(key=key, value=value, ignore_lease=True)
-        answer = await self._calls.run(self._members, WRITES, Channel.call, request)
+        answer = await self._calls.run(self.members, WRITES, Channel.call, request)
         if not isinstance(answer, Result):
             return DONE
         return MISSING if answer.detail == _DELETED_MEANWHILE else answer
@@ -162,19 +176,19 @@ class EtcdDriver(Driver):
     async def _send(self, if_lost: Outcome, requests: Sequence[Request]) -> list[Any]:
         """The answer to each request, or the ``Result`` of its failure. Several requests share a transaction."""
         if len(requests) == 1:
-            return [await self._calls.run(self._members, if_lost, Channel.call, requests[0])]
+            return [await self._calls.run(self.members, if_lost, Channel.call, requests[0])]
         answers = []
         for part in _parts(requests):
             request = TxnRequest(success=[RequestOp(**{_NAMES[type(each)]: each}) for each in part])  # type: ignore[arg-type]
-            answer = await self._calls.run(self._members, if_lost, Channel.call, request)
+            answer = await self._calls.run(self.members, if_lost, Channel.call, request)
             if isinstance(answer, Result):
                 answers += [answer] * len(part)
             else:
                 answers += [getattr(each, each.WhichOneof("response")) for each in answer.responses]
         return answers
 
-    async def _ask(self, request: object) -> Any:
-        return await self._calls.ask(self._members, Channel.call, request)
+    async def ask(self, request: object) -> Any:
+        return await self._calls.ask(self.members, Channel.call, request)
 
 
 def _changed(read: Any, values: Mapping[str, bytes]) -> bytes | Result:

@@ -112,6 +112,8 @@ class EtcdConnector(Connector[Channel]):
         self.place = f"etcd at {address}"
         self.seconds = go_seconds(config, "etcd.dial_timeout")
         self.version = "unknown"
+        self.problem = ""
+        """Why an attempt to connect has failed. It stays until a phase begins with a connection to this member."""
         self.closing: set[asyncio.Task[None]] = set()
         self.login = etcdpb.AuthenticateRequest(
             name=config.text("etcd.username"), password=config.text("etcd.password")
@@ -136,6 +138,13 @@ class EtcdConnector(Connector[Channel]):
             self.abort(channel)
             raise
         return channel
+
+    async def connected(self) -> Channel:
+        try:
+            return await super().connected()
+        except ClusterError as error:
+            self.problem = str(error)
+            raise
 
     async def _check_reads(self, channel: Channel) -> None:
         """A member that has lost the others, or has just come back, tells its status long before it can read."""
@@ -168,6 +177,7 @@ class Members(Connections[Channel]):
 
     def __init__(self, connectors: Sequence[EtcdConnector]) -> None:
         super().__init__(connectors[0])
+        self.connectors = connectors
         self._members = {connector: SharedConnection(connector) for connector in connectors}
         self._turns = cycle(self._members.values())
         self._attempts: dict[SharedConnection[Channel], asyncio.Task[None]] = {}

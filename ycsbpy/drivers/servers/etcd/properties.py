@@ -32,9 +32,9 @@ _OF_GO_YCSB = of_go_ycsb(
     ),
     go_time_property("etcd.dial_timeout", "2s", "Time limit for making a connection."),
     Property("etcd.serializable_reads", Kind.BOOL, "false", "Reads and scans ask only one member, so can be stale."),
-    Property(_CA, Kind.TEXT, "", "The file of the CA's certificate."),
-    Property(_CERT, Kind.TEXT, "", "The file of the client's certificate."),
-    Property(_KEY, Kind.TEXT, "", "The file of its key."),
+    Property(_CA, Kind.PATH, "", "The file of the CA's certificate."),
+    Property(_CERT, Kind.PATH, "", "The file of the client's certificate."),
+    Property(_KEY, Kind.PATH, "", "The file of its key."),
 )
 PROPERTIES = (
     *_OF_GO_YCSB,

@@ -1,0 +1,81 @@
+"""Refuses what etcd or the user's rights do not allow, before the first write."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+import grpc
+
+from ycsbpy.config.values import printable
+from ycsbpy.drivers.rowcodec import record_key, table_prefix
+from ycsbpy.errors import ClusterError, NotSupportedError, UsageError
+from ycsbpy.proto.etcdpb_pb2 import PutRequest, RangeRequest, RequestOp, TxnRequest
+
+if TYPE_CHECKING:
+    from collections.abc import Awaitable, Callable
+
+    from ycsbpy.drivers.capabilities import Intent
+
+    Ask = Callable[[object], Awaitable[Any]]
+
+__all__ = ["ask_if_allowed", "check_intent", "check_not_pd", "check_writable", "notes_prefix"]
+
+_KEY_OF_PD = b"/pd/cluster_id"
+
+
+def notes_prefix(table: str) -> bytes:
+    return b"ycsbpy.tables:" + table_prefix(table)
+
+
+async def ask_if_allowed(ask: Ask, request: object) -> Any:
+    """The answer, or ``None`` if the user lacks the right."""
+    try:
+        return await ask(request)
+    except ClusterError as error:
+        cause = error.__cause__
+        if isinstance(cause, grpc.aio.AioRpcError) and cause.code() is grpc.StatusCode.PERMISSION_DENIED:
+            return None
+        raise
+
+
+async def check_intent(ask: Ask, intent: Intent) -> None:
+    """Raises ``UsageError``."""
+    config, table = intent.config, intent.table
+    key = record_key(table, config.text("keyprefix").encode(errors="surrogateescape") + b"0")
+    if intent.writes:
+        await check_not_pd(ask, force=config.boolean("force"))
+        await check_writable(ask, table, key)
+    if await ask_if_allowed(ask, RangeRequest(key=key, keys_only=True)) is None:
+        raise _lacks("read", table)
+    notes = notes_prefix(table)
+    if not config.boolean("ignoremanifest") and await ask_if_allowed(ask, RangeRequest(key=notes)) is None:
+        intent.warn(
+            f"the user may not read the prefix {printable(notes.decode(errors='replace'))}, so the table has no "
+            "description, and commands do not notice each other"
+        )
+
+
+async def check_not_pd(ask: Ask, *, force: bool) -> None:
+    """PD contains an etcd, and has the same default port. A load could fill it, which stops its TiKV cluster."""
+    answer = await ask_if_allowed(ask, RangeRequest(key=_KEY_OF_PD, keys_only=True))
+    if answer is not None and answer.kvs and not force:
+        raise UsageError(
+            "etcd.endpoints names the PD of a TiKV cluster, and writes would harm it; name another etcd, or add --force"
+        )
+
+
+async def check_writable(ask: Ask, table: str, key: bytes) -> None:
+    """etcd checks the rights for both branches of a transaction. One without a condition never takes ``failure``."""
+    try:
+        answer = await ask_if_allowed(ask, TxnRequest(failure=[RequestOp(put=PutRequest(key=key))]))
+    except ClusterError:  # a full etcd can still delete; otherwise the operations say what is wrong
+        return
+    if answer is None:
+        raise _lacks("readwrite", table)
+
+
+def _lacks(right: str, table: str) -> NotSupportedError:
+    prefix = f"{printable(table)}:"
+    return NotSupportedError(
+        f"the user of etcd lacks a right on the table: etcdctl role grant-permission ROLE --prefix {right} {prefix}"
+    )

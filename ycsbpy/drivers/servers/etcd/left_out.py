@@ -1,0 +1,34 @@
+"""Names the members that got no calls during a phase, or during a part of it."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from ycsbpy.measure.problems import Problem, worst_first
+
+if TYPE_CHECKING:
+    from ycsbpy.drivers.servers.etcd.members import Members
+    from ycsbpy.measure.summary import Summary
+
+__all__ = ["LeftOut"]
+
+
+class LeftOut:
+    """The driver's ``Watcher``."""
+
+    def __init__(self, members: Members) -> None:
+        self._members = members
+
+    async def begin(self) -> None:
+        for member in self._members.reached():
+            member.problem = ""
+
+    async def end(self, summary: Summary) -> Summary:
+        members = self._members.connectors
+        reasons = [member.problem for member in members if member.problem]
+        if not reasons or len(members) == 1:
+            return summary
+        text = f"{len(reasons)} of {len(members)} in etcd.endpoints got no calls for some or all of the time: "
+        problem = Problem("Member left out", text + "; ".join(reasons))
+        return replace(summary, problems=worst_first([*summary.problems, problem]))
