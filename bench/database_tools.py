@@ -94,7 +94,7 @@ class _RoomyPostgreSQL(PostgreSQL):
 
 
 class _MariaDB(Database):
-    kind = _RoomyMariaDB
+    kind: ClassVar[type[Server]] = _RoomyMariaDB
     limits: ClassVar = {"C": 0.55, "A": 0.5}
     tool = "sysbench"
 
