@@ -55,7 +55,10 @@ class Call {
 
     /// The places of the rows with this key.
     [[nodiscard]] std::span<const std::uint32_t> with_key(std::string_view key) {
-        return std::ranges::equal_range(by_key(), key, {}, [this](std::uint32_t place) { return rows[place].key; });
+        const auto key_at = [this](std::uint32_t place) { return rows[place].key; };
+        // Clang 14 cannot compile the result of equal_range.
+        return {std::ranges::lower_bound(by_key(), key, {}, key_at),
+                std::ranges::upper_bound(by_key(), key, {}, key_at)};
     }
 
     // ---- sending
