@@ -58,7 +58,17 @@ class MongoCatalog(Catalog):
         await self._calls.ask(self._sessions, lambda _: self._notes.delete_one(_note(table, name)))
 
     async def is_empty(self, table: str) -> bool:
-        return await self._calls.ask(self._sessions, lambda _: self._database[table].find_one({}, ["_id"])) is None
+        try:
+            return await self._ask(partial(self._database[table].find_one, {}, ["_id"])) is None
+        except _NotAllowedError:  # a load needs only the privilege to insert
+            return False
+
+    async def check_access(self, table: str) -> None:
+        """Raise ``UsageError`` unless the table can be read."""
+        try:
+            await self._ask(partial(self._database[table].find_one, {}, ["_id"]))
+        except _NotAllowedError as error:
+            raise UsageError(f"{error}; name a user with a role in mongodb.username and mongodb.password") from None
 
     async def drop(self, table: str, selection: Selection) -> Sequence[str]:
         listing: Document = {"listCollections": 1, "filter": {"name": table}}

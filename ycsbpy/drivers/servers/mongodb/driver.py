@@ -10,16 +10,18 @@ import asyncio
 from typing import TYPE_CHECKING, Any, Self
 
 import pymongo
-from pymongo.errors import InvalidName
+from pymongo.errors import InvalidName, OperationFailure
 
 from ycsbpy.drivers.base import Driver
+from ycsbpy.drivers.capabilities import Capabilities
 from ycsbpy.drivers.data_limits import DataLimits
 from ycsbpy.drivers.servers.calls import READS, WRITES, Calls
 from ycsbpy.drivers.servers.connections import Pool, one_line
+from ycsbpy.drivers.servers.mongodb import checks
 from ycsbpy.drivers.servers.mongodb.catalog import MongoCatalog, fields_of
-from ycsbpy.drivers.servers.mongodb.checks import statement_bytes
 from ycsbpy.drivers.servers.mongodb.sessions import PROPERTIES, MongoConnector, failure, refusal
 from ycsbpy.drivers.servers.records import DONE, MISSING, NO_RECORD, Fields
+from ycsbpy.errors import ClusterError
 from ycsbpy.ops import Outcome, Result
 
 if TYPE_CHECKING:
@@ -28,6 +30,7 @@ if TYPE_CHECKING:
     from pymongo.asynchronous.client_session import AsyncClientSession
 
     from ycsbpy.config import Config
+    from ycsbpy.drivers.capabilities import Intent
     from ycsbpy.drivers.servers.mongodb.sessions import Document
     from ycsbpy.ops import Operation, Row
 
@@ -39,20 +42,25 @@ _BAD_NAME = Result(
     detail="a key must be UTF-8, and the name of a field must not be _id, contain a dot or begin with $",
 )
 _AMBIGUOUS = Result(Outcome.UNKNOWN, error="ambiguous", detail="the server does not say which records were missing")
-_COMMAND_BYTES, _COMMAND_RECORDS = 16 * 2**20, 100_000
+_COMMAND_RECORDS = 100_000
 _STATEMENTS = {"insert": "documents", "update": "updates", "delete": "deletes"}
 
 
 class MongoDriver(Driver):
     name = "mongodb"
-    batches = True
-    has_server = True
-    data_limits = DataLimits(any_bytes=False, record_bytes=16 * 2**20)
     properties = PROPERTIES
+    _ycsbpy_capabilities = Capabilities(
+        batches=True,
+        has_server=True,
+        data_limits=DataLimits(any_bytes=False, record_bytes=checks.COMMAND_BYTES),
+        address=lambda driver: driver.connector.address,
+        check_job=lambda driver, intent: driver.check_job(intent),
+        check_server=lambda driver, intent: driver.check_server(intent),
+    )
 
     def __init__(self, config: Config) -> None:
-        self._connector = MongoConnector(config)
-        self._client = self._connector.client
+        self.connector = MongoConnector(config)
+        self._client = self.connector.client
         try:
             self._database = self._client[config.text("mongodb.db")]
         except InvalidName as error:
@@ -63,19 +71,50 @@ class MongoDriver(Driver):
             raise config.error("table", one_line(error)) from None
         if _name(b"", [f"{config.text('fieldnameprefix')}0"]) is None:
             raise config.error("fieldnameprefix", "must not contain a dot or begin with $, which MongoDB interprets")
-        self._sessions = Pool(self._connector)
+        self._sessions = Pool(self.connector)
         self._calls = Calls(config.number("mongodb.timeout"), refusal)
         self._fields = Fields(config)
         self._read_concern = _option("readConcern", self._client.read_concern.document)
         self._write_concern = _option("writeConcern", self._client.write_concern.document)
         self._version = "unknown"
+        self._remark = checks.other_database(config, self._client.get_default_database(self._database.name).name)
 
     @classmethod
     def from_config(cls, config: Config) -> Self:
         return cls(config)
 
     async def open(self) -> None:
-        self._version = (await self._calls.ask(self._sessions, self._read_command, {"buildInfo": 1}))["version"]
+        self._version = (await self._ask({"buildInfo": 1}))["version"]
+
+    def check_job(self, intent: Intent) -> None:
+        checks.check_record_size(intent)
+        if self._remark:
+            intent.warn(self._remark)
+
+    async def check_server(self, intent: Intent) -> None:
+        login = await self._ask_if_known({"connectionStatus": 1, "showPrivileges": True})
+        if privileges := login.get("authInfo", {}).get("authenticatedUserPrivileges"):
+            checks.check_privileges(intent, privileges, self._remark)
+        else:  # the server has no access control, or the user no role
+            await self.catalog().check_access(intent.table)
+        if intent.writes:
+            hello = await self._calls.ask(self._sessions, self._write_command, {"isMaster": 1})
+            listing = {"listCollections": 1, "filter": {"name": intent.table}, "nameOnly": True}
+            found = await self._ask_if_known({**listing, "authorizedCollections": True})
+            collections = found.get("cursor", {}).get("firstBatch", ())
+            checks.check_writable(hello, self._client.write_concern.document.get("w"), collections)
+
+    async def _ask(self, command: Document) -> Document:
+        return await self._calls.ask(self._sessions, self._read_command, command)
+
+    async def _ask_if_known(self, command: Document) -> Document:
+        """Other makers' servers lack some commands. The checks do without them."""
+        try:
+            return await self._ask(command)
+        except ClusterError as error:
+            if not isinstance(error.__cause__, OperationFailure):
+                raise
+            return {}
 
     async def expect_clients(self, count: int) -> None:
         await self._sessions.fill(count)
@@ -91,7 +130,7 @@ class MongoDriver(Driver):
         return {
             "client": f"PyMongo {pymongo.version}",
             "server": f"MongoDB {self._version}",
-            "address": self._connector.address,
+            "address": self.connector.address,
             "connections": "one for each client",
         }
 
@@ -103,7 +142,7 @@ class MongoDriver(Driver):
             return _BAD_NAME
         command = {"find": table, "filter": {"_id": name}, "limit": 1, "singleBatch": True, **self._read_concern}
         if fields:
-            command["projection"] = dict.fromkeys(fields, True)
+            command["projection"] = dict.fromkeys(fields, 1)
         answer = await self._calls.run(self._sessions, READS, self._read_command, command)
         if isinstance(answer, Result):
             return answer
@@ -135,11 +174,14 @@ class MongoDriver(Driver):
         return _BAD_NAME if (name := _name(key)) is None else (await self._delete(table, {name: {}}))[name]
 
     async def batch_read(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
+        if len(rows) == 1:
+            return [await self.read(table, rows[0].key, rows[0].fields)]
         names = [_name(row.key) for row in rows]
         wanted = None
         if all(row.fields for row in rows):
-            wanted = list({field for row in rows for field in row.fields or ()})
-        documents = await self._find(table, {"$in": [name for name in names if name is not None]}, wanted, len(rows))
+            wanted = list(dict.fromkeys(field for row in rows for field in row.fields or ()))
+        distinct = [name for name in dict.fromkeys(names) if name is not None]
+        documents = await self._find(table, {"$in": distinct}, wanted, len(distinct))
         if isinstance(documents, Result):
             return [documents] * len(rows)
         found = {document["_id"]: fields_of(document) for document in documents}
@@ -242,8 +284,8 @@ def _parts(rows: Mapping[str, Row]) -> Iterator[dict[str, Row]]:
     """Divide a batch that is too large for one command."""
     part, size = dict[str, "Row"](), 0
     for name, row in rows.items():
-        more = statement_bytes(len(name.encode()), row, sum(map(len, row.values())))
-        if part and (size + more > _COMMAND_BYTES or len(part) == _COMMAND_RECORDS):
+        more = checks.statement_bytes(len(name.encode()), row, sum(map(len, row.values())))
+        if part and (size + more > checks.COMMAND_BYTES or len(part) == _COMMAND_RECORDS):
             yield part
             part, size = {}, 0
         part[name] = row
