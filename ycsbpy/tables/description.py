@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, NoReturn
 
 from ycsbpy.config import Rank
-from ycsbpy.config.masking import MASK, masked_broadly
+from ycsbpy.config.masking import MASK, masked_broadly, trace_of
 from ycsbpy.config.settings import PROPORTIONS
 from ycsbpy.config.values import printable
 from ycsbpy.formats import Format
@@ -83,6 +83,17 @@ def _parameters(config: Config) -> list[str]:
     return [name for name in sorted(names) if MASK not in config.everything()[name]]
 
 
+def _secrets(config: Config) -> dict[str, str]:
+    """A trace of each value that determines the records, but must not be stored."""
+    parameters = config.table_properties() if isinstance(config, ConfigWithWorkload) else ()
+    everything = config.everything()
+    return {name: _trace(config, name) for name in (*_PROPERTIES, *_OF_LOAD, *parameters) if MASK in everything[name]}
+
+
+def _trace(config: Config, name: str) -> str:
+    return trace_of(str(config.value(name)))
+
+
 @dataclass(frozen=True, slots=True)
 class Description:
     """What a load has stored. ``all_records`` includes those that earlier, larger loads have left. Earlier releases
@@ -97,6 +108,8 @@ class Description:
     """The properties that the user had set; the others had their defaults."""
     is_shared: bool = field(default=False, compare=False, repr=False)
     """Whether a scenario's load found keys of somebody else in the table."""
+    secrets: Mapping[str, str] = field(default_factory=dict, compare=False, repr=False)
+    """The traces of the secret values that the load had."""
 
     @classmethod
     def of(cls, config: Config, seed: int | None = None) -> Description:
@@ -105,8 +118,9 @@ class Description:
         of_load = {name: everything[name] for name in _OF_LOAD}
         workload = "core" if workload in CORE_NAMES else workload
         properties = description_of(config)
-        given = tuple(name for name in properties if is_explicit(config, name))
-        return cls(properties, config.integer("recordcount"), seed, workload, of_load, given)
+        secrets = _secrets(config)
+        given = tuple(name for name in properties | secrets if is_explicit(config, name))
+        return cls(properties, config.integer("recordcount"), seed, workload, of_load, given, secrets=secrets)
 
     @classmethod
     def parse(cls, text: str, table: str) -> Description | None:
@@ -123,6 +137,7 @@ class Description:
                 {name: str(stored[name]) for name in _OF_LOAD if name in stored},
                 tuple(map(str, stored["given"])) if "given" in stored else None,
                 bool(stored.get("shared")),
+                {name: str(trace) for name, trace in stored.get("secrets", {}).items()},
             )
         except (AttributeError, KeyError, TypeError, ValueError, OverflowError, RecursionError):
             return None
@@ -130,7 +145,7 @@ class Description:
     def text(self) -> str:
         """The form in which it is stored."""
         facts = {"allrecords": self.all_records, "seed": self.seed, "workload": self.workload, "version": __version__}
-        signs = {"given": self.given or (), "shared": self.is_shared}
+        signs = {"given": self.given or (), "shared": self.is_shared, "secrets": dict(self.secrets)}
         more = dict(self.properties)
         usual = {name: more.pop(name) for name in _PROPERTIES}
         return json.dumps({**FORMAT.marker, **usual, "more": more, **self.of_load, **facts, **signs})
@@ -172,6 +187,18 @@ class Description:
             if not is_explicit(config, name) and self.properties.get(name, now[name]) != now[name]
         ]
 
+    def other_secrets(self, config: Config) -> list[str]:
+        """The secrets that are known to have had another value in this load."""
+        names = [name for name in self.secrets if name in config.properties]
+        left_out = [name for name in self.given or () if name in names and not is_explicit(config, name)]
+        return [name for name in names if name in left_out or self.secrets[name] != _trace(config, name)]
+
+    def missing_secrets(self, config: Config) -> list[str]:
+        """The secrets that the user has to repeat for more records like those of this load. Earlier releases have not
+        stored whether a load had their defaults."""
+        unknown = [name for name in _secrets(config) if name not in self.secrets and name not in self.properties]
+        return [name for name in (*self.other_secrets(config), *unknown) if not is_explicit(config, name)]
+
     def taken(self, config: Config, values: Mapping[str, str], advice: str) -> Config:
         """Return the configuration with stored values. Raises ``PropertyError`` if the user has set other ones."""
         table, wanted = printable(config.text("table")), config.everything()
@@ -181,6 +208,8 @@ class Description:
             if name not in known:
                 continue
             if not is_explicit(config, name):
+                if MASK in stored and stored != wanted[name]:
+                    raise config.error(name, f"the table {table} was loaded with a secret in it; repeat the value")
                 where = f"the description of the table {table}"
                 config = config if wanted[name] == stored else config.with_value(name, stored, where)
             elif stored not in (wanted[name], masked_broadly(name, wanted[name])):
@@ -212,6 +241,8 @@ def completed(config: Config, text: str, records: int = 0) -> Config:
     values = dict(description.properties)
     if changes := description.changed_parameters(config):
         config = config.with_warning(f"the table {table} was loaded {changes}; load it again if that changes its data")
+    for name in description.other_secrets(config):
+        config = config.with_warning(f"the table {table} was loaded with another value of {name}, which is not stored")
     for name in description.changed_defaults(config):
         used = f"{name}={printable(values[name])} is used, not the default {config.everything()[name]}"
         config = config.with_warning(f"{used}, because the table {table} was loaded with it")

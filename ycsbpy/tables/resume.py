@@ -59,6 +59,10 @@ def _as_described(config: Config, description: Description) -> Config:
         raise _refusal(config, f"was loaded by the workload {workload}; name that one")
     if changes := description.changed_parameters(config):
         raise _refusal(config, f"was loaded {changes}; {_ANEW}")
+    if names := description.missing_secrets(config):
+        raise _refusal(config, f"has not stored the secret value of {' and '.join(names)}; repeat it with -p")
+    if (names := description.other_secrets(config)) and not config.boolean("force"):
+        raise _refusal(config, f"was loaded with another value of {names[0]}; --force continues with this one")
     values = {**description.properties, **description.of_load}
     if is_explicit(config, "recordcount"):
         del values["recordcount"]
