@@ -92,6 +92,8 @@ class _Sweep:
             if case.has_tables and not self._options.before:
                 with suppress(ClusterError):  # its runs will fail, and the others go on
                     await asyncio.to_thread(self._tables.check, case, self._clusters.config(case))
+        with suppress(ClusterError):  # the end of the sweep names the tables that stay
+            await self._tables.drop_earlier(self._clusters.config)
         self._folder.save()
 
     async def _run(self, run: Run) -> None:

@@ -59,6 +59,18 @@ class Tables:
             if not fits:
                 Job.of("load", case.database, _for_load(config))
 
+    async def drop_earlier(self, config_of: Callable[[Case], Config]) -> None:
+        """Drop the tables that an earlier release has loaded for these variants. No variant has their keys, because
+        keys change with the properties that a driver has."""
+        if not self._folder.has_same_variants:
+            return
+        for key in sorted(self._state.tables.keys() - self.users.keys()):
+            for case in self.users.values():
+                own = self._at(config_of(case), self._state.tables[key])
+                if case.has_tables and await asyncio.to_thread(stored_description, case.database, own):
+                    await self._drop(case, own)
+            del self._state.tables[key]
+
     async def prepared(self, case: Case, config: Config) -> Config:
         """Return the configuration of a run with its table, which is loaded. Raises ``YcsbpyError``."""
         database, key = case.database, self.key[case]
@@ -80,13 +92,15 @@ class Tables:
     async def drop(self, case: Case, config: Config) -> None:
         """Drop the table that the sweep made for a variant, if there is one. Raises ``YcsbpyError``."""
         if (key := self.key[case]) in self._state.tables:
-            own = self._at(config, self._mark(key, "changed"))
-            self._say(f"dropping the table {own.text('table')}")
-            has_any_keys = not isinstance(case.job.workload, CoreWorkload)
-            dropped = await asyncio.to_thread(drop, case.database, own, all_keys=has_any_keys, say=self._say)
-            for remark in str(dropped).splitlines()[1:]:
-                self._say(remark)
+            await self._drop(case, self._at(config, self._mark(key, "changed")))
             self.forget(case)
+
+    async def _drop(self, case: Case, own: Config) -> None:
+        self._say(f"dropping the table {own.text('table')}")
+        has_any_keys = not isinstance(case.job.workload, CoreWorkload)
+        dropped = await asyncio.to_thread(drop, case.database, own, all_keys=has_any_keys, say=self._say)
+        for remark in str(dropped).splitlines()[1:]:
+            self._say(remark)
 
     def forget(self, case: Case) -> None:
         """The table of this variant is gone."""

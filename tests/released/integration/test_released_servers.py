@@ -1,6 +1,8 @@
 """The tables and notes that a release has left in each database server are found by the same command lines."""
 
+import asyncio
 import json
+import re
 import subprocess
 
 import pytest
@@ -12,6 +14,10 @@ from ycsbpy.cli.app import app
 
 pytestmark = pytest.mark.filterwarnings("ignore:unclosed <socket.socket:ResourceWarning")  # of PyMongo
 
+SWEEP = (
+    "-P workloada -p recordcount=20 -p fieldcount=2 -p fieldlength=40 -p dataintegrity=true -p operationcount=50 "
+    "--vary threadcount=1,2"
+)
 ADDRESSES = {
     MariaDB: "mysql -p mysql.port={port}",
     PostgreSQL: "pg -p pg.port={port} -p pg.db=postgres",
@@ -89,3 +95,28 @@ def test_a_report_is_a_baseline(server, files):
     assert "READ.p99" in command(
         server, "new", f"run -P workloada -p operationcount=90 --baseline {files / server.name}.json"
     )
+
+
+def test_the_settings_of_a_sweep_are_recognised(server, files):
+    """The address is among them, so this is a dry run with the one that the release had."""
+    folder = files / f"{server.name}.sweep"
+    config = json.loads((folder / "threadcount=1.1.json").read_text())["config"]
+    own = [f"-p{name}={value}" for name, value in config.items() if name.startswith(f"{server.database}.")]
+    words = ["sweep", server.database, *SWEEP.split(), *own, "--out", str(folder), "--dry-run"]
+    assert "1 of 2 runs" in CliRunner().invoke(app, words).output
+
+
+def test_a_sweep_leaves_no_table_of_its_beginning(server, tmp_path, monkeypatch):
+    """The key of a table changes when its driver gets another property."""
+    monkeypatch.chdir(tmp_path)
+    line = f"sweep {SWEEP} --out out"
+    with monkeypatch.context() as release:
+        release.setattr("ycsbpy.experiment.tables._place", lambda _: ["earlier"])
+        release.setattr("ycsbpy.experiment.sweeping._Sweep._drop", lambda *_: asyncio.sleep(0))
+        left = re.findall(r"the table (\w+) stays", command(server, "swept", line))
+    assert left
+    next(tmp_path.glob("out/*threadcount=2*")).unlink()
+    continued = command(server, "swept", line)
+    assert "stays" not in continued
+    for table in left:
+        assert "there is no table" in command(server, table, "drop --yes")
