@@ -28,6 +28,7 @@ from ycsbpy.commands.replay import replay_job
 from ycsbpy.commands.verify_data import Verification
 from ycsbpy.commands.verify_data import verify_data as verified
 from ycsbpy.config import Config, Placed
+from ycsbpy.config.database_url import split_database
 from ycsbpy.drivers.base import Driver, SyncDriver
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.registry import DATABASE_TIKV, driver_properties, own_properties
@@ -76,7 +77,7 @@ def load(
 
     ``files`` are property files or names of shipped workloads; later ones override earlier ones. ``driver`` is an open
     driver, which stays open; if you had to open it on an event loop, use ``load_async`` there. Without it, ``database``
-    names the driver as on the command line. ``workload`` replaces the property of that name. ``workers`` is the address
+    is a name or a connection URL. ``workload`` replaces the property of that name. ``workers`` is the address
     of a Dask scheduler, whose workers all take part, or a number of local processes to start. ``save`` is a file for
     the complete result: a web page if its name ends with ``.html``, otherwise a JSON document, for ``ycsbpy compare``,
     ``ycsbpy report`` and ``read_document``. Raises ``UsageError``, ``DriverError`` or ``ClusterError`` if the load
@@ -299,7 +300,7 @@ class _Call:
 
     @property
     def name(self) -> str:
-        return self.database if self.driver is None else self.driver.name
+        return split_database(self.database)[0] if self.driver is None else self.driver.name
 
     @property
     def own_workload(self) -> Workload | None:
@@ -311,11 +312,14 @@ class _Call:
             files.append(self.workload)
         values = dict(self.values)
         duration = values.pop("duration", None)
+        flags: dict[str, str] = {}
         if self.driver is not None:
             extra = own_properties(self.driver)
         else:
-            extra = driver_properties(self.database, str(values.get("tikv.driver")))
-        flags = {} if duration is None else {"maxexecutiontime": Placed(str(duration), "duration")}
+            database, flags = split_database(self.database)
+            extra = driver_properties(database, str(values.get("tikv.driver")))
+        if duration is not None:
+            flags["maxexecutiontime"] = Placed(str(duration), "duration")
         names = [file if isinstance(file, Scenario) else str(file) for file in files]
         return configured(names, flags=flags, arguments=values, extra=extra)
 

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy.config import PROPERTY_TABLE, TikvSettings
 from ycsbpy.config.go_ycsb import ONLY_IN_GO_YCSB
+from ycsbpy.config.unknown_names import database_hint
 from ycsbpy.deprecated import OLD_DRIVERS, current_driver
 from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver
 from ycsbpy.drivers.capabilities import capabilities_of
@@ -136,6 +137,13 @@ def _unknown(name: str) -> UsageError:
         return NotSupportedError(
             f"{name} is not built in: go-ycsb's embedded stores, cloud services and rarer databases need a plugin; "
             "install one, or write one as the manual's page on plugins shows"
+        )
+    if hint := database_hint(name):
+        return UsageError(f'unknown database "{name}"{hint}')
+    if ":" in name or "@" in name:  # it is not quoted, because it can have a password
+        return UsageError(
+            "the database is neither a name nor a URL such as postgres://USER@HOST/DATABASE; "
+            "in --vary, a URL with commas stands in double quotes"
         )
     if "=" in name:
         return UsageError(f"{name} is a property, not a database; write -p {name}")

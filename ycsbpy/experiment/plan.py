@@ -10,13 +10,14 @@ import re
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
-from functools import cache, cached_property
+from functools import cached_property
 from itertools import product
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy.commands.find_capacity import capacity_search, search_job
 from ycsbpy.config import Config, Placed
-from ycsbpy.config.masking import MASK, masked, remember
+from ycsbpy.config.database_url import split_database
+from ycsbpy.config.masking import MASK, masked, remember, trace_of
 from ycsbpy.config.shipped_workloads import shipped_workload
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.registry import driver_properties
@@ -161,7 +162,8 @@ class Plan:
         if WORKLOAD in variables and (own := [file for file in files if shipped_workload(str(file))]):
             raise UsageError(f"-P {own[0]} would override each of the varied workloads; leave it out")
         combinations = (dict(zip(variables, values, strict=True)) for values in product(*variables.values()))
-        of_drivers = {entry.name for name in variables.get(_DATABASE, ()) for entry in driver_properties(_text(name))}
+        databases = [split_database(_text(value))[0] for value in variables.get(_DATABASE, ())]
+        of_drivers = {entry.name for name in databases for entry in driver_properties(name)}
         cases = _told_apart([_case(values, files, configure, options, of_drivers) for values in combinations])
         by_settings: dict[str, Case] = {}
         for case in cases:
@@ -248,7 +250,7 @@ def _case(
 ) -> Case:
     """``of_drivers`` are the properties of all varied databases."""
     texts = {name: _text(value) for name, value in values.items()}
-    flags = {
+    flags: dict[str, str] = {
         name: Placed(text, "--vary")
         for name, text in texts.items()
         if name not in (_DATABASE, _FILE) and not name.startswith(_ENV)
@@ -256,7 +258,8 @@ def _case(
     if WORKLOAD in values and (file := _workload_file(values[WORKLOAD])) is not None:
         files = [file, *files]
         del flags[WORKLOAD]
-    database = texts.get(_DATABASE, options.database)
+    database, in_url = split_database(texts.get(_DATABASE, options.database))
+    flags = {**in_url, **flags}
     config = configure(database, [*files, Placed(texts[_FILE], "--vary file")] if _FILE in texts else files, flags)
     for_others = [f": {name}: " for name in config.unknown if name in of_drivers]
     config = replace(config, warnings=tuple(text for text in config.warnings if not any(map(text.count, for_others))))
@@ -275,21 +278,15 @@ def _told_apart(cases: Sequence[Case]) -> list[Case]:
         for name, text in case.values.items():
             numbers = alike.setdefault((name, case.shown[name]), {})
             numbers.setdefault(text, len(numbers) + 1)
-    trace, numbered = cache(_trace), []
+    numbered = []
     for case in cases:
         shown, hidden = dict(case.shown), []
         for name, text in case.values.items():
             if len(numbers := alike[name, shown[name]]) > 1:
                 shown[name] += f" ({numbers[text]})"
-                hidden.append(trace(text))
+                hidden.append(trace_of(text))
         numbered.append(replace(case, shown=shown, hidden=tuple(hidden)))
     return numbered
-
-
-def _trace(secret: str) -> str:
-    """Lets a continued sweep notice another value. It is stored, so it is slow to compute, and too short to single
-    out a guess."""
-    return hashlib.pbkdf2_hmac("sha256", secret.encode(errors="replace"), b"ycsbpy sweep", 20_000, 2).hex()
 
 
 def _settings(case: Case) -> str:

@@ -1,0 +1,122 @@
+"""A URL stands for a database and its properties. Names from other tools get the right hint."""
+
+import pytest
+from click.testing import CliRunner
+
+import ycsbpy
+from ycsbpy.cli.app import app
+from ycsbpy.config import load_config
+from ycsbpy.config.database_url import split_database
+from ycsbpy.config.masking import masked_arguments
+from ycsbpy.drivers.registry import driver_properties
+from ycsbpy.errors import UsageError
+
+
+@pytest.fixture(autouse=True)
+def _nothing_is_known(monkeypatch):
+    monkeypatch.setattr("ycsbpy.config.masking._known", set())
+
+
+def config_of(url, *overrides):
+    database, flags = split_database(url)
+    return load_config(overrides=overrides, flags=flags, extra=driver_properties(database))
+
+
+@pytest.mark.parametrize(
+    ("url", "database", "values"),
+    [
+        ("postgres://", "pg", {}),
+        ("PostgreSQL://ann@db/x", "pg", {"host": "db", "user": "ann", "db": "x"}),
+        (
+            "postgres://a%40b:p%2F+:@#${x}@[::1]:1",
+            "pg",
+            {"host": "::1", "port": 1, "user": "a@b", "password": "p/+:@#${x}"},
+        ),
+        ("postgres://%2Frun/x?user=ann@corp", "pg", {"host": "/run", "db": "x", "user": "ann@corp"}),
+        ("postgres:///?host=/run&dbname=x&sslmode=require", "pg", {"host": "/run", "db": "x", "sslmode": "require"}),
+        ("mysql://db:4000?ssl-mode=VERIFY_CA", "mysql", {"host": "db", "port": 4000, "sslmode": "verify-ca"}),
+        ("redis://:S@db:1/2", "redis", {"addr": "db:1", "password": "S", "db": 2}),
+        ("rediss://ann:S@db/", "redis", {"addr": "db", "username": "ann", "password": "S", "tls": True}),
+        ("redis://a:1,b:2?mode=cluster", "redis", {"addr": "a:1,b:2", "mode": "cluster"}),
+        ("mongodb://u:S@a:1,b:2/x?w=2", "mongodb", {"url": "mongodb://u:S@a:1,b:2/x?w=2", "db": "x"}),
+        ("mongodb+srv://db/?w=2", "mongodb", {"url": "mongodb+srv://db/?w=2"}),
+    ],
+)
+def test_a_url_becomes_properties(url, database, values):
+    config = config_of(url)
+    assert split_database(url)[0] == database
+    found = {name: config.value(name) for name in config.settings if config.was_set(name)}
+    assert found == {f"{database}.{name}": value for name, value in values.items()}
+
+
+def test_properties_add_to_a_url_and_do_not_override_it():
+    config = config_of("postgres://ann@db/x", "pg.password=S", "pg.db=other")
+    assert (config.text("pg.password"), config.text("pg.db")) == ("S", "x")
+
+
+@pytest.mark.parametrize(
+    "url",
+    [
+        "postgres://u:hun/ter@db/x",
+        "postgres://u:12/hunter@db/x",
+        "mysql://u:hun?ter@db/x",
+        "mysql://u:hunter/x",
+        "redis://:hun%FFter@db",
+        "mongodb://u:hun/ter@db",
+        "postgres://u:hunter@db:99999/x",
+        "postgres://u:hunter@db/x?application=1",
+        "postgres:/u:hunter@db/x",
+        "u:hunter@tcp(db:3306)/x",
+        "oracle://u:hunter@db",
+    ],
+)
+def test_a_wrong_url_gets_one_line_without_its_password(url):
+    done = CliRunner().invoke(app, ["run", url, "-P", "workloada", "--dry-run"])
+    assert (done.exit_code, done.output.count("\n")) == (2, 1)
+    for call in (lambda: ycsbpy.run("workloada", database=url), lambda: ycsbpy.run(f"x://{url}", database="memory")):
+        with pytest.raises(UsageError) as caught:
+            call()
+        assert "hun" not in f"{done.output} {caught.value}"
+
+
+@pytest.mark.parametrize("password", ["x", "5432", "a b", "a=b", "a@b:c", "a#b"])
+@pytest.mark.parametrize("form", ["postgres://u:{}@db/x?sslmode=require", "redis://:{}@db"])
+def test_the_command_line_of_a_report_has_no_password(form, password):
+    assert masked_arguments(["run", form.format(password)]) == ["run", form.format("***")]
+
+
+def test_a_sweep_shows_its_urls_without_passwords(tmp_path):
+    vary = 'database=postgres://postgres:postgres@a/x,"mongodb://u:S3@a:1,b:2/x",redis://:S3@a'
+    done = CliRunner().invoke(app, ["sweep", "-P", "workloada", "--vary", vary, "--dry-run", "--out", str(tmp_path)])
+    assert done.exit_code == 0, done.output
+    assert "://postgres:postgres" not in done.output
+    assert "mongodb://u:***@a:1,b:2/x, redis://:***@a" in done.output
+
+
+@pytest.mark.parametrize(
+    ("words", "hint"),
+    [
+        ("jdbc", "mysql://USER@HOST/DATABASE or postgres://"),
+        ("jdbc:postgresql://db/x", 'leave out "jdbc:"'),
+        ("valkey", "write redis"),
+        ("valkey://db", "write redis"),
+        ("postgres", "write pg"),
+        ("mongodb-async", "write mongodb"),
+        ("etcd://db", "etcd.endpoints"),
+        ("mysql -p db.url=jdbc:mysql://db/x", "in place of the database's name"),
+        ("mysql -p db.passwd=S", '"mysql.password"'),
+        ("pg -p db.user=u", '"pg.user"'),
+        ("pg -p postgresql.host=db", '"pg.host"'),
+        ("redis -p redis.host=db", "redis.addr=HOST:PORT"),
+        ("redis -p redis.cluster=true", "redis.mode=cluster"),
+        ("mongodb -p mongodb.writeConcern=majority", "?w=majority"),
+        ("mongodb -p mongodb.database=x", '"mongodb.db"'),
+        ("memory -P commented", "commented:1: ;recordcount: unknown property; a comment begins with #"),
+    ],
+)
+def test_the_names_of_other_tools_get_a_hint(tmp_path, monkeypatch, words, hint):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "commented").write_text(";recordcount=5\n")
+    done = CliRunner().invoke(app, f"run {words} -P workloada --dry-run")
+    assert done.exit_code == 2
+    assert hint in done.output
