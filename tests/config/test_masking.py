@@ -292,7 +292,7 @@ def test_what_releases_stored_with_more_masks_still_matches(scenario, files, giv
     "line",
     [
         "run memory -P workloada -v -p label={0} -p keyprefix={0}",
-        "load memory -P workloada --dry-run --table {0} -p keyprefix={0} --pre-split 2",
+        "load -P workloada --dry-run --table {0} -p keyprefix={0} --pre-split 2",
         "explain s.py --table {0}",
         "explain -P workloada --lenient -p {0}=1",
         "sweep memory -P workloada --before true --vary env.{0}=1,2 --out {0}",

@@ -19,9 +19,21 @@ from ycsbpy.cluster.ports import is_free
 SIZES = ("-P", "workloada", "-p", "recordcount=20", "-p", "fieldcount=2", "-p", "fieldlength=40")
 
 
-def command(playground, table, *arguments):
+TOKENS = """
+import ycsbpy
+s = ycsbpy.Scenario("tokens", recordcount=300)
+s.parameter("api_token", "default")
+@s.load
+async def fill(db, draw, api_token):
+    await db.put(b"k%d" % draw.number, api_token.encode())
+@s.operation()
+async def read(db, draw): ...
+"""
+
+
+def command(playground, table, *arguments, exit_code=0):
     done = CliRunner().invoke(app, [*arguments, "--pd", playground.endpoints[0], "--table", table])
-    assert done.exit_code == 0, done.output
+    assert done.exit_code == exit_code, done.output
     return done.output
 
 
@@ -83,6 +95,10 @@ def test_the_data_of_the_fourth_release(tmp_path):
         for table, records in (("plain", 20), ("half", 20), ("deletes", 15)):
             assert f"{records} of {records} records" in command(playground, table, "verify", "data")
             assert f"{records} keys and its description" in command(playground, table, "drop", "--yes")
+        (tmp_path / "tokens.py").write_text(TOKENS)
+        resume = ("load", str(tmp_path / "tokens.py"), "--resume")
+        assert "value of api_token" in command(playground, "tokens", *resume, exit_code=2)
+        assert "record 10" in command(playground, "tokens", *resume, "-p", "api_token=X-secret")
 
 
 @pytest.mark.long
