@@ -59,7 +59,7 @@ def is_served(address, method, path):
 
 
 def test_the_data_of_the_first_release(tmp_path):
-    with Playground(kv=1, data_dir=unpacked("31b200c", "playground", tmp_path)) as playground:
+    with Playground(kv=1, backend="minicluster", data_dir=unpacked("31b200c", "playground", tmp_path)) as playground:
         store = json.loads(ask(playground.endpoints[0], "GET", "/pd/api/v1/store/1")[1])
         assert store["store"]["labels"] == [{"key": "zone", "value": "east"}]
         assert (store["status"]["leader_weight"], store["status"]["region_weight"]) == (2, 3)
@@ -69,7 +69,7 @@ def test_the_data_of_the_first_release(tmp_path):
 
 
 def test_the_data_of_the_second_release(tmp_path):
-    with Playground(kv=1, data_dir=unpacked("aa55b3b", "playground", tmp_path)) as playground:
+    with Playground(kv=1, backend="minicluster", data_dir=unpacked("aa55b3b", "playground", tmp_path)) as playground:
         assert "record 10" in command(playground, "half", "load", *SIZES, "-p", "dataintegrity=true", "--resume")
         for table in ("plain", "go", "half"):  # their descriptions have the properties
             assert "20 records" in command(playground, table, "verify", "data")
@@ -80,7 +80,7 @@ def test_the_data_of_the_second_release(tmp_path):
 def test_the_data_of_the_third_release(tmp_path):
     # Its store has ports that the system also gives to outgoing connections, which keep them for a minute.
     assert until(lambda: all(is_free("127.0.0.1", port) for port in (37160, 37180)), 120)
-    with Playground(kv=1, data_dir=unpacked("b6362a7", "playground", tmp_path)) as playground:
+    with Playground(kv=1, backend="minicluster", data_dir=unpacked("b6362a7", "playground", tmp_path)) as playground:
         assert "record 10" in command(playground, "half", "load", "--resume")
         for table in ("plain", "half"):
             assert "20 records" in command(playground, table, "verify", "data")
@@ -90,7 +90,7 @@ def test_the_data_of_the_third_release(tmp_path):
 
 
 def test_the_data_of_the_fourth_release(tmp_path):
-    with Playground(kv=1, data_dir=unpacked("b1cd6dfe", "playground", tmp_path)) as playground:
+    with Playground(kv=1, backend="minicluster", data_dir=unpacked("b1cd6dfe", "playground", tmp_path)) as playground:
         assert "record 10" in command(playground, "half", "load", "--resume")
         for table, records in (("plain", 20), ("half", 20), ("deletes", 15)):
             assert f"{records} of {records} records" in command(playground, table, "verify", "data")
