@@ -5,8 +5,8 @@ from __future__ import annotations
 from contextlib import AsyncExitStack, asynccontextmanager
 from typing import TYPE_CHECKING
 
-from ycsbpy.errors import ClusterError
 from ycsbpy.jobs.server_checks import user_of
+from ycsbpy.tables.analysis import analyze
 from ycsbpy.tables.deleted_records import noting_deletes
 from ycsbpy.tables.deletion import Deletion
 from ycsbpy.tables.losses import loss_after
@@ -61,8 +61,5 @@ async def _conclude(running: RunningJob, driver: Driver | SyncDriver, workload: 
     job = running.job
     if problem := await running.stop.unless_requested(loss_after(job, driver, table, workload, running.phases[-1])):
         running.problems.append(problem)
-    if job.command == "load" and table is not None and not running.stop.reason and not job.settings.shard.index:
-        try:
-            await running.stop.unless_requested(table.catalog.analyze(table.name))
-        except ClusterError as error:
-            running.warn(f"the statistics of {table} were not updated: {error}")
+    if job.command == "load" and table is not None:
+        await running.stop.unless_requested(analyze(table, job.config, running.say, running.warn))
