@@ -88,6 +88,8 @@ class Capabilities:
     has_server: bool = False
     any_loop: bool = False
     data_limits: DataLimits = field(default_factory=DataLimits)
+    skips_equal_writes: bool = False
+    """Whether the server writes nothing for an update that changes nothing."""
 
     has_catalog: bool = False
     has_access: bool = False

@@ -6,14 +6,40 @@ from __future__ import annotations
 import secrets
 from typing import TYPE_CHECKING
 
-if TYPE_CHECKING:
-    from ycsbpy.jobs.job import Job
-    from ycsbpy.workload.base import Workload
+from ycsbpy.drivers.capabilities import capabilities_of, unwrapped
+from ycsbpy.measure.problems import Problem
+from ycsbpy.ops import OpKind, Phase
+from ycsbpy.workload.base import Workload
 
-__all__ = ["seed_values"]
+if TYPE_CHECKING:
+    from ycsbpy.drivers.base import DriverBase
+    from ycsbpy.jobs.job import Job
+
+__all__ = ["equal_values", "seed_values"]
+
+_UPDATES = (OpKind.UPDATE.name, OpKind.READ_MODIFY_WRITE.name)
 
 
 def seed_values(job: Job, workload: Workload) -> None:
     """Choose the bytes of the values for all phases of a job. Its phases already differ from each other."""
     chosen = job.config.optional_integer("valueseed")
     workload._ycsbpy_seed_values(secrets.randbits(64) if chosen is None else chosen)  # noqa: SLF001
+
+
+def equal_values(job: Job, driver: DriverBase) -> Problem | None:
+    """A warning if the updates of a run can store what is there already, in a database that then skips the write."""
+    workload = job.workload
+    updates = any(name.removeprefix("BATCH_") in _UPDATES for name in workload.operation_names(Phase.RUN))
+    if job.command != "run" or not updates or not capabilities_of(unwrapped(driver)).skips_equal_writes:
+        return None
+    if job.config.text("dataintegrity") == "true":
+        why = "with dataintegrity=true, each update stores the value that is there"
+    elif job.settings.seed is None:
+        return None
+    elif job.config.value("valueseed") is not None:
+        why = "with seed and valueseed, a repeated run stores the values that are there"
+    elif type(workload)._ycsbpy_seed_values is Workload._ycsbpy_seed_values:  # noqa: SLF001
+        why = "with the same seed, a repeated run of this workload may store the values that are there"
+    else:
+        return None
+    return Problem("Equal values", f"{why}; this database skips such writes, so updates look faster than they are")

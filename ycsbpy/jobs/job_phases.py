@@ -11,7 +11,7 @@ from ycsbpy.clock import SystemClock
 from ycsbpy.errors import (
     ClusterError,
 )
-from ycsbpy.jobs.fresh_values import seed_values
+from ycsbpy.jobs.fresh_values import equal_values, seed_values
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.running_job import not_written
 from ycsbpy.jobs.strict_checks import save_log
@@ -47,6 +47,8 @@ async def run_phases(
     job, stop, began_ns = running.job, running.stop, time.time_ns()
     *unmeasured, measured = phase_plans(job, load_first=is_new and job.command == "run")
     seed_values(job, workload)
+    if problem := equal_values(job, driver):
+        running.problems.append(problem)
     with closing(SystemClock()) as clock:
         for plan in unmeasured:
             if not stop.reason:

@@ -52,6 +52,7 @@ class MongoDriver(Driver):
     _ycsbpy_capabilities = Capabilities(
         batches=True,
         has_server=True,
+        skips_equal_writes=True,
         data_limits=DataLimits(any_bytes=False, record_bytes=checks.COMMAND_BYTES),
         address=lambda driver: driver.connector.address,
         check_job=lambda driver, intent: driver.check_job(intent),

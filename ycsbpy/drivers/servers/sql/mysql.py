@@ -329,7 +329,7 @@ def server_name(version: str) -> str:
 
 
 class MysqlDriver(SqlDriver):
-    _ycsbpy_capabilities = replace(SqlDriver._ycsbpy_capabilities, native=MysqlPath)
+    _ycsbpy_capabilities = replace(SqlDriver._ycsbpy_capabilities, native=MysqlPath, skips_equal_writes=True)
     name: ClassVar[str] = "mysql"
     properties: ClassVar[Sequence[Property]] = (
         *login_properties("mysql", _PORT, go_has_tls=False, host="The server's name or address, perhaps with :PORT."),
