@@ -40,9 +40,9 @@ READ_EVERY_RECORD = {
     "absentreadfraction": "0",
 }
 """Set ``operationcount`` to the number of records as well."""
-IGNORED = ("stages", "catchup", "maxexecutiontime", "warmuptime", "slo", "slo.abort")
-"""Properties of runs that are not used, because with them a run may end before it has read every record, or read some
-twice."""
+IGNORED = ("stages", "catchup", "maxexecutiontime", "warmuptime", "slo", "slo.abort", "allowmisses")
+"""Properties of runs that are not used, because with them a run may end before it has read every record, read some
+twice, or excuse missing ones."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -30,7 +30,7 @@ _REFUSED = {
     "history": "only operations on single records can be recorded, not those of a scenario",
 }
 _USED = {"workload", "table", "seed", "profile", "ignoremanifest", "presplit", "force", "operationcount",
-         "recordcount", "insertstart", "insertcount"}  # fmt: skip
+         "recordcount", "insertstart", "insertcount", "allowmisses"}  # fmt: skip
 """The properties of records and operations that are not only for the core workload."""
 
 

@@ -122,7 +122,7 @@ async def undeleted_records(driver: Driver | SyncDriver, table: Table, config: C
         parts, doubt = deleted.kept(await _moved(driver, workload, deleted)), deleted.doubt()
     if not parts:
         raise _none_left(table, deleted, wanted)
-    if wanted.start < parts[0].start:
+    if wanted.start < parts[0].start and not doubt:
         config = config.with_warning(f"runs have deleted the records before {parts[0].start:,}")
     return Undeleted([_on(config, part, table) for part in parts], doubt, deleted.is_suspect and bool(doubt))
 

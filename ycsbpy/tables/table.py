@@ -7,6 +7,7 @@ import json
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
+from ycsbpy.config.settings import is_cache
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.capabilities import catalog_of
 from ycsbpy.errors import ClusterError
@@ -27,11 +28,15 @@ _WRITE_S, _DELETE_S = 5.0, 2.0
 class Table:
     """``notes`` are those of the last ``refresh``. With ``--ignore-manifest`` none is read or written."""
 
-    def __init__(self, catalog: Catalog, name: str, *, keeps_notes: bool = True) -> None:
+    def __init__(self, catalog: Catalog, name: str, *, keeps_notes: bool = True, is_cached: bool = False) -> None:
         self.catalog = catalog
         self.name = name
         self.keeps_notes = keeps_notes
+        self.is_cached = is_cached
+        """Whether the database may evict the table's records and notes."""
         self.notes: dict[str, str] = {}
+        self.known: dict[str, str] = {}
+        """The last text of each note that this command has read or stored."""
         self.written: dict[str, str] = {}
         """The notes that this command has stored."""
         self.is_lost = False
@@ -43,7 +48,8 @@ class Table:
         catalog = catalog_of(driver, config, lambda: _known_names(config))
         if catalog is None:
             return None
-        return cls(catalog, name or config.text("table"), keeps_notes=not config.boolean("ignoremanifest"))
+        keeps_notes = not config.boolean("ignoremanifest")
+        return cls(catalog, name or config.text("table"), keeps_notes=keeps_notes, is_cached=is_cache(config))
 
     def __str__(self) -> str:
         return f"the table {printable(self.name)}"
@@ -54,6 +60,7 @@ class Table:
             return
         try:
             self.notes = await self.catalog.notes(self.name)
+            self.known |= self.notes
         except ClusterError as error:
             reason = f"what load has stored about the table cannot be read: {error} (--ignore-manifest skips it)"
             raise ClusterError(reason) from None
@@ -81,6 +88,7 @@ class Table:
                 if self.keeps_notes and not self.is_lost:
                     self.written[name] = text
                     await self.catalog.write_note(self.name, name, text)
+                    self.known[name] = text
         except (ClusterError, TimeoutError) as error:
             return str(error) or "timeout"
         return ""
@@ -94,6 +102,7 @@ class Table:
     async def _delete(self, name: str) -> None:
         self.notes.pop(name, None)
         self.written.pop(name, None)
+        self.known.pop(name, None)
         with suppress(ClusterError):
             await self.catalog.delete_note(self.name, name)
 

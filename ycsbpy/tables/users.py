@@ -20,6 +20,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.errors import RunError, UsageError, YcsbpyError
 from ycsbpy.formats import Format
 from ycsbpy.measure.problems import Problem
+from ycsbpy.runner.run_problems import FOR_A_CACHE
 from ycsbpy.runner.stop import TABLE_LOST, StopSignal
 from ycsbpy.tables import load_parts
 from ycsbpy.tables.description import DROPPING
@@ -202,6 +203,7 @@ class Presence:
 
     async def look(self, seconds: float) -> bool:
         """Read the notes, and stop the command if its table is lost. Return whether they could be read."""
+        expected = set(self._table.known)
         try:
             async with asyncio.timeout(seconds):
                 await self._table.refresh()
@@ -210,13 +212,27 @@ class Presence:
                     await self._table.refresh()
         except (YcsbpyError, TimeoutError):
             return False
-        if self._is_listed and not self._table.is_lost:
+        if self._table.is_cached and DROPPING not in self._table.notes and self._table.description is None:
+            await self._restore(expected)
+        elif self._is_listed and not self._table.is_lost:
             self._judge()
         return True
 
+    async def _restore(self, expected: set[str]) -> None:
+        """Store the notes again that a cache has evicted."""
+        table = self._table
+        for name in sorted(
+            expected & table.known.keys(), reverse=True
+        ):  # the description last: its absence starts this
+            if name not in table.notes and name != DROPPING and not name.startswith(_PREFIX):
+                text = f"those about {table} were gone, and were stored again; allowmisses takes that for an eviction"
+                self._tell_once(Problem("Notes evicted", text))
+                await table.write(name, table.written.get(name) or table.known.get(name, ""))
+
     def _judge(self) -> None:
         table, is_described = self._table, self._is_described()
-        if self.name not in table.notes or (self._was_described and not is_described):
+        is_gone = self.name not in table.notes and (DROPPING in table.notes or not table.is_cached)
+        if is_gone or (self._was_described and not is_described):
             self._lose(self._why_gone())
         elif self._is_outdated():
             text = "the database has lost writes that it had acknowledged, as after a restart or a failover"
@@ -240,7 +256,7 @@ class Presence:
         if DROPPING in table.notes:
             return "a drop has taken it while this command stood still"
         if table.description is None:
-            return "its notes are gone, so it was dropped, or the database has lost its data"
+            return f"its notes are gone, so it was dropped, or the database has lost its data ({FOR_A_CACHE})"
         if not self._is_described():
             return "it was loaded with other records while this command stood still"
         return "the note of this command is gone, so another one has taken it, or the database has lost data"
@@ -290,7 +306,7 @@ async def using(
         async with each_second(presence.beat):
             await presence.enter()
             yield presence
-        if stop is not None and not stop.reason:
+        if stop is not None and (table.is_cached or not stop.reason):
             await presence.look(_READ_S)
     finally:
         progress = [name for name in table.written if table.is_lost and name.startswith(load_parts.PREFIX)]

@@ -1,8 +1,10 @@
 """No database's losses are hidden, and only what runs have deleted may be missing."""
 
+import asyncio
 import json
 import re
 import signal
+from dataclasses import asdict
 from types import SimpleNamespace
 
 import pytest
@@ -15,7 +17,7 @@ from ycsbpy.config import make_config
 from ycsbpy.drivers.registry import driver_properties
 from ycsbpy.errors import ClusterError
 from ycsbpy.jobs import existing_table
-from ycsbpy.tables import losses, users
+from ycsbpy.tables import analysis, losses, users
 from ycsbpy.tables.deletion import Deletion
 from ycsbpy.tables.load_progress import ProgressKeeper
 
@@ -115,7 +117,7 @@ def test_the_note_of_an_earlier_release_excuses_no_loss(server, loaded, was_kill
     async def write(_, opened):
         await opened.write("deletes", '{"format": 1, "oldest": 5}')
         if was_killed:
-            await opened.write("user-1", json.dumps(users.asdict(users.User("run", numbers=True))))
+            await opened.write("user-1", json.dumps(asdict(users.User("run", numbers=True))))
 
     ask(server, loaded, write)
     lose(server, loaded, range(20))
@@ -155,7 +157,7 @@ def test_a_load_fails_if_the_database_loses_data_before_its_end(server, table, l
 
     end = ProgressKeeper.end
     monkeypatch.setattr(ProgressKeeper, "end", end_with_loss)
-    monkeypatch.setattr(users.Presence, "beat", lambda _: users.asyncio.sleep(0))
+    monkeypatch.setattr(users.Presence, "beat", lambda _: asyncio.sleep(0))
     monkeypatch.setattr(users, "BEAT_S", 0.05)
     assert why in said(server, "load", 1, table=table, recordcount=5)
 
@@ -204,3 +206,34 @@ def test_a_repeated_seed_still_changes_the_records(server, loaded):
         invoke(server, "run --seed 5", table=loaded, **updates, **more)
         values.append(ask(server, loaded, read))
     assert values[0] != values[1] != values[2] == values[3]
+
+
+def test_the_result_says_if_the_server_skips_updates(server, table):
+    invoke(server, "load", table=table, recordcount=5, dataintegrity=True)
+    output = said(server, "run -P workloada", table=table, operationcount=10)
+    assert ("Equal values: with dataintegrity=true" in output) == (server.database in ("mysql", "mongodb"))
+
+
+def test_a_cache_may_evict_records_and_notes(server, table, monkeypatch):
+    async def end_with_eviction(keeper, summary):
+        await end(keeper, summary)
+        await lose_everything(keeper._table)
+
+    end = ProgressKeeper.end
+    monkeypatch.setattr(ProgressKeeper, "end", end_with_eviction)
+    assert "Notes evicted" in said(server, "load", table=table, allowmisses="100%", **SHAPE)
+    lose(server, table, range(25))
+    reads = {"table": table, "requestdistribution": "sequential", "operationcount": 100}
+    assert "Hit ratio: 75.0%: 75 of 100 reads" in said(server, "run -P workloadc", allowmisses="25%", **reads)
+    assert "allowmisses=100%" in said(server, "run -P workloadc", 1, allowmisses="24%", **reads)
+    assert "25 missing" in said(server, "verify data", 3, table=table, allowmisses="100%")
+
+
+def test_only_the_last_shard_updates_the_statistics_and_shows_that(server, table, monkeypatch):
+    async def catalog_class(_, opened):
+        return type(opened.catalog)
+
+    monkeypatch.setattr(ask(server, table, catalog_class), "analyze", lambda *_: asyncio.sleep(0.01))
+    monkeypatch.setattr(analysis, "_FIRST_S", 0.001)
+    outputs = [said(server, f"load --seed 1 --shard {shard}/3", table=table, recordcount=9) for shard in (0, 2, 1)]
+    assert ["updating the statistics" in output for output in outputs] == [False, False, True]

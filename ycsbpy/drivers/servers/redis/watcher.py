@@ -47,10 +47,7 @@ class RedisWatcher:
             elif before.get("evicted_keys", "").isdecimal() and after.get("evicted_keys", "").isdecimal():
                 evicted += int(after["evicted_keys"]) - int(before["evicted_keys"])
         if evicted > 0:
-            text = (
-                f"Redis evicted {counted(evicted, 'key')} to stay below its maxmemory; "
-                "for a cache, allow misses with -p allowmisses=100%"
-            )
+            text = f"Redis evicted {counted(evicted, 'key')} to stay below its maxmemory"
             problems.append(Problem("Keys evicted", text))
         return replace(summary, problems=worst_first([*summary.problems, *problems]))
 
