@@ -67,7 +67,7 @@ class Tables:
         for key in sorted(self._state.tables.keys() - self.users.keys()):
             for case in self.users.values():
                 own = self._at(config_of(case), self._state.tables[key])
-                if case.has_tables and await asyncio.to_thread(stored_description, case.database, own):
+                if case.has_tables and await asyncio.to_thread(stored_description, case.database, own) is not None:
                     await self._drop(case, own)
             del self._state.tables[key]
 

@@ -79,7 +79,9 @@ def test_python_takes_a_url(secured, table, tmp_path):
     summary = ycsbpy.run("workloada", operationcount=20, save="run.html", **place)
     assert summary.accounting.ok == 20
     assert ycsbpy.drop(**place).was_described
-    assert_no_password(tmp_path, repr(summary))
+    swept = ycsbpy.sweep("workloada", recordcount=20, operationcount=20, repeat=2, out="out", **place)
+    assert (swept.exit_code, len(swept.points)) == (0, 2)
+    assert_no_password(tmp_path, repr(summary), str(swept))
 
 
 @pytest.mark.long
