@@ -36,6 +36,7 @@ class Member:
     heard_s: float
     future: Any = None
     has_begun: bool = False
+    is_prepared: bool = False
     is_ready: bool = False
     document: Document | None = None
     error: YcsbpyError | None = None

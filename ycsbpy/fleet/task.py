@@ -70,9 +70,9 @@ def facts() -> dict[str, str]:
     return {"version": __version__, "host": platform.node()}
 
 
-def deliver(key: str, message: int | str) -> bool:
-    """Give a task a start time of this machine's monotonic clock, or the reason why it has to stop. Return whether it
-    is running."""
+def deliver(key: str, message: int | str | None) -> bool:
+    """Let a task connect its clients (``None``), or give it a start time of this machine's monotonic clock, or the
+    reason why it has to stop. Return whether it is running."""
     shard = _RUNNING.get(key)
     if shard is None:
         return False
@@ -111,7 +111,8 @@ class _Shard:
         self._order = order
         self._worker = get_worker()
         self._stop = StopSignal()
-        self._common_start = CommonStart(self._ready)
+        self._common_start = CommonStart(self._ready, self._prepared)
+        self._may_connect = asyncio.Event()
 
     async def run(self) -> bytes:
         order = self._order
@@ -129,11 +130,17 @@ class _Shard:
             for helper in helpers:
                 helper.cancel()
 
-    def receive(self, message: int | str) -> None:
-        if isinstance(message, str):
+    def receive(self, message: int | str | None) -> None:
+        if message is None:
+            self._may_connect.set()
+        elif isinstance(message, str):
             self._stop.request(message)
         elif not self._start.done():
             self._start.set_result(message)
+
+    async def _prepared(self) -> None:
+        self._tell("prepared")
+        await self._may_connect.wait()
 
     async def _ready(self, clock: Clock) -> int:
         self._tell("ready")

@@ -2,7 +2,9 @@
 
     client                                       worker i of n
     facts ------------------------------------>  the same version of ycsbpy?
-    submit ----------------------------------->  opens the driver and prepares the phase
+    submit ----------------------------------->  opens the driver and prepares the table
+                                     <---------  prepared
+    all are prepared ------------------------->  connects its clients
                                      <---------  ready
     time, several times <--------------------->  the difference of the clocks
     start time ------------------------------->  begins then
@@ -314,6 +316,8 @@ class _Run:
             for member in members:
                 self._submit(member)
             with self._stop.listening(self._stop_all):
+                await self._until(lambda: all(member.is_prepared or member.has_ended for member in members))
+                await asyncio.gather(*(self._deliver(member, None) for member in members if not member.has_ended))
                 await self._until(lambda: all(member.is_ready or member.has_ended for member in members))
                 await self._begin()
                 self._do(self._live.run(members))
@@ -339,8 +343,8 @@ class _Run:
             return
         member.heard_s, member.has_begun = self._now_s(), True
         kind = message["kind"]
-        if kind == "ready":
-            member.is_ready = True
+        if kind in ("prepared", "ready"):
+            member.is_prepared, member.is_ready = True, kind == "ready"
             if self._stop.reason:
                 self._do(self._deliver(member, self._stop.reason))
         elif kind == "say":
@@ -450,7 +454,7 @@ class _Run:
             if not member.has_ended:
                 self._do(self._deliver(member, self._stop.reason or INTERRUPT))
 
-    async def _deliver(self, member: Member, message: int | str) -> None:
+    async def _deliver(self, member: Member, message: int | str | None) -> None:
         with suppress(OSError, TimeoutError, ValueError):  # the worker is gone, which is noticed elsewhere
             await asyncio.wait_for(
                 self._client.run(deliver, member.key, message, workers=[member.address]), timeout=SILENT_S

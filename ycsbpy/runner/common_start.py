@@ -25,12 +25,15 @@ again."""
 class CommonStart:
     """When the phases of a job begin. The first one begins at a given time, the next ones after the warm-up."""
 
-    def __init__(self, first: Callable[[Clock], Awaitable[int]]) -> None:
+    def __init__(
+        self, first: Callable[[Clock], Awaitable[int]], prepared: Callable[[], Awaitable[object]] | None = None
+    ) -> None:
         """``first`` is called once, when the first phase is ready to begin. It returns the start in nanoseconds of the
-        monotonic clock."""
+        monotonic clock. Before that, ``prepared`` waits until all load generators have checked their table."""
         self.late_ns = 0
         """By how much the last phase missed its start."""
         self._first = first
+        self._prepared = prepared
         self._next_ns: int | None = None
 
     @classmethod
@@ -41,6 +44,11 @@ class CommonStart:
             return clock.now_ns() + wall_ns - clock.wall_ns()
 
         return cls(first)
+
+    async def wait_to_connect(self) -> None:
+        """If no other connection comes between those of the clients, a balancer spreads them evenly."""
+        if self._prepared is not None and self._next_ns is None:
+            await self._prepared()
 
     async def wait(self, plan: PhasePlan, clock: Clock) -> int:
         """Wait until the phase may begin, and return when it should have begun."""

@@ -72,6 +72,8 @@ async def run_phase(
     ``start``, the phase begins together with those of other load generators.
     """
     stop, observer, sinks = stop or StopSignal(), observer or Silent(), sinks or Sinks()
+    if start is not None:
+        await stop.unless_requested(start.wait_to_connect())
     async with AsyncExitStack() as stack:
         engine, inner = None, unwrapped(driver)
         path, reason = native_path_of(inner), not_native(driver, workload, plan)
