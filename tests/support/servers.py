@@ -433,8 +433,9 @@ class PostgreSQL(Server):
             shutil.copy(self.pem(name), self.folder)
         rules = [
             "local all root trust",
-            "host all root 127.0.0.1/32 trust",
             "hostssl all bench 127.0.0.1/32 scram-sha-256 clientcert=verify-ca",
+            "host all bench 127.0.0.1/32 reject",
+            "host all all 127.0.0.1/32 trust",
         ]
         (self.folder / "rules").write_text("\n".join(rules))
         if os.geteuid() == 0:

@@ -66,6 +66,10 @@ class Intent:
     largest_record: int
     """The most bytes in all values of a record together; 0 if that is not known."""
     warn: Callable[[str], None]
+    longest_key: int = 0
+    """In bytes; 0 if that is not known."""
+    verifies: bool = False
+    """Whether the job counts what is missing, so that a missing table is no reason to refuse it."""
 
 
 class Watcher(Protocol):

@@ -87,6 +87,8 @@ def intent_of(job: Job, warn: Say, *, is_new: bool) -> Intent:
         drops=job.drops,
         largest_record=settings.largest_record if isinstance(settings, WorkloadSettings) else 0,
         warn=warn,
+        longest_key=_longest_key(settings) if isinstance(settings, WorkloadSettings) else 0,
+        verifies=job.existing_data,
     )
 
 

@@ -95,17 +95,12 @@ class SqlCatalog(Catalog):
         return isinstance(rows, Result) or not rows
 
     async def create(self, table: str) -> None:
-        """Raises ``UsageError`` if the table cannot be created, or exists and cannot hold the records."""
+        """Raises ``UsageError`` if the table exists and cannot hold the records."""
         layout = await self.look_at(table)
         if not layout.exists:
             fields = self._statements.fields
             create = partial(self._dialect.create, table=layout.name, fields=fields, length=self._length)
-            refusal = await self._ask(create, NOT_ALLOWED, *_CREATED_MEANWHILE)
-            if refusal is not None and refusal.error == NOT_ALLOWED:
-                raise UsageError(
-                    f"the table {printable(table)} does not exist, and the user may not create it: {refusal.detail}; "
-                    "grant CREATE, or let another user load it"
-                )
+            await self._ask(create, *_CREATED_MEANWHILE)
             await self.look_at(table)
         self.check_columns(table, writes=True)
         await self.choose_insert(table)
@@ -147,6 +142,10 @@ class SqlCatalog(Catalog):
         refusal = await self.refusal_of(statements.insert(table, statements.fields, 1), parameters)
         if refusal is not None and refusal.error == NOT_ALLOWED:
             statements.use(table, replace(statements.layout(table), replaces=False))
+
+    async def may_create(self, table: str) -> bool:
+        asking = partial(self._dialect.may_create, table=await self._name(table))
+        return await self._ask(asking, _ANY_ERROR) is not False
 
     async def refusal_of(self, sql: str, parameters: Sequence[object]) -> Result | None:
         """What the server has against a statement, which is not run."""

@@ -209,6 +209,10 @@ class Dialect(Connector[SqlConnection]):
         return ""
 
     @abstractmethod
+    async def may_create(self, connection: SqlConnection, table: TableName) -> bool:
+        """False if the user certainly may not create the table. Nothing is written."""
+
+    @abstractmethod
     async def create(self, connection: SqlConnection, table: TableName, fields: Sequence[str], length: int) -> None:
         """Create a table of records, unless it exists."""
 

@@ -15,6 +15,7 @@ from ycsbpy.drivers.rowcodec import field_names
 from ycsbpy.drivers.servers.calls import READS, WRITES, Calls
 from ycsbpy.drivers.servers.connections import Pool
 from ycsbpy.drivers.servers.sql.catalog import SqlCatalog
+from ycsbpy.drivers.servers.sql.checks import Checks
 from ycsbpy.drivers.servers.sql.dialect import NO_TABLE
 from ycsbpy.drivers.servers.sql.settings import KEY_LENGTH, check_names, value_length
 from ycsbpy.drivers.servers.sql.statements import Statements
@@ -37,8 +38,6 @@ _NO_TABLE = Result(Outcome.FAILED, error=NO_TABLE, detail="the table does not ex
 _NOT_SENT = Result(Outcome.FAILED, error="not_sent", detail="an earlier part of the batch got no answer")
 _NO_ANSWER = ("timeout", "no_connection")
 _GOODBYE_S = 1.0
-_PARAMETER_BYTES = 12
-"""What a statement needs for the type and the length of a parameter."""
 
 
 class SqlDriver(Driver):
@@ -47,6 +46,9 @@ class SqlDriver(Driver):
         has_server=True,
         data_limits=DataLimits(any_bytes=False, key_bytes=KEY_LENGTH),
         address=lambda driver: driver.dialect.address,
+        check_server=lambda driver, intent: Checks(
+            driver.dialect, driver.catalog(), driver.statements, intent
+        ).perform(),
     )
 
     def __init__(self, dialect: Dialect, config: Config) -> None:
@@ -57,8 +59,8 @@ class SqlDriver(Driver):
         self._pool = Pool(dialect)
         self._spare = Pool(dialect, 1)
         """For the catalog, whose notes must neither wait for the clients nor delay them."""
-        self.value_length = value_length(config)
-        self._catalog = SqlCatalog(dialect, self._calls, self._spare, self._pool, self.statements, self.value_length)
+        self._length = value_length(config)
+        self._catalog = SqlCatalog(dialect, self._calls, self._spare, self._pool, self.statements, self._length)
         self._table = config.text("table")
         self._server = ""
         self._has_clients = False
@@ -87,15 +89,11 @@ class SqlDriver(Driver):
             for pool in pools:
                 pool.close()
 
-    def insert_bytes(self, record: int) -> int:
-        """What a statement needs for a record whose values have that many bytes."""
-        return record + KEY_LENGTH + (1 + len(self.statements.fields)) * _PARAMETER_BYTES
-
     @property
     def rows_per_insert(self) -> int:
         """The most records that fit into one statement."""
         count = len(self.statements.fields)
-        by_size = self.dialect.statement_bytes // self.insert_bytes(count * self.value_length)
+        by_size = self.dialect.statement_bytes // self.statements.insert_bytes(count * self._length)
         return max(1, min(by_size, self.dialect.most_parameters // (1 + count)))
 
     def describe(self) -> Mapping[str, str]:

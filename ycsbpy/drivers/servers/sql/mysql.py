@@ -275,6 +275,17 @@ class _Mysql(Dialect):
         """A row has half a page. Its header has a bit for each field, and with a usual key about 50 bytes more."""
         return not self._page_bytes or count * (each + 1 / 8) + 50 < min(self._page_bytes // 2 - 66, 2**14)
 
+    async def may_create(self, connection: SqlConnection, table: TableName) -> bool:
+        """The server checks rights when it prepares a statement."""
+        assert isinstance(connection, _Connection)
+        try:
+            await (await connection.library.prepare(self.definition(table, (), ""))).close()
+        except MySQLError as error:
+            if error.args[0] not in (ER.TABLEACCESS_DENIED_ERROR, ER.DBACCESS_DENIED_ERROR):
+                raise
+            return False
+        return True
+
     async def create(self, connection: SqlConnection, table: TableName, fields: Sequence[str], length: int) -> None:
         """The fields are VARCHAR as in go-ycsb, if rows can be that wide."""
         long_type = "LONGTEXT"

@@ -57,6 +57,7 @@ _UNIQUE_KEYS = (
     "ON attrelid = indrelid AND attnum = indkey[0] WHERE indrelid = $1::text::regclass AND attname::text = $2 "
     "AND indisunique AND indimmediate AND indisvalid AND indnkeyatts = 1 AND indpred IS NULL"
 )
+_MAY_CREATE = "SELECT has_schema_privilege(coalesce(nullif($1::text, ''), current_schema()::text), 'CREATE')"
 _ERROR_NAMES = {"42P01": NO_TABLE, "3F000": NO_TABLE, "42501": NOT_ALLOWED}
 _CLOSING = ("08", "57P")
 """The server ends the connection after these."""
@@ -217,6 +218,10 @@ class _Postgres(Dialect):
         if self._is_cockroach or size <= self.statement_bytes:  # CockroachDB's limit can be raised
             return ""
         return f"the server takes {self.statement_bytes:,} at once; lower fieldcount or fieldlength"
+
+    async def may_create(self, connection: SqlConnection, table: TableName) -> bool:
+        ((answer,),) = await connection.rows(_MAY_CREATE, [self.folded(table.schema)])
+        return answer is not False
 
     async def create(self, connection: SqlConnection, table: TableName, fields: Sequence[str], length: int) -> None:
         value_type = f"VARCHAR({length})" if length <= _LONGEST_VARCHAR else "TEXT"

@@ -7,7 +7,7 @@ from functools import lru_cache
 from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.servers.sql.layout import Layout, TableName
-from ycsbpy.drivers.servers.sql.settings import KEY
+from ycsbpy.drivers.servers.sql.settings import KEY, KEY_LENGTH
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -17,6 +17,9 @@ if TYPE_CHECKING:
 __all__ = ["Names", "Statements"]
 
 Names = tuple[str, ...]
+
+_PARAMETER_BYTES = 12
+"""What a statement needs for the type and the length of a parameter."""
 
 
 class Statements:
@@ -39,6 +42,10 @@ class Statements:
         self._layouts[table] = layout
         for written in (self.read, self.read_many, self.scan, self.insert, self.update, self.delete):
             written.cache_clear()
+
+    def insert_bytes(self, record: int) -> int:
+        """What a statement needs for a record whose values have that many bytes."""
+        return record + KEY_LENGTH + (1 + len(self.fields)) * _PARAMETER_BYTES
 
     def in_order(self, fields: Iterable[str]) -> Names:
         """Fields that are not configured come last. The server says whether they exist."""
