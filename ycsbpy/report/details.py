@@ -19,15 +19,16 @@ if TYPE_CHECKING:
 __all__ = ["details", "notes"]
 
 _LONGEST_EXAMPLE = 160
+_FEW_MISSES = 0.001
 
 
 def details(summary: Summary, show: Latency = Latency.BOTH) -> list[tuple[str, str]]:
     """Return details of a phase as pairs of a title and a sentence."""
     lines = [("Operations", _operations(summary))]
-    if (reads := summary.by_kind.get("READ")) and reads.not_found:
+    if (reads := summary.by_kind.get("READ")) and reads.not_found > _FEW_MISSES * reads.ok:
         answered = reads.ok + reads.not_found
-        tenths = 1000 * reads.ok // answered  # rounded down, so that a miss never gives 100 %
-        lines.append(("Hit ratio", f"{tenths / 10:.1f}%: {reads.ok:,} of {counted(answered, 'read')} found a record"))
+        found = f"{reads.ok:,} of {counted(answered, 'read')} found a record"
+        lines.append(("Hit ratio", f"{reads.ok / answered:.1%}: {found}"))
     for error in summary.errors:
         example = " ".join(error.example.split())
         if len(example) > _LONGEST_EXAMPLE:

@@ -74,7 +74,8 @@ def test_all_succeed_and_every_key_is_there(loaded: MiniCluster, letter: str, cl
 
 def test_each_record_is_there_and_holds_what_was_drawn(loaded: MiniCluster) -> None:
     """An independent client reads the records. They are loaded again first, because earlier tests have updated them."""
-    ycsbpy.load("workloada", recordcount=2000, threadcount=64, seed=SEED, properties={"tikv.pd": loaded.pd_address})
+    properties = {"tikv.pd": loaded.pd_address, "seed": SEED, "valueseed": 0}
+    ycsbpy.load("workloada", recordcount=2000, threadcount=64, properties=properties)
     settings = WorkloadSettings.from_config(load_config(["workloada"], ["recordcount=2000"]))
     source = OperationSource(seed=SEED, **settings.source_arguments())
     columns = {name: number for number, name in enumerate(settings.fieldnames)}
