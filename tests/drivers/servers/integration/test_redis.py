@@ -2,6 +2,7 @@
 
 import pytest
 from processes import until
+from redis_servers import RedisWithReplica
 from serverkit import invoke, session_on
 from servers import Redis, RedisCluster
 
@@ -107,28 +108,11 @@ def test_calls_follow_a_slot_while_it_moves(redis_cluster):
 
 @pytest.mark.long
 def test_a_replica_takes_over(table):
-    class WithReplica(RedisCluster):
-        def prepare(self):
-            super().prepare()
-            self.ports.append(replica := self.reserve_port())
-            self.bus_ports[replica] = self.reserve_port()
-
-        def command(self, port):
-            return [*super().command(port), "--cluster-node-timeout", 2000, "--repl-diskless-sync-delay", 0]
-
-        def set_up(self):
-            self.replica = self.ports.pop()
-            super().set_up()
-            self.cli("cluster", "meet", "127.0.0.1", self.port, self.bus_ports[self.port], port=self.replica)
-            master = self.cli("cluster", "myid")
-            assert until(lambda: self.cli("cluster", "replicate", master, port=self.replica) == "OK")
-
-    WithReplica.require()
+    RedisWithReplica.require()
     keys = [b"%d" % number for number in range(20)]
-    with WithReplica() as cluster, session_on(cluster, table, **cluster.impatient) as session:
+    with RedisWithReplica() as cluster, session_on(cluster, table, **cluster.impatient) as session:
         session.at_once([(OpKind.INSERT, table, key, ROW) for key in keys])
-        assert until(lambda: cluster.cli("dbsize", port=cluster.replica) == cluster.cli("dbsize"))
-        assert until(lambda: all("slave" in cluster.cli("cluster", "nodes", port=port) for port in cluster.ports))
+        cluster.wait_for_replica()
         cluster.processes()[0].kill()
         reads = [(OpKind.READ, table, key, None) for key in keys]
         assert until(lambda: [read.row for read in session.at_once(reads)] == [ROW] * len(keys))

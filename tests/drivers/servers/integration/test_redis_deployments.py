@@ -1,0 +1,113 @@
+"""Redis behind a proxy, with few rights and with low limits: what can work does, and the rest is refused first."""
+
+import re
+
+import pytest
+from redis_servers import Twemproxy
+from serverkit import invoke
+from servers import Redis
+
+COMPLETE = "40 of 40 records are there"
+
+
+@pytest.fixture(scope="module")
+def redis():
+    Redis.require()
+    with Redis() as running:
+        yield running
+
+
+@pytest.fixture(scope="module")
+def proxy():
+    Twemproxy.require()
+    with Twemproxy() as running:
+        yield running
+
+
+def user_with(redis, name, rules):
+    assert redis.cli("acl", "setuser", name, "reset", "on", ">secret", *rules.split()) == "OK"
+    return {"redis.username": name, "redis.password": "secret"}
+
+
+def refusal(server, command, **properties):
+    return " ".join(invoke(server, command, 2, **properties).stderr.split())
+
+
+@pytest.mark.parametrize("more", [{}, {"redis.datatype": "string"}, {"redis.pool_size": 0, "batch.size": 5}], ids=str)
+def test_workloads_run_through_twemproxy(proxy, table, more):
+    invoke(proxy, "load --threads 4", table=table, recordcount=40, dataintegrity=True, **more)
+    invoke(proxy, "run -P workloadf --threads 4", table=table, recordcount=40, operationcount=100, **more)
+    assert COMPLETE in invoke(proxy, "verify data", table=table, **more).stdout
+
+
+@pytest.mark.parametrize("command", ["drop --yes", "drop --yes --ignore-manifest", "load -p dropdata=true"])
+def test_a_drop_through_twemproxy_is_refused_and_the_table_stays_usable(proxy, table, command):
+    invoke(proxy, "load", table=table, recordcount=40)
+    told = refusal(proxy, command, table=table, recordcount=40)
+    assert "has no SCAN" in told
+    assert "repeat" not in told
+    invoke(proxy, "run -P workloada", table=table, recordcount=40, operationcount=20)
+    assert COMPLETE in invoke(proxy, "verify data", table=table).stdout
+
+
+@pytest.mark.parametrize(
+    ("rules", "datatype"),
+    [("~* +@all -@scripting", "hash"), ("~* +@all -@scripting", "string"), ("~t* +hset +hgetall", "hash")],
+)
+def test_few_rights_are_enough(redis, table, rules, datatype):
+    properties = {"table": table, "recordcount": 40, "redis.datatype": datatype, **user_with(redis, table, rules)}
+    told = invoke(redis, "load", **properties).output
+    assert ("ycsbpy.tables/*" in told) == rules.startswith("~t*")
+    invoke(redis, "run -P workloada", operationcount=50, **properties)
+    assert COMPLETE in invoke(redis, "verify data", **properties).stdout
+
+
+def test_a_reader_can_read_and_is_refused_the_rest(redis, table):
+    invoke(redis, "load", table=table, recordcount=40)
+    properties = {"table": table, "recordcount": 40, "operationcount": 20, **user_with(redis, table, "~* +@read")}
+    invoke(redis, "run -P workloadc", **properties)
+    for command, right in (("run -P workloada", "+hset"), ("load", "+hset"), ("drop --yes", "+del")):
+        assert right in refusal(redis, command, **properties)
+    assert COMPLETE in invoke(redis, "verify data", **properties).stdout
+
+
+@pytest.mark.parametrize("right", ["scan", "del"])
+def test_a_drop_without_its_rights_leaves_the_table_usable(redis, table, right):
+    properties = {"table": table, "recordcount": 40, **user_with(redis, table, f"~* +@all -{right}")}
+    invoke(redis, "load", **properties)
+    assert f"+{right}" in refusal(redis, "drop --yes", **properties)
+    invoke(redis, "run -P workloada", operationcount=20, **properties)
+
+
+def test_a_replica_is_refused_writes(redis, table):
+    with Redis() as replica:
+        replica.cli("replicaof", "127.0.0.1", redis.port)
+        assert "is a replica" in refusal(replica, "load", table=table, recordcount=5)
+
+
+@pytest.mark.parametrize(
+    ("setting", "datatype", "fieldcount"),
+    [("proto-max-bulk-len", "hash", 1), ("proto-max-bulk-len", "string", 3), ("client-query-buffer-limit", "hash", 1)],
+)
+def test_a_record_above_a_limit_of_the_server_is_refused(redis, table, setting, datatype, fieldcount):
+    properties = {"table": table, "recordcount": 2, "redis.datatype": datatype, "fieldcount": fieldcount}
+    properties["fieldlength"] = 3_000_000 // fieldcount
+    _, before = redis.cli("config", "get", setting).split()
+    redis.cli("config", "set", setting, "2mb")
+    try:
+        assert setting in refusal(redis, "load", **properties)
+        assert redis.cli("keys", f"*{table}*") == ""
+    finally:
+        redis.cli("config", "set", setting, before)
+    invoke(redis, "load", **properties)
+
+
+def test_evictions_are_named(table):
+    with Redis() as cache:
+        assert "evicted" not in invoke(cache, "load", table=table, recordcount=40).output
+        used = int(cache.cli("info", "memory").split("used_memory:")[1].split()[0])
+        cache.cli("config", "set", "maxmemory-policy", "allkeys-lru", "maxmemory", used + 2**20)
+        inserts = {"readproportion": 0, "updateproportion": 0, "insertproportion": 1, "fieldlength": 5000}
+        told = invoke(cache, "run", table=table, ignoremanifest=True, recordcount=40, operationcount=100, **inserts)
+        evicted = int(cache.cli("info", "stats").split("evicted_keys:")[1].split()[0])
+        assert int(re.search(r"Redis evicted (\d+) keys", told.output)[1]) == pytest.approx(evicted, abs=3)
