@@ -5,6 +5,7 @@
 
 #include "mysql/session.hpp"
 #include "postgres/session.hpp"
+#include "redis/codec.hpp"
 #include "servers/codec.hpp"
 
 namespace ycsbpy::servers {
@@ -15,6 +16,9 @@ std::unique_ptr<Codec> make_codec(std::string_view name, Context& context) {
     }
     if (name == "postgres") {
         return std::make_unique<sql::SqlCodec<postgres::Session>>(context);
+    }
+    if (name == "redis") {
+        return std::make_unique<redis::Codec>(context);
     }
     throw std::invalid_argument("there is no codec " + std::string(name));
 }

@@ -35,7 +35,8 @@ class JsonRecord {
         while (!take('}')) {
             Member member;
             const bool is_next = _members.empty() || take(',');
-            if (!is_next || !take_text(member.name) || !take(':') || !take_text(member.value) || !is_base64(member.value)) {
+            if (!is_next || !take_text(member.name) || !take(':') || !take_text(member.value) ||
+                !is_base64(member.value)) {
                 return false;
             }
             _members.push_back(member);

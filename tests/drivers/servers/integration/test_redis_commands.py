@@ -14,10 +14,15 @@ UPDATES = {"readproportion": 0, "updateproportion": 1}
 NO_NOTES = {"ignoremanifest": True, "recordcount": 100}
 
 
-@pytest.fixture(scope="module")
-def redis():
+@pytest.fixture(scope="module", params=["native", "python"])
+def redis(request):
+    class OnOnePath(Redis):
+        @property
+        def properties(self):
+            return {**super().properties, "engine": request.param}
+
     Redis.require()
-    with Redis() as running:
+    with OnOnePath() as running:
         yield running
 
 

@@ -17,14 +17,16 @@ if TYPE_CHECKING:
 
     from ycsbpy.drivers.servers.redis.properties import Address, RedisSettings
 
-__all__ = ["Connection", "RedisConnector", "is_forbidden", "packed"]
+__all__ = ["Connection", "RedisConnector", "check_login", "packed"]
 
 packed = cast("Callable[[tuple[object, ...]], bytes]", hiredis.pack_command)
+_PING = packed(("PING",))
 
 
-def is_forbidden(reply: object) -> bool:
-    """Whether a reply says that the user may not use the command or its key."""
-    return isinstance(reply, hiredis.ReplyError) and str(reply).startswith("NOPERM")
+def check_login(command: bytes, reply: object) -> None:
+    """Raise the reply to a command of the login if it is an error. A user need not have the right to ``PING``."""
+    if isinstance(reply, hiredis.ReplyError) and not (command == _PING and str(reply).startswith("NOPERM")):
+        raise reply
 
 
 class Connection(asyncio.Protocol):
@@ -94,6 +96,7 @@ class Connection(asyncio.Protocol):
 class RedisConnector(Connector[Connection]):
     def __init__(self, settings: RedisSettings, address: Address) -> None:
         self._settings = settings
+        self.node = address
         self.host, self._port = address
         self.address = address_text(*address) if self._port else self.host
         self.place = f"redis at {self.address}"
@@ -106,19 +109,21 @@ class RedisConnector(Connector[Connection]):
         else:
             _, connection = await loop.create_unix_connection(Connection, self.host)
         try:
-            if settings.password:
-                await connection.demand("AUTH", *filter(None, [settings.username]), settings.password)
-            if settings.db:
-                await connection.demand("SELECT", settings.db)
-            reply = await connection.ask(
-                packed(("PING",))
-            )  # fails without a login, and while the server loads its data
-            if isinstance(reply, hiredis.ReplyError) and not is_forbidden(reply):
-                raise reply
+            for command in self.login():
+                check_login(command, await connection.ask(command))
         except BaseException:
             connection.abort()
             raise
         return connection
+
+    def login(self) -> list[bytes]:
+        """The first commands on a connection. ``PING`` fails without a login, and while the server loads its data."""
+        settings, commands = self._settings, []
+        if settings.password:
+            commands.append(packed(("AUTH", *filter(None, [settings.username]), settings.password)))
+        if settings.db:
+            commands.append(packed(("SELECT", settings.db)))
+        return [*commands, _PING]
 
     def abort(self, connection: Connection) -> None:
         connection.abort()

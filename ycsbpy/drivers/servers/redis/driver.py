@@ -18,6 +18,7 @@ from ycsbpy.drivers.servers.redis.checks import check_intent
 from ycsbpy.drivers.servers.redis.connection import packed
 from ycsbpy.drivers.servers.redis.hashes import Hashes
 from ycsbpy.drivers.servers.redis.layouts import record_key, written
+from ycsbpy.drivers.servers.redis.native import RedisPath
 from ycsbpy.drivers.servers.redis.properties import PROPERTIES, RedisSettings
 from ycsbpy.drivers.servers.redis.router import Router
 from ycsbpy.drivers.servers.redis.strings import Strings
@@ -42,6 +43,7 @@ class RedisDriver(Driver):
     properties = PROPERTIES
 
     def __init__(self, config: Config) -> None:
+        self._config = config
         self._settings = RedisSettings.from_config(config)
         self._router = Router(self._settings)
         # A call that is given up closes its connection. The catalog's must not take operations with them.
@@ -152,6 +154,9 @@ class RedisDriver(Driver):
             return RedisWatcher(self._for_catalog, [])
         return RedisWatcher(self._for_catalog, self._for_catalog.masters())
 
+    def _native_path(self) -> RedisPath:
+        return RedisPath(self._config, self._settings, self._router)
+
     _ycsbpy_capabilities = Capabilities(
         has_server=True,
         batches=True,
@@ -159,6 +164,7 @@ class RedisDriver(Driver):
         address=_address,
         check_server=_check_server,
         watcher=_watcher,
+        native=_native_path,
     )
 
 

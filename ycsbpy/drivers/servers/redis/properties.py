@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import re
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Self
@@ -12,9 +13,8 @@ from ycsbpy.drivers.servers.settings import go_seconds, go_time_property, host_a
 from ycsbpy.drivers.servers.tls import tls_context
 
 if TYPE_CHECKING:
-    import ssl
-
     from ycsbpy.config import Config
+    from ycsbpy.drivers.servers.tls import TlsContext
 
 __all__ = ["PROPERTIES", "Address", "RedisSettings"]
 
@@ -24,6 +24,7 @@ Address = tuple[str, int]
 _TLS_FILES = {"ca": "redis.tls_ca", "cert": "redis.tls_cert", "key": "redis.tls_key"}
 _SKIP_VERIFY = "redis.tls_insecure_skip_verify"
 _LIMITS = ("redis.read_timeout", "redis.write_timeout", "redis.pool_timeout")
+_SPARE_CONNECTIONS = 8
 _ONCE = "no command is sent twice, because a retry would hide a lost answer"
 _MASTERS = "all commands go to the masters"
 _STAY_OPEN = "connections stay open until the end"
@@ -110,7 +111,7 @@ class RedisSettings:
     db: int
     username: str
     password: str = field(repr=False)
-    tls: ssl.SSLContext | None
+    tls: TlsContext | None
     pool_size: int | None
     """``None`` means a connection for each client, and 0 one for all."""
     redirects: int
@@ -149,8 +150,14 @@ class RedisSettings:
             call_seconds=max(go_seconds(config, name) for name in _LIMITS),
         )
 
+    def connections_for(self, clients: int, masters: int) -> int:
+        """How many each master gets before a phase. In a large cluster, not all clients use the same one at once."""
+        if self.pool_size is None:
+            return min(clients, _SPARE_CONNECTIONS + math.ceil(3 * clients / masters))
+        return max(1, min(clients, self.pool_size))
 
-def _tls(config: Config) -> ssl.SSLContext | None:
+
+def _tls(config: Config) -> TlsContext | None:
     if not any(map(config.value, ("redis.tls", *_TLS_FILES.values(), _SKIP_VERIFY))):
         return None
     return tls_context(config, **_TLS_FILES, check="nothing" if config.boolean(_SKIP_VERIFY) else "name")

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import asyncio
-import math
 import re
 from binascii import crc_hqx
 from contextlib import suppress
+from itertools import groupby
 from typing import TYPE_CHECKING, Any
 
 from hiredis import ReplyError
@@ -18,11 +18,11 @@ from ycsbpy.errors import ClusterError
 from ycsbpy.ops import Outcome, Result
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Callable, Iterator, Sequence
 
     from ycsbpy.drivers.servers.redis.properties import Address, RedisSettings
 
-__all__ = ["Command", "Router", "Server", "slot_of"]
+__all__ = ["Command", "Router", "Server", "named_address", "refusal", "slot_of"]
 
 Server = Connections[Connection]
 
@@ -35,7 +35,8 @@ _LEAST_CLIENTS = 8
 """Outside of a phase, as in ``verify data``."""
 _ASKING = packed(("ASKING",))
 _FAILURES = (ReplyError, Result)
-_REDIRECT = re.compile(r"(?P<kind>MOVED|ASK) \d+ \[?(?P<host>\S*?)\]?:(?P<port>\d+)")
+_REDIRECT = re.compile(r"(?P<kind>MOVED|ASK) \d+ (?P<node>\S+)")
+_NODE = re.compile(r"\[?(?P<host>\S*?)\]?:(?P<port>[1-9][0-9]{0,4})")
 _NOT_DONE = re.compile(r"(?!ERR )[A-Z]+ |ERR .*(unknown command|Protocol error)")
 """Errors of Redis itself. Others may come from a proxy that has lost the answer."""
 _HINTS = {
@@ -51,7 +52,15 @@ def slot_of(key: bytes) -> int:
     return crc_hqx(key, 0) % _SLOTS
 
 
-def _refusal(error: Exception) -> Result | None:
+def named_address(text: str, by: Address) -> Address | None:
+    """The node that another one names as ``HOST:PORT``. One without a host is on the same machine."""
+    node = _NODE.fullmatch(text)
+    if node is None or int(node["port"]) >= 2**16:
+        return None
+    return node["host"] or by[0], int(node["port"])
+
+
+def refusal(error: Exception) -> Result | None:
     if not isinstance(error, ReplyError):
         return None
     text = one_line(error)
@@ -66,7 +75,7 @@ class Router:
 
     def __init__(self, settings: RedisSettings) -> None:
         self._settings = settings
-        self._calls = Calls(settings.call_seconds, _refusal)
+        self._calls = Calls(settings.call_seconds, refusal)
         self._clients = _LEAST_CLIENTS
         self._servers: dict[Address, Server] = {}
         seeds = [self._server(address) for address in settings.addresses]
@@ -81,7 +90,6 @@ class Router:
             await master.open()
 
     async def expect_clients(self, count: int) -> None:
-        """In a cluster, each master gets connections for twice its share of the clients, and more on demand."""
         self._clients = max(self._clients, count)
         for server in self._servers.values():
             if isinstance(server, Pool) and self._settings.pool_size is None:
@@ -89,7 +97,7 @@ class Router:
         masters = self.masters()
         for master in masters:
             if isinstance(master, Pool):
-                await master.fill(min(count, master.size, math.ceil(2 * count / len(masters))))
+                await master.fill(self._settings.connections_for(count, len(masters)))
             else:
                 await master.open()
 
@@ -103,6 +111,13 @@ class Router:
 
     def masters(self) -> list[Server]:
         return list(dict.fromkeys(self._owners))
+
+    def ranges(self) -> Iterator[tuple[int, int, Address]]:
+        """The first slot of each range, its end, and its master."""
+        end = 0
+        for master, slots in groupby(self._owners):
+            first, end = end, end + len(list(slots))
+            yield first, end, _address_of(master)
 
     async def demand(self, server: Server, *words: bytes | str | int) -> Any:
         """A command without a key, for one server. Raises ``ClusterError``."""
@@ -151,8 +166,7 @@ class Router:
 
     def _named_by(self, server: Server, host: str, port: int) -> Server:
         """A node that another one names. One without a host is on the same machine."""
-        assert isinstance(server.connector, RedisConnector)
-        return self._server((host or server.connector.host, port))
+        return self._server((host or _address_of(server)[0], port))
 
     async def _redirected(self, if_lost: Outcome, command: Command, server: Server, reply: Any) -> Any:
         """A node that redirects a command has not executed it, so it can be sent again."""
@@ -160,23 +174,28 @@ class Router:
         for _ in range(self._settings.redirects if self._settings.is_cluster else 0):
             if not isinstance(reply, ReplyError) or not (redirect := _REDIRECT.fullmatch(str(reply))):
                 break
-            server = self._named_by(server, redirect["host"], int(redirect["port"]))
+            if (address := named_address(redirect["node"], _address_of(server))) is None:
+                break
+            server = self._server(address)
             if redirect["kind"] == "MOVED":
                 self._owners[slot_of(key)] = server
-                self._refresh_soon()
+                self.refresh_soon()
             pipeline = [_ASKING, data] if redirect["kind"] == "ASK" else [data]
             answer = await self._calls.run(server, if_lost, Connection.ask_all, pipeline)
             reply = answer if isinstance(answer, Result) else answer[-1]
-        if isinstance(reply, ReplyError) and (refusal := _refusal(reply)):
-            return refusal._replace(outcome=min(refusal.outcome, if_lost))
+        if isinstance(reply, ReplyError) and (failure := refusal(reply)):
+            return failure._replace(outcome=min(failure.outcome, if_lost))
         if isinstance(reply, Result) and self._settings.is_cluster:
-            self._refresh_soon()  # a replica may have taken over
+            self.refresh_soon()  # a replica may have taken over
         return reply
 
-    def _refresh_soon(self) -> None:
+    def refresh_soon(self, then: Callable[[], None] = lambda: None) -> None:
+        """Read the slots again, unless that has just been done."""
+
         async def refresh() -> None:
             with suppress(ClusterError):  # the next failure asks again
                 await self._read_slots()
+                then()
             await asyncio.sleep(_REFRESH_PAUSE_S)
 
         if self._refreshing is None or self._refreshing.done():
@@ -199,6 +218,11 @@ class Router:
                 self._owners[first : last + 1] = [nodes[0]] * (last + 1 - first)
             return
         raise errors[0]
+
+
+def _address_of(server: Server) -> Address:
+    assert isinstance(server.connector, RedisConnector)
+    return server.connector.node
 
 
 def _is_unconnected(server: Server) -> bool:

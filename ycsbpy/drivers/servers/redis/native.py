@@ -1,0 +1,138 @@
+"""Redis in the native engine (``ext/redis/``). Each master of a cluster has a pool; the router finds them."""
+
+from __future__ import annotations
+
+import asyncio
+import threading
+from typing import TYPE_CHECKING
+
+from hiredis import ReplyError
+
+from ycsbpy.drivers.servers.native_path import ServerPath
+from ycsbpy.drivers.servers.records import json_obstacle
+from ycsbpy.drivers.servers.redis.connection import RedisConnector, check_login
+from ycsbpy.drivers.servers.redis.layouts import record_key
+from ycsbpy.drivers.servers.redis.router import named_address, refusal
+from ycsbpy.errors import ClusterError
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from ycsbpy.config import Config
+    from ycsbpy.drivers.native_path import NativeWork
+    from ycsbpy.drivers.servers.native_path import Words
+    from ycsbpy.drivers.servers.redis.properties import Address, RedisSettings
+    from ycsbpy.drivers.servers.redis.router import Router
+    from ycsbpy.drivers.servers.wire import Wire
+    from ycsbpy.ops import Result
+
+__all__ = ["RedisPath"]
+
+_LONGEST_LINE = 4096
+
+
+class RedisPath(ServerPath):
+    codec = "redis"
+
+    def __init__(self, config: Config, settings: RedisSettings, router: Router) -> None:
+        self.place = router.masters()[0].connector.place
+        self.seconds, self.connect_seconds = settings.call_seconds, settings.dial_seconds
+        self._config, self._settings, self._router = config, settings, router
+        self._is_hash = config.text("redis.datatype") == "hash"
+        self._lock = threading.Lock()
+        self._addresses: list[Address] = []
+        """By the number of their pool."""
+        self._used: set[int] = set()
+        """The pools of the masters, and of the nodes to which they have redirected calls."""
+        self._ranges: list[int] = []
+        self._take_slots()
+
+    def obstacle(self, work: NativeWork) -> str:
+        if self._settings.is_cluster and work.batch > 1:
+            return "a batch is divided among the nodes of the cluster"
+        if not self._is_hash and (reason := json_obstacle(self._config)):
+            return reason
+        return super().obstacle(work)
+
+    def pool_sizes(self, clients: int, threads: int) -> Mapping[int, int]:
+        size = self._settings.connections_for(clients, len(self._router.masters()))
+        with self._lock:
+            return dict.fromkeys(self._used, size)
+
+    async def prepare(self) -> None:
+        self._loop = asyncio.get_running_loop()
+
+    async def log_in(self, wire: Wire, pool: int, number: int) -> Words:
+        (host, port), tls = self._addresses[pool], self._settings.tls
+        connector = RedisConnector(self._settings, (host, port))
+        if pool not in self._used:
+            raise ClusterError(f"{connector.place} is no longer a master")
+        try:
+            await wire.connect((host, port) if port else host)
+            if tls is not None:
+                await wire.start_tls(tls, host)
+            for command in connector.login():
+                await wire.send(command)
+                check_login(command, await _status(wire))
+        except (OSError, ReplyError) as error:
+            raise ClusterError(f"cannot connect to {connector.place}: {connector.why_not(error)}") from None
+        return [pool]
+
+    def meaning(self, code: str, message: str) -> Result | None:
+        return refusal(ReplyError(message))
+
+    def answer(self, topic: str, words: Sequence[bytes]) -> Words:
+        settings = self._settings
+        if topic == "settings":
+            flags = (self._is_hash, settings.pool_size == 0, settings.is_cluster)
+            return [record_key(self.table, b""), *map(int, flags), settings.redirects, *self._ranges]
+        address = named_address(words[1].decode(errors="replace"), self._addresses[int(words[0])])
+        if address is None:
+            return []
+        with self._lock:
+            pool = self._pool_of(address)
+            self._used.add(pool)
+        self._loop.call_soon_threadsafe(self._was_redirected)
+        return [pool]
+
+    def lost(self, pool: int) -> None:
+        if self._settings.is_cluster:
+            self._router.refresh_soon(self._slots_were_read)  # a replica may have taken over
+
+    def _was_redirected(self) -> None:
+        self._resize()
+        self._router.refresh_soon(self._slots_were_read)
+
+    def _slots_were_read(self) -> None:
+        if self._take_slots():
+            self._resize()
+            self.connections.tell(self._ranges)
+
+    def _resize(self) -> None:
+        self.connections.resize(self.pool_sizes(self.connections.clients, self.connections.threads))
+
+    def _take_slots(self) -> bool:
+        """Returns whether the router's have changed."""
+        with self._lock:
+            ranges = [(first, end, self._pool_of(address)) for first, end, address in self._router.ranges()]
+            words = [number for each in ranges for number in each]
+            if words == self._ranges:
+                return False
+            self._ranges, self._used = words, {pool for _, _, pool in ranges}
+        return True
+
+    def _pool_of(self, address: Address) -> int:
+        if address not in self._addresses:
+            self._addresses.append(address)
+        return self._addresses.index(address)
+
+
+async def _status(wire: Wire) -> bytes | ReplyError:
+    line = b""
+    while not line.endswith(b"\r\n"):
+        line += await wire.receive(1)
+        if line[:1] not in b"+-" or len(line) > _LONGEST_LINE:
+            raise ConnectionError("it does not speak the protocol of Redis")
+    if line.startswith(b"-"):
+        return ReplyError(line[1:-2].decode(errors="replace"))
+    return line[1:-2]
