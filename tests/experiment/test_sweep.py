@@ -101,3 +101,15 @@ def test_invalid_variants_are_refused_before_the_first_run(tmp_path, arguments, 
 def test_the_plan_has_the_duration() -> None:
     arguments = ["--suite", "--vary", "threads=8,32", "--duration", "1m", "--repeat", "3", "--dry-run"]
     assert "36 runs to do: about 36 min" in CliRunner().invoke(command, arguments).output
+
+
+@pytest.mark.parametrize("joined", [False, True])
+def test_the_page_has_the_command_without_secrets(tmp_path, monkeypatch, joined) -> None:
+    flags = {"--before": "true hunter2", "--vary": "env.password=hunter3,hunter4", "--out": str(tmp_path)}
+    arguments = ["memory", "-P", "workloadc", "-precordcount=20", "-poperationcount=50"]
+    for flag, value in flags.items():
+        arguments += [f"{flag}={value}"] if joined else [flag, value]
+    monkeypatch.setattr("sys.argv", ["ycsbpy", "sweep", *arguments])
+    assert CliRunner().invoke(command, arguments).exit_code == 0
+    assert "<code>ycsbpy sweep memory -P workloadc " in (tmp_path / "sweep.html").read_text()
+    assert [path.name for path in tmp_path.iterdir() if "hunter" in path.read_text()] == []

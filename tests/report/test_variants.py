@@ -2,16 +2,20 @@
 
 import math
 from dataclasses import replace
+from datetime import UTC, datetime
 
 import pytest
 import reportkit
 
+from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.measure.diagnosis import Diagnosis
 from ycsbpy.measure.problems import Problem
 from ycsbpy.measure.summary import ClientLoad, LoadGenerator
+from ycsbpy.report.compare_documents import compare_documents
 from ycsbpy.report.details import details
 from ycsbpy.report.document import Document
 from ycsbpy.report.measured import NamedDocument
+from ycsbpy.report.page.run_report import run_report
 from ycsbpy.report.page.sweep_report import sweep_report
 from ycsbpy.report.sweep_result import SweepResult
 from ycsbpy.report.variants import Point, grouped
@@ -94,3 +98,110 @@ def test_a_busy_client_is_no_limit_of_a_short_run(seconds, is_short, limit) -> N
     assert Point.of(NamedDocument("run.json", Document("run", "tikv", "", 0, {}, {}, {}, {}, (run,)))).limit == limit
     blaming = [title for title, text in details(run) if "which limited" in text]
     assert blaming == (["Client", "Shard"] if limit == "This client" else [])
+
+
+def measured(rate, name="threadcount", value=8, driver=None, environment=None, **changes):
+    """A report of a run whose rate is this multiple of the usual one."""
+    run = reportkit.summary(6)
+    fields = {"target": None, "problems": (), "client_load": None, "elapsed_ns": round(run.elapsed_ns / rate)}
+    run = replace(run, **fields | changes)
+    settings = {name: str(value), "recordcount": "77"}
+    document = Document("run", "x", "", 0, settings, settings, {}, driver or {}, (run,), environment=environment or {})
+    return NamedDocument(f"{value}.json", document)
+
+
+def swept(*reports):
+    return SweepResult(grouped([Point.of(each) for each in reports]))
+
+
+def words(text):
+    return " ".join(str(text).split())
+
+
+BUSY = ClientLoad(1, 0.7, 0.3)
+LIMITS = [
+    {"client_load": BUSY},
+    {"problems": (Problem("Delayed by Python", "its thread was busy"),)},
+    {"load_generators": (LoadGenerator("0/2", "host1", 1000.0, 1.0, BUSY),)},
+]
+
+
+@pytest.mark.parametrize("limit", LIMITS)
+def test_no_variant_wins_against_one_that_the_client_has_limited(limit) -> None:
+    both = swept(measured(0.1, value=8, **limit), measured(1, value=32, **limit))
+    assert both.best == []
+    assert both.verdicts == ["No best rate: the client limited all variants, so each rate is a lower bound"]
+    assert [(row[3], row[-1]) for row in both.table()[1:]] == [("or more", "This client")] * 2
+    assert f">{both.verdicts[0]}</h1>" in sweep_report(both)
+
+    loser = swept(measured(0.1, value=8, **limit), measured(1, value=32))
+    assert loser.best == []
+    assert loser.verdicts[0].endswith("1 of 2 variants, whose rate is a lower bound (threadcount=8)")
+
+    winner = swept(measured(0.1, value=8), measured(1, value=32, **limit))
+    assert [each.name for each in winner.best] == ["threadcount=32"]
+    assert "threadcount=32; the client limited it, so its rate is a lower bound" in winner.verdicts[0]
+
+
+def test_a_comparison_names_a_run_that_the_client_has_limited() -> None:
+    warnings = compare_documents([measured(1, value=8)], [measured(1, value=9, client_load=BUSY)]).warnings
+    assert any(text.startswith("the client limited 9.json:") for text in warnings)
+
+
+@pytest.mark.parametrize(("runs", "said"), [(1, "with one run"), (2, "with two runs"), (3, "")])
+def test_an_interval_says_that_it_rests_on_an_assumption(runs, said) -> None:
+    few, many = measured(0.1, value=8), measured(1, value=32)
+    sweep = swept(*[few] * runs, *[many] * 3)
+    comparison = "\n".join(compare_documents([few] * runs, [many] * 3).notes)
+    for text in (words(sweep), sweep_report(sweep), comparison):
+        assert (f"{said}, the intervals rest" in text) == bool(said)
+
+
+@pytest.mark.parametrize(
+    ("values", "note"),
+    [
+        (("8", "32", "128"), "size=128 is the largest"),
+        (("8", "128", "32"), ""),
+        (("512MB", "64MB", "2GB"), "size=2GB is the largest"),
+        (("128", "32", "8"), "size=8 is the smallest"),
+        (("128", "32", "1"), ""),
+        (("30s", "2h", "5m"), ""),
+        (("a", "b", "c"), ""),
+    ],
+)
+def test_a_best_value_at_an_end_is_said(values, note) -> None:
+    runs = [point(rate, size=value) for rate, value in zip((100, 200, 400), values, strict=True)]
+    assert [text.partition(" value")[0] for text in result(*runs * 3).notes] == ([note] if note else [])
+
+
+def test_different_paths_are_named() -> None:
+    native = measured(1, value=8, engine="native")
+    python = measured(1, value=9, engine="python", why_python="the login is rare")
+    earlier = measured(1, value=7, driver={"server": "Redis 7"})
+    text = "threadcount=9 ran in Python (because the login is rare); threadcount=8 ran in the native engine"
+    assert f"Different paths: {text}" in words(swept(native, python))
+    assert text in sweep_report(swept(native, python))
+    assert "9.json ran in Python (because the login" in words(compare_documents([native], [python]).warnings)
+    assert "7.json ran in Python (because an earlier" in words(compare_documents([earlier], [native]).warnings)
+    assert "paths" not in words(swept(earlier, python)) + words(swept(native, measured(1, value=6)))
+
+
+def test_the_page_says_what_was_run() -> None:
+    around = {"hostname": "<box>", "cpus": 4, "versions": {"ycsbpy": "9.9"}, "arguments": ["sweep", "--vary", "a=1 2"]}
+    reports = [measured(1, value=name, driver={"server": f"{name} 7.1"}, environment=around) for name in ("One", "Two")]
+    section = sweep_report(swept(*reports)).partition("What was run")[2]
+    date = f"{datetime.fromtimestamp(reports[0].started_s, UTC):%Y-%m-%d %H:%M} UTC"
+    for text in (date, "One 7.1", "Two 7.1", "&lt;box&gt;, 4 CPUs", "ycsbpy 9.9", "sweep --vary", "recordcount=77"):
+        assert section.count(text) == 1
+
+
+def test_the_hit_ratio_and_the_megabytes_of_a_scenario_are_shown() -> None:
+    calls = {"get": CallCounts(keys_found=9999, keys_absent=1, bytes_read=75_000_000, bytes_written=3_000_000)}
+    report = measured(1, calls=calls, elapsed_ns=6 * 10**9)
+    text = "hit ratio 99.9%, 12.5 MB/s read, 0.5 MB/s written"
+    assert ("Data", f"get: {text}") in details(report.run)
+    assert all(cell in run_report(report.document) for cell in (">hit ratio<", ">99.9%<", ">MB/s read<", ">12.5<"))
+    sweep = swept(report, report, measured(1, value=9))
+    assert f"threadcount=8: {text}" in words(sweep)
+    assert sweep_report(sweep).count(text) == 1
+    assert ",0.9999,12.5,0.5" in sweep.to_csv()

@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 import asyncio
+import sys
 import time
 from contextlib import AsyncExitStack, suppress
 from dataclasses import replace
+from itertools import pairwise
 from typing import TYPE_CHECKING
 
 from ycsbpy.commands.find_capacity import capacity_search
 from ycsbpy.commands.make_page import write_result
+from ycsbpy.config.masking import masked_arguments
 from ycsbpy.errors import ClusterError, ObjectiveMissed, RunError, UsageError, YcsbpyError
 from ycsbpy.experiment.before import run_before
 from ycsbpy.experiment.clusters import Clusters
@@ -108,7 +111,7 @@ class _Sweep:
                 self._detail(f"✗ {failure}")
             document = None
         if document is not None and not self._stop.reason:
-            document = replace(document, environment={**document.environment, "arguments": []})  # --before has any text
+            document = replace(document, environment={**document.environment, "arguments": _command(self._plan)})
             write_somewhere(str(self._folder.path / run.file), lambda path: write_document(document, path))
             self._detail(_outcome(document))
         if document is None or document.exit_code not in (0, ObjectiveMissed.exit_code):
@@ -153,6 +156,22 @@ class _Sweep:
 
     def _detail(self, line: str) -> None:
         self._say(f"  {line}")
+
+
+def _command(plan: Plan) -> list[str]:
+    """The command line for the reports, without the text of ``--before``, in which secrets cannot be recognised. A
+    sweep from Python has none."""
+    arguments = sys.argv[1:]
+    if arguments[:1] != ["sweep"]:
+        return []
+    words: list[str] = []
+    for argument in arguments:
+        words += argument.split("=", 1) if argument.startswith(("--before=", "--vary=")) else [argument]
+    shown = ["…" if flag == "--before" else word for flag, word in pairwise(["", *words])]
+    configs = [case.job.config for case in plan.cases]
+    secret = set.intersection(*(config.secret_names() for config in configs))  # one variant may not know another's
+    secret |= {name for config in configs for name, entry in config.properties.items() if entry.secret}
+    return masked_arguments(shown, secret)
 
 
 def _outcome(document: Document) -> str:

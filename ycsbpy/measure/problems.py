@@ -14,13 +14,15 @@ from ycsbpy.errors import ClusterError, DataIntegrityError, Interrupted, Objecti
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-__all__ = ["FEW_CLIENTS_AT_TIMES", "TARGET_MISSED", "TOO_FEW_CLIENTS", "Problem", "worst_first"]
+__all__ = ["FEW_CLIENTS_AT_TIMES", "PYTHON_DELAYS", "TARGET_MISSED", "TOO_FEW_CLIENTS", "Problem", "worst_first"]
 
 TARGET_MISSED = "Target missed"
 """The title of the problem of a run that fell behind its target rate."""
 TOO_FEW_CLIENTS = "Too few clients"
 FEW_CLIENTS_AT_TIMES = "Few clients"
 """The titles of the advice to use more clients: for the rate itself, and for its random arrivals."""
+PYTHON_DELAYS = "Delayed by Python"
+"""The title of the problem of a run whose operations waited for the interpreter."""
 
 _ERRORS = (DataIntegrityError, Interrupted, ClusterError, RunError, ObjectiveMissed)
 """The errors that a run can end with, the worst first."""

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.report.why import shown_breakdowns
-from ycsbpy.wording import counted, duration
+from ycsbpy.wording import counted, duration, per_second
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -13,13 +13,15 @@ if TYPE_CHECKING:
     from ycsbpy.measure.call_counts import CallCounts
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["call_lines", "call_rows", "event_rows"]
+__all__ = ["call_lines", "call_rows", "event_rows", "flow_figures", "flow_lines", "flow_text"]
 
 _NOTABLE_SHARE = 0.05
 """Fewer lost swaps or repeated transactions get no line."""
 _NOTABLE_OWN_SHARE = 0.2
 _NOTABLE_OWN_NS = 1_000_000
+_LEAST_MB = 0.001
 _SHOWN_EVENTS = 5
+_FLOW_TITLES = {"hit_ratio": "hit ratio", "read_mb_s": "MB/s read", "written_mb_s": "MB/s written"}
 
 
 def call_lines(summary: Summary) -> list[tuple[str, str]]:
@@ -54,6 +56,10 @@ def call_rows(summary: Summary) -> list[list[str]]:
     }
     columns = {"Operation": names}
     columns |= {title: [f"{number:,}" for number in numbers] for title, numbers in sums.items() if any(numbers)}
+    flows = [_flow_cells(one, summary.seconds) for one in counts]
+    for title in _FLOW_TITLES.values():
+        if any(title in flow for flow in flows):
+            columns[title] = [flow.get(title, "-") for flow in flows]
     columns["own time, mean"] = [duration(_mean_own_ns(summary, name)) for name in names]
     return [list(columns), *map(list, zip(*columns.values(), strict=True))]
 
@@ -65,6 +71,40 @@ def event_rows(summary: Summary) -> list[list[str]]:
         for name, counts in sorted(summary.calls.items())
         for event, count in _most_first(counts)
     ]
+
+
+def flow_lines(summary: Summary) -> list[tuple[str, str]]:
+    """A title and the ``flow_text`` of each operation that has one."""
+    texts = {name: flow_text(counts, summary.seconds) for name, counts in sorted(summary.calls.items())}
+    return [("Data", f"{name}: {text}") for name, text in texts.items() if text]
+
+
+def flow_figures(counts: CallCounts, seconds: float) -> dict[str, float]:
+    """The share of the keys that reads have found, and the megabytes a second; only those that apply."""
+    figures = {}
+    if asked := counts.keys_found + counts.keys_absent:
+        figures["hit_ratio"] = counts.keys_found / asked
+    for name, size in (("read_mb_s", counts.bytes_read), ("written_mb_s", counts.bytes_written)):
+        if size and seconds:
+            figures[name] = size / 1e6 / seconds
+    return figures
+
+
+def flow_text(counts: CallCounts, seconds: float) -> str:
+    """``hit ratio 93.1%, 12.5 MB/s read, 0.84 MB/s written``"""
+    cells = _flow_cells(counts, seconds).items()
+    return ", ".join(f"{title} {cell}" if title == "hit ratio" else f"{cell} {title}" for title, cell in cells)
+
+
+def _flow_cells(counts: CallCounts, seconds: float) -> dict[str, str]:
+    cells = {}
+    for name, value in flow_figures(counts, seconds).items():
+        if name == "hit_ratio":  # rounded down, so that only a run without a miss has 100 %
+            text = f"{1000 * counts.keys_found // (counts.keys_found + counts.keys_absent) / 10:.1f}%"
+        else:
+            text = per_second(value) if value >= _LEAST_MB else f"<{_LEAST_MB}"
+        cells[_FLOW_TITLES[name]] = text
+    return cells
 
 
 def _remarks(summary: Summary, name: str, counts: CallCounts) -> Iterator[str]:

@@ -10,6 +10,7 @@ from ycsbpy.errors import ObjectiveMissed, UsageError
 from ycsbpy.measure.problems import Problem, worst_first
 from ycsbpy.measure.store_facts import differences
 from ycsbpy.ops import TOTAL
+from ycsbpy.report.caveats import ClientPath, assumed_spread, different_paths, is_limited_by_client, some_of
 from ycsbpy.report.comparison_rows import CAPACITY, Check, ComparisonRow, FailOn, change_text
 from ycsbpy.report.measured import NamedDocument, differing
 from ycsbpy.statistics.comparison import NARROW, Speed, compare, level_of
@@ -87,6 +88,7 @@ def compare_documents(
     failed = tuple(failure for failure in now if failure.exit_code)
     warnings = [str(each) for each in (*before, *now) if each not in failed]
     warnings += _limits_of_searches(runs) if is_search else _limits_of_runs(runs)
+    warnings += _limits_of_clients(runs)
     warnings += _embedded(runs)
     warnings += _scripts_of_redis(runs)
     labels = _label(old), _label(new)
@@ -95,7 +97,7 @@ def compare_documents(
         tuple(each.name for each in new),
         tuple(rows),
         warnings=(*warnings, *_differences(runs), *_cluster_differences(old[-1], new[-1])),
-        notes=tuple(_notes(old, new, rows, conditions)),
+        notes=(*_notes(old, new, rows, conditions), *filter(None, [assumed_spread(min(len(old), len(new)))])),
         failed=failed,
         behind=() if is_search else tuple(_behind(old, new)),
         labels=labels if labels[0] != labels[1] else ("", ""),
@@ -218,6 +220,13 @@ def _limits_of_searches(runs: Sequence[NamedDocument]) -> Iterator[str]:
     for each in runs:
         if (capacity := each.document.capacity) is not None and capacity.high is None:
             yield f"{each.name}: the search ended below the cluster's limit, so the capacity may be higher"
+
+
+def _limits_of_clients(runs: Sequence[NamedDocument]) -> Iterator[str]:
+    if names := some_of(each.name for each in runs if each.has_figures and is_limited_by_client(each)):
+        yield f"the client limited {names}: the database may do better, so a change may be the client's"
+    if paths := different_paths((each.name, ClientPath.of(each)) for each in runs):
+        yield f"the runs took different paths: {paths}"
 
 
 def _embedded(runs: Sequence[NamedDocument]) -> Iterator[str]:

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.values import Latency
 from ycsbpy.measure.summary import TOTAL, LatencyStats
 from ycsbpy.ops import Outcome
-from ycsbpy.report.call_counts import call_lines
+from ycsbpy.report.call_counts import call_lines, flow_lines
 from ycsbpy.report.why import is_too_short
 from ycsbpy.wording import counted, duration, per_second, seconds
 
@@ -39,6 +39,7 @@ def details(summary: Summary, show: Latency = Latency.BOTH) -> list[tuple[str, s
     if summary.integrity_violations:
         wrong = counted(summary.integrity_violations, "read")
         lines.append(("Wrong data", f"{wrong} returned wrong data, first: {summary.integrity_example}"))
+    lines += flow_lines(summary)
     lines += call_lines(summary)
     lines.append(("Latency", _latency(summary, show)))
     lines += [("Objectives", f"{'✓' if verdict.met else '✗'} {verdict.text}") for verdict in summary.objectives]

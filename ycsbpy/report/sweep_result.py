@@ -15,12 +15,16 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.config.values import printable
 from ycsbpy.errors import Interrupted, RunError, UsageError
 from ycsbpy.measure import notebook
+from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.measure.problems import Problem, worst_first
+from ycsbpy.report.call_counts import flow_figures, flow_text
+from ycsbpy.report.caveats import assumed_spread, different_paths, some_of
 from ycsbpy.report.comparison_rows import change_text
 from ycsbpy.report.document import read_document
 from ycsbpy.report.measured import NamedDocument, differing
 from ycsbpy.report.text_table import table_lines, wrapped
-from ycsbpy.report.variants import Point, Variant, best_variants
+from ycsbpy.report.variants import Point, Variant, facts_of
+from ycsbpy.report.winner import decisions, limited_by_client
 from ycsbpy.statistics.comparison import RATE, Speed, compare
 from ycsbpy.wording import counted, duration, per_second
 
@@ -29,7 +33,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.report.sweep_state import SweepState
 
-__all__ = ["SweepResult"]
+__all__ = ["SweepResult", "flows_of"]
 
 _NUMBER = re.compile(r"(0|[1-9][0-9]{0,14})(\.[0-9]{0,8}[1-9])?")
 _NOT_KEPT = re.compile(r"\s*[=+\-@].*|(?!(\d+\.){3})[\d.][\d\s.,:/eE%+-]*")
@@ -62,8 +66,8 @@ class SweepResult:
 
     @property
     def best(self) -> list[Variant]:
-        """The best variant of each workload, unless that is too close to call."""
-        return [variant for variant, _ in best_variants(self.variants) if variant is not None]
+        """The best variant of each workload, if the runs prove that it is."""
+        return [each.best for each in decisions(self.variants) if each.best is not None]
 
     @property
     def is_trend(self) -> bool:
@@ -83,7 +87,16 @@ class SweepResult:
     @cached_property
     def verdicts(self) -> list[str]:
         """Sentences about the best variants, or about the last run of a trend."""
-        return list(self._trend()) if self.is_trend else [text for _, text in best_variants(self.variants)]
+        return list(self._trend()) if self.is_trend else [each.text for each in decisions(self.variants)]
+
+    @cached_property
+    def notes(self) -> list[str]:
+        """What the verdicts and the intervals rest on."""
+        notes = list(dict.fromkeys(note for each in decisions(self.variants) for note in each.notes))
+        runs = [count for row in self.rows if (count := len(row.estimates(RATE)))]
+        if runs and (assumed := assumed_spread(min(runs))):
+            notes.append(f"{assumed}; --repeat 3 measures that" if self.is_sweep else assumed)
+        return notes
 
     @cached_property
     def rows(self) -> tuple[Variant, ...]:
@@ -116,9 +129,12 @@ class SweepResult:
 
     def __repr__(self) -> str:
         texts = [*(f"{'✗' if each.exit_code else '!'} {each}" for each in self.problems), *self.verdicts]
+        texts += [f"note: {note}" for note in self.notes]
         rows = [[*row[:-1], printable(row[-1], 30)] for row in self.table()]
         lines = [line for text in texts for line in wrapped(text)]
-        return "\n".join([*lines, *[""] * bool(lines), *table_lines(rows, numbers=range(1, 6))])
+        parts = [lines, table_lines(rows, numbers=range(1, 6))]
+        parts.append([line for name, flow in flows_of(self.rows) for line in wrapped(f"{name}: {flow}")])
+        return "\n\n".join("\n".join(part) for part in parts if part)
 
     def _problems(self) -> Iterator[Problem]:
         if missing := sum(variant.missing for variant in self.variants):
@@ -135,6 +151,16 @@ class SweepResult:
         for title, found in warned.items():
             (name, warning), *more = found.items()
             yield Problem(f"{name}: {title}", warning.text + f" (also {', '.join(dict(more))})" * bool(more))
+        yield from self._unequal()
+
+    def _unequal(self) -> Iterator[Problem]:
+        """What makes the comparison of the runs unfair."""
+        if limited := limited_by_client(self.rows):
+            names = some_of(row.name for row in limited)
+            text = "the database may do better; give the client more cores or a machine of its own"
+            yield Problem("Limited by the client", f"{names}: {text}")
+        if paths := different_paths((row.name, facts_of(point).path) for row in self.rows for point in row.points):
+            yield Problem("Different paths", paths)
         found_out = differing([point.settings for point in self.points]) if self.is_sweep else []
         for setting, variables in (("recordcount", ["recordcount"]), ("cluster", ["tikv.pd", "database"])):
             if setting in found_out and {*variables, "file"}.isdisjoint(self.variants[0].values):
@@ -177,6 +203,17 @@ class SweepResult:
         return records
 
 
+def flows_of(rows: Sequence[Variant]) -> list[tuple[str, str]]:
+    """The name of each row that ran a scenario, with its hit ratio and its megabytes a second."""
+    return [(row.name, text) for row in rows if (text := flow_text(*_calls(row)))]
+
+
+def _calls(row: Variant) -> tuple[CallCounts, float]:
+    """The calls of a scenario in all runs that have figures, and the seconds of these runs."""
+    runs = [facts_of(point) for point in row.points if point.figures]
+    return sum((run.calls for run in runs if run.calls), CallCounts()), sum(run.seconds for run in runs)
+
+
 def _point(path: Path, failure: Problem | None) -> Point | None:
     if not path.exists():
         return Point(str(path), failure) if failure else None
@@ -210,7 +247,8 @@ def _figures(row: Variant) -> dict[str, object]:
         unit, size = ("", 1.0) if name == RATE else ("_ms", 1e6)
         for end, value in zip(("", "_low", "_high") if name in (RATE, "p99") else ("",), figure, strict=False):
             record[f"{name}{end}{unit}"] = float(f"{value / size:.6g}") if 0 < value < math.inf else None
-    return record | {"limited_by": row.limit, "problem": "".join(map(str, worst_first(row.failures)[:1]))}
+    record |= {"limited_by": row.limit, "problem": "".join(map(str, worst_first(row.failures)[:1]))}
+    return record | {name: float(f"{value:.6g}") for name, value in flow_figures(*_calls(row)).items()}
 
 
 def _kept(cell: object) -> object:

@@ -1,4 +1,4 @@
-"""Many runs as one result: the runs of each variant, its figures, and which variant is the best."""
+"""Many runs as one result: the runs of each variant, and its figures."""
 
 from __future__ import annotations
 
@@ -12,25 +12,26 @@ from ycsbpy.errors import ObjectiveMissed, RunError
 from ycsbpy.measure.capacity import Limit
 from ycsbpy.measure.problems import Problem
 from ycsbpy.ops import TOTAL
-from ycsbpy.report.comparison_rows import change_text
+from ycsbpy.report.caveats import is_limited_by_client
 from ycsbpy.report.measured import differing
+from ycsbpy.report.run_facts import RunFacts
 from ycsbpy.report.subject import Subject
 from ycsbpy.report.why import is_too_short
-from ycsbpy.statistics.comparison import RATE, Speed, compare, typical
+from ycsbpy.statistics.comparison import RATE, typical
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Mapping, Sequence
 
     from ycsbpy.measure.capacity import Capacity
     from ycsbpy.report.document import Document
     from ycsbpy.report.measured import NamedDocument
     from ycsbpy.statistics.comparison import Estimate, Range
 
-__all__ = ["WORKLOAD", "Point", "Variant", "best_variants", "deciding_figure", "grouped", "name_of"]
+__all__ = ["LEVEL", "WORKLOAD", "Point", "Variant", "facts_of", "grouped", "name_of"]
 
 WORKLOAD = "workload"
 _RANKS = (50.0, 99.0, 99.9)
-_LEVEL = 0.05
+LEVEL = 0.05
 _LIMITS = {Limit.CLIENT: "This client", Limit.MAX_RATE: "--max-rate"}
 
 
@@ -57,6 +58,7 @@ class Point:
     subject: Subject | None = field(default=None, repr=False)
     _made_by: tuple[str, ...] = field(default=(), repr=False)
     """The version of ycsbpy, and the properties that it knew: builds between two releases differ only in these."""
+    _facts: RunFacts = field(default_factory=RunFacts, repr=False)
 
     @classmethod
     def of(cls, named: NamedDocument) -> Point:
@@ -76,17 +78,26 @@ class Point:
             is_private=document.is_private,
             subject=Subject.of(document),
             _made_by=_version_of(document),
+            _facts=RunFacts.of(named),
         )
         if not named.has_figures or (failure and failure.exit_code != ObjectiveMissed.exit_code):
             return point
         figures = {RATE: named.rate()}
+        has_its_rate = point.capacity is None and named.run.target and not named.missed_target
+        if point._facts.is_limited_by_client and not has_its_rate:
+            figures[RATE] = figures[RATE]._replace(at_least=True)
         for kind in (TOTAL, *sorted(named.kinds)):
-            found = named.latencies(kind, _RANKS, _LEVEL)
+            found = named.latencies(kind, _RANKS, LEVEL)
             figures |= {f"{kind}.p{rank:g}".removeprefix(f"{TOTAL}."): found[rank] for rank in _RANKS}
         limit, why = _limit(named)
         return replace(
             point, figures=figures, target=None if point.capacity else named.run.target, limit=limit, why=why
         )
+
+
+def facts_of(point: Point) -> RunFacts:
+    """The part of a point that is not published."""
+    return point._facts  # noqa: SLF001
 
 
 def _version_of(document: Document) -> tuple[str, ...]:
@@ -99,12 +110,12 @@ def _limit(named: NamedDocument) -> tuple[str, str]:
     why = " ".join(map(str, run.findings))
     if capacity is not None and capacity.limit in _LIMITS:
         return _LIMITS[capacity.limit], why
+    if is_limited_by_client(named):
+        return next((each.title for each in run.findings if each.rule == "client_cpu"), "This client"), why
     if run.findings:
         return run.findings[0].title, why
     if capacity is not None:
         return capacity.objective, ""
-    if run.client_load is not None and run.client_load.is_limit and not is_too_short(run):
-        return "This client", ""
     if run.target and not named.missed_target:
         return "The target rate", ""
     return "too short to tell" if is_too_short(run) else "unknown", ""
@@ -135,7 +146,7 @@ class Variant:
     def figures(self) -> dict[str, Range]:
         """The figures of its points together, with their 95 % intervals. Latencies are in nanoseconds."""
         names = dict.fromkeys(name for point in self.points for name in point.figures)
-        return {name: typical(self.estimates(name), _LEVEL) for name in names}
+        return {name: typical(self.estimates(name), LEVEL) for name in names}
 
     def estimates(self, name: str) -> list[Estimate]:
         """One figure of each run that has it."""
@@ -177,41 +188,3 @@ def grouped(points: Sequence[Point]) -> tuple[Variant, ...]:
 
 def _number(text: str) -> float:
     return float(text) if text.replace(".", "", 1).isdecimal() else 0.0
-
-
-def best_variants(variants: Sequence[Variant]) -> Iterator[tuple[Variant | None, str]]:
-    """The best variant, or ``None`` if that is too close to call, with a sentence. Each workload has its own, unless
-    only the workload varies. A variant with a failed run is not the best."""
-    contests: dict[tuple[str, str], list[Variant]] = {}
-    for variant in variants:
-        if variant.points and not variant.failures:
-            workload = variant.values.get(WORKLOAD, "") if len(variant.values) > 1 else ""
-            contests.setdefault((variant.points[0].settings["command"], workload), []).append(variant)
-    for (_, workload), rivals in contests.items():
-        if len(rivals) > 1:
-            yield _best(rivals, workload)
-
-
-def deciding_figure(variants: Sequence[Variant]) -> str:
-    """The highest rate wins; at one target rate, the lowest p99."""
-    targets = {point.target for variant in variants for point in variant.points if point.figures}
-    return "p99" if len(targets) == 1 and None not in targets else RATE
-
-
-def _best(rivals: Sequence[Variant], workload: str) -> tuple[Variant | None, str]:
-    def name(variant: Variant) -> str:
-        return name_of({name: value for name, value in variant.values.items() if not workload or name != WORKLOAD})
-
-    figure, where = deciding_figure(rivals), ""
-    if workload:
-        where = f" for {workload}" if workload.startswith(WORKLOAD) else f" for workload {workload}"
-    by_rate = figure == RATE
-    first, *others = sorted(rivals, key=lambda variant: variant.figures[figure].value, reverse=by_rate)
-    level = 2 * _LEVEL / len(rivals)  # any of them could be ahead by chance
-    changes = [
-        compare(each.estimates(figure), first.estimates(figure), level, more_is_faster=by_rate) for each in others
-    ]
-    if close := [each for each, change in zip(others, changes, strict=True) if change.speed is not Speed.FASTER]:
-        names = ", ".join(map(name, [first, *close[:3]])) + f" and {len(close) - 3} more" * (len(close) > 3)
-        return None, f"Best {figure}{where}: too close to call ({names})"
-    return first, f"Best {figure}{where}: {name(first)} ({change_text(changes[0].change)} against {name(others[0])})"

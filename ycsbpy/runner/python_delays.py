@@ -18,7 +18,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Self
 
 from ycsbpy.drivers.capabilities import capabilities_of, native_path_of, unwrapped
-from ycsbpy.measure.problems import Problem
+from ycsbpy.measure.problems import PYTHON_DELAYS, Problem
 from ycsbpy.measure.summary import ClientLoad
 
 if TYPE_CHECKING:
@@ -29,9 +29,6 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.native_path import NativePath
 
 __all__ = ["PYTHON_DELAYS", "DelayWatch", "ThreadsWatch", "busy_problem"]
-
-PYTHON_DELAYS = "Delayed by Python"
-"""The title of the problem."""
 
 _LOOK_S = 0.02
 _LEAST_NS = 200_000_000

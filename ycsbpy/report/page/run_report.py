@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 from html import escape
 from typing import TYPE_CHECKING
 
@@ -14,10 +13,12 @@ from ycsbpy.report.details import details, notes
 from ycsbpy.report.document import write_whole
 from ycsbpy.report.page.capacity_chart import capacity_section
 from ycsbpy.report.page.parts import heading, page_title, table, verdict_list
+from ycsbpy.report.page.setup_section import setup_section
 from ycsbpy.report.page.spectrum_chart import spectrum_figure
 from ycsbpy.report.page.template import file_page
 from ycsbpy.report.page.time_charts import IMPORTANT, time_figure
 from ycsbpy.report.page.why_section import key_map_section, store_settings, why_section
+from ycsbpy.report.run_facts import client_setup
 from ycsbpy.report.stages import stage_rows
 from ycsbpy.report.subject import Subject, subject_text
 from ycsbpy.wording import clock, counted, duration
@@ -37,7 +38,7 @@ _MOST_EVENTS = 1000
 """If there are more, the page shows only the important ones."""
 _FEW = 12
 """A longer list of events is closed at first."""
-_SHOWN_ABOVE = ("Calls", "Errors", "Events", "Objectives", "Proven")
+_SHOWN_ABOVE = ("Calls", "Data", "Errors", "Events", "Objectives", "Proven")
 _SLOW = 2.0
 """A store is marked if its p99 is this many times that of the median store."""
 
@@ -214,22 +215,6 @@ def _events(summary: Summary, events: Sequence[ClusterEvent]) -> str:
 
 def environment_section(document: Document) -> str:
     """What was run where, with which versions and settings, and how to repeat it."""
-    around = document.environment
     pairs = [*(pair for summary in document.phases for pair in details(summary)), *notes(document)]
     pairs = [pair for pair in pairs if pair[0] not in _SHOWN_ABOVE]
-    if around:  # people remove what they do not want to publish, such as the name of the host
-        cpus = counted(around["cpus"], "CPU") if "cpus" in around else ""
-        versions = {"Python": around.get("python"), **around.get("versions", {})}
-        pairs += [
-            ("Driver", document.driver.get("name", "")),
-            ("Library", document.driver.get("client", "") if "server" in document.driver else ""),
-            ("Machine", ", ".join(filter(None, (around.get("hostname"), cpus, around.get("system"))))),
-            ("Versions", ", ".join(f"{name} {version}" for name, version in versions.items() if version)),
-        ]
-    items = [f"<dt>{escape(name)}</dt><dd>{escape(text)}</dd>" for name, text in pairs if text]
-    if around.get("arguments"):
-        command = shlex.join(["ycsbpy", *around["arguments"]])
-        items.append(f"<dt>Command</dt><dd><code>{escape(command)}</code></dd>")
-    settings = " ".join(f"<code>{escape(name)}={escape(value)}</code>" for name, value in document.config.items())
-    items.append(f"<dt>Properties</dt><dd>{settings or 'all have their default values'}</dd>")
-    return f"<section>\n<h2>What was run</h2>\n<dl>{''.join(items)}</dl>\n</section>"
+    return setup_section([*pairs, *client_setup(document)], document.config, "all have their default values")

@@ -3,15 +3,19 @@
 from __future__ import annotations
 
 import math
+from datetime import UTC, datetime
 from html import escape
 from typing import TYPE_CHECKING
 
 from ycsbpy.report.chart import Line, Panel, figure
 from ycsbpy.report.page.capacity_chart import overlaid_curves
 from ycsbpy.report.page.parts import heading, page_title, table, verdict_list
+from ycsbpy.report.page.setup_section import setup_section
 from ycsbpy.report.page.template import file_page
 from ycsbpy.report.subject import listed, subject_text
-from ycsbpy.report.variants import WORKLOAD, Variant, deciding_figure, name_of
+from ycsbpy.report.sweep_result import flows_of
+from ycsbpy.report.variants import WORKLOAD, Variant, facts_of, name_of
+from ycsbpy.report.winner import deciding_figure
 from ycsbpy.statistics.comparison import RATE
 from ycsbpy.wording import counted
 
@@ -25,8 +29,9 @@ if TYPE_CHECKING:
 
 __all__ = ["sweep_report"]
 
-_INTERVALS = "Bars are 95 % intervals; more runs make them narrower. A hollow dot has a failed run."
-_LONGEST_TITLE = 90
+_INTERVALS = "Bars are 95 % intervals. They assume how much runs differ, and each further run corrects that."
+_MOST_COMMANDS = 5
+_LONGEST_TITLE = 110
 _FIGURES = {RATE: "Operations a second", "p99": "p99", "p50": "p50"}
 _FAR_APART = 4
 """If the rates of lines differ by this factor, their axis is logarithmic. Otherwise the slow ones would overlap."""
@@ -48,14 +53,18 @@ def sweep_report(result: SweepResult) -> str:
         answer = "Unfinished sweep"
     elif len(verdicts) == 1 and len(verdicts[0]) <= _LONGEST_TITLE:
         answer, verdicts = verdicts[0], []
+    elif len(verdicts) == 1 and len(short := verdicts[0].rpartition(" (")[0]) <= _LONGEST_TITLE:
+        answer = short or subject  # its names follow in small print
     head, *rows = ([escape(cell) for cell in row] for row in result.table())
     parts = [
         f'<p class="soft">ycsbpy {"sweep" if result.is_sweep else "report"}: {size}</p>',
         heading(subject, answer, kind),
         verdict_list(lines) if lines else "",
         *(f"<p>{escape(text)}</p>" for text in verdicts),
+        *(f'<p class="soft">Note: {escape(note)}.</p>' for note in result.notes),
     ]
     figures = table(head, rows, kind="operations variants", rare=(1, 4))
+    figures += _paragraphs("What the calls did", flows_of(result.rows))
     if not result.variants[0].values:
         parts += [
             _over_dates(result.variants),
@@ -67,7 +76,8 @@ def sweep_report(result: SweepResult) -> str:
         parts += [*charts[:1], "<h2>Each variant</h2>", figures, *charts[1:]]
         if not result.is_sweep:
             parts.append(_over_dates(result.variants))
-    return file_page(page_title(subject, answer, kind), "\n".join(filter(None, [*parts, _limits(result.rows)])))
+    parts += [_limits(result.rows), _setup(result)]
+    return file_page(page_title(subject, answer, kind), "\n".join(filter(None, parts)))
 
 
 def _subject(result: SweepResult) -> str:
@@ -106,6 +116,10 @@ def _over_values(variants: Sequence[Variant]) -> list[str]:
     for name in dict.fromkeys([deciding_figure(variants), *_FIGURES]):
         panel, title = _panel(series, name, apart=not is_numeric[axis]), f"{_FIGURES[name]} against {axis}"
         notes = [] if charts else [_INTERVALS]
+        if not charts and any(variant.failures and variant.figures for variant in variants):
+            notes.append("A hollow dot has a failed run.")
+        if any(run.at_least for variant in variants for run in variant.estimates(name)):
+            notes.append("A lower bound has no bar.")
         if panel.log and name == RATE:
             notes.append("The scale is logarithmic.")
         note = f'<p class="soft">{" ".join(notes)}</p>\n' if notes else ""
@@ -172,5 +186,30 @@ def _lines(series: _Series, name: str) -> list[Line]:
 
 def _limits(rows: Sequence[Variant]) -> str:
     found = {row.name: point.why for row in rows for point in row.points if point.why and point.limit == row.limit}
-    items = "\n".join(f"<p><b>{escape(name)}</b>: {escape(why)}</p>" for name, why in found.items())
-    return f"<h2>What limited each point</h2>\n{items}" if found else ""
+    return _paragraphs("What limited each point", list(found.items()))
+
+
+def _paragraphs(title: str, texts: Sequence[tuple[str, str]]) -> str:
+    items = "\n".join(f"<p><b>{escape(name)}</b>: {escape(text)}</p>" for name, text in texts)
+    return f"<h2>{title}</h2>\n{items}" if texts else ""
+
+
+def _setup(result: SweepResult) -> str:
+    """When and where the runs were made, and the properties that they share."""
+    points = sorted((point for point in result.points if point.started_s), key=lambda point: point.started_s)
+    if not points:
+        return ""
+    ends = (f"{datetime.fromtimestamp(point.started_s, UTC):%Y-%m-%d %H:%M}" for point in (points[0], points[-1]))
+    found: dict[str, dict[str, None]] = {title: {} for title in ("Command", "Server")}
+    for point in points:
+        for title, text in facts_of(point).setup:
+            found.setdefault("Server" if title == "Cluster" else title, {})[text] = None
+    pairs = [("Date", f"{' to '.join(dict.fromkeys(ends))} UTC")]
+    for title, texts in found.items():
+        if title in ("Driver", "Library"):
+            pairs.append((title, "; ".join(filter(None, texts))))
+        elif title != "Command" or len(texts) <= _MOST_COMMANDS:
+            pairs += [(title, text) for text in texts]
+    first, *others = (facts_of(point).properties for point in points)
+    shared = {name: text for name, text in first.items() if all(other.get(name) == text for other in others)}
+    return setup_section(pairs, shared, "the runs share none that was set")

@@ -1,0 +1,82 @@
+"""What readers must know before they compare runs: the client's part in the figures, and what intervals rest on."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, NamedTuple
+
+from ycsbpy.config.values import printable
+from ycsbpy.measure.capacity import Limit
+from ycsbpy.measure.problems import PYTHON_DELAYS
+from ycsbpy.report.why import is_too_short
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from ycsbpy.report.measured import NamedDocument
+
+__all__ = ["ClientPath", "assumed_spread", "different_paths", "is_limited_by_client", "some_of"]
+
+_ENOUGH_RUNS = 3
+_MOST_NAMES = 4
+_PLACES = {"native": "in the native engine", "python": "in Python", "mixed": "partly in Python"}
+
+
+class ClientPath(NamedTuple):
+    """Where the clients of a run ran, as in ``Summary``. ``engine`` is empty if that is not known."""
+
+    engine: str = ""
+    why_python: str = ""
+
+    @classmethod
+    def of(cls, named: NamedDocument) -> ClientPath:
+        document = named.document
+        if not document.phases:
+            return cls()
+        run = document.phases[-1]
+        if not run.engine and "server" in document.driver:
+            return cls("python", "an earlier ycsbpy had no native engine for this database")
+        return cls(run.engine, printable(run.why_python, 200))
+
+    def __str__(self) -> str:
+        place = _PLACES[self.engine]
+        return f"{place} (because {self.why_python})" if self.why_python else place
+
+
+def different_paths(runs: Iterable[tuple[str, ClientPath]]) -> str:
+    """A sentence about these names and their paths; empty if all ran in the same place."""
+    names: dict[ClientPath, list[str]] = {}
+    for name, path in runs:
+        if path.engine in _PLACES:
+            names.setdefault(path, []).append(name)
+    if len({path.engine for path in names}) < 2:
+        return ""
+    places = "; ".join(f"{some_of(names[path])} ran {path}" for path in sorted(names, reverse=True))
+    return f"{places}; Python adds more of its own time to each operation"
+
+
+def is_limited_by_client(named: NamedDocument) -> bool:
+    """Whether the database would have done better with a faster client."""
+    run, capacity = named.run, named.document.capacity
+    if capacity is not None:
+        return capacity.limit is Limit.CLIENT
+    if any(problem.title == PYTHON_DELAYS for problem in run.problems):
+        return True
+    loads = [run.client_load, *(generator.load for generator in run.load_generators)]
+    return not is_too_short(run) and any(load is not None and load.is_limit for load in loads)
+
+
+def assumed_spread(runs: int) -> str:
+    """What intervals rest on if a side has only this number of runs; empty if these are enough to measure it."""
+    if runs >= _ENOUGH_RUNS:
+        return ""
+    basis = "one run, the intervals rest" if runs == 1 else "two runs, the intervals rest mostly"
+    return f"with {basis} on an assumption about how much runs differ"
+
+
+def some_of(names: Iterable[str]) -> str:
+    """``a, b, c, d and 2 more``"""
+    distinct = list(dict.fromkeys(names))
+    text = ", ".join(distinct[:_MOST_NAMES])
+    if len(distinct) > _MOST_NAMES:
+        text += f" and {len(distinct) - _MOST_NAMES} more"
+    return text

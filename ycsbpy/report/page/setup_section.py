@@ -1,0 +1,23 @@
+"""The last section of a page: what was run where, with which versions and settings."""
+
+from __future__ import annotations
+
+from html import escape
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping
+
+__all__ = ["setup_section"]
+
+
+def setup_section(pairs: Iterable[tuple[str, str]], properties: Mapping[str, str], without: str) -> str:
+    """``pairs`` are titles and texts. ``without`` is shown if there are no ``properties``."""
+    items = []
+    for name, text in pairs:
+        if text:
+            shown = f"<code>{escape(text)}</code>" if name == "Command" else escape(text)
+            items.append(f"<dt>{escape(name)}</dt><dd>{shown}</dd>")
+    settings = " ".join(f"<code>{escape(name)}={escape(value)}</code>" for name, value in properties.items())
+    items.append(f"<dt>Properties</dt><dd>{settings or without}</dd>")
+    return f"<section>\n<h2>What was run</h2>\n<dl>{''.join(items)}</dl>\n</section>"

@@ -1,0 +1,60 @@
+"""What a sweep keeps of a run beside its figures: how it was made, and what its scenario moved."""
+
+from __future__ import annotations
+
+import shlex
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
+
+from ycsbpy.measure.call_counts import CallCounts
+from ycsbpy.report.caveats import ClientPath, is_limited_by_client
+from ycsbpy.report.details import notes
+from ycsbpy.wording import counted
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from ycsbpy.report.document import Document
+    from ycsbpy.report.measured import NamedDocument
+
+__all__ = ["RunFacts", "client_setup"]
+
+
+@dataclass(frozen=True, slots=True)
+class RunFacts:
+    """``setup`` has titles and texts, and ``properties`` those that were set. ``calls`` are those of all operations of
+    a scenario, in ``seconds``."""
+
+    path: ClientPath = field(default_factory=ClientPath)
+    is_limited_by_client: bool = False
+    setup: tuple[tuple[str, str], ...] = ()
+    properties: Mapping[str, str] = field(default_factory=dict)
+    calls: CallCounts | None = None
+    seconds: float = 0.0
+
+    @classmethod
+    def of(cls, named: NamedDocument) -> RunFacts:
+        document = named.document
+        servers = [pair for pair in notes(document) if pair[0] in ("Server", "Cluster")]
+        setup = (*servers, *client_setup(document))
+        if not named.has_figures:
+            return cls(ClientPath.of(named), setup=setup, properties=document.config)
+        run = named.run
+        calls = sum(run.calls.values(), CallCounts()) if run.calls else None
+        return cls(ClientPath.of(named), is_limited_by_client(named), setup, document.config, calls, run.seconds)
+
+
+def client_setup(document: Document) -> list[tuple[str, str]]:
+    """The driver, the machine, the versions and the command, as pairs of a title and a text, which may be empty."""
+    around = document.environment
+    if not around:  # people remove what they do not want to publish, such as the name of the host
+        return []
+    cpus = counted(around["cpus"], "CPU") if "cpus" in around else ""
+    versions = {"Python": around.get("python"), **around.get("versions", {})}
+    return [
+        ("Driver", document.driver.get("name", "")),
+        ("Library", document.driver.get("client", "") if "server" in document.driver else ""),
+        ("Machine", ", ".join(filter(None, (around.get("hostname"), cpus, around.get("system"))))),
+        ("Versions", ", ".join(f"{name} {version}" for name, version in versions.items() if version)),
+        ("Command", shlex.join(["ycsbpy", *around["arguments"]]) if around.get("arguments") else ""),
+    ]

@@ -1,0 +1,105 @@
+"""Decides which variant is the best, if the runs prove that, and says what the answer rests on."""
+
+from __future__ import annotations
+
+import re
+from typing import TYPE_CHECKING, NamedTuple
+
+from ycsbpy.report.caveats import some_of
+from ycsbpy.report.comparison_rows import change_text
+from ycsbpy.report.variants import LEVEL, WORKLOAD, Variant, facts_of, name_of
+from ycsbpy.statistics.comparison import RATE, Speed, compare
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+__all__ = ["Decision", "deciding_figure", "decisions", "limited_by_client"]
+
+_AMOUNT = re.compile(r"(\d+(?:\.\d+)?) ?(?:([kKMGT])i?B?|([^\d:.]*))")
+
+
+class Decision(NamedTuple):
+    """The best variant, or ``None`` if none is proven to be, with a sentence and notes on it."""
+
+    best: Variant | None
+    text: str
+    notes: tuple[str, ...] = ()
+
+
+def decisions(variants: Sequence[Variant]) -> Iterator[Decision]:
+    """Each workload has its own, unless only the workload varies. A variant with a failed run is not the best."""
+    contests: dict[tuple[str, str], list[Variant]] = {}
+    for variant in variants:
+        if variant.points and not variant.failures:
+            workload = variant.values.get(WORKLOAD, "") if len(variant.values) > 1 else ""
+            contests.setdefault((variant.points[0].settings["command"], workload), []).append(variant)
+    for (_, workload), rivals in contests.items():
+        if len(rivals) > 1:
+            yield _decision(rivals, workload)
+
+
+def deciding_figure(variants: Sequence[Variant]) -> str:
+    """The highest rate wins; at one target rate, the lowest p99."""
+    targets = {point.target for variant in variants for point in variant.points if point.figures}
+    return "p99" if len(targets) == 1 and None not in targets else RATE
+
+
+def limited_by_client(variants: Sequence[Variant]) -> list[Variant]:
+    """Those of which the client has limited a run."""
+    return [each for each in variants if any(facts_of(point).is_limited_by_client for point in each.points)]
+
+
+def _decision(rivals: Sequence[Variant], workload: str) -> Decision:
+    def name(variant: Variant) -> str:
+        return name_of({name: value for name, value in variant.values.items() if not workload or name != WORKLOAD})
+
+    figure = subject = deciding_figure(rivals)
+    if workload:
+        subject += f" for {workload}" if workload.startswith(WORKLOAD) else f" for workload {workload}"
+    by_rate = figure == RATE
+    bound = "a lower bound" if by_rate else "an upper bound"
+    first, *others = sorted(rivals, key=lambda variant: variant.figures[figure].value, reverse=by_rate)
+    if limited_by_client(others):  # any of them could be ahead with a faster client
+        limited = limited_by_client(rivals)
+        if len(limited) == len(rivals):
+            return Decision(None, f"No best {subject}: the client limited all variants, so each {figure} is {bound}")
+        text = f"the client limited {len(limited)} of {len(rivals)} variants, whose {figure} is {bound}"
+        return Decision(None, f"No best {subject}: {text} ({some_of(map(name, limited))})")
+    if unbounded := [each for each in others if any(run.at_least for run in each.estimates(figure))]:
+        text = f"a search that ends below the database's limit gives {bound}"
+        return Decision(None, f"No best {subject}: {text} ({some_of(map(name, unbounded))})")
+    level = 2 * LEVEL / len(rivals)  # any of them could be ahead by chance
+    changes = [
+        compare(each.estimates(figure), first.estimates(figure), level, more_is_faster=by_rate) for each in others
+    ]
+    best = name(first)
+    if limited_by_client([first]):
+        best += f"; the client limited it, so its {figure} is {bound}"
+    if close := [each for each, change in zip(others, changes, strict=True) if change.speed is not Speed.FASTER]:
+        return Decision(None, f"Best {subject}: too close to call ({some_of(map(name, [first, *close]))})")
+    text = f"Best {subject}: {best} ({change_text(changes[0].change)} against {name(others[0])})"
+    return Decision(first, text, tuple(_at_the_ends(first, rivals)))
+
+
+def _at_the_ends(best: Variant, rivals: Sequence[Variant]) -> Iterator[str]:
+    """A sentence for each value of the best variant beyond which nothing was tried."""
+    for name, value in best.values.items():
+        sizes = _sizes({each.values[name] for each in rivals})
+        if name == "label" or len(set(sizes.values())) < 2:
+            continue
+        if sizes[value] == max(sizes.values()):
+            yield f"{name}={value} is the largest value tried, so a larger one may be better still"
+        elif sizes[value] == min(sizes.values()) > 1:
+            yield f"{name}={value} is the smallest value tried, so a smaller one may be better still"
+
+
+def _sizes(values: set[str]) -> dict[str, float]:
+    """Values such as ``8``, ``512MB`` or ``30s`` as numbers; empty unless all are amounts of one unit."""
+    sizes, units = {}, set()
+    for value in values:
+        if not (found := _AMOUNT.fullmatch(value)):
+            return {}
+        number, prefix, unit = found.groups()
+        sizes[value] = float(number) * 1024 ** " KMGT".index((prefix or " ").upper())
+        units.add(unit or "")
+    return sizes if len(units) == 1 else {}
