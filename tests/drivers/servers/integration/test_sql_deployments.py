@@ -195,9 +195,10 @@ def test_a_server_that_only_reads_is_refused_for_writes(server, table, request):
     [
         {"recordcount": 2, "fieldcount": 300, "fieldlength": 40},
         {"recordcount": 2, "fieldcount": 300, "fieldlength": 20},
+        {"recordcount": 2, "fieldcount": 150, "fieldlength": 60},
         {"recordcount": 200, "fieldlength": 10_000, "batch.size": 200},
     ],
-    ids=["wide", "wide and short", "large batch"],
+    ids=["wide", "wide and short", "wide and longer", "large batch"],
 )
 def test_wide_records_and_large_batches_load(server, table, shape):
     invoke(server, "load -p dataintegrity=true", table=table, **shape)

@@ -57,10 +57,10 @@ class SqlCatalog(Catalog):
 
     async def notes(self, table: str) -> dict[str, str]:
         notes, about = await self._place_of_notes(table)
-        sql = f"SELECT name, note FROM {notes} WHERE about = {self._dialect.mark(1)}"
+        sql = f"SELECT name, note FROM {notes} WHERE about = {self._dialect.mark(1)} AND note <> ''"
 
         async def read(connection: SqlConnection) -> dict[str, str]:
-            return {name.decode(): note.decode() for name, note in await connection.rows(sql, [about]) if note}
+            return {name.decode(): note.decode() for name, note in await connection.rows(sql, [about])}
 
         found = await self._ask(read, NO_TABLE, NOT_ALLOWED)
         return {} if isinstance(found, Result) else found

@@ -61,7 +61,7 @@ class Checks:
         table, parts = printable(self.intent.table), schema_and_table(self.intent.table)
         no_schema = ""
         if parts and not layout.name.schema and not layout.exists:
-            no_schema = f"there is no schema {printable(parts[0])}"
+            no_schema = f"there is no schema {printable(parts[0])} that the user can see"
         has_no_records = "INSERT" in operations and not self.intent.config.integer("recordcount")
         if operations - {"INSERT"} and not (self.intent.loads or self.intent.verifies or has_no_records):
             advice = no_schema or "load it first, or name another with --table"

@@ -30,6 +30,7 @@ from ycsbpy.drivers.servers.sql.driver import SqlDriver
 from ycsbpy.drivers.servers.sql.layout import Column, KeyIndex
 from ycsbpy.drivers.servers.sql.native import MysqlPath
 from ycsbpy.drivers.servers.sql.settings import KEY, Login, login_properties
+from ycsbpy.errors import NotSupportedError
 from ycsbpy.ops import Outcome, Result
 
 if TYPE_CHECKING:
@@ -78,6 +79,8 @@ _INNODB_POINTER = 22
 """What stays in a row of a value that InnoDB has moved to a page of its own."""
 _INNODB_NEVER_MOVED = 40
 """Values of up to this many bytes always stay in their row."""
+_INNODB_SHORT_COLUMN = 255
+"""So do those of a VARCHAR that holds at most this many bytes."""
 
 
 class _Connection(SqlConnection):
@@ -288,15 +291,24 @@ class _Mysql(Dialect):
 
     async def create(self, connection: SqlConnection, table: TableName, fields: Sequence[str], length: int) -> None:
         """The fields are VARCHAR as in go-ycsb, if rows can be that wide."""
-        long_type = "LONGTEXT"
-        if length <= _INNODB_NEVER_MOVED and not self._fits_in_row(len(fields), length + 1):
-            long_type += " CHARACTER SET utf16"  # with two bytes for each character, values are long enough to be moved
-        elif await _fits(connection, self.definition(table, fields, f"VARCHAR({length})", self._key_option)):
+        needs_moving = not self._fits_in_row(len(fields), length + 1)
+        as_in_go = self.definition(table, fields, f"VARCHAR({length})", self._key_option)
+        if (length > _INNODB_SHORT_COLUMN or not needs_moving) and await _fits(connection, as_in_go):
             return
+        long_type = "LONGTEXT"
+        if needs_moving and length <= _INNODB_NEVER_MOVED:
+            long_type += " CHARACTER SET utf16"  # with two bytes for each character, values are long enough to be moved
         definition = self.definition(table, fields, long_type, self._key_option)
-        if not await _fits(connection, definition):  # MySQL assumes that each value stays in the row with 40 bytes
+        if await _fits(connection, definition):
+            return
+        try:  # MySQL assumes that each value stays in the row with 40 bytes
             await connection.command("SET SESSION innodb_strict_mode = OFF")
-            await connection.command(definition)
+        except MySQLError as error:
+            raise NotSupportedError(
+                f"MySQL takes {len(fields):,} such fields only without innodb_strict_mode, and the user may not turn "
+                "that off; grant SESSION_VARIABLES_ADMIN, or lower fieldcount"
+            ) from error
+        await connection.command(definition)
 
 
 async def _fits(connection: SqlConnection, definition: str) -> bool:
