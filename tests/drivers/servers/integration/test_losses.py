@@ -24,10 +24,11 @@ from ycsbpy.tables.load_progress import ProgressKeeper
 NONE = {"readproportion": 0, "updateproportion": 0}
 DELETES = {**NONE, "deleteproportion": 1}
 SHAPE = {"recordcount": 100, "insertorder": "ordered", "fieldcount": 1}
+TIKV = pytest.param(None, marks=pytest.mark.real, id="tikv")
 KINDS = [kind for kind in SERVERS if kind not in (RedisStrings, RedisCluster)]
 
 
-@pytest.fixture(scope="module", params=[None, *KINDS], ids=lambda kind: kind.name if kind else "tikv")
+@pytest.fixture(scope="module", params=[TIKV, *KINDS], ids=lambda kind: kind.name)
 def server(request, tikv_clusters):
     if request.param is None:
         with tikv_clusters.shared("raw") as cluster:
