@@ -28,6 +28,7 @@ class Session final : public sql::SqlSession {
             Reader next = messages;
             const std::uint8_t type = next.byte();
             const std::uint64_t size = next.big_endian(4);
+            expect(kTypes.find(static_cast<char>(type)) != kTypes.npos, "a message has an unknown type");
             expect(size >= 4 && size <= settings().longest_message, "a message has an impossible length");
             if (next.rest().size() < size - 4) {
                 break;
@@ -42,6 +43,8 @@ class Session final : public sql::SqlSession {
 
   private:
     enum class Next : std::uint8_t { nothing, parsed, bound, rows, ready };
+
+    static constexpr std::string_view kTypes = "2DCZ13ENSA";
 
     // ---- requests
 
@@ -118,10 +121,6 @@ class Session final : public sql::SqlSession {
 
     void message(std::uint8_t type, Reader reader) {
         switch (type) {
-            case 'N':  // a notice, a changed setting and a notification can come at any time
-            case 'S':
-            case 'A':
-                return;
             case 'E':
                 return error(reader);
             case '3':  // CloseComplete
@@ -141,8 +140,8 @@ class Session final : public sql::SqlSession {
                 go_on(Next::ready, Next::nothing);
                 expect(reader.rest() == "I", "the statement is not committed");
                 return ready();
-            default:
-                servers::bad_reply("a message has an unknown type");
+            default:  // a notice, a changed setting and a notification can come at any time
+                return;
         }
     }
 

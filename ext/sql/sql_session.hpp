@@ -206,8 +206,8 @@ class SqlSession : public servers::Session {
         }
         std::ranges::sort(_inserts,
                           [](const Row* a, const Row* b) { return a->key != b->key ? a->key < b->key : a > b; });
-        const auto repeated = std::ranges::unique(_inserts, {}, &Row::key);
-        _inserts.erase(repeated.begin(), repeated.end());
+        const auto is_same = [](const Row* a, const Row* b) { return a->key == b->key; };
+        _inserts.erase(std::unique(_inserts.begin(), _inserts.end(), is_same), _inserts.end());
     }
 
     void choose_fields() {
