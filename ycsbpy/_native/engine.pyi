@@ -65,24 +65,11 @@ class PhaseEngine:
     def attempts(self) -> dict[str, int]:
         """Number of failed attempts by the name of their error, including those that were retried."""
 
-    def lost_stores(self) -> list[tuple[int, str, int, int]]:
-        """Stores that have not responded for at least a second, as (id, address, since, operations). ``since`` is the
-        time from which requests or connections have failed. ``operations`` have waited for the store since then."""
-
-    def addresses(self) -> dict[int, str]:
-        """The addresses of the stores that lead Regions, by their id."""
-
-    def take_store_counts(self) -> list[tuple[int, bytes, int]]:
-        """What each store answered since the last call: its id, the service times of successful requests as packed
-        ``CoarseCounts``, and the number of failed requests."""
-
-    def take_times(self) -> list[tuple[int, str, int]]:
-        """Where the time went since the last call: kind of operation, name and sum (``ext/engine/time_sums.hpp``).
-        Rows with the same kind and name must be added."""
-
-    def take_keys(self) -> list[tuple[bytes, int, int]]:
-        """A uniform sample of at most 256 requests since the last call: first key, Region and store."""
-
+    def lost_stores(self) -> list[tuple[int, str, int, int]]: ...
+    def addresses(self) -> dict[int, str]: ...
+    def take_store_counts(self) -> list[tuple[int, bytes, int]]: ...
+    def take_times(self) -> list[tuple[int, str, int]]: ...
+    def take_keys(self) -> list[tuple[bytes, int, int]]: ...
     def merge_into(self, recorder: Recorder) -> None:
         """Move everything recorded since the last call into a recorder. Raises ``ValueError`` if the recorder does not
         have all kinds of operations."""
@@ -186,6 +173,24 @@ class Engine(PhaseEngine):
         """Answer a ``lock_question``. ``state`` is a ``LockState``, or ``None`` if the answer was not found out; then
         ``problem`` says why. If the question had no lock, any ``state`` means that it was settled with this
         ``commit_ts``."""
+
+    def lost_stores(self) -> list[tuple[int, str, int, int]]:
+        """Stores that have not responded for at least a second, as (id, address, since, operations). ``since`` is the
+        time from which requests or connections have failed. ``operations`` have waited for the store since then."""
+
+    def addresses(self) -> dict[int, str]:
+        """The addresses of the stores that lead Regions, by their id."""
+
+    def take_store_counts(self) -> list[tuple[int, bytes, int]]:
+        """What each store answered since the last call: its id, the service times of successful requests as packed
+        ``CoarseCounts``, and the number of failed requests."""
+
+    def take_times(self) -> list[tuple[int, str, int]]:
+        """Where the time went since the last call: kind of operation, name and sum (``ext/engine/time_sums.hpp``).
+        Rows with the same kind and name must be added."""
+
+    def take_keys(self) -> list[tuple[bytes, int, int]]:
+        """A uniform sample of at most 256 requests since the last call: first key, Region and store."""
 
 @final
 class Tls:

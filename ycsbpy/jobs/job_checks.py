@@ -15,7 +15,7 @@ from ycsbpy.jobs.memory_check import check_memory
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.runner.batches import check_batches
-from ycsbpy.runner.native_choice import not_native, operations_of
+from ycsbpy.runner.native_choice import check_python_allowed, not_native, operations_of
 
 if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
@@ -62,10 +62,11 @@ def check_driver(job: Job, driver: DriverBase, intent: Intent) -> None:
     workload._ycsbpy_check_driver(driver)  # noqa: SLF001  ours
     if job.outputs.history:
         check_recordable(driver)
-    if workload.strict_data is not None:
-        why = not_native(driver, workload, phase_plans(job, load_first=False)[-1])
-        if why:
-            raise job.config.error("dataintegrity", f"strict needs the driver native, but {why}")
+    plan = phase_plans(job, load_first=False)[-1]
+    if reason := not_native(driver, workload, plan):
+        if workload.strict_data is not None:
+            raise job.config.error("dataintegrity", f"strict needs the driver native, but {reason}")
+        check_python_allowed(reason, workload, plan)
     if capabilities.check_job is not None:
         capabilities.check_job(driver, intent)
 
