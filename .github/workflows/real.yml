@@ -1,5 +1,5 @@
 # The same command as on a developer's machine: .ci/real VERSION
-name: Real TiKV
+name: Real TiKV and TiDB
 on:
   schedule:
     - cron: "17 3 * * 1,4"
@@ -24,6 +24,13 @@ jobs:
           echo "$HOME/.tiup/bin" >>"$GITHUB_PATH"
       - run: make dev
       - run: .ci/real ${{ matrix.version }} --basetemp "$RUNNER_TEMP/real"
+      - name: Both paths on TiDB
+        if: ${{ !cancelled() }}
+        env: {YCSBPY_TIDB: "${{ matrix.version }}", YCSBPY_NEED_SERVERS: "1"}
+        run: |
+          tiup install "tidb:$YCSBPY_TIDB"
+          sudo apt-get update -qq && sudo apt-get install -qq -y --no-install-recommends mariadb-client-core
+          .venv/bin/python -m pytest -n 0 -m long -k tidb tests/drivers/servers/integration/test_both_paths.py
       - name: Keep the logs of PD and TiKV
         if: failure()
         uses: actions/upload-artifact@v4

@@ -7,8 +7,9 @@ from servers import PASSWORD
 pytestmark = pytest.mark.long
 
 
-def test_a_load_and_a_run_work_and_show_no_password(secured, table, tmp_path):
-    records = {"table": table, "recordcount": 20}
+@pytest.mark.parametrize("engine", ["native", "python"])
+def test_a_load_and_a_run_work_and_show_no_password(secured, table, engine, tmp_path):
+    records = {"table": table, "recordcount": 20, "engine": engine}
     invoke(secured, "load -P workloada --threads 4", **records)
     result = invoke(secured, f"run -P workloada -v --json {tmp_path}/report.json", **records, operationcount=20)
     assert PASSWORD not in result.output + (tmp_path / "report.json").read_text()

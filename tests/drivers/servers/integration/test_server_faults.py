@@ -71,12 +71,13 @@ def line_of(run, pattern):
     raise AssertionError("".join(seen))
 
 
+@pytest.mark.parametrize("engine", ["native", "python"])
 @pytest.mark.parametrize("fault", ["killed", "frozen"])
-def test_a_run_counts_what_fails_and_goes_on(server, table, fault, tmp_path):
+def test_a_run_counts_what_fails_and_goes_on(server, table, fault, engine, tmp_path):
     records = {"table": table, "recordcount": 100, "dataintegrity": True}
     invoke(server, "load -P workloada --threads 8", **records)
     command = f"run -P workloada --threads 4 --target 200 --duration 2m --json {tmp_path}/report.json"
-    with started(server, command, **records, **server.impatient) as run:
+    with started(server, command, **records, **server.impatient, engine=engine) as run:
         successes(run)
         with getattr(server, fault)():
             line_of(run, r"^\w+-(FAILED|UNKNOWN) ")

@@ -1,0 +1,126 @@
+"""The native engine and the Python drivers do the same work, and count it in the same way."""
+
+from base64 import b64encode
+
+import pytest
+from mysql_family import FAMILY
+from serverkit import invoke, session_on
+from servers import SERVERS
+from slow_proxy import Proxy
+
+import ycsbpy
+from ycsbpy.ops import Outcome
+
+pytestmark = [
+    pytest.mark.long,
+    pytest.mark.parametrize("server", [*SERVERS, *FAMILY], indirect=True, scope="session", ids=lambda kind: kind.name),
+]
+PATHS = ("native", "python")
+RECORDS = 60
+SHAPE = {"recordcount": RECORDS, "fieldcount": 3, "fieldlength": 20, "insertorder": "ordered"}
+MIX = {f"{kind}proportion": 1 for kind in ("read", "update", "insert", "readmodifywrite", "delete")}
+
+
+def work(function, server, table, engine, **properties):
+    properties = {**server.properties, **SHAPE, "seed": 7, "valueseed": 0, **properties}
+    if engine == "native" and properties.get("batch.size") and server.name == "redis-cluster":
+        pytest.skip("the engine leaves a batch for several nodes to Python")
+    properties |= {"table": table, "engine": engine, "allowerrors": "100%"}
+    summary = function("workloada", database=server.database, properties=properties)
+    assert summary.engine == engine
+    return summary
+
+
+def contents(server, table, count):
+    with session_on(server, table, **SHAPE) as session:
+        return {number: session.read(table, b"user%d" % number)[:2] for number in range(count)}
+
+
+def remove(server, table, numbers):
+    with session_on(server, table, **SHAPE) as session:
+        for number in numbers:
+            assert session.delete(table, b"user%d" % number).outcome is Outcome.OK
+
+
+@pytest.mark.parametrize(
+    "settings",
+    [
+        {"absentreadfraction": 0.3},
+        {"readallfields": False, "writeallfields": True, "fieldlengthdistribution": "uniform"},
+        {"batch.size": 7, "readallfields": False},
+        {"batch.size": 7, "blindupdates": True},
+    ],
+    ids=["single", "other fields", "batches", "blind batches"],
+)
+def test_one_seed_gives_the_same_outcomes_and_the_same_table(server, table, settings):
+    scans = {"scanproportion": 1, "maxscanlength": 5} if server.scans and "batch.size" not in settings else {}
+    outcomes, tables = [], []
+    for engine in PATHS:
+        name = table + engine
+        work(ycsbpy.load, server, name, engine, threadcount=4, **settings)
+        remove(server, name, range(20, 40, 2))
+        summary = work(
+            ycsbpy.run, server, name, engine, operationcount=210, allowmisses="100%", **MIX, **scans, **settings
+        )
+        assert not summary.errors
+        assert summary.accounting.not_found > 0
+        outcomes.append((summary.by_kind, {kind: series.count for kind, series in summary.inner.items()}))
+        tables.append(contents(server, name, 3 * RECORDS))
+    assert outcomes[0] == outcomes[1]
+    assert tables[0] == tables[1]
+
+
+@pytest.mark.parametrize("engine", PATHS)
+@pytest.mark.parametrize("batch", [{}, {"batch.size": 4}], ids=["single", "batches"])
+def test_wrong_and_missing_records_are_found(server, table, engine, batch):
+    work(ycsbpy.load, server, table, engine, dataintegrity=True, **batch)
+    remove(server, table, [30])
+    with session_on(server, table, **SHAPE) as session:
+        assert session.update(table, b"user10", {"field2": b"x" * 20}).outcome is Outcome.OK
+    reads = {"readproportion": 1, "updateproportion": 0, "requestdistribution": "sequential", "operationcount": RECORDS}
+    summary = work(ycsbpy.run, server, table, engine, dataintegrity=True, **reads, **batch)
+    assert summary.integrity_violations == summary.accounting.failed == 2
+    assert summary.integrity_example.startswith("user10: field field2 is ")
+
+
+@pytest.fixture
+def proxied(server):
+    """A proxy, and the properties that lead through it."""
+    if server.name == "redis-cluster":
+        pytest.skip("its nodes name their own addresses")
+    with Proxy(server.port) as proxy:
+        yield proxy, server.properties_at(proxy.port)
+
+
+@pytest.mark.parametrize("engine", PATHS)
+def test_latencies_include_the_delay_of_a_proxy_and_the_wait_for_a_client(server, table, engine, proxied):
+    proxy, through = proxied
+    work(ycsbpy.load, server, table, engine)
+    proxy.delay_s = 0.01
+    reads = {"readproportion": 1, "updateproportion": 0, "operationcount": 20, "target": 1000}
+    series = work(ycsbpy.run, server, table, engine, **reads, **through).series["READ"]
+    assert series.service.min_ns >= 10_000_000
+    assert series.response.max_ns >= 20 * 10_000_000 - 19 * 1_000_000
+
+
+def test_a_reply_that_is_not_understood_is_no_success_and_costs_its_connection(server, table, proxied):
+    proxy, through = proxied
+    work(ycsbpy.load, server, table, "native")
+    marker = b"a" * 18
+    with session_on(server, table, **SHAPE) as session:
+        assert session.update(table, b"user10", {"field1": marker}).outcome is Outcome.OK
+    reads = {"readproportion": 1, "updateproportion": 0, "requestdistribution": "sequential", "operationcount": 20}
+    in_base64 = server.name in ("etcd", "redis-strings")
+    nonsense = b"\x05\x00\x00\x09\x00\x00\x00\x00\x00\r\n" * 9
+    proxy.replace_reply(containing=b64encode(marker) if in_base64 else marker, by=nonsense)
+    summary = work(ycsbpy.run, server, table, "native", **reads, **through)
+    assert (summary.accounting.ok, summary.accounting.failed) == (19, 1)
+    assert [error.error for error in summary.errors] == ["bad_reply"]
+
+
+def test_the_engine_is_the_default_and_the_result_says_why_it_did_not_run(server, table):
+    assert "in the native engine" in invoke(server, "load", table=table, recordcount=5).stderr
+    retries = {"table": table, "recordcount": 5, "core_workload_insertion_retry_limit": 1}
+    assert "in Python, because the engine leaves retries" in invoke(server, "load", **retries).stderr
+    for command in ("load", "load --dry-run"):
+        assert "engine: native cannot run" in invoke(server, command, 2, **retries, engine="native").stderr
