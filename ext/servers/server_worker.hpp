@@ -115,7 +115,13 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         _next_tick_ns = now + kTickNs;
         for (const auto& connection : _connections) {
             if (connection != nullptr && !connection->is_closed) {
-                use(*connection, [&] { connection->session().tick(now); });
+                use(*connection, [&] {
+                    connection->session().tick(now);
+                    const bool is_useless = connection->calls == 0 && !connection->session().takes_call();
+                    if (is_useless && now - connection->added_ns > _plan.timeout_ns) {
+                        throw Lost("it does not get ready");
+                    }
+                });
             }
         }
     }
@@ -164,6 +170,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
             std::make_unique<Connection>(std::move(arrival.link), _codec->open(arrival.login), _plan.longest_message);
         Connection& connection = *_connections[id];
         connection.id = id;
+        connection.added_ns = loop::now_ns();
         connection.pool = arrival.pool;
         connection.ticket = arrival.ticket;
         _reactor.add(connection.fd(), loop::kReadable, id);

@@ -21,9 +21,11 @@ namespace {
 
 class ByteSession final : public servers::Session {
   public:
-    explicit ByteSession(bool is_shared) : _is_shared(is_shared) {}
+    explicit ByteSession(std::string kind) : _kind(std::move(kind)) {}
 
-    [[nodiscard]] bool takes_call() const noexcept override { return _is_shared || _calls.empty(); }
+    [[nodiscard]] bool takes_call() const noexcept override {
+        return _kind == "shared" || (_kind == "own" && _calls.empty());
+    }
     void begin(Call& call) override {
         _calls.push_back(&call);
         if (call.writes()) {
@@ -48,13 +50,13 @@ class ByteSession final : public servers::Session {
     }
 
   private:
-    bool _is_shared;
+    std::string _kind;
     std::deque<Call*> _calls;
 };
 
 struct ByteCodec final : servers::Codec {
     [[nodiscard]] std::unique_ptr<servers::Session> open(const Words& login) override {
-        return std::make_unique<ByteSession>(login.at(0) == "shared");
+        return std::make_unique<ByteSession>(login.at(0));
     }
 };
 
@@ -185,6 +187,13 @@ void outcomes_are_true() {
     CHECK(phase.errors() == "2 failed no_connection" && phase.engine.errors()[0].example == "nothing listens there");
 }
 
+void a_connection_that_does_not_get_ready_is_closed() {
+    Phase phase(OpKind::read, 1, 1, 1, 20);
+    phase.connect(0U, "never ready", "");
+    phase.engine.connect(loop::now_ns() + 600'000'000'000);
+    CHECK(phase.engine.take_lost().size() == 1);
+}
+
 void a_forced_stop_ends_each_wait() {
     Phase phase(OpKind::update, 1, 3, 100);
     const Peer& peer = phase.connect(0U, "own", "");
@@ -207,6 +216,7 @@ int main() {
     connections_are_used_in_turn();
     a_lost_connection_is_reported_and_replaced();
     outcomes_are_true();
+    a_connection_that_does_not_get_ready_is_closed();
     a_forced_stop_ends_each_wait();
     std::puts("ok");
 }

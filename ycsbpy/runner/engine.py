@@ -14,6 +14,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy._native.recording import CoarseCounts
+from ycsbpy.config.masking import safe_text
 from ycsbpy.errors import RunError
 from ycsbpy.measure.summary import Attempts, ClientLoad, LostStore
 from ycsbpy.measure.windows import StoreWindow
@@ -132,7 +133,8 @@ class CountingEngine:
             for store_id, service, failed in engine.take_store_counts()
         }
         lost = [LostStore(*store) for store in engine.lost_stores()]
-        return EngineCounts(begun, engine.errors(), lost, stores, engine.take_times(), engine.take_keys())
+        errors = [(kind, outcome, name, count, safe_text(text)) for kind, outcome, name, count, text in engine.errors()]
+        return EngineCounts(begun, errors, lost, stores, engine.take_times(), engine.take_keys())
 
     def addresses(self) -> dict[int, str]:
         """Return the addresses of the leader stores, by their id."""
