@@ -31,13 +31,12 @@ from ycsbpy.report.distinct_files import check_distinct, check_files, report_fil
 from ycsbpy.report.files import write_whole
 from ycsbpy.wording import per_second, seconds
 from ycsbpy.workload.boundaries import region_boundaries, suggested_regions
-from ycsbpy.workload.explain import EARLIER_REGION_MIB, HOT, REGION_MIB
+from ycsbpy.workload.explain import EARLIER_REGION_MIB, HOT, REGION_MIB, Explanation
 
 if TYPE_CHECKING:
     from ycsbpy.config import Command
     from ycsbpy.jobs.baseline import Baseline
     from ycsbpy.workload.base import Workload
-    from ycsbpy.workload.explain import Explanation
 
 __all__ = ["dry_run", "explain_command", "show"]
 
@@ -107,7 +106,7 @@ def show(jobs: dict[Command, Job | UsageError], arguments: BenchArguments) -> No
     for warning in dict.fromkeys(line for job in usable for line in job.warnings):
         echo.say(f"warning: {warning}")
     plan = workload.explanation()
-    if plan is None:
+    if not isinstance(plan, Explanation):
         if arguments.json_file:
             raise NotSupportedError("--json: this workload is explained only as text")
         echo.show("\n".join(_command(name, job) for name, job in jobs.items()))

@@ -92,7 +92,7 @@ class DriverBase(ABC):
 
     def catalog(self) -> Catalog | None:
         """The tables of the database, while the driver is open. Without them, tables have no description, and there is
-        no ``--resume`` and no ``drop``. A ``Driver`` that ``needs_tikv`` gets TiKV's without this method."""
+        no ``--resume`` and no ``drop``. A driver that ``needs_tikv`` gets TiKV's without this method."""
         return None
 
     @property
@@ -210,7 +210,8 @@ class Driver(DriverBase):
 
 
 class SyncDriver(DriverBase):
-    """A client whose methods block. Each client of the workload calls it from its own OS thread."""
+    """A client whose methods block. Each client of the workload calls it from its own OS thread. It may have a
+    blocking ``expect_clients``, like that of ``Driver``."""
 
     @abstractmethod
     def open(self) -> None: ...

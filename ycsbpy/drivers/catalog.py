@@ -58,6 +58,8 @@ class Catalog(ABC):
 
     separator: ClassVar[str] = ":"
     """What stands between a table's name and a record's key, for messages that show a stored key."""
+    _ycsbpy_drops_whole: ClassVar[bool] = False
+    """Whether ``drop`` either refuses a table, or drops it in one step."""
 
     @abstractmethod
     async def notes(self, table: str) -> dict[str, str]:

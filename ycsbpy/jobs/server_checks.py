@@ -10,7 +10,7 @@ from contextlib import AsyncExitStack, asynccontextmanager
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.clock import SystemClock
-from ycsbpy.errors import ClusterError, NoClusterError
+from ycsbpy.errors import ClusterError, NoClusterError, NotSupportedError
 from ycsbpy.jobs.conclusion import check_files
 from ycsbpy.jobs.job_checks import check_driver, intent_of
 from ycsbpy.jobs.opening import opened
@@ -74,6 +74,8 @@ async def connect(running: RunningJob, database: Database, stack: AsyncExitStack
     config = completion.config
     if ready.table is not None:
         config = await completion.read(ready.driver, ready.table, config)
+    elif running.job.command == "load" and not ready.is_new:
+        raise NotSupportedError(f"--resume: the driver {ready.driver.name} keeps no progress of loads")
     running.job = running.job.completed(config)
     check_files(running.job)
     if database.reconfigure(running.job.config):  # a driver cannot change the form of its records

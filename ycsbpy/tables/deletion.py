@@ -108,8 +108,8 @@ class Deletion:
         """Raises ``UsageError`` if another command writes to the table, and ``ClusterError`` if the database fails."""
         table = self._table
         try:
-            if not table.notes and await table.is_empty():  # a note could be the first raw key among transactions
-                self.result.remarks = await table.catalog.drop(table.name, self)
+            if not table.notes and await self._needs_no_note():
+                await self._delete_without_note()
             else:
                 async with using(table, User("drop")) as self._presence:
                     await self._delete_keys()
@@ -122,6 +122,18 @@ class Deletion:
                 raise ClusterError(f"{table} cannot be dropped ({error}); it stays as it was") from None
             raise ClusterError(f"{table} is not dropped yet ({error}); repeat the command") from None
         return self.result
+
+    async def _needs_no_note(self) -> bool:
+        """For a table without notes. A note could be the first raw key among transactions, and the table may be an
+        application's, whose database must stay as it is."""
+        return getattr(self._table.catalog, "_ycsbpy_drops_whole", False) or await self._table.is_empty()
+
+    async def _delete_without_note(self) -> None:
+        try:
+            self.result.remarks = await self._table.catalog.drop(self._table.name, self)
+        except ClusterError as error:
+            self._is_untouched = await self._has_deleted_nothing(error)
+            raise
 
     async def _delete_keys(self) -> None:
         """If this is interrupted, the note says why records are missing, and the description still tells the keys."""

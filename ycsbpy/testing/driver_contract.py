@@ -27,6 +27,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, Self
 import pytest
 
 from ycsbpy.drivers.base import Driver, SyncDriver
+from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.memory import MemoryTables
 from ycsbpy.errors import ClusterError, DriverError
 from ycsbpy.ops import Operation, OpKind, Outcome, Result
@@ -119,14 +120,14 @@ def _is_text(data: bytes) -> bool:
 
 
 def _needs_scans(session: Session) -> None:
-    if not session.driver.data_limits.scans:
+    if not capabilities_of(session.driver).data_limits.scans:
         pytest.skip("this driver has no scans")
 
 
 def _first_key(session: Session) -> bytes:
     """Where a scan of a whole table starts. Skips the test if the driver has no scans."""
     _needs_scans(session)
-    return b"\0" if session.driver.data_limits.any_bytes else b"!"
+    return b"\0" if capabilities_of(session.driver).data_limits.any_bytes else b"!"
 
 
 def _drawn_value(draw: random.Random, limits: DataLimits) -> bytes:
@@ -189,7 +190,7 @@ class DriverContract:
 
     @pytest.mark.parametrize("value", _VALUES.values(), ids=_VALUES)
     def test_a_value_comes_back_as_it_was_written(self, session: Session, table: str, value: bytes) -> None:
-        record, limits = {**self.record(), self.fields[1]: value}, session.driver.data_limits
+        record, limits = {**self.record(), self.fields[1]: value}, capabilities_of(session.driver).data_limits
         if limits.record_bytes is not None and sum(map(len, record.values())) > limits.record_bytes:
             pytest.skip("this driver has no room for the value")
         outcome = session.insert(table, b"key", record).outcome
@@ -200,7 +201,7 @@ class DriverContract:
 
     @pytest.mark.parametrize("key", dict.fromkeys(_KEYS + _TEXT_KEYS), ids=lambda key: repr(key)[:20])
     def test_a_key_is_taken_as_it_is(self, session: Session, table: str, key: bytes) -> None:
-        limits = session.driver.data_limits
+        limits = capabilities_of(session.driver).data_limits
         if (not limits.any_bytes and not _is_text(key)) or len(key) >= (limits.key_bytes or 2**20):
             pytest.skip("this driver cannot hold the key")
         session.insert(table, key, self.record("right"))
@@ -302,7 +303,7 @@ class DriverContract:
     def test_a_scan_orders_keys_by_their_bytes(self, session: Session, table: str) -> None:
         keys = [b"\0", b"A", b"Z", b"a", b"a\0", b"ab", b"\x7f", b"\x80", b"\xff", b"\xff\xff"]
         first = _first_key(session)
-        if not session.driver.data_limits.any_bytes:
+        if not capabilities_of(session.driver).data_limits.any_bytes:
             keys = [b"0", b"A", b"Z", b"_", b"a", b"a-c", b"ab", b"~", "é".encode()]
         for key in random.Random(1).sample(keys, len(keys)):  # noqa: S311  the same order each time
             session.insert(table, key, {self.fields[0]: key})
@@ -344,7 +345,7 @@ class DriverContract:
 
     def test_without_scans_a_scan_fails(self, session: Session, table: str) -> None:
         session.insert(table, b"key", self.record())
-        expected = Outcome.OK if session.driver.data_limits.scans else Outcome.FAILED
+        expected = Outcome.OK if capabilities_of(session.driver).data_limits.scans else Outcome.FAILED
         assert session.scan(table, b"key", 1).outcome is expected
 
     # -- parallel calls
@@ -373,9 +374,9 @@ class DriverContract:
         """150 random calls return the same results as ``MemoryTables``."""
         reference, draw = MemoryTables(self.fields), random.Random(20)  # noqa: S311  the same calls each time
         for _ in range(150):
-            call = self._drawn_call(draw, table, session.driver.data_limits)
+            call = self._drawn_call(draw, table, capabilities_of(session.driver).data_limits)
             kind, arguments = call[0], call[1:]
-            if kind is OpKind.SCAN and not session.driver.data_limits.scans:
+            if kind is OpKind.SCAN and not capabilities_of(session.driver).data_limits.scans:
                 continue
             answer = session.at_once([call])[0]
             if kind is OpKind.READ_MODIFY_WRITE:
@@ -412,7 +413,10 @@ class DriverContract:
         reference, draw = MemoryTables(self.fields), random.Random(21)  # noqa: S311  the same calls each time
         for _ in range(60):
             kind = draw.choice([OpKind.READ, OpKind.UPDATE, OpKind.INSERT, OpKind.DELETE, OpKind.READ_MODIFY_WRITE])
-            rows = [self._drawn_row(draw, kind, session.driver.data_limits) for _ in range(draw.randint(1, 12))]
+            rows = [
+                self._drawn_row(draw, kind, capabilities_of(session.driver).data_limits)
+                for _ in range(draw.randint(1, 12))
+            ]
             if kind is OpKind.READ_MODIFY_WRITE:  # all records are read before any is written
                 rows = list({row.key: row for row in rows}.values())
             method = getattr(session.driver, f"batch_{kind.name.lower()}")

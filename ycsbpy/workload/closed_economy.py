@@ -8,11 +8,13 @@ written, money is lost or created. Isolated transactions prevent this. ``ycsbpy 
 from __future__ import annotations
 
 import random
+from functools import partial
 from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.base import Driver
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.ops import Operation, OpKind, Phase
+from ycsbpy.plugin_members import has_method
 from ycsbpy.workload.core import CoreWorkload
 
 if TYPE_CHECKING:
@@ -59,7 +61,8 @@ class ClosedEconomy(CoreWorkload):
     def own_calls(self, driver: DriverBase, phase: Phase) -> Mapping[int, Callable[[Operation], Awaitable[Result]]]:
         if not isinstance(driver, Driver):
             raise NotSupportedError(f"closedeconomy: {driver.name} cannot change two records together")
-        return {OpKind.READ_MODIFY_WRITE: lambda operation: driver.change(self.table, *self.transfer(operation))}
+        change = driver.change if has_method(driver, Driver, "change") else partial(Driver.change, driver)
+        return {OpKind.READ_MODIFY_WRITE: lambda operation: change(self.table, *self.transfer(operation))}
 
     def _ycsbpy_check_driver(self, driver: DriverBase) -> None:
         self.own_calls(driver, Phase.RUN)

@@ -12,6 +12,7 @@ import signal
 import threading
 from concurrent.futures import Future, ThreadPoolExecutor, wait
 from contextlib import contextmanager, suppress
+from functools import partial
 from typing import TYPE_CHECKING, Self
 
 import uvloop
@@ -83,12 +84,10 @@ class Database:
             self._unchecked.clear()
         function: Callable[..., Any] = getattr(self._driver, method)
         catalog = catalog_of(self._driver, self._config) if method == "insert" and not self._driver.needs_tikv else None
-        waiting: Future[Result]
         with _noted_interrupts() as interrupts:
             if isinstance(self._driver, SyncDriver):
-                waiting = self._calls.submit(function, *arguments)
-            else:
-                waiting = asyncio.run_coroutine_threadsafe(self._called(catalog, function, *arguments), self._loop)
+                function = partial(self._loop.run_in_executor, self._calls, function)
+            waiting = asyncio.run_coroutine_threadsafe(self._called(catalog, function, *arguments), self._loop)
             _wait(waiting, interrupts)
             if interrupts:
                 waiting.cancel()

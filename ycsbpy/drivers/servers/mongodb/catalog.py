@@ -38,6 +38,8 @@ class _NotAllowedError(UsageError):
 
 
 class MongoCatalog(Catalog):
+    _ycsbpy_drops_whole = True
+
     def __init__(self, database: AsyncDatabase[Document], calls: Calls, sessions: Pool[AsyncClientSession]) -> None:
         self._database = database.with_options(read_preference=ReadPreference.PRIMARY_PREFERRED)
         self._notes = self._database["ycsbpy.tables"]

@@ -1,0 +1,196 @@
+"""A refused command leaves each database as it was, and a dry run makes the refusals that need no server."""
+
+from types import SimpleNamespace
+
+import pytest
+from processes import until
+from serverkit import invoke, started
+from servers import SERVERS, RedisCluster, RedisStrings
+
+from ycsbpy.config import make_config
+from ycsbpy.drivers.catalog import Catalog
+from ycsbpy.drivers.registry import driver_class, driver_properties
+from ycsbpy.jobs.existing_table import ask
+
+KINDS = [kind for kind in SERVERS if kind not in (RedisStrings, RedisCluster)]
+SHAPE = {"recordcount": 5, "insertorder": "ordered", "fieldcount": 1, "operationcount": 5}
+LOAD = "load -p dropdata=true"
+INSERTS = "-p readproportion=0 -p updateproportion=0 -p insertproportion=1"
+SCENARIO = """
+import ycsbpy
+scenario = ycsbpy.Scenario("s", recordcount=5)
+
+@scenario.load
+async def fill(db, draw):
+    await db.put(b"k%d" % draw.number, b"v")
+"""
+OWN_WORKLOAD = """
+import ycsbpy
+
+class Plain(ycsbpy.Workload):
+    @classmethod
+    def from_config(cls, config, seed):
+        workload = cls()
+        workload.table = config.text("table")
+        return workload
+
+    def draw(self, phase, number):
+        return ycsbpy.Operation(number, ycsbpy.OpKind.INSERT, b"k", values={"field0": b"v"})
+
+class Picky(Plain):
+    def own_calls(self, driver, phase):
+        raise ycsbpy.errors.NotSupportedError("this driver does not suit")
+"""
+
+ALL = {"tikv", *(kind.database for kind in KINDS)}
+OTHERS = ALL - {"tikv"}
+SQL = {"mysql", "pg", "postgresql", "mariadb"}
+WITHOUT_SERVER = [
+    (OTHERS, f"{LOAD} --pre-split 4", "presplit: needs the driver native"),
+    ({"tikv"}, f"{LOAD} --pre-split 4 -p workload=own:Plain", "which keys it loads"),
+    (OTHERS, f"{LOAD} -P scenario.py", "no calls on keys and values"),
+    (ALL, f"{LOAD} -p workload=own:Plain -p batch.size=2", "draws no batches"),
+    (ALL, f"{LOAD} -p dataintegrity=strict -p core_workload_insertion_retry_limit=1", "retries of inserts"),
+    (OTHERS, f"{LOAD} --shard 0/2 --seed 1", "would drop the other parts"),
+    (ALL, f"{LOAD} --json missing/r.json", "cannot be written"),
+    (ALL, f"{LOAD} --hlog missing/r.hlog", "cannot be written"),
+    (ALL, f"{LOAD} --workers 2 -p measurementtype=raw -p measurement.raw.output_file=r", "are not recorded"),
+    (ALL, f"{LOAD} --resume --ignore-manifest", "--resume: needs a database"),
+    (ALL, f"{LOAD} --threads 5000 -p recordcount=5000 -p fieldlength=60000000", "memory"),
+    (SQL, f"{LOAD} -p zeropadding=400", "keys have up to"),
+    ({"etcd", "mongodb"}, f"{LOAD} -p fieldlength=20000000", "records have up to"),
+    ({"redis"}, "run -p scanproportion=1", "in key order"),
+    ({"mysql", "mariadb"}, f"{LOAD} -p mysql.db=test?tls=true", "Go's library"),
+    (ALL, f"run {INSERTS} --shard 0/2 --seed 1", "need --start-at"),
+]
+BY_SERVER = [
+    (ALL, f"{LOAD} -p workload=own:Picky", "does not suit"),
+    (OTHERS, f"{LOAD} --workers 1 -p workload=own:Picky", "does not suit"),
+    (ALL, "run -p fieldcount=2", "was loaded with 1"),
+    (ALL, "run -p recordcount=50", "has 5 records"),
+    (ALL, "capacity --slo p99<5ms -p fieldcount=2", "was loaded with 1"),
+    (ALL, "load --resume -p fieldcount=2", "was loaded with 1"),
+    (SQL, "load -p fieldcount=2", "has no column field1"),
+    (OTHERS, "sweep --vary threadcount=1,2 --pre-split 4", "presplit"),
+]
+
+
+@pytest.fixture(
+    scope="module",
+    params=[pytest.param(None, marks=pytest.mark.real), *KINDS],
+    ids=lambda kind: kind.name if kind else "tikv",
+)
+def server(request, tikv_clusters):
+    if request.param is None:
+        with tikv_clusters.shared("raw") as cluster:
+            yield SimpleNamespace(database="tikv", properties={"tikv.pd": cluster.pd_address, "diagnosis": False})
+        return
+    request.param.require()
+    with request.param() as running:
+        yield running
+
+
+@pytest.fixture
+def loaded(server, table, tmp_path, monkeypatch):
+    """The server, with properties that name a loaded table."""
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "scenario.py").write_text(SCENARIO)
+    (tmp_path / "own.py").write_text(OWN_WORKLOAD)
+    (tmp_path / "shape").write_text("".join(f"{name}={value}\n" for name, value in SHAPE.items()))
+    place = SimpleNamespace(database=server.database, properties={**server.properties, "table": table})
+    invoke(place, "load -P shape")
+    return place
+
+
+def contents(place):
+    async def read(driver, table):
+        return table.notes, [await driver.read(table.name, b"user%d" % number, None) for number in range(6)]
+
+    config = make_config({**place.properties, "fieldcount": 1}, extra=driver_properties(place.database))
+    return ask(place.database, config, None, read, None)
+
+
+def counted(monkeypatch, classes, methods):
+    """A list of the calls of these methods from now on."""
+    calls = []
+
+    def count(kind, name, method):
+        monkeypatch.setattr(kind, name, lambda *arguments: calls.append(name) or method(*arguments))
+
+    for kind in classes:
+        for name in methods:
+            count(kind, name, getattr(kind, name))
+    return calls
+
+
+def writes_to_catalogs(monkeypatch):
+    return counted(monkeypatch, Catalog.__subclasses__(), ("write_note", "delete_note", "create", "drop"))
+
+
+def opens(place, monkeypatch):
+    return counted(monkeypatch, [driver_class("native" if place.database == "tikv" else place.database)], ["open"])
+
+
+def refusal(place, command):
+    name, _, flags = command.partition(" ")
+    return " ".join(invoke(place, f"{name} -P shape {flags}", 2).stderr.split())
+
+
+def test_refusals_that_need_no_server(loaded, monkeypatch):
+    before = contents(loaded)
+    with monkeypatch.context() as patch:
+        opened = opens(loaded, patch)
+        for databases, command, words in WITHOUT_SERVER:
+            if loaded.database in databases:
+                assert words in refusal(loaded, command), command
+                assert words in refusal(loaded, f"{command} --dry-run"), command
+    assert opened == []
+    assert contents(loaded) == before
+
+
+def test_refusals_that_read_the_server(loaded, monkeypatch):
+    before, written = contents(loaded), writes_to_catalogs(monkeypatch)
+    for databases, command, words in BY_SERVER:
+        if loaded.database in databases:
+            assert words in refusal(loaded, command), command
+            assert written == [], command
+    assert contents(loaded) == before
+
+
+def test_a_table_in_use_gets_no_note(loaded, monkeypatch):
+    with started(loaded, "run -P shape -p operationcount=0 --target 5 --duration 200s"):
+        assert until(lambda: any('"is_admitted": true' in text for text in contents(loaded)[0].values()))
+        written = writes_to_catalogs(monkeypatch)
+        monkeypatch.setattr("ycsbpy.tables.users.SILENT_S", 60)
+        assert "is in use" in refusal(loaded, f"{LOAD} -p keyprefix=other")
+    assert written == []
+
+
+def test_an_applications_table_gets_no_note(server, table, monkeypatch):
+    if not hasattr(server, "sql"):
+        pytest.skip("it has no SQL")
+    server.sql(f"CREATE TABLE {table} (id INT); INSERT INTO {table} VALUES (7)")
+    written = writes_to_catalogs(monkeypatch)
+    assert "it stays" in invoke(server, LOAD, 2, table=table, recordcount=5).stderr
+    assert set(written) <= {"drop"}
+    assert server.sql(f"SELECT id FROM {table}").split()[-1] == "7"
+
+
+def test_a_dry_run_names_the_server(loaded, server):
+    shown = invoke(loaded, "load -P shape --dry-run").stdout
+    is_tikv = server.database == "tikv"
+    assert (server.properties["tikv.pd"] if is_tikv else server.address) in shown
+    assert ("Regions" in shown) == is_tikv
+    if not is_tikv:
+        warning = invoke(loaded, "run -P shape --dry-run --pd 127.0.0.1:1").stderr
+        assert "--pd: has no effect" in warning
+        assert server.address in warning
+
+
+@pytest.mark.parametrize(
+    "command", ["run -P shape", "run -p fieldcount=1 -p operationcount=5", "load --resume -P shape"]
+)
+def test_the_driver_is_opened_once(loaded, monkeypatch, command):
+    opened = opens(loaded, monkeypatch)
+    invoke(loaded, command)
+    assert opened == ["open"]
