@@ -12,7 +12,6 @@ from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, Protocol
 
 from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver
-from ycsbpy.drivers.catalog import Catalog
 from ycsbpy.drivers.data_limits import DataLimits
 from ycsbpy.plugin_members import has_method, has_value
 
@@ -20,6 +19,7 @@ if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Sequence
 
     from ycsbpy.config import Command, Config
+    from ycsbpy.drivers.catalog import Catalog
     from ycsbpy.drivers.native_path import NativePath
     from ycsbpy.measure.summary import Summary
     from ycsbpy.ops import Result
@@ -151,7 +151,7 @@ def capabilities_of(driver: DriverBase | type[DriverBase]) -> Capabilities:
 
 def catalog_of(driver: DriverBase, config: Config, known: Callable[[], Sequence[str]] = tuple) -> Catalog | None:
     """The tables of an open driver. ``known`` are the names of the notes to look for, if it cannot list them."""
-    if has_method(driver, Driver, "catalog") and isinstance(own := driver.catalog(), Catalog):
+    if has_method(driver, Driver, "catalog") and hasattr(own := driver.catalog(), "write_note"):
         return own
     if not driver.needs_tikv:
         return None

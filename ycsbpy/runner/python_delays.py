@@ -5,7 +5,8 @@ thread's CPU time shows the first case. For the second, another thread looks whe
 gets the interpreter only if the first one blocks or computes for milliseconds, so it hardly ever finds it in harmless
 code.
 
-Clients with a thread each share the interpreter instead, so their CPU times together show whether it is busy.
+Clients with a thread each share the interpreter instead. It is busy if their CPU times together fill the phase, or if
+another thread has to wait for it at most of its looks, which also shows on a machine with too few CPUs.
 """
 
 from __future__ import annotations
@@ -43,8 +44,9 @@ _HARMLESS_SHARE = 0.05
 """Below this, a busy thread keeps up: it wakes up often only because it has the time."""
 _OUTSIDE_PYTHON = 1.5
 """Threads that use more CPUs than this mostly work in a library, without the interpreter."""
-_MOST_WAITING = 0.5
-"""Threads can wait for CPUs at the same time, so the sum of their waits says little beyond this share."""
+_HELD_NS = 1_000_000
+"""A thread that wakes up this much later than the CPUs explain has waited for the interpreter."""
+_LEAST_LOOKS = 10
 _CALLERS = ("ycsbpy.scenario.", "ycsbpy.runner.coroutines")
 """The modules that call users' code."""
 
@@ -110,12 +112,21 @@ class DelayWatch:
 
 
 class ThreadsWatch:
-    """Sums up the times of the threads of a blocking driver. The phase begins when this is created."""
+    """Watches the threads of a blocking driver, while its block runs."""
 
     def __init__(self, driver: DriverBase) -> None:
         self._has_server = capabilities_of(unwrapped(driver)).is_remote
         self._began_ns = time.monotonic_ns()
         self._ends: list[tuple[int, int, int]] = []
+        self._looks = self._held = 0
+        self._over = threading.Event()
+
+    def __enter__(self) -> None:
+        if self._has_server:
+            threading.Thread(target=self._look, daemon=True).start()
+
+    def __exit__(self, *_: object) -> None:
+        self._over.set()
 
     def thread_ends(self) -> None:
         """Each thread calls this last."""
@@ -123,14 +134,25 @@ class ThreadsWatch:
 
     def problem(self, service_ns: int) -> Problem | None:
         """As in ``DelayWatch``."""
-        if not self._has_server or not self._ends:
+        cpu_ns = sum(cpu for _, cpu, _ in self._ends)
+        if not self._has_server or cpu_ns < _LEAST_NS:
             return None
-        ended, cpu, waited = zip(*self._ends, strict=True)
-        elapsed_ns = max(ended) - self._began_ns
-        if not _LEAST_NS <= sum(cpu) <= _OUTSIDE_PYTHON * elapsed_ns:
-            return None
-        waiting = min(sum(waited) / elapsed_ns, _MOST_WAITING)
-        return busy_problem(ClientLoad(1, sum(cpu) / elapsed_ns, waiting), 0)
+        busy = cpu_ns / (max(self._ends)[0] - self._began_ns)
+        if busy > _OUTSIDE_PYTHON:
+            busy = 0
+        if self._looks >= _LEAST_LOOKS:
+            busy = max(busy, self._held / self._looks)
+        return busy_problem(ClientLoad(1, busy, 0), 0)
+
+    def _look(self) -> None:
+        while not self._over.is_set():
+            waited_before = _thread_times()[2]
+            due_ns = time.monotonic_ns() + _LOOK_S * 1e9
+            time.sleep(_LOOK_S)
+            late_ns = time.monotonic_ns() - due_ns
+            self._looks += 1
+            if late_ns - (_thread_times()[2] - waited_before) > _HELD_NS:
+                self._held += 1
 
 
 def busy_problem(load: ClientLoad, waited_share: float) -> Problem | None:

@@ -56,7 +56,7 @@ async def run_threads(phase: PhaseState) -> ClientsResult:
         for client in clients if at_once else ():
             client.give_up(shared)
 
-    with phase.stop.listening(lambda: end(phase.stop.reason, at_once=phase.stop.forced)):
+    with phase.stop.listening(lambda: end(phase.stop.reason, at_once=phase.stop.forced)), shared.delays:
         for thread in threads:
             thread.start()
         try:

@@ -36,6 +36,8 @@ _ANY_ERROR = "*"
 
 
 class SqlCatalog(Catalog):
+    _ycsbpy_drops_whole = True
+
     def __init__(
         self,
         dialect: Dialect,
