@@ -26,3 +26,10 @@ def test_a_wrong_password_is_one_line(secured, table):
 def test_a_certificate_of_another_authority_is_refused(secured, table):
     other = {secured.ca_property: secured.pem("other-ca"), **secured.impatient}
     assert "certificate" in invoke(secured, "load", 4, table=table, recordcount=1, **other).stderr
+
+
+def test_sslmode_prefer_uses_the_tls_that_a_server_has(secured, table):
+    """The server lets this user in only with TLS."""
+    if f"{secured.database}.sslmode" not in secured.properties:
+        pytest.skip("it has no sslmode")
+    invoke(secured, "load", table=table, recordcount=1, **{f"{secured.database}.sslmode": "prefer"})
