@@ -7,7 +7,7 @@ COPY . .
 # What pip installs: this folder, or for a release, the tested wheel in the folder WHEELS.
 ARG WHEELS=
 RUN package=. && if [ -n "$WHEELS" ]; then package=$(ls "$WHEELS"/ycsbpy-*-cp313-*_"$(uname -m)".whl); fi && \
-    YCSBPY_STATIC=1 pip install --no-cache-dir --prefix /installed --find-links "${WHEELS:-.}" "$package[fleet]"
+    YCSBPY_STATIC=1 pip install --no-cache-dir --prefix /installed --find-links "${WHEELS:-.}" "$package[fleet,mysql,pg,redis,mongodb]"
 
 FROM docker.io/library/python:3.13-slim-bookworm
 COPY --from=build /installed /usr/local
