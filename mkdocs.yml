@@ -1,6 +1,6 @@
 # The documentation as a site: python -m pip install -e '.[docs]' && python -m mkdocs serve
 site_name: ycsbpy
-site_description: YCSB workloads for TiKV
+site_description: YCSB workloads for TiKV, MySQL, PostgreSQL, Redis, etcd and MongoDB
 copyright: Apache-2.0
 docs_dir: docs
 site_dir: build/site

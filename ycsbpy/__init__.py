@@ -1,4 +1,4 @@
-"""YCSB workloads for TiKV: generate, drive, measure, verify.
+"""YCSB workloads for TiKV, MySQL, PostgreSQL, Redis, etcd and MongoDB: generate, drive, measure, verify.
 
 The names below are the library. They are imported when they are first used, so that ``ycsbpy --help`` does not wait for
 event loops and clients.
