@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import pkgutil
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from ycsbpy.config import PROPERTIES, load_config
 from ycsbpy.docgen.properties import GENERATED, main, properties_page, workload_template
+from ycsbpy.drivers.servers.names import SERVER_DRIVERS
 
 if TYPE_CHECKING:
     import pytest
@@ -59,6 +61,13 @@ def test_every_property_is_on_the_page_and_in_the_template() -> None:
     for entry in PROPERTIES:
         assert f"| `{entry.name}` |" in page
         assert entry.name in template
+
+
+def test_the_properties_of_each_database_are_on_the_page() -> None:
+    page = properties_page()
+    for server in SERVER_DRIVERS.values():
+        for entry in pkgutil.resolve_name(server.driver).properties:
+            assert page.count(f"\n| `{entry.name}` |") == 1
 
 
 def test_the_template_is_easy_to_read() -> None:
