@@ -72,6 +72,16 @@ def test_updates_of_different_fields_of_a_missing_record_all_miss(redis, table):
     assert redis.cli("keys", f"{table}/*") == ""
 
 
+def test_the_result_says_when_updates_had_to_ask_first(redis, table):
+    invoke(redis, "load", table=table, **NO_NOTES)
+    run = {"table": table, "operationcount": 200, "requestdistribution": "sequential", **NO_NOTES, **UPDATES}
+    assert "Slower updates" not in invoke(redis, "run", **run).output
+    redis.cli("del", *redis.cli("keys", f"{table}/*").split()[:5])
+    told = invoke(redis, "run", allowmisses="100%", **run).output
+    assert "190 successful, 10 not found" in told
+    assert "Slower updates" in told
+
+
 def test_updates_add_fields_to_narrower_records(redis, table):
     invoke(redis, "load", table=table, fieldcount=2, ignoremanifest=True, recordcount=1, insertorder="ordered")
     properties = {"table": table, "ignoremanifest": True, "recordcount": 1, "insertorder": "ordered", **UPDATES}

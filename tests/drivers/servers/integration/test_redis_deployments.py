@@ -1,10 +1,12 @@
 """Redis behind a proxy, with few rights and with low limits: what can work does, and the rest is refused first."""
 
 import re
+import signal
 
 import pytest
+from processes import until
 from redis_servers import Twemproxy
-from serverkit import invoke
+from serverkit import invoke, started
 from servers import Redis
 
 COMPLETE = "40 of 40 records are there"
@@ -100,6 +102,17 @@ def test_a_record_above_a_limit_of_the_server_is_refused(redis, table, setting, 
     finally:
         redis.cli("config", "set", setting, before)
     invoke(redis, "load", **properties)
+
+
+def test_a_restart_is_named(redis, table):
+    invoke(redis, "load", table=table, recordcount=40)
+    command = "run -P workloadc --target 50 --duration 2m --allow-errors 100%"
+    with started(redis, command, table=table, recordcount=40) as run:
+        assert until(lambda: "TOTAL" in run.stdout.readline())
+        with redis.killed():
+            pass
+        run.send_signal(signal.SIGINT)
+        assert "has restarted" in run.communicate()[0]
 
 
 def test_evictions_are_named(table):

@@ -76,8 +76,8 @@ async def check_can_list(router: Router) -> None:
             return
     await master.open()
     raise NotSupportedError(
-        f"{master.connector.place} has no SCAN, which finds the keys of a table; if it is a proxy, take a new "
-        "--table, or drop this one on each server behind it"
+        f"{master.connector.place} has no SCAN, which this command needs to find the keys of a table; "
+        "behind a proxy, use load and run, and drop the table on each server"
     )
 
 

@@ -150,9 +150,10 @@ class RedisDriver(Driver):
         await check_intent(self._for_catalog, intent)
 
     def _watcher(self) -> RedisWatcher:
-        if self._server == "unknown":  # twemproxy would close the connection for the notes
-            return RedisWatcher(self._for_catalog, [])
-        return RedisWatcher(self._for_catalog, self._for_catalog.masters())
+        servers = self._for_catalog.masters()
+        if self._server == "unknown":  # for INFO, twemproxy would close the connection of the notes
+            servers = []
+        return RedisWatcher(self._for_catalog, servers, has_hashes=isinstance(self._layout, Hashes))
 
     def _native_path(self) -> RedisPath:
         return RedisPath(self._config, self._settings, self._router)

@@ -1,4 +1,4 @@
-"""Says when Redis has lost records during a phase, by its own counters."""
+"""Says when Redis has lost records during a phase, by its own counters, and what missing records have cost."""
 
 from __future__ import annotations
 
@@ -19,6 +19,11 @@ if TYPE_CHECKING:
 
 __all__ = ["RedisWatcher", "info_of"]
 
+_CAREFUL = Problem(
+    "Slower updates",
+    "after a miss, updates first ask whether their record exists; -p blindupdates=true writes without asking",
+)
+
 
 async def info_of(router: Router, server: Server) -> dict[str, str]:
     """The fields of ``INFO``; none if the server fails, or if a proxy or an ACL refuses it."""
@@ -30,9 +35,10 @@ async def info_of(router: Router, server: Server) -> dict[str, str]:
 
 
 class RedisWatcher:
-    def __init__(self, router: Router, servers: Sequence[Server]) -> None:
+    def __init__(self, router: Router, servers: Sequence[Server], *, has_hashes: bool) -> None:
         self._router = router
         self._servers = servers
+        self._has_hashes = has_hashes
         self._before: list[dict[str, str]] = []
 
     async def begin(self) -> None:
@@ -49,7 +55,14 @@ class RedisWatcher:
         if evicted > 0:
             text = f"Redis evicted {counted(evicted, 'key')} to stay below its maxmemory"
             problems.append(Problem("Keys evicted", text))
+        if self._has_hashes and _has_missed_updates(summary):
+            problems.append(_CAREFUL)
         return replace(summary, problems=worst_first([*summary.problems, *problems]))
 
     async def _infos(self) -> list[dict[str, str]]:
         return await asyncio.gather(*(info_of(self._router, server) for server in self._servers))
+
+
+def _has_missed_updates(summary: Summary) -> bool:
+    counts = {name: series.count for name, series in summary.series.items()}
+    return any(counts.get(kind) and counts.get(f"{kind}-NOT_FOUND") for kind in ("UPDATE", "BATCH_UPDATE"))
