@@ -47,6 +47,7 @@ USES_OPENSSL = "#include <openssl/ssl.h>\nint main() { return SSL_CTX_new(TLS_cl
         pytest.param("native_servers", MEMORY, id="servers-memory", marks=pytest.mark.release),
         pytest.param("native_servers", THREADS, id="servers-threads"),
         pytest.param("native_sql", MEMORY, id="sql-memory"),
+        pytest.param("native_redis", MEMORY, id="redis-memory"),
         pytest.param("native_tls", (*MEMORY, TLS), id="tls-memory"),
         pytest.param("native_counter", MEMORY, id="counter-memory"),
         pytest.param("native_counter", THREADS, id="counter-threads"),
