@@ -116,6 +116,15 @@ CASES = {
         {"parts": {"rest": 9}, "every": {"machine_ticks": 1600, "machine_busy_ticks": 1590}},
         ["other_programs"],
     ),
+    "few clients on a busy machine": (
+        {
+            **ALL_BUSY,
+            "clients": 3,
+            "parts": {"rest": 9},
+            "every": {"machine_ticks": 1600, "machine_busy_ticks": 1590},
+        },
+        ["other_programs", "few_clients"],
+    ),
     "one gRPC thread": ({"parts": {"rest": 9}, "every": {"busiest.grpc": 0.98, "cpu.grpc": 1.2}}, ["one_stream"]),
     "all gRPC threads": ({"parts": {"rest": 9}, "every": {"busiest.grpc": 0.98, "cpu.grpc": 3.8}}, ["full_pool"]),
     "misses on disk": ({"parts": {"read": 1}, "every": MISSES | timer("raw_get.work", 3000, 1)}, ["cache_misses"]),

@@ -142,6 +142,7 @@ def test_an_exception_is_counted_and_shown_with_its_line(command):
     assert errors.startswith("Errors: ")
     assert "Operations failed: " in headline
     assert "Recovery" not in result.output
+    assert "--allow-errors" not in result.output
     assert "1,000 of 1,000" in result.output
 
 
@@ -150,7 +151,26 @@ def test_an_exception_is_counted_and_shown_with_its_line(command):
 def test_a_forgotten_await_is_no_success(command, flag):
     result = command(HEAD + READ.replace("await ", ""), flag)
     assert result.exit_code == 1
-    assert "s.py:3: in read, a call of db has no await" in result.output
+    assert "s.py:5: in read, a call of db has no await" in result.output
+    assert "--allow-errors" not in result.output
+
+
+@pytest.mark.filterwarnings("ignore:coroutine")
+@pytest.mark.parametrize("options", ["", "transaction=True"])
+@pytest.mark.parametrize(
+    ("body", "line"),
+    [
+        ("await db.get(b'k')|db.put(b'k', b'v')|await db.get(b'k')", 8),
+        ("await db.get(b'k')|value = db.get(b'k')", 8),
+        ("calls = [db.get(b'k')]|calls.append(db.get(b'j'))|await asyncio.gather(*calls)|kept = db.delete(b'k')", 10),
+        ("await helper(db)", 4),
+    ],
+)
+def test_a_forgotten_await_is_shown_with_its_line(command, options, body, line):
+    helper = "async def helper(table):\n    kept = table.put(b'k', b'v')\n"
+    step = f"@s.operation({options})\nasync def read(db, draw):\n    " + body.replace("|", "\n    ")
+    result = command(HEAD.replace("ycsbpy\n", "ycsbpy, asyncio\n") + helper + step, "-poperationcount=1")
+    assert f"s.py:{line}: in read, a call of db has no await" in result.output
 
 
 @pytest.mark.parametrize(

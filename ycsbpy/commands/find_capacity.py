@@ -30,7 +30,7 @@ from ycsbpy.measure.sinks import Sinks
 from ycsbpy.measure.summary import TOTAL
 from ycsbpy.runner.client_estimate import needed
 from ycsbpy.runner.phases import run_phase
-from ycsbpy.runner.run_problems import client_is_limit, failed_operations, most_frequent
+from ycsbpy.runner.run_problems import client_is_limit, cpu_advice, failed_operations, most_frequent
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.statistics.capacity_search import CapacitySearch, Ending
 from ycsbpy.tables.extent import after_deletes
@@ -502,7 +502,7 @@ def _no_result(limit: Limit, last: Summary) -> Problem:
 
 def _client_limit(step: Summary) -> Problem:
     text = f"it can generate at most {step.throughput:,.0f} operations a second, and the cluster may be able to do more"
-    advice = "use more processes (--workers), more cores or a machine of its own"
+    advice = f"give it {cpu_advice(step)}"
     if not client_is_limit(step):
         advice = f"all {step.clients:,} clients were busy and no slower than at low load: use more (--threads)"
     return Problem("This client is the limit", f"{text}; {advice}")

@@ -23,6 +23,7 @@ from ycsbpy.report.distinct_files import named
 from ycsbpy.runner.phases import run_phase
 from ycsbpy.runner.recorded_times import RecordedTimes
 from ycsbpy.runner.run_problems import client_is_limit
+from ycsbpy.runner.silences import silent_ns
 from ycsbpy.wording import counted, seconds
 from ycsbpy.workload.trace import ReplayWorkload
 from ycsbpy.workload.trace_formats.reader import FilePath, TraceReader, TraceStream, files_of
@@ -234,7 +235,8 @@ async def _measure(
     if waits > _WAITING_SHARE * ended.done:
         waited = f"{waits:,} of {ended.done:,} operations waited for an earlier one on their key"
         missed = next((problem for problem in problems if problem.title == TARGET_MISSED), None)
-        if missed is not None and not client_is_limit(summary):  # its own reason takes waiting clients for slow ones
+        has_cause = client_is_limit(summary) or silent_ns(summary)
+        if missed is not None and not has_cause:  # its own reason takes waiting clients for slow ones
             problems[problems.index(missed)] = replace(missed, text=f"{missed.text.partition(';')[0]}; {waited}")
         elif waits >= _FEW_WAITS:
             problems.append(Problem("Popular keys", f"{waited}, so fewer were in flight than there are clients"))

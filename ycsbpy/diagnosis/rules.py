@@ -18,7 +18,7 @@ from ycsbpy.ops import TOTAL
 from ycsbpy.runner.client_estimate import too_few_clients
 from ycsbpy.runner.contention import conflicts_met, failed_by_conflicts, lost_attempts
 from ycsbpy.runner.python_delays import PYTHON_DELAYS
-from ycsbpy.runner.run_problems import client_is_limit
+from ycsbpy.runner.run_problems import client_is_limit, cpu_advice
 from ycsbpy.wording import counted, duration, seconds
 
 if TYPE_CHECKING:
@@ -53,7 +53,7 @@ def _follows_from(finding: Finding, other: Finding, run: Figures) -> bool:
     if other is finding or other.rule == "other_programs":
         return False
     if finding.rule == "other_programs":  # how much time they cost is a guess, so any measured cause is preferred
-        return True
+        return other.rule != FEW_CLIENTS
     if finding.rule == FEW_CLIENTS:  # all clients are busy whenever something else is the limit
         return other.rule in ("client_cpu", "full_host", "one_stream") or other.explains_ns >= 0.4 * run.service_ns
     if finding.rule == "slow_store":
@@ -96,7 +96,7 @@ def client_cpu(run: Figures) -> Finding | None:
         evidence = "its Python code keeps answers waiting"
     elif load := run.summary.client_load:
         evidence = f"its busiest thread runs {load.cpu:.0%} of the time, and waits for a core {load.waiting:.0%}"
-    advice = "Give it more cores or a machine of its own, or use --workers"
+    advice = f"Give it {cpu_advice(run.summary)}"
     time = run.time_in("client", "scenario", "timestamps", "rest")
     return Finding("client_cpu", "Client's CPU", evidence, advice, time.ns)
 

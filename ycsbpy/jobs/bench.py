@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 
 import uvloop
 
+from ycsbpy.drivers.connection_log import ConnectionLog, logging_to
 from ycsbpy.jobs.event_loop import run_and_close, stopped_by_signals
 from ycsbpy.jobs.job_checks import check_job
 from ycsbpy.jobs.job_phases import run_phases
@@ -71,7 +72,7 @@ async def perform_async(
     progress."""
     observers = Observers(observer or Silent(), job.journal)
     running = RunningJob(job, observers, say, stop or StopSignal(), start or _own_start(job))
-    with memory_errors_in_one_line():
+    with memory_errors_in_one_line(), logging_to(ConnectionLog()):
         return await _performed(running, has_client=start is not None)
 
 

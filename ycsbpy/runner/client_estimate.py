@@ -19,6 +19,7 @@ from ycsbpy.measure.diagnosis import FEW_CLIENTS, Finding
 from ycsbpy.measure.problems import FEW_CLIENTS_AT_TIMES, TOO_FEW_CLIENTS, Problem
 from ycsbpy.ops import TOTAL
 from ycsbpy.runner.contention import contention
+from ycsbpy.runner.silences import silent_ns
 from ycsbpy.wording import counted, duration, per_second
 
 if TYPE_CHECKING:
@@ -39,7 +40,10 @@ _STALL_NS = NS_PER_SECOND
 """With an operation that took this long, the mean says little about the usual time."""
 _SLOWER = 1.5
 """If the mean service time is above this multiple of that at the start, the cluster has become slower."""
+_FAILURES = ("-FAILED", "-UNKNOWN")
 _ALL_BUSY = 0.8
+_NOTABLE_SILENCE = 0.1
+"""If the server did not answer for this share of the time, the mean says nothing about the clients."""
 _MOSTLY_OWN = 0.75
 """If a scenario's own code or sleep has this share of the time, its clients hardly load the cluster."""
 _BEHIND_NS = 100_000_000
@@ -67,6 +71,8 @@ def too_few_clients(summary: Summary, stores: int = 1, *, has_room: bool | None 
         return None
     if not _is_mostly_own(summary) and (is_unsteady(summary) or _may_queue(summary, stores, has_room=has_room)):
         return None
+    if silent_ns(summary) >= _NOTABLE_SILENCE * summary.elapsed_ns > 0:
+        return None
     enough = max(needed(rate, mean_ns), summary.clients + 1) if rate else _WITHOUT_TARGET * summary.clients
     evidence = _reach(summary.clients, mean_ns, summary.batch)
     return Finding(FEW_CLIENTS, TOO_FEW_CLIENTS, evidence, f"Try --threads {enough}")
@@ -77,8 +83,9 @@ def is_unsteady(summary: Summary) -> bool:
     rate, mean_ns, latencies = _highest_rate(summary), _mean_ns(summary), _service_times(summary)
     if not rate or not mean_ns:
         return False
-    count = sum(counts.total for counts in latencies)
-    usual_ns = sum(counts.value_at_percentile(50) * counts.total for counts in latencies) / count
+    answered = [part.service for name, part in summary.series.items() if name != TOTAL and not name.endswith(_FAILURES)]
+    count = max(1, sum(counts.total for counts in answered))
+    usual_ns = sum(counts.value_at_percentile(50) * counts.total for counts in answered) / count
     if rate * usual_ns / NS_PER_SECOND < _ALL_BUSY * summary.clients:
         return True
     if max(counts.max_ns for counts in latencies) >= _STALL_NS and mean_ns > 2 * usual_ns:

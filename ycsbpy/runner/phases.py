@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.drivers.base import Driver, SyncDriver
 from ycsbpy.drivers.capabilities import capabilities_of, native_path_of, unwrapped
+from ycsbpy.drivers.connection_log import connection_log, logging_to
 from ycsbpy.drivers.native_path import NeedsPythonError
 from ycsbpy.measure.collector import Collector
 from ycsbpy.measure.problems import worst_first
@@ -75,6 +76,7 @@ async def run_phase(
     if start is not None:
         await stop.unless_requested(start.wait_to_connect())
     async with AsyncExitStack() as stack:
+        connections = stack.enter_context(logging_to(connection_log()))
         engine, inner = None, unwrapped(driver)
         path, reason = native_path_of(inner), not_native(driver, workload, plan)
         if path is not None and not reason:
@@ -92,8 +94,9 @@ async def run_phase(
         origin_ns, late_ns = await _beginning(start, plan, clock, stop, engine)
         in_engine = engine is not None
         state = PhaseState(plan, workload, driver, clock, stop, sinks, in_engine=in_engine, origin_ns=origin_ns)
+        connections.clear()
         summary = await _PhaseRun(state, observer, sinks, engine, counting).run()
-    summary = replace(summary, engine="native" if in_engine else "python", why_python=reason if path else "")
+    summary = replace(summary, why_python=reason if path else "")
     if late_ns:
         summary = replace(summary, problems=worst_first((*summary.problems, started_late(late_ns))))
     return summary
@@ -303,6 +306,7 @@ class _PhaseRun:
             windows=self._collector.windows,
             times=self._times,
             calls=state.call_counts(),
+            engine="python" if self._engine is None else "native",
         )
 
     def _summary(self, result: ClientsResult, cpu_ns: int) -> Summary:
@@ -334,6 +338,7 @@ class _PhaseRun:
             summary = replace(summary, problems=(delayed,))
         summary = replace(summary, objectives=tuple(one.judge(summary) for one in self._plan.objectives))
         seen = [*self._watch.lost_stores(self._state.clock.now_ns()), *self._collector.problems()]
+        seen += connection_log().problems()
         if self._objectives.problem is not None:
             seen.append(self._objectives.problem)
         return replace(summary, problems=problems_of(self._plan, summary, seen))

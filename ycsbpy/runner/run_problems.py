@@ -21,6 +21,7 @@ from ycsbpy.runner.calls import INTERRUPTED
 from ycsbpy.runner.client_estimate import is_unsteady, too_few_clients
 from ycsbpy.runner.contention import contention
 from ycsbpy.runner.python_delays import PYTHON_DELAYS
+from ycsbpy.runner.silences import NO_ANSWERS, no_answers, silent_ns
 from ycsbpy.runner.stop import INTERRUPT, NO_PROGRESS
 from ycsbpy.wording import counted, duration, per_second
 
@@ -38,6 +39,7 @@ __all__ = [
     "after_early_warning",
     "asking",
     "client_is_limit",
+    "cpu_advice",
     "failed_operations",
     "missing_records",
     "most_frequent",
@@ -56,6 +58,7 @@ FOUND_IN_FIGURES = (
     "Nothing found",
     "Operations failed",
     "Outcome unknown",
+    NO_ANSWERS,
     TARGET_MISSED,
     "Objective missed",
 )
@@ -87,6 +90,9 @@ LATE_NS = 100_000_000
 """A target is missed if the phase exceeded its scheduled time by more than both of these."""
 
 _TOO_FEW = "the clients are too few"
+_BUSY_MACHINE = ". Busy machine: "
+_WAITING_SHARE = 0.2
+"""A client that waits for a core for this share of its time runs on a busy machine."""
 _PLACE = re.compile(r"[^:]+:\d+: ")
 """How the example of an exception in a scenario begins."""
 _LONGEST_EXCEPTION = 160
@@ -97,6 +103,9 @@ BUSY_SHARE = 0.9
 
 def problems_of(plan: PhasePlan, summary: Summary, seen: Sequence[Problem] = ()) -> tuple[Problem, ...]:
     """Return the problems, the worst first. ``seen`` are problems that were detected while the phase ran."""
+    silence, missed = no_answers(summary), _target_missed(summary, seen)
+    if silence is not None and missed is not None and silence.text in missed.text:
+        silence = None
     problems = (
         *(problem for problem in summary.problems if problem.title == PYTHON_DELAYS),
         _wrong_data(summary),
@@ -104,7 +113,8 @@ def problems_of(plan: PhasePlan, summary: Summary, seen: Sequence[Problem] = ())
         missing_records(plan, summary.by_kind),
         _nothing_found(summary),
         failed_operations(plan, summary.accounting, summary.errors),
-        _target_missed(summary, seen),
+        silence,
+        missed,
         *(verdict.problem for verdict in summary.objectives),
     )
     return worst_first([*(problem for problem in problems if problem is not None), *seen])
@@ -163,12 +173,13 @@ def failed_operations(
         more = f", and {ended.unknown:,} with an unknown outcome"
     if so_far:
         return Problem(title, f"{count:,} of {ended.done:,} so far{more}{most_frequent(errors)}", RunError.exit_code)
-    return Problem(
-        title,
-        f"{count:,} of {ended.done:,}{more}{most_frequent(errors)}; "
-        f"--allow-errors sets how many may fail (now {plan.allowed_errors})",
-        RunError.exit_code,
-    )
+    text = f"{count:,} of {ended.done:,}{more}{most_frequent(errors)}"
+    if raised := next(filter(_is_in_scenario, errors), None):  # a mistake is to be corrected, not allowed
+        if (place := printable(raised.example, _LONGEST_EXCEPTION)) not in text:
+            text += f"; also {place}"
+    else:
+        text += f"; --allow-errors sets how many may fail (now {plan.allowed_errors})"
+    return Problem(title, text, RunError.exit_code)
 
 
 def started_late(late_ns: int) -> Problem:
@@ -183,9 +194,13 @@ def most_frequent(errors: Sequence[ErrorCount]) -> str:
     if first is None:
         return ""
     text = first.error + _ADVICE.get(first.error, "")
-    if first.error.startswith("raised_") and _PLACE.match(first.example):
+    if _is_in_scenario(first):
         text = printable(first.example, _LONGEST_EXCEPTION)
     return f"; the most frequent error: {text}"
+
+
+def _is_in_scenario(error: ErrorCount) -> bool:
+    return error.error.startswith("raised_") and bool(_PLACE.match(error.example))
 
 
 def _wrong_data(summary: Summary) -> Problem | None:
@@ -236,7 +251,8 @@ def without_more_clients(summary: Summary, reason: str) -> Summary:
 def after_early_warning(problem: Problem) -> Problem:
     """A problem for a reader who was told during the run that the clients are too few."""
     if _asks_for_clients(problem):
-        return _with_reason(problem, "see the warning about the clients above")
+        _, busy, evidence = problem.text.partition(_BUSY_MACHINE)
+        return _with_reason(problem, f"see the warning about the clients above{busy}{evidence}")
     if problem.title == TARGET_MISSED:
         return replace(problem, text=f"{problem.text}; this replaces the warning about the clients above")
     return problem
@@ -278,19 +294,31 @@ def client_is_limit(summary: Summary) -> bool:
     return any(load.is_limit if load is not None else cpu >= BUSY_SHARE for load, cpu in clients)
 
 
+def cpu_advice(summary: Summary) -> str:
+    """What to give a client that had no CPU time left. The native engine needs no more processes to use all cores."""
+    if summary.engine != "native":
+        return "more cores or a machine of its own, or use --workers"
+    load = summary.client_load
+    if load is not None and load.waiting < _WAITING_SHARE:
+        return "more threads (native.threads), each with a core"
+    return "more cores or a machine of its own"
+
+
 def _is_delayed_by_python(summary: Summary) -> bool:
     return any(problem.title == PYTHON_DELAYS for problem in summary.problems)
 
 
 def _reason(summary: Summary, late_ns: float) -> str:
-    """Return why the clients fell behind: too little CPU time, contention, too few clients, or a slow cluster."""
+    """Return why the clients fell behind: too little CPU time, contention, too few clients, or the cluster."""
+    if silent_ns(summary) >= min(late_ns, summary.elapsed_ns) / 4 and (silence := no_answers(summary)):
+        return f"the cluster was the limit: {silence.text}"
     if _is_delayed_by_python(summary):
         return "Python was the limit"
     latencies = [series.service for name, series in summary.series.items() if name != TOTAL]
     all_ns = sum(counts.sum_ns for counts in latencies)
     late_by_themselves = all_ns / summary.clients < late_ns / 2  # for longer than they waited for the cluster
     if client_is_limit(summary):
-        return "this client's CPU was the limit: give it more cores or a machine of its own, or use --workers"
+        return f"this client's CPU was the limit: give it {cpu_advice(summary)}"
     if late_by_themselves:
         return "this client sent late, not because of the cluster: it began late, was paused, or lacked a free core"
     if evidence := contention(summary):
@@ -306,7 +334,7 @@ def _clients_or_cluster(summary: Summary, latencies: Sequence[LatencyCounts]) ->
     else:
         advice = too_few_clients(summary)
     if advice is not None:
-        return f"{_TOO_FEW}: {advice.evidence}. {advice.advice}"
+        return f"{_TOO_FEW}: {advice.evidence}. {advice.advice}{_busy_machine(summary)}"
     mean = duration(sum(counts.sum_ns for counts in latencies) / sum(counts.total for counts in latencies))
     if summary.findings or is_unsteady(summary):
         slowest = duration(max(counts.max_ns for counts in latencies))
@@ -316,3 +344,11 @@ def _clients_or_cluster(summary: Summary, latencies: Sequence[LatencyCounts]) ->
         f"operations took {mean} on average with {counted(summary.clients, 'client')}, and the fastest {fastest}, so "
         "they may queue in the cluster; ycsbpy capacity finds its limit"
     )
+
+
+def _busy_machine(summary: Summary) -> str:
+    """What follows the advice of more clients, if operations also took longer for want of a core."""
+    load = summary.client_load
+    if load is None or load.waiting < _WAITING_SHARE or any(one.rule == "other_programs" for one in summary.findings):
+        return ""
+    return f"{_BUSY_MACHINE}the client waited for a core {load.waiting:.0%} of the time"

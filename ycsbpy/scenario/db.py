@@ -34,9 +34,10 @@ _LARGEST_AMOUNT = 10**12
 class MissingAwaitError(UsageError):
     """A function has ended before one of its calls. ``line`` is the file and the line of the call, if known."""
 
-    def __init__(self, text: str, line: tuple[str, int] | None = None) -> None:
+    def __init__(self, text: str, line: tuple[str, int] | None = None, *, is_of_db: bool = False) -> None:
         super().__init__(text)
         self.line = line
+        self.is_of_db = is_of_db
 
 
 @dataclass(frozen=True, slots=True)
@@ -167,7 +168,9 @@ def check_calls(db: Db) -> None:
     if db._failure is not None:
         raise db._failure
     if db._open:
-        raise MissingAwaitError("a call of db has no await")
+        dropped = (db._outer or db)._forgotten
+        line = dropped.line if isinstance(dropped, MissingAwaitError) else None
+        raise MissingAwaitError("a call of db has no await", line, is_of_db=True)
     if db._forgotten is not None:
         raise db._forgotten
 

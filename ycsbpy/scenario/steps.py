@@ -14,6 +14,7 @@ from ycsbpy.ops import Outcome, Phase, Result
 from ycsbpy.scenario.awaits import CLIENT
 from ycsbpy.scenario.db import Db, MissingAwaitError, Table, database_failure
 from ycsbpy.scenario.script import file_of, located, place_of
+from ycsbpy.scenario.unawaited import unawaited_line
 
 if TYPE_CHECKING:
     from ycsbpy.config import Config
@@ -80,6 +81,7 @@ def exception_text(step: Step, error: BaseException) -> str:
     while isinstance(error, BaseExceptionGroup):
         error = error.exceptions[0]
     if isinstance(error, MissingAwaitError):
-        place = f"{Path(error.line[0]).name}:{error.line[1]}" if error.line else place_of(step.function)
+        line = (unawaited_line(step.function) if error.is_of_db else None) or error.line
+        place = f"{Path(line[0]).name}:{line[1]}" if line else place_of(step.function)
         return f"{place}: in {step.name}, {error}"
     return located(error, file_of(step.function))

@@ -8,6 +8,7 @@ from collections import deque
 from typing import Generic, TypeVar
 
 from ycsbpy.config.masking import safe_text
+from ycsbpy.drivers.connection_log import connection_log
 from ycsbpy.errors import ClusterError
 
 __all__ = ["Connections", "Connector", "Pool", "SharedConnection", "one_line"]
@@ -170,6 +171,7 @@ class Pool(Connections[C]):
             raise
         self._connecting -= 1
         self._all[id(connection)] = connection
+        connection_log().made(self.connector.place)
         return connection
 
     def give_back(self, connection: C) -> None:
@@ -179,6 +181,7 @@ class Pool(Connections[C]):
     def discard(self, connection: C) -> None:
         self.connector.abort(connection)
         if self._all.pop(id(connection), None) is not None:
+            connection_log().lost(self.connector.place)
             self._offer_place()
 
     def _offer_place(self) -> None:
@@ -219,6 +222,7 @@ class SharedConnection(Connections[C]):
             connection = self.take_idle()
             if connection is None:
                 connection = self._current = await self.connector.connected()
+                connection_log().made(self.connector.place)
             return connection
 
     def give_back(self, connection: C) -> None:
@@ -228,6 +232,7 @@ class SharedConnection(Connections[C]):
         if connection is self._current:
             self._current = None
             self.connector.abort(connection)
+            connection_log().lost(self.connector.place)
 
     def close(self) -> None:
         if self._current is not None:

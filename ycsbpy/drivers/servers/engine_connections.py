@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Protocol
 
 from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.drivers.connection_log import connection_log, logging_to
 from ycsbpy.drivers.native_path import NativeEngine, NeedsPythonError
 from ycsbpy.drivers.servers.wire import Wire
 from ycsbpy.errors import ClusterError
@@ -30,6 +31,8 @@ _FIRST_PAUSE_S, _LONGEST_PAUSE_S = 0.01, 0.5
 
 class _Server(Protocol):
     """The part of ``ServerPath`` that is needed here."""
+
+    place: str
 
     @property
     def needs_all(self) -> bool: ...
@@ -59,8 +62,7 @@ class EngineConnections(NativeEngine):
     def __init__(self, engine: ServerEngine, server: _Server, clients: int, threads: int) -> None:
         self.engine = engine
         self.clients, self.threads = clients, threads
-        self.made_again = 0
-        """How many connections were lost and made again."""
+        self._log = connection_log()
         self._server = server
         self._loop = asyncio.get_running_loop()
         self._slots: list[_Slot] = []
@@ -141,7 +143,7 @@ class EngineConnections(NativeEngine):
             self._make_again(slot)
 
     async def _make(self, slot: _Slot) -> None:
-        with closing(Wire()) as wire:
+        with closing(Wire()) as wire, logging_to(self._log):
             login = await self._server.logged_in(wire, slot.pool, slot.number)
             self.engine.add(slot.thread, slot.pool, slot.ticket, wire.link, login)
         slot.is_open = True
@@ -150,6 +152,7 @@ class EngineConnections(NativeEngine):
         for ticket in self.engine.take_lost():
             slot = self._slots[ticket]
             slot.is_open = False
+            self._log.lost(self._server.place)
             self._server.lost(slot.pool)
             self._make_again(slot)
 
@@ -171,7 +174,7 @@ class EngineConnections(NativeEngine):
                     pause = min(2 * pause, _LONGEST_PAUSE_S)
                 else:
                     self.engine.set_problem(slot.pool, "")
-                    self.made_again += 1
+                    self._log.made(self._server.place)
         slot.making = None
 
     def _tasks(self) -> list[asyncio.Task[None]]:

@@ -6,10 +6,13 @@ answers is ``bytes``.
 
 from __future__ import annotations
 
+import asyncio
 import itertools
 from abc import ABC, abstractmethod
+from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, ClassVar
 
+from ycsbpy.drivers.connection_log import connection_log
 from ycsbpy.drivers.servers.connections import Connector, one_line
 from ycsbpy.drivers.servers.settings import address_text
 from ycsbpy.drivers.servers.sql.settings import KEY, KEY_LENGTH
@@ -17,7 +20,7 @@ from ycsbpy.drivers.servers.tls import tls_problem
 from ycsbpy.errors import ClusterError
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Iterator, Sequence
 
     from ycsbpy.drivers.servers.sql.layout import Column, KeyIndex, TableName
     from ycsbpy.drivers.servers.sql.settings import Login
@@ -111,19 +114,34 @@ class Dialect(Connector[SqlConnection]):
         return clients + -clients % len(self.addresses)
 
     async def connect(self) -> SqlConnection:
-        """With ``sslmode=prefer``, the first connection decides for all."""
         host, port = next(self._turns)
         try:
-            try:
-                connection = await self.connect_to(host, port)
-            except NoTlsError:
-                if self._is_tls_settled:
-                    raise
-                self.tls = None
-                connection = await self.connect_to(host, port)
+            with self.trying(host, port):
+                return await self._connect_securely(host, port)
         except Exception as error:
             address = self.socket or address_text(host, port)
             raise ClusterError(f"cannot connect to {self._name} at {address}: {self.why_not(error)}") from error
+
+    @contextmanager
+    def trying(self, host: str, port: int) -> Iterator[None]:
+        """Around an attempt to connect. If one of several servers fails, the next attempt goes to another one."""
+        try:
+            yield
+        except (Exception, asyncio.CancelledError) as error:
+            if len(self.addresses) > 1:
+                reason = self.why_not(error) if isinstance(error, Exception) else "no answer"
+                connection_log().left_out(f"{self._name} at {address_text(host, port)}", reason)
+            raise
+
+    async def _connect_securely(self, host: str, port: int) -> SqlConnection:
+        """With ``sslmode=prefer``, the first connection decides for all."""
+        try:
+            connection = await self.connect_to(host, port)
+        except NoTlsError:
+            if self._is_tls_settled:
+                raise
+            self.tls = None
+            connection = await self.connect_to(host, port)
         self._is_tls_settled = True
         return connection
 

@@ -43,8 +43,9 @@ class _SqlPath(ServerPath):
         addresses = self._dialect.addresses
         address = addresses[(number + self._failures[number]) % len(addresses)]
         self._failures[number] += 1
-        await wire.connect(self._dialect.socket or address)
-        words = await self._log_in(wire, address)
+        with self._dialect.trying(*address):
+            await wire.connect(self._dialect.socket or address)
+            words = await self._log_in(wire, address)
         del self._failures[number]
         return words
 

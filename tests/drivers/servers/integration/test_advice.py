@@ -1,0 +1,82 @@
+"""What a result says about a server that stops answering, restarts or is left out, on both paths."""
+
+import signal
+
+import pytest
+from serverkit import invoke, started
+from servers import MariaDB
+
+from ycsbpy.report.document import read_document
+
+pytestmark = [pytest.mark.long, pytest.mark.parametrize("engine", ["auto", "python"])]
+RECORDS = {"recordcount": 20, "fieldcount": 1}
+READS = {"readproportion": 1, "updateproportion": 0, "threadcount": 4, "target": 50, "operationcount": 10**6}
+
+
+def counts(run):
+    """The operations that have succeeded so far, at each interval report."""
+    for line in run.stdout:
+        if line.startswith("TOTAL "):
+            yield int(line.partition("Count: ")[2].partition(",")[0])
+
+
+def wait_for_more(run, more):
+    reports = counts(run)
+    first = next(reports)
+    assert any(count >= first + more for count in reports)
+
+
+def problems_after_interrupt(run, path):
+    run.send_signal(signal.SIGINT)
+    run.stdout.read()
+    return {problem.title: problem.text for problem in read_document(str(path)).headlines}
+
+
+def test_a_healthy_run_has_lost_no_connection(server, table, engine):
+    properties = {"table": table, "engine": engine, **RECORDS}
+    output = invoke(server, "load", threadcount=4, **properties).output
+    output += invoke(server, "run", **properties | READS | {"operationcount": 20, "warmuptime": 1}).output
+    assert "Connections lost" not in output
+
+
+def test_a_frozen_server_is_no_queue(server, table, engine, tmp_path):
+    properties = {"table": table, "engine": engine, **RECORDS}
+    invoke(server, "load", **properties)
+    path = tmp_path / "run.json"
+    with started(server, f"run --json {path}", giveupafter=3, **properties, **READS, **server.impatient) as run:
+        wait_for_more(run, 1)
+        with server.frozen():
+            output = run.stdout.read()
+    (text,) = (each.text for each in read_document(str(path)).headlines if "the server stopped answering" in each.text)
+    assert text.endswith("did not answer again")
+    assert not any(advice in output for advice in ("may queue", "--threads", "Too few clients"))
+
+
+def test_connections_that_were_made_again_are_counted(server, table, engine, tmp_path):
+    properties = {"table": table, "engine": engine, **RECORDS}
+    invoke(server, "load", **properties)
+    path = tmp_path / "run.json"
+    with started(server, f"run --json {path}", giveupafter=0, **properties, **READS) as run:
+        wait_for_more(run, 1)
+        with server.killed():
+            pass
+        wait_for_more(run, 100)  # reports from before the fault may still be in the pipe
+        problems = problems_after_interrupt(run, path)
+    assert " made again" in problems["Connections lost"]
+    assert server.database in problems["Connections lost"]
+
+
+def test_an_instance_that_dies_is_named(table, engine, tmp_path):
+    MariaDB.require()
+    path = tmp_path / "run.json"
+    with MariaDB() as first, MariaDB() as second:
+        properties = {"table": table, "engine": engine, **RECORDS}
+        for each in (first, second):
+            invoke(each, "load", **properties)
+        properties["tidb.instances"] = f"{first.address},{second.address}"
+        with started(first, f"run --json {path}", **properties, **READS | {"threadcount": 8, "target": 400}) as run:
+            wait_for_more(run, 1)
+            second.kill()
+            wait_for_more(run, 1000)
+            problems = problems_after_interrupt(run, path)
+    assert problems["Server left out"].startswith(f"mysql at {second.address}: ")

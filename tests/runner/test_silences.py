@@ -1,0 +1,95 @@
+"""A server that stops answering is no queue, and no lack of clients. On a virtual clock."""
+
+from dataclasses import replace
+
+import pytest
+from phasekit import MS, OK, SECOND, go, taking
+
+from ycsbpy.measure.call_counts import CallCounts
+from ycsbpy.measure.summary import ClientLoad
+from ycsbpy.ops import Outcome, Phase, Result
+from ycsbpy.runner.client_estimate import too_few_clients
+from ycsbpy.runner.plan import PhasePlan
+from ycsbpy.runner.run_problems import after_early_warning, cpu_advice, problems_of
+from ycsbpy.runner.silences import no_answers
+from ycsbpy.testing import VirtualClock
+
+PLAN = PhasePlan(Phase.RUN, None, clients=4, target=50, seconds=8)
+
+
+def frozen(begin_s, end_s, limit_s=10, plan=PLAN):
+    clock = VirtualClock()
+    origin = clock.now_ns()
+
+    async def answer(_):
+        now_s = (clock.now_ns() - origin) / SECOND
+        wait_s = end_s - now_s if begin_s <= now_s < end_s else 0.001
+        await clock.sleep_ns(round(min(wait_s, limit_s) * SECOND))
+        return OK if wait_s < limit_s else Result(Outcome.UNKNOWN, error="timeout")
+
+    return go(clock, plan, answer)
+
+
+@pytest.mark.parametrize(
+    ("times", "text"),
+    [
+        ((0, 99), "answered no operation"),
+        ((0.1, 99), "stopped answering in the first 1 s, and did not answer again"),
+        ((0.1, 99, 0.3), "stopped answering in the first 1 s, and did not answer again"),
+        ((0.05, 8.5), "stopped answering in the first 1 s, for at least 7 s"),
+        ((3.9, 99, 1), "stopped answering about 4 s after the start, and did not answer again"),
+    ],
+)
+def test_a_server_that_stops_answering_is_named_and_no_clients_are_advised(times, text):
+    summary = frozen(*times)
+    assert [problem.text.endswith(f"the server {text}") for problem in summary.problems].count(True) == 1
+    assert not any(advice in str(summary.problems) for advice in ("queue", "--threads"))
+    assert too_few_clients(summary) is None
+
+
+def test_each_silence_is_counted_without_a_target_too():
+    summary = frozen(2.9, 6.1, plan=PhasePlan(Phase.RUN, None, seconds=8))
+    assert list(map(str, summary.problems)) == [
+        "No answers: the server stopped answering about 3 s after the start, for at least 3 s"
+    ]
+    assert no_answers(replace(summary, windows=[*summary.windows] * 2)).text.endswith(
+        "1 more time, last after about 3 s"
+    )
+
+
+def test_pauses_slow_operations_and_refusals_are_no_silence():
+    clock = VirtualClock()
+
+    async def refuse(number):
+        await clock.sleep_ns(10 * MS)
+        return OK if number < 10 else Result(Outcome.FAILED, error="read_only")
+
+    assert no_answers(go(clock, replace(PLAN, target=0.25, seconds=20), taking(clock, MS))) is None
+    assert no_answers(go(clock, PhasePlan(Phase.RUN, 5), taking(clock, 3 * SECOND))) is None
+    assert no_answers(go(clock, PLAN, refuse)) is None
+
+
+def test_the_sleep_of_a_scenario_is_no_silence():
+    summary = frozen(2.9, 6.1, plan=PhasePlan(Phase.RUN, 3000))
+    (name,) = summary.by_kind
+    assert no_answers(summary) is not None
+    assert no_answers(replace(summary, calls={name: CallCounts(own_ns=3200 * MS)})) is None
+
+
+def test_a_busy_machine_is_shown_beside_too_few_clients():
+    clock, plan = VirtualClock(), replace(PLAN, clients=1)
+    summary = go(clock, plan, taking(clock, 40 * MS))
+    for waiting, is_shown in ((0.4, True), (0.05, False)):
+        (missed,) = problems_of(plan, replace(summary, client_load=ClientLoad(1, 0.1, waiting)))
+        assert "the clients are too few" in missed.text
+        for text in (missed.text, after_early_warning(missed).text):
+            assert ("Busy machine: the client waited for a core 40% of the time" in text) == is_shown
+
+
+def test_only_clients_in_python_are_advised_to_use_workers():
+    summary = frozen(99, 99)
+    assert "--workers" in cpu_advice(summary)
+    for load, advice in ((ClientLoad(1, 0.95, 0.0), "native.threads"), (ClientLoad(2, 0.5, 0.5), "more cores")):
+        text = cpu_advice(replace(summary, engine="native", client_load=load))
+        assert advice in text
+        assert "--workers" not in text

@@ -1,0 +1,66 @@
+"""What became of a job's connections. All pools note it in the log of their context, so no driver has to pass it on."""
+
+from __future__ import annotations
+
+from collections import Counter
+from contextlib import contextmanager
+from contextvars import ContextVar
+from typing import TYPE_CHECKING
+
+from ycsbpy.measure.problems import Problem
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+__all__ = ["ConnectionLog", "connection_log", "logging_to"]
+
+
+class ConnectionLog:
+    """A ``place`` names a server, like ``mysql at 127.0.0.1:3306``."""
+
+    def __init__(self) -> None:
+        self.clear()
+
+    def clear(self) -> None:
+        """A phase begins."""
+        self._missing: Counter[str] = Counter()
+        self._made_again: Counter[str] = Counter()
+        self._left_out: dict[str, str] = {}
+
+    def lost(self, place: str) -> None:
+        self._missing[place] += 1
+
+    def made(self, place: str) -> None:
+        if self._missing[place]:
+            self._missing[place] -= 1
+            self._made_again[place] += 1
+
+    def left_out(self, place: str, reason: str) -> None:
+        """One of several servers has not taken a connection, so another one gets it."""
+        self._left_out.setdefault(place, reason)
+
+    def problems(self) -> Iterator[Problem]:
+        if count := self._made_again.total():
+            places = ", ".join(sorted(self._made_again))
+            text = f"{count:,} to {places} broke or timed out, and {'was' if count == 1 else 'were'} made again"
+            yield Problem("Connections lost", text)
+        for place, reason in self._left_out.items():
+            yield Problem("Server left out", f"{place}: {reason}; the other servers got its connections")
+
+
+_LOG: ContextVar[ConnectionLog | None] = ContextVar("connection log", default=None)
+
+
+def connection_log() -> ConnectionLog:
+    """The log of this context, or else a new one."""
+    return _LOG.get() or ConnectionLog()
+
+
+@contextmanager
+def logging_to(log: ConnectionLog) -> Iterator[ConnectionLog]:
+    """The log for this block, and for the tasks that it starts."""
+    token = _LOG.set(log)
+    try:
+        yield log
+    finally:
+        _LOG.reset(token)

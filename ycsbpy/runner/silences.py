@@ -1,0 +1,121 @@
+"""Finds the times in which operations waited and the server answered none. More clients would only have waited too."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, NamedTuple
+
+from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.measure.problems import Problem
+from ycsbpy.ops import TOTAL
+from ycsbpy.wording import counted, seconds
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from ycsbpy.measure.summary import Summary
+    from ycsbpy.measure.windows import Window
+
+__all__ = ["NO_ANSWERS", "no_answers", "silent_ns"]
+
+NO_ANSWERS = "No answers"
+"""The title of the problem."""
+
+_SHORTEST_NS = 0.9 * NS_PER_SECOND
+_PAUSED_NS = 1.5 * NS_PER_SECOND
+"""A longer window shows that the client itself did not run."""
+_USUAL_TIMES = 10
+"""A shorter silence, as a multiple of the fastest operation of its kind, is just the time that these take."""
+_UNANSWERED = ("timeout", "no_connection")
+_FAILURES = ("-FAILED", "-UNKNOWN")
+
+
+class _Silence(NamedTuple):
+    """Its times are those of whole windows, since the phase began."""
+
+    start_ns: int
+    end_ns: int
+    has_ended: bool
+
+    @property
+    def ns(self) -> int:
+        return self.end_ns - self.start_ns
+
+
+def no_answers(summary: Summary) -> Problem | None:
+    """The warning that the server stopped answering, and from when."""
+    found = _silences(summary)
+    if not found:
+        return None
+    first, last = found[0], found[-1]
+    if not first.start_ns and not first.has_ended:
+        return Problem(NO_ANSWERS, "the server answered no operation")
+    text = f"the server stopped answering in the first {_time(first.start_ns)}"
+    if first.start_ns > 2 * NS_PER_SECOND:
+        text = f"the server stopped answering about {_time(first.start_ns)} after the start"
+    elif not first.start_ns:
+        text = "the server did not answer from the start"
+    if first.has_ended:
+        text += f", for at least {_time(first.ns)}"
+    if len(found) > 1:
+        text += f", and {counted(len(found) - 1, 'more time')}, last after about {_time(last.start_ns)}"
+    if not last.has_ended:
+        text += ", and did not answer again"
+    return Problem(NO_ANSWERS, text)
+
+
+def silent_ns(summary: Summary) -> int:
+    """How long the server did not answer, in all."""
+    return sum(silence.ns for silence in _silences(summary))
+
+
+def _time(ns: int) -> str:
+    whole = round(ns / NS_PER_SECOND)
+    return f"{whole} s" if whole < 60 else seconds(whole)
+
+
+def _silences(summary: Summary) -> list[_Silence]:
+    least_wait_ns = 0.0 if any(error.error in _UNANSWERED for error in summary.errors) else _SHORTEST_NS
+    waiting = {name: part.service for name, part in summary.series.items() if name != TOTAL}
+    waiting = {name: service for name, service in waiting.items() if service.max_ns >= least_wait_ns}
+    if not waiting:  # a day has many windows
+        return []
+    fastest_ns = min(0 if name.endswith(_FAILURES) else service.min_ns for name, service in waiting.items())
+    shortest_ns = max(_SHORTEST_NS, _USUAL_TIMES * fastest_ns)
+    own_ns = sum(counts.own_ns for name, counts in summary.calls.items() if _is_slow(summary, name))
+    found = [
+        silence
+        for silence, waited_ns, longest_ns in _gaps(summary.windows)
+        if silence.ns >= shortest_ns and waited_ns >= silence.ns / 2 and longest_ns >= least_wait_ns
+    ]
+    if own_ns >= sum(silence.ns for silence in found) / 2:  # the scenario itself has slept
+        return []
+    return found
+
+
+def _is_slow(summary: Summary, operation: str) -> bool:
+    """Whether the own code of a scenario's operation has most of its time, and could have filled a window."""
+    parts = [part.service for name, part in summary.series.items() if name.partition("-")[0] == operation]
+    is_own = summary.calls[operation].own_ns >= sum(each.sum_ns for each in parts) / 2
+    return is_own and any(each.max_ns >= _SHORTEST_NS for each in parts)
+
+
+def _gaps(windows: Sequence[Window]) -> Iterator[tuple[_Silence, int, int]]:
+    """Each run of windows without an answer, with the sum and the maximum of the service times that ended in it or
+    right after it. These tell it from a pause between operations, and from errors that come at once."""
+    start_ns, end_ns, waited_ns, longest_ns = None, 0, 0, 0
+    for window in windows:
+        is_answered = any(part.count and not name.endswith(_FAILURES) for name, part in window.series.items())
+        is_silent = not is_answered and window.end_ns - window.start_ns < _PAUSED_NS
+        if start_ns is None and not is_silent:
+            continue
+        if start_ns is None:
+            start_ns, waited_ns, longest_ns = window.start_ns, 0, 0
+        waited_ns += sum(part.service.sum_ns for part in window.series.values())
+        longest_ns = max([longest_ns, *(part.service.max_ns for part in window.series.values())])
+        if is_silent:
+            end_ns = window.end_ns
+        else:
+            yield _Silence(start_ns, end_ns, has_ended=True), waited_ns, longest_ns
+            start_ns = None
+    if start_ns is not None:
+        yield _Silence(start_ns, end_ns, has_ended=False), waited_ns, longest_ns

@@ -1,0 +1,75 @@
+"""Finds the line of a call of ``db`` without ``await`` in the source. Noting each call's line would slow all calls."""
+
+from __future__ import annotations
+
+import ast
+import inspect
+import linecache
+from functools import lru_cache
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from types import CodeType
+
+    from ycsbpy.scenario.definition import Function
+
+__all__ = ["unawaited_line"]
+
+_CALLS = ("get", "get_many", "put", "put_many", "delete", "delete_many", "compare_and_swap", "scan", "transaction")
+_Definition = ast.FunctionDef | ast.AsyncFunctionDef
+
+
+def unawaited_line(function: Function) -> tuple[str, int] | None:
+    """The file and the line of the first such call in a step, or in a function of its file that the step names."""
+    code = getattr(inspect.unwrap(function), "__code__", None)
+    return None if code is None else _first_in(code)
+
+
+@lru_cache(maxsize=64)
+def _first_in(code: CodeType) -> tuple[str, int] | None:
+    linecache.checkcache(code.co_filename)
+    try:
+        tree = ast.parse("".join(linecache.getlines(code.co_filename)))
+    except (SyntaxError, ValueError):  # the file has changed
+        return None
+    defined = [node for node in ast.walk(tree) if isinstance(node, _Definition)]
+    reached = [node for node in defined if _first_line(node) == code.co_firstlineno]
+    for definition in reached:  # it grows
+        if lines := list(_unawaited(definition)):
+            return code.co_filename, min(lines)
+        names = _names(definition)
+        reached += [node for node in defined if node.name in names and node not in reached]
+    return None
+
+
+def _first_line(definition: _Definition) -> int:
+    return min([definition.lineno, *(decorator.lineno for decorator in definition.decorator_list)])
+
+
+def _unawaited(definition: _Definition) -> Iterator[int]:
+    """The lines of the calls that are neither awaited nor returned, by themselves or through a variable."""
+    receivers = {"db", *(argument.arg for argument in definition.args.args[:1])}
+    passing: list[ast.AST] = [node for node in ast.walk(definition) if isinstance(node, ast.Await | ast.Return)]
+    names = {name for node in passing for name in _names(node)} - receivers
+    for node in ast.walk(definition):
+        if isinstance(node, ast.Assign) and any(_names(target) & names for target in node.targets):
+            passing.append(node.value)
+        elif isinstance(node, ast.Call) and _keeps_calls(node.func, names):
+            passing += node.args
+    passed = {inner for node in passing for inner in ast.walk(node)}
+    for node in ast.walk(definition):
+        match node:
+            case ast.Call(ast.Attribute(ast.Name(receiver), call)) if receiver in receivers and call in _CALLS:
+                if node not in passed:
+                    yield node.lineno
+
+
+def _keeps_calls(function: ast.expr, awaited: set[str]) -> bool:
+    """Whether it is like ``calls.append`` of a list that is awaited, or makes a task."""
+    makes_task = isinstance(function, ast.Attribute) and function.attr in ("create_task", "ensure_future", "gather")
+    return makes_task or bool(_names(function) & awaited)
+
+
+def _names(tree: ast.AST) -> set[str]:
+    return {node.id for node in ast.walk(tree) if isinstance(node, ast.Name)}
