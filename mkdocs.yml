@@ -45,7 +45,6 @@ nav:
       - security.md
       - load.md
       - workloads.md
-      - core-workload.md
       - traces.md
       - machines.md
       - kubernetes.md
@@ -71,5 +70,4 @@ nav:
   - How it works:
       - performance.md
       - design.md
-      - drawing.md
       - minicluster.md

@@ -74,7 +74,7 @@ class Result(NamedTuple):
 
 class Phase(enum.IntEnum):
     """A load inserts the records, a run is measured, and a warm-up is a run that is not measured. Each phase has its
-    own random numbers (``docs/drawing.md`` 1), so a warm-up does not change the operations of the run."""
+    own random numbers (``ext/generators/drawing.md`` 1), so a warm-up does not change the operations of the run."""
 
     LOAD = DOMAIN_LOAD
     RUN = DOMAIN_RUN

@@ -1,4 +1,4 @@
-// The random choices of one operation of a scenario. The bindings check the arguments. Definition: docs/drawing.md,
+// The random choices of one operation of a scenario. The bindings check the arguments. Definition: drawing.md,
 // section 8.
 #pragma once
 

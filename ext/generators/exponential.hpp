@@ -3,7 +3,7 @@
 // The rate is the same as in YCSB: with infinitely many records, `percentile` per cent of the requests would go to the
 // newest `frac` of the loaded records. YCSB draws again if the offset is beyond the oldest record. Here, the
 // distribution is truncated at the oldest record. This gives the same probabilities with only one draw. Definition:
-// docs/drawing.md, section 3.
+// drawing.md, section 3.
 #pragma once
 
 #include <cstdint>

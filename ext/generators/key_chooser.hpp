@@ -1,4 +1,4 @@
-// Chooses the record of an operation according to `requestdistribution`. Definition: docs/drawing.md, section 4.
+// Chooses the record of an operation according to `requestdistribution`. Definition: drawing.md, section 4.
 #pragma once
 
 #include <algorithm>

@@ -1,5 +1,5 @@
 // What follows the number in a key: letters up to the key's length, and the mark of an absent key. Definition:
-// docs/drawing.md, section 4.
+// drawing.md, section 4.
 #pragma once
 
 #include <cstddef>

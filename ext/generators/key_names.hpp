@@ -1,4 +1,4 @@
-// Converts record numbers to keys, like YCSB. Definition: docs/drawing.md, sections 3 and 4.
+// Converts record numbers to keys, like YCSB. Definition: drawing.md, sections 3 and 4.
 #pragma once
 
 #include <algorithm>

@@ -1,4 +1,4 @@
-// Draws the lengths of scans and of field values. Definition: docs/drawing.md, section 5.
+// Draws the lengths of scans and of field values. Definition: drawing.md, section 5.
 #pragma once
 
 #include <algorithm>

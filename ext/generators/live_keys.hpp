@@ -1,7 +1,7 @@
 // Tracks the records that exist during a run: a range of positions that inserts extend and deletes shorten.
 //
 // All threads of a run share one object. If several load generators share the run, each knows only the records that it
-// has inserted itself. Definition: docs/drawing.md, sections 4 and 6.
+// has inserted itself. Definition: drawing.md, sections 4 and 6.
 #pragma once
 
 #include <algorithm>

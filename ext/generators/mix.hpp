@@ -1,4 +1,4 @@
-// Chooses the kind of an operation according to the proportions. Definition: docs/drawing.md, section 3.
+// Chooses the kind of an operation according to the proportions. Definition: drawing.md, section 3.
 #pragma once
 
 #include <array>

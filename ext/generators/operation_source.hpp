@@ -1,4 +1,4 @@
-// Draws operations and writes their keys and values. Definition: docs/drawing.md.
+// Draws operations and writes their keys and values. Definition: drawing.md.
 //
 // `draw` determines an operation. It allocates no memory if the `Operation` object is reused. `write_key` and
 // `write_row` (or `write_value` for single values) then generate the bytes in the caller's memory. This works because a

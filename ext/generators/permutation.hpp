@@ -1,4 +1,4 @@
-// A fixed pseudorandom permutation of 0 … n - 1, without a table. Definition: docs/drawing.md, section 3.
+// A fixed pseudorandom permutation of 0 … n - 1, without a table. Definition: drawing.md, section 3.
 //
 // A balanced Feistel network permutes the range up to the next power of four (Luby and Rackoff, SIAM J. Comput. 17(2),
 // 1988). If a result is n or greater, the network is applied again until the result is in range ("cycle walking": Black

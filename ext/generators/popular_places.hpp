@@ -1,4 +1,4 @@
-// Maps popularity ranks to records, by way of "places". Definition: docs/drawing.md, section 4.
+// Maps popularity ranks to records, by way of "places". Definition: drawing.md, section 4.
 //
 // A rank is mapped to a place, and a place to a record. There are additional places for the records that the run is
 // expected to insert, so that inserts do not change which records are popular. A run with a time limit may expect many

@@ -2,7 +2,7 @@
 //
 // The functions of C libraries may differ in the last bit, which can change the key that is drawn. These functions are
 // accurate to a few ulp, which is enough here. They use only operations whose rounding IEEE 754 defines, and must be
-// compiled without contraction (-ffp-contract=off). Definition: docs/drawing.md, section 2.
+// compiled without contraction (-ffp-contract=off). Definition: drawing.md, section 2.
 #pragma once
 
 #include <bit>

@@ -3,7 +3,7 @@
 // Algorithm: Steele, Lea and Flood, "Fast Splittable Pseudorandom Number Generators", OOPSLA 2014. A generator is two
 // words. It can skip k draws in one step (`skip`), and a new generator is cheaply derived from (seed, domain, number).
 // So operation i is the same on any thread, and the bytes of a value can be generated later than its length.
-// Definition: docs/drawing.md, section 1.
+// Definition: drawing.md, section 1.
 #pragma once
 
 #include <algorithm>

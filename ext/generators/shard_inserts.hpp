@@ -1,4 +1,4 @@
-// Numbers the inserts of a run that several load generators share. Definition: docs/drawing.md, section 6.
+// Numbers the inserts of a run that several load generators share. Definition: drawing.md, section 6.
 //
 // Each load generator runs one shard of the operations. The shards must insert different records, and together leave
 // no number out, but they cannot talk to each other. Each shard therefore draws the kinds of the operations of all

@@ -1,4 +1,4 @@
-// Generates the bytes of values. Definition: docs/drawing.md, section 5.
+// Generates the bytes of values. Definition: drawing.md, section 5.
 //
 // Each draw gives eight new random bytes. Nothing is copied from a pool of bytes, so that a database cannot gain from
 // compression or deduplication across records.

@@ -6,7 +6,7 @@
 //
 // If the number of ranks changes (workload D, lengths), that sum would have to be recomputed. Rejection-inversion
 // (Hörmann and Derflinger, ACM TOMACS 6(3), 1996) is exact for any number of ranks and needs no sum, so it is used
-// there. Definitions: docs/drawing.md, section 3.
+// there. Definitions: drawing.md, section 3.
 #pragma once
 
 #include <algorithm>

@@ -6,7 +6,7 @@
 // Poisson arrivals are drawn from the seed and the second: a second has a Poisson number of operations, at independent
 // uniform positions among the planned ones. So the due time of operation i is the same in every thread and on every
 // machine. To find it quickly, the operations of a second are divided between its halves, and so on, until a part has
-// few. (The number in the first half is binomial: the number of ones among random bits.) Definition: docs/drawing.md.
+// few. (The number in the first half is binomial: the number of ones among random bits.) See generators/drawing.md.
 #pragma once
 
 #include <algorithm>

@@ -1,4 +1,4 @@
-"""Compares the native operations byte for byte with ``oracle.py``, which implements ``docs/drawing.md``."""
+"""Compares the native operations byte for byte with ``oracle.py``, which implements ``ext/generators/drawing.md``."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
 """Tests of the drawn operations: kinds, fields, lengths, bytes and keys.
 
 ``test_key_choice.py`` tests which records are requested, and ``test_against_oracle.py`` compares every byte with
-``docs/drawing.md``.
+``ext/generators/drawing.md``.
 """
 
 from __future__ import annotations

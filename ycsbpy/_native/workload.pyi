@@ -1,6 +1,6 @@
 """Everything that defines a workload natively: the operations, when they are due, and checks of the data.
 
-`OperationSource` draws the operations of YCSB workloads (C++: ``ext/generators``; definition: ``docs/drawing.md``).
+`OperationSource` draws the operations of YCSB workloads (C++: ``ext/generators``; definition: ``drawing.md`` there).
 `Schedule` knows when each one is due (``ext/pacing``). `StrictData` checks that no write was lost (``ext/integrity``).
 
 `Turns`, `ClientLoop`, `StepSource`, `StepCall` and `DbCalls` are the path of an operation whose client is a coroutine.
@@ -124,7 +124,7 @@ class OperationSource:
 
     @property
     def limit(self) -> int:
-        """End of the range of positions that can be drawn (see ``docs/drawing.md``, section 4)."""
+        """End of the range of positions that can be drawn (see ``ext/generators/drawing.md``, section 4)."""
 
     @property
     def inserted(self) -> int:
