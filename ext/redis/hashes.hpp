@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <limits>
+#include <map>
 #include <optional>
 #include <set>
 #include <string_view>
@@ -19,7 +20,8 @@ struct HashTable {
     bool expects_old = true;
     bool has_partial_records = false;
     std::uint64_t careful_updates = 0;
-    std::set<std::string_view> names;  ///< of the configured fields
+    std::map<std::uint64_t, std::int64_t> doubted_until;  ///< the records for which an update was undone
+    std::set<std::string_view> names;                     ///< of the configured fields
 };
 
 class HashSession final : public Session {
@@ -27,6 +29,7 @@ class HashSession final : public Session {
     static constexpr std::uint64_t kCarefulUpdates = 1000;
     static constexpr std::int64_t kUndoNs = 200'000'000;
     static constexpr std::uint8_t kMostUndos = 3;
+    static constexpr std::size_t kMostDoubted = 10'000;
 
     HashSession(Common& common, std::uint32_t pool, HashTable& table)
         : Session(common, pool), _table(table), _fields(common.context.fields()) {}
@@ -107,7 +110,7 @@ class HashSession final : public Session {
                 static_cast<void>(reply.count(kAnyCount));
                 return sent.call->done(*sent.row);
             case Step::update:
-                return was_updated(sent, reply.count(values) == values);
+                return was_updated(sent, reply.count(values) == values, now_ns);
             case Step::undo:
                 static_cast<void>(reply.count(values));
                 Call::not_written({sent.row, 1});
@@ -181,7 +184,7 @@ class HashSession final : public Session {
         }
     }
 
-    void was_updated(Sent sent, bool are_all_new) {
+    void was_updated(Sent sent, bool are_all_new, std::int64_t now_ns) {
         bool may_be_missing = are_all_new || follows_an_undo(*sent.call, *sent.row);
         if (sent.undos != 0) {
             may_be_missing = are_all_new && sent.undos < kMostUndos && !_table.has_partial_records;
@@ -190,6 +193,10 @@ class HashSession final : public Session {
             return sent.call->done(*sent.row);
         }
         _table.careful_updates = kCarefulUpdates;
+        if (_table.doubted_until.size() > kMostDoubted) {
+            _table.doubted_until.clear();
+        }
+        _table.doubted_until[sent.row->op->record] = now_ns + kUndoNs;
         ++sent.undos;
         sent.since_ns = 0;
         next(sent, Step::undo);
@@ -214,6 +221,10 @@ class HashSession final : public Session {
         if (length < _fields.size() && !_table.has_partial_records) {
             sent.since_ns = sent.since_ns == 0 ? now_ns : sent.since_ns;
             _table.has_partial_records = now_ns - sent.since_ns > kUndoNs;
+            return next(sent, Step::check);
+        }
+        const auto doubted = _table.doubted_until.find(sent.row->op->record);
+        if (doubted != _table.doubted_until.end() && now_ns < doubted->second && !_table.has_partial_records) {
             return next(sent, Step::check);
         }
         next(sent, Step::update);

@@ -113,7 +113,16 @@ void updates_of_hashes() {
     CHECK(update(undone) == "failed: connection_lost");
     CHECK(update(undone + count(0)) == "not_found");
     CHECK(update(undone + count(1) + count(1) + count(0)) == "not_found");  // another client undoes its update
-    CHECK(update(undone + count(2) + count(0)) == "ok");                    // another one has inserted the record
+    CHECK(update(undone + count(2) + count(0)) == "not_found");             // it has written all fields
+
+    for (const int length : {1, 2}) {  // the record stays
+        Rig patient(setup);
+        patient.begin(OpKind::update);
+        patient.feed(undone + count(length));
+        CHECK(patient.session().receive(count(length), 1'000'000'000) != 0);
+        patient.feed(count(1));
+        CHECK(patient.sent().find("HLEN\r\n$7\r\nt/user0\r\n*4\r\n$4\r\nHSET") != std::string::npos);
+    }
 
     Rig rig(setup);
     rig.begin(OpKind::update);

@@ -58,7 +58,11 @@ def test_a_second_load_leaves_no_old_field(redis, table, other, batch):
     assert int(redis.cli("eval", f"{lengths} return sum", 0, f"{table}/*")) == 100 * other.get("fieldcount", 10)
 
 
-@pytest.mark.parametrize("more", [{}, {"batch.size": 7}, {"redis.pool_size": 0}, {"redis.datatype": "string"}], ids=str)
+@pytest.mark.parametrize(
+    "more",
+    [{}, {"batch.size": 7}, {"writeallfields": True}, {"redis.pool_size": 0}, {"redis.datatype": "string"}],
+    ids=str,
+)
 def test_many_updates_of_a_few_missing_records_leave_nothing(redis, table, more):
     properties = {"table": table, "ignoremanifest": True, "recordcount": 3, "operationcount": 2000, **UPDATES, **more}
     invoke(redis, "run --threads 32", 1, **properties)

@@ -20,15 +20,18 @@ from ycsbpy.ops import Outcome, Result
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
+    from ycsbpy.drivers.servers.records import Fields
     from ycsbpy.drivers.servers.redis.layouts import Write
+    from ycsbpy.drivers.servers.redis.router import Router
 
-__all__ = ["CAREFUL_UPDATES", "UNDO_S", "Hashes", "from_pairs"]
+__all__ = ["Hashes", "from_pairs"]
 
-CAREFUL_UPDATES = 1000
+_CAREFUL_UPDATES = 1000
 """After a miss, so many updates first ask whether their record exists. Readers could see what an update undoes."""
-UNDO_S = 0.2
+_UNDO_S = 0.2
 """How long another client may need to undo its update of a missing record."""
 _MOST_UNDOS = 3
+_MOST_DOUBTED = 10_000
 _PAUSE_S = 0.002
 _NO_FIELDS = Result(Outcome.FAILED, error="no_fields", detail="a hash cannot be empty")
 
@@ -42,10 +45,14 @@ def from_pairs(reply: list[bytes]) -> dict[str, bytes] | None:
 
 
 class Hashes(Layout):
-    _expects_old = True
-    """Whether the last insert met a record. The next ones then ask for the names of the fields in the same trip."""
-    _careful_updates = 0
-    _has_partial_records = False
+    def __init__(self, router: Router, fields: Fields, names: Sequence[str]) -> None:
+        super().__init__(router, fields, names)
+        self._expects_old = True
+        """Whether the last insert met a record. The next ones then ask for the names of its fields in the same trip."""
+        self._careful_updates = 0
+        self._has_partial_records = False
+        self._doubted_until: dict[bytes, float] = {}
+        """The keys for which an update was undone. Other clients may have made the same mistake."""
 
     def read(self, key: bytes, fields: Sequence[str] | None) -> bytes:
         return packed((b"HMGET", key, *fields) if fields else (b"HGETALL", key))
@@ -70,6 +77,7 @@ class Hashes(Layout):
                 continue
             values, names = writes[place][1], stored_names.get(key)
             is_old = replies[place] < len(values) or (isinstance(names, list) and len(names) > len(values))
+            self._doubted_until.pop(key, None)
             self._expects_old = is_old or not self._is_whole(values)
             if is_old:
                 results[place] = await self._delete_other_fields(key, values, names)
@@ -107,7 +115,10 @@ class Hashes(Layout):
         there, they are written again. Returns the results for the keys whose updates have not succeeded."""
         ended: dict[bytes, Result] = {}
         for _ in range(_MOST_UNDOS):
-            self._careful_updates = CAREFUL_UPDATES
+            self._careful_updates = _CAREFUL_UPDATES
+            if len(self._doubted_until) > _MOST_DOUBTED:
+                self._doubted_until.clear()
+            self._doubted_until |= dict.fromkeys(added, monotonic() + _UNDO_S)
             commands = [(key, packed((b"HDEL", key, *values))) for key, values in added.items()]
             for key, reply in zip(added, await self._router.send_all(WRITES, commands), strict=True):
                 if type(reply) is Result:
@@ -122,26 +133,27 @@ class Hashes(Layout):
         return ended
 
     async def _absent(self, keys: Sequence[bytes]) -> dict[bytes, Result]:
-        """The results for the keys that are not known to exist. A record that is not whole may consist of updates that
-        other clients are about to undo. If one stays, the table has such records, and nobody waits again."""
+        """The results for the keys that are not known to exist. A record that is not whole, or was just missing, may
+        consist of updates that other clients are about to undo. If a part stays, the table has such records, and nobody
+        waits again."""
         ended: dict[bytes, Result] = {}
-        deadline = monotonic() + UNDO_S
+        deadline = monotonic() + _UNDO_S
         while True:
             lengths = await self._router.send_all(READS, [(key, packed((b"HLEN", key))) for key in keys])
-            partial = []
+            doubted, now = [], monotonic()
             for key, length in zip(keys, lengths, strict=True):
                 if type(length) is Result:
                     ended[key] = length
                 elif not length:
                     ended[key] = MISSING
-                    self._careful_updates = CAREFUL_UPDATES
-                elif length < len(self._names):
-                    partial.append(key)
-            if not partial or self._has_partial_records:
+                    self._careful_updates = _CAREFUL_UPDATES
+                elif length < len(self._names) and now > deadline:
+                    self._has_partial_records = True
+                elif length < len(self._names) or now < self._doubted_until.get(key, 0):
+                    doubted.append(key)
+            if not doubted or self._has_partial_records:
                 return ended
-            if monotonic() > deadline:
-                self._has_partial_records = True
-            keys = partial
+            keys = doubted
             await asyncio.sleep(_PAUSE_S)
 
 
