@@ -4,6 +4,7 @@ import contextlib
 import socket
 import threading
 import time
+from collections import defaultdict
 
 
 class Proxy:
@@ -11,6 +12,8 @@ class Proxy:
 
     def __init__(self, port: int) -> None:
         self.delay_s = 0.0
+        self.requests: dict[socket.socket, bytearray] = defaultdict(bytearray)
+        """All that each client has sent."""
         self.delays_s: list[float] = []
         self._marker, self._garbage = b"", b""
         self._server_port = port
@@ -59,6 +62,8 @@ class Proxy:
                     began = time.monotonic()
                     threading.Event().wait(self.delay_s)
                     self.delays_s.append(time.monotonic() - began)
+                else:
+                    self.requests[source] += data
                 target.sendall(data)
         _shut_down(source, target)
 
