@@ -248,7 +248,13 @@ def assert_even(keys, total):
 
 
 @pytest.mark.parametrize(
-    "clients", ["--threads 48 --target 300", "--threads 1", "--threads 6 --workers 3 --target 300"]
+    "clients",
+    [
+        "--threads 48 --target 300",
+        "--threads 1",
+        "--threads 4 --target 300 -p engine=python",
+        pytest.param("--threads 6 --workers 3", marks=pytest.mark.long),
+    ],
 )
 def test_instances_get_even_load(server, table, clients):
     only(server, "mysql")
@@ -264,7 +270,14 @@ def test_instances_get_even_load(server, table, clients):
     assert_even([each.keys[0] for each in instances], 300)
 
 
-@pytest.mark.parametrize("clients", ["--threads 48", pytest.param("--threads 6 --workers 3", marks=pytest.mark.long)])
+@pytest.mark.parametrize(
+    "clients",
+    [
+        "--threads 48",
+        pytest.param("--threads 6 --workers 3", marks=pytest.mark.long),
+        pytest.param("--threads 6 --workers 3 -p engine=python", marks=pytest.mark.long),
+    ],
+)
 def test_the_servers_behind_a_balancer_get_even_load(server, table, clients):
     if "workers" in clients:
         pytest.importorskip("distributed")
