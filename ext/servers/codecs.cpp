@@ -3,6 +3,8 @@
 #include <stdexcept>
 #include <string>
 
+#include "etcd/codec.hpp"
+#include "mongodb/codec.hpp"
 #include "mysql/session.hpp"
 #include "postgres/session.hpp"
 #include "redis/codec.hpp"
@@ -19,6 +21,12 @@ std::unique_ptr<Codec> make_codec(std::string_view name, Context& context) {
     }
     if (name == "redis") {
         return std::make_unique<redis::Codec>(context);
+    }
+    if (name == "etcd") {
+        return std::make_unique<etcd::Codec>(context);
+    }
+    if (name == "mongodb") {
+        return std::make_unique<mongodb::Codec>(context);
     }
     throw std::invalid_argument("there is no codec " + std::string(name));
 }

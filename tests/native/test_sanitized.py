@@ -39,6 +39,7 @@ USES_OPENSSL = "#include <openssl/ssl.h>\nint main() { return SSL_CTX_new(TLS_cl
         pytest.param("native_recording", THREADS, id="recording-threads"),
         pytest.param("native_http2", MEMORY, id="http2-memory"),
         pytest.param("native_kvproto", MEMORY, id="kvproto-memory"),
+        pytest.param("native_etcd", MEMORY, id="etcd-memory"),
         pytest.param("native_regions", (*MEMORY, "-O1"), id="regions-memory"),
         pytest.param("native_regions", THREADS, id="regions-threads"),
         pytest.param("native_clock", MEMORY, id="clock-memory", marks=pytest.mark.release),

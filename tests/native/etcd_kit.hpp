@@ -1,0 +1,20 @@
+// The settings of etcd's codec in tests.
+#pragma once
+
+#include <memory>
+
+#include "codec_kit.hpp"
+#include "etcd/codec.hpp"
+
+namespace kit {
+
+/// The table is "t", and a transaction has at most two requests.
+inline Setup etcd_setup() {
+    return {
+        .codec = [](servers::Context& context) { return std::make_unique<etcd::Codec>(context); },
+        .answer = [](const Words&) { return Words{"t:", "t;", "0", "2", "1000", "key not found"}; },
+        .login = {"member:2379", "0", "secret.1", "2000", "invalid auth token"},
+    };
+}
+
+}  // namespace kit
