@@ -150,7 +150,7 @@ def test_the_hooks_of_a_database_are_called_in_the_order_of_the_steps(monkeypatc
         def __init__(self, driver):
             self.driver = driver
 
-        async def begin(self):
+        async def begin(self, *, reads):
             self.driver.events.append("begin")
 
         async def end(self, summary):

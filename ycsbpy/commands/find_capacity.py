@@ -15,7 +15,7 @@ from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.stages import MAX_RATE
 from ycsbpy.config.values import AllowedErrors
-from ycsbpy.diagnosis.conclusion import diagnose
+from ycsbpy.diagnosis.conclusion import diagnose_again
 from ycsbpy.drivers.base import SyncDriver
 from ycsbpy.errors import ClusterError, Interrupted, ObjectiveMissed, RunError, UsageError
 from ycsbpy.jobs.bench import perform_async
@@ -409,7 +409,7 @@ class RateSearch:
         if known is None or not known.breakdowns:
             return known
         judged = replace(step, objectives=tuple(objective.judge(step) for objective in self._objectives))
-        return replace(diagnose(judged, known.stores, known.keys), gap=known.gap)
+        return diagnose_again(judged, known)
 
     def _lowest_missed(self, rate: float) -> Summary | None:
         """The step above the result that shows what limits it."""

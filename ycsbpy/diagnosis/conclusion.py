@@ -9,7 +9,8 @@ from ycsbpy.diagnosis.breakdown import breakdown_of, breakdowns
 from ycsbpy.diagnosis.figures import Figures
 from ycsbpy.diagnosis.metrics import POOLS, READS, WRITES
 from ycsbpy.diagnosis.rules import findings
-from ycsbpy.measure.diagnosis import SHORTEST_S, Diagnosis
+from ycsbpy.diagnosis.server_rules import ServerFigures, events, server_findings
+from ycsbpy.measure.diagnosis import SHORTEST_S, Diagnosis, counters_of
 from ycsbpy.ops import TOTAL
 from ycsbpy.wording import counted
 
@@ -20,7 +21,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.store_facts import Store
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["diagnose", "diagnose_merged"]
+__all__ = ["diagnose", "diagnose_again", "diagnose_merged"]
 
 _FEWEST_OPERATIONS = 30
 _SCRAPED_S = 2.0
@@ -42,19 +43,42 @@ def diagnose(
     missed = tuple(breakdown_of(summary, name, parts) for name in late if name != TOTAL)
     run = Figures(summary, parts, stores, keys, is_whole, () if TOTAL in late else _focus(missed))
     diagnosis = Diagnosis(summary.throughput, (), parts, tuple(stores), keys, missed=missed)
-    samples = max(run.operations, sum(counts.calls for counts in summary.calls.values()))
-    if samples < _FEWEST_OPERATIONS or not parts or summary.seconds < SHORTEST_S or not run.service_ns:
+    if _is_short(run):
         return replace(diagnosis, is_short=True, gap=problem or _unreachable(stores))
     found = findings(run)
     gap = problem or _unreachable(stores) or _missing(run)
     return replace(diagnosis, findings=found, ruled_out=_ruled_out(run, found), gap=gap)
 
 
-def diagnose_merged(merged: Summary, shards: Collection[Summary], *, is_wanted: bool) -> Diagnosis | None:
-    """The diagnosis of all shards together, with the stores and keys that one of them has recorded."""
+def diagnose_again(summary: Summary, recorded: Diagnosis, *, is_whole: bool = True) -> Diagnosis:
+    """Draw the conclusions from what a watcher or an earlier diagnosis has recorded, on any database."""
+    counters = counters_of(recorded)
+    if counters is None:
+        return replace(diagnose(summary, recorded.stores, recorded.keys), gap=recorded.gap, setup=recorded.setup)
+    parts = tuple(map(_in_server, breakdowns(replace(summary, times={}), ())))
+    late = _late_kinds(summary)
+    missed = tuple(each for each in parts if each.operation in late)
+    run = Figures(summary, parts, is_whole=is_whole, focus=() if TOTAL in late else _focus(missed))
+    diagnosis = replace(recorded, rate=summary.throughput, breakdowns=parts, missed=missed, is_short=_is_short(run))
+    if diagnosis.is_short:
+        return replace(diagnosis, findings=events(counters))
+    syncs = recorded.setup.syncs if recorded.setup else None
+    return replace(diagnosis, findings=server_findings(ServerFigures(run, counters, syncs)))
+
+
+def diagnose_merged(
+    merged: Summary, shards: Collection[Summary], *, is_wanted: bool, is_whole: bool = True
+) -> Diagnosis | None:
+    """The diagnosis of all shards together, with what one of them has recorded. ``is_whole`` is false if the figures of
+    a shard are missing."""
     first = next((shard for shard in shards if shard.diagnosis), None)
     if first is None or first.diagnosis is None:
         return diagnose(merged, problem="the shard that reads the stores has no result") if is_wanted else None
+    if (counters := counters_of(first.diagnosis)) is not None:
+        # A shard that began later may have been warming up until then.
+        apart_s = (max(shard.started_wall_ns for shard in shards) - first.started_wall_ns) / 1e9
+        recorded = replace(first.diagnosis, _counters=replace(counters, lag_s=counters.lag_s + apart_s))
+        return diagnose_again(merged, recorded, is_whole=is_whole)
     keys, stores = first.diagnosis.keys, first.diagnosis.stores
     late_s = (first.started_wall_ns - merged.started_wall_ns) / 1e9
     if keys is not None:
@@ -68,7 +92,18 @@ def diagnose_merged(merged: Summary, shards: Collection[Summary], *, is_wanted: 
         )
         for store in stores
     ]
-    return diagnose(merged, later, keys, problem="" if stores else first.diagnosis.gap)
+    diagnosis = diagnose(merged, later, keys, problem="" if stores else first.diagnosis.gap)
+    return replace(diagnosis, setup=first.diagnosis.setup)
+
+
+def _is_short(run: Figures) -> bool:
+    samples = max(run.operations, sum(counts.calls for counts in run.summary.calls.values()))
+    return samples < _FEWEST_OPERATIONS or not run.breakdowns or run.summary.seconds < SHORTEST_S or not run.service_ns
+
+
+def _in_server(each: Breakdown) -> Breakdown:
+    """Only TiKV tells how long it took for a request."""
+    return replace(each, parts_ns={"server" if part == "rest" else part: ns for part, ns in each.parts_ns.items()})
 
 
 def _late_kinds(summary: Summary) -> list[str]:

@@ -17,6 +17,7 @@ from ycsbpy.config.masking import MASK, masked
 from ycsbpy.diagnosis import scraper
 from ycsbpy.diagnosis.conclusion import diagnose
 from ycsbpy.diagnosis.keys import KeySamples
+from ycsbpy.diagnosis.store_setup import setup_of_stores
 from ycsbpy.measure.diagnosis import Diagnosis
 from ycsbpy.measure.progress import Observers, Silent
 from ycsbpy.measure.store_facts import stores_from_json
@@ -89,7 +90,8 @@ class _Watcher(Silent):
                 json.loads(self._answer) if self._answer else scraper.Scraper(self._pd, self._tls).end(self._origin_s)
             )
             stores = _without_secrets(stores_from_json(data))
-            return diagnose(summary, stores, self._keys.key_map(), is_whole=is_whole, problem=data["problem"])
+            found = diagnose(summary, stores, self._keys.key_map(), is_whole=is_whole, problem=data["problem"])
+            return replace(found, setup=setup_of_stores(stores, data["replicas"]))
         except Exception as error:  # noqa: BLE001  whatever a store has sent, the figures of the run must not be lost
             return Diagnosis(summary.throughput, gap=f"the diagnosis failed: {type(error).__name__}: {error}")
 

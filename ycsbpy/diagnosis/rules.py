@@ -10,11 +10,11 @@ from dataclasses import replace
 from statistics import fmean, median
 from typing import TYPE_CHECKING
 
+from ycsbpy.diagnosis.causes import FEWER_WRITERS, NOTABLE, misses_in_cache, other_clients, share_text, slow_disk
 from ycsbpy.diagnosis.figures import pool_size
 from ycsbpy.diagnosis.metrics import POOLS, READS, SLOW_SYNC_S
 from ycsbpy.measure.diagnosis import FEW_CLIENTS, Finding
 from ycsbpy.measure.problems import TARGET_MISSED
-from ycsbpy.ops import TOTAL
 from ycsbpy.runner.client_estimate import too_few_clients
 from ycsbpy.runner.contention import conflicts_met, failed_by_conflicts, lost_attempts
 from ycsbpy.runner.python_delays import PYTHON_DELAYS
@@ -27,10 +27,8 @@ if TYPE_CHECKING:
     from ycsbpy.diagnosis.figures import Figures, Host, Time
     from ycsbpy.measure.store_facts import Store
 
-__all__ = ["RULES", "findings"]
+__all__ = ["RULES", "client_cpu", "few_clients", "findings", "most_important"]
 
-NOTABLE = 0.25
-"""A cause must explain this share of the time of one kind of operation."""
 FULL = 0.8
 """Queues grow quickly in front of threads and cores that are busier than this."""
 _SMALL_LOAD = 1000
@@ -41,8 +39,11 @@ _QUEUES = ("read_queue", "scheduler", "raft_queue", "apply_queue", "grpc")
 
 
 def findings(run: Figures) -> tuple[Finding, ...]:
+    return most_important([finding for rule in RULES if (finding := rule(run)) is not None], run)
+
+
+def most_important(found: Sequence[Finding], run: Figures) -> tuple[Finding, ...]:
     """At most three, ordered by the time that they explain."""
-    found = [finding for rule in RULES if (finding := rule(run)) is not None]
     causes = [finding for finding in found if not any(_follows_from(finding, other, run) for other in found)]
     causes.sort(key=lambda finding: -finding.explains_ns)
     return tuple(causes[:3])
@@ -97,7 +98,7 @@ def client_cpu(run: Figures) -> Finding | None:
     elif load := run.summary.client_load:
         evidence = f"its busiest thread runs {load.cpu:.0%} of the time, and waits for a core {load.waiting:.0%}"
     advice = f"Give it {cpu_advice(run.summary)}"
-    time = run.time_in("client", "scenario", "timestamps", "rest")
+    time = run.time_in("client", "scenario", "timestamps", "rest", "server")
     return Finding("client_cpu", "Client's CPU", evidence, advice, time.ns)
 
 
@@ -106,7 +107,7 @@ def slow_timestamps(run: Figures) -> Finding | None:
     time = run.time_in("timestamps")
     if time.ns < 2 * _MS or time.share < 2 * NOTABLE or client_is_limit(run.summary):
         return None
-    evidence = f"an operation waits {duration(time.ns)} for PD, {_share(time)}"
+    evidence = f"an operation waits {duration(time.ns)} for PD, {share_text(time)}"
     advice = "Check the CPU of PD's leader and the network to it"
     return Finding("slow_timestamps", "Slow timestamps", evidence, advice, time.ns)
 
@@ -114,11 +115,7 @@ def slow_timestamps(run: Figures) -> Finding | None:
 def other_traffic(run: Figures) -> Finding | None:
     """The stores receive more requests than we send. These cause their share of all waiting for CPU."""
     received, others = run.request_rates
-    if others < max(20, NOTABLE * received):
-        return None
-    evidence = f"at least {others:,.0f} of the {received:,.0f} requests a second to the stores are not ours"
-    advice = "Stop the other clients, or read the result as what they leave"
-    return Finding("other_traffic", "Other traffic", evidence, advice, _needs_cpu(run) * others / received)
+    return other_clients(others, received, "requests a second to the stores", _needs_cpu(run))
 
 
 # ---- keys and their places
@@ -133,7 +130,7 @@ def conflicts(run: Figures) -> Finding | None:
         return None
     keys = _hot_keys(run)
     title = "Conflicts on hot keys" if keys else "Conflicts and latches"
-    facts = [f"latches, locks and retries take {_share(time)}"] if time.share >= NOTABLE else []
+    facts = [f"latches, locks and retries take {share_text(time)}"] if time.share >= NOTABLE else []
     if lost:
         title, facts = "Contention", [lost[0].text, *facts]
     elif met:
@@ -143,7 +140,7 @@ def conflicts(run: Figures) -> Finding | None:
         "conflicts",
         title,
         "; ".join(filter(None, (*facts, keys))),
-        "Spread the writes over more keys, or use fewer clients",
+        FEWER_WRITERS,
         max(time.ns, min(wasted_ns, run.service_ns)),
         tuple(store for store in run.served if run.share_of_time([store]) > 0.5),
     )
@@ -238,7 +235,7 @@ def full_pool(run: Figures) -> Finding | None:
             continue
         used, size = max((store.rate(f"cpu.{name}"), pool_size(store, name)) for store in full)
         threads = f" with {counted(size, 'thread')}" if size else ""
-        evidence = f"it uses {used:.1f} cores{threads} on {_named(run, stores)}, and takes up to {_share(time)}"
+        evidence = f"it uses {used:.1f} cores{threads} on {_named(run, stores)}, and takes up to {share_text(time)}"
         advice = f"Raise {pool.setting}" if pool.setting else "An embedded store has only one; measure a real TiKV"
         if used < FULL * size:
             advice = f"Its threads also wait for cores or the disk: look for other programs, or raise {pool.setting}"
@@ -281,9 +278,8 @@ def slow_syncs(run: Figures) -> Finding | None:
     # Without a free core, a thread also waits for one after each sync.
     if sync_ns < SLOW_SYNC_S * 1e9 or time.share < NOTABLE * (2 if _full_hosts(run) else 1):
         return None
-    evidence = f"syncing the Raft log takes {duration(sync_ns)} {where}, and explains {_share(time)}"
-    advice = "Put the Raft log on a faster disk (raft-engine.dir)"
-    return Finding("slow_syncs", "Slow disk" + "s" * (len(slow) != 1), evidence, advice, time.ns, tuple(stores))
+    finding = slow_disk("Raft log", sync_ns, where, time, "raft-engine.dir")
+    return replace(finding, title=finding.title if len(slow) == 1 else "Slow disks", stores=tuple(stores))
 
 
 def cache_misses(run: Figures) -> Finding | None:
@@ -299,11 +295,8 @@ def cache_misses(run: Figures) -> Finding | None:
     )
     if time.share < NOTABLE:
         return None
-    evidence = f"reading blocks from disk explains {_share(time)}"
-    if misses:
-        evidence += f"; {misses / (misses + hits):.0%} of the blocks are not in the cache"
-    advice = "Raise storage.block-cache.capacity, or warm the cache (warmuptime)"
-    return Finding("cache_misses", "Block cache misses", evidence, advice, time.ns)
+    missed = misses / (misses + hits or 1)
+    return misses_in_cache("Block cache misses", "blocks", missed, time, "storage.block-cache.capacity")
 
 
 def compaction_debt(run: Figures) -> Finding | None:
@@ -311,7 +304,7 @@ def compaction_debt(run: Figures) -> Finding | None:
     growing = [store for store in run.stores if _debt_grows(store)]
     stalled = max((store.rate("stall_us") / 1e6 for store in run.stores), default=0.0)
     time = run.time(lambda each: each.of("throttle") + (each.of("apply", "apply_queue") if stalled > 0.05 else 0.0))
-    facts = [f"the stores hold writes back for {_share(time)}"] if time.share >= NOTABLE else []
+    facts = [f"the stores hold writes back for {share_text(time)}"] if time.share >= NOTABLE else []
     if growing:
         worst = max(growing, key=lambda store: store.points[-1].debt_bytes)
         first, last = worst.figures.get("first_debt", 0.0) / _MIB, worst.points[-1].debt_bytes / _MIB
@@ -440,11 +433,6 @@ def _hot_keys(run: Figures) -> str:
         return ""
     first = f"{hot[0][0]} gets {hot[0][1]:.0%}"
     return f"{len(hot)} keys get {together:.0%} of the requests, {first}" if hot[1:] else f"{first} of the requests"
-
-
-def _share(time: Time) -> str:
-    whose = "the" if time.operation == TOTAL else f"{time.operation}'s"
-    return f"{min(1.0, time.share):.0%} of {whose} time"
 
 
 def _named(run: Figures, stores: Sequence[int]) -> str:

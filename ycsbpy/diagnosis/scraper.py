@@ -23,6 +23,8 @@ from ycsbpy.diagnosis.metrics import Growth, parse
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.store_facts import Store, host_of, stores_to_json
 from ycsbpy.observe.pd_http import PdHttp, ssl_context
+from ycsbpy.observe.snapshot import wanted_voters
+from ycsbpy.processes.cpus import machine_ticks
 
 if TYPE_CHECKING:
     import ssl
@@ -91,16 +93,6 @@ def settings_of_store(address: str, advertised: str, tls: TlsFiles | None, secon
     return source.read_config()
 
 
-def _machine() -> dict[str, float]:
-    """The time of all cores of this machine, and how much of it they were busy. A store knows only its own part."""
-    try:
-        with Path("/proc/stat").open("rb") as file:
-            ticks = [*map(float, file.readline().split()[1:9])]
-    except (OSError, ValueError):
-        return {}
-    return {"machine_ticks": sum(ticks), "machine_busy_ticks": sum(ticks) - sum(ticks[3:5])}
-
-
 class _Source:
     """The status port of one store."""
 
@@ -132,7 +124,7 @@ class _Source:
             self._problem = f"{self._address}: {reason}" if self._address else "PD knows no status address"
             return
         if figures and host_of(self.store.address) == "localhost":
-            figures |= _machine()
+            figures |= machine_ticks()
         with self._lock:
             half_s = (time.time() - began_s) / 2
             self._growth.add(began_s + half_s, figures, half_s)
@@ -172,6 +164,7 @@ class Scraper:
         self._sources: dict[int, tuple[_Source, threading.Thread]] = {}
         self._begun, self._ended, self._listed = threading.Event(), threading.Event(), threading.Event()
         self._problem = "PD did not list the stores in time"
+        self._replicas = 0
         threading.Thread(target=self._follow_pd, args=(pd, tls), name="stores", daemon=True).start()
 
     def begin(self) -> None:
@@ -179,7 +172,8 @@ class Scraper:
         self._begun.set()
 
     def end(self, origin_s: float) -> dict[str, Any]:
-        """Scrape a last time. Return the stores as ``stores_to_json`` does, and as ``problem`` why there are none."""
+        """Scrape a last time. Return the stores as ``stores_to_json`` does, as ``problem`` why there are none, and
+        as ``replicas`` how many voters PD gives each Region; 0 if that is not known."""
         now_s = time.monotonic()
         self._ended.set()
         self._begun.set()
@@ -190,13 +184,15 @@ class Scraper:
             if now_s - (source.asked_s or now_s) < LAST_WAIT_S:
                 thread.join(max(0.0, until_s - time.monotonic()))
         stores = [source.result(origin_s) for source, _ in sources]
-        return {**stores_to_json(stores), "problem": "" if stores else self._problem}
+        return {**stores_to_json(stores), "problem": "" if stores else self._problem, "replicas": self._replicas}
 
     def _follow_pd(self, endpoints: Sequence[str], tls: TlsFiles | None) -> None:
         while True:
             try:
                 entries = PdHttp(endpoints, TIMEOUT_S, tls).get("/stores")["stores"]
                 self._update(entries, None if tls is None else ssl_context(tls))
+                with suppress(ClusterError):
+                    self._replicas = self._replicas or wanted_voters(PdHttp(endpoints, TIMEOUT_S, tls))
             except ClusterError as error:
                 self._problem = str(error)
             except (KeyError, TypeError, ValueError, AttributeError):

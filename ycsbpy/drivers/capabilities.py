@@ -76,10 +76,12 @@ class Watcher(Protocol):
     """Reads the servers of an open driver before and after a measured phase. Each call has a time limit, and raises
     nothing if a server fails."""
 
-    async def begin(self) -> None: ...
+    async def begin(self, *, reads: bool) -> None:
+        """Without ``reads``, the user wants no diagnosis, and the servers are not asked."""
 
     async def end(self, summary: Summary) -> Summary:
-        """Return the summary with what the servers have shown."""
+        """Return the summary with what the servers have shown. Their settings and counters go into a ``diagnosis``
+        that has no findings yet."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -140,7 +140,8 @@ def _merged_phase(title: str, documents: Mapping[Shard, Document]) -> Summary:
     is_wanted = document.everything.get("diagnosis") == "true" and any(
         "pd" in one.cluster for one in documents.values()
     )
-    merged = replace(merged, diagnosis=diagnose_merged(merged, parts.values(), is_wanted=is_wanted))
+    is_whole = not without and not any(problem.title == "Worker lost" for problem in seen)
+    merged = replace(merged, diagnosis=diagnose_merged(merged, parts.values(), is_wanted=is_wanted, is_whole=is_whole))
     return replace(merged, problems=problems_of(_plan(document, merged), merged, seen))
 
 

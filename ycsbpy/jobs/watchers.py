@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import asyncio
+import time
 from collections.abc import Callable, Coroutine
 from contextlib import asynccontextmanager
 from dataclasses import replace
@@ -9,20 +11,27 @@ from functools import partial
 from inspect import signature
 from typing import TYPE_CHECKING, Any
 
+from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.measure.diagnosis import counters_of
 from ycsbpy.measure.progress import Observer, Observers
+from ycsbpy.runner.run_problems import with_diagnosis
+from ycsbpy.workload.base import Workload
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
 
     from ycsbpy.drivers.base import DriverBase
-    from ycsbpy.drivers.capabilities import Capabilities
+    from ycsbpy.drivers.capabilities import Capabilities, Watcher
     from ycsbpy.jobs.job import Job, Say
+    from ycsbpy.measure.diagnosis import Diagnosis
     from ycsbpy.measure.summary import Summary
 
 __all__ = ["around_phases", "with_metrics", "with_watcher"]
 
 Run = Callable[..., Coroutine[Any, Any, "Summary"]]
 """Runs a phase, with the arguments of ``run_phase``."""
+
+_BEFORE_START_S = 3.0
 
 
 @asynccontextmanager
@@ -48,10 +57,43 @@ def with_watcher(job: Job, capabilities: Capabilities, driver: DriverBase) -> Jo
 
     async def watched(run: Run, *arguments: Any, **options: Any) -> Summary:
         watcher = new_watcher(driver)
-        await watcher.begin()
-        return await watcher.end(await run(*arguments, **options))
+        summary = await watcher.end(await _after_begin(watcher, job, partial(run, *arguments, **options)))
+        if summary.diagnosis is None:
+            return summary
+        return _diagnosed(summary, summary.diagnosis, job)
 
     return around_phases(job, lambda run: partial(watched, run))
+
+
+async def _after_begin(watcher: Watcher, job: Job, run: Run) -> Summary:
+    """If the phase has to wait long for a common start, the watcher begins shortly before that."""
+    begin = partial(watcher.begin, reads=job.config.boolean("diagnosis"))
+    pause_s = ((job.settings.start_at_ns or 0) - time.time_ns()) / NS_PER_SECOND - _BEFORE_START_S
+    if pause_s <= 0:
+        await begin()
+        return await run()
+
+    async def begin_later() -> None:
+        await asyncio.sleep(pause_s)
+        await begin()
+
+    later = asyncio.create_task(begin_later())
+    try:
+        return await run()
+    finally:
+        later.cancel()
+        await asyncio.wait([later])
+
+
+def _diagnosed(summary: Summary, recorded: Diagnosis, job: Job) -> Summary:
+    from ycsbpy.diagnosis.conclusion import diagnose_again
+
+    counters = counters_of(recorded)
+    if counters is not None and type(job.workload).own_calls is not Workload.own_calls:
+        # Nobody knows how many requests its operations send.
+        recorded = replace(recorded, _counters=replace(counters, requests_per_record={}))
+    diagnosis = diagnose_again(summary, recorded, is_whole=job.settings.shard.is_whole)
+    return with_diagnosis(replace(summary, diagnosis=None), diagnosis)
 
 
 def around_phases(job: Job, wrap: Callable[[Run], Run]) -> Job:

@@ -5,6 +5,8 @@ from __future__ import annotations
 from dataclasses import asdict, dataclass, field
 from typing import TYPE_CHECKING, Any
 
+from ycsbpy.measure.known_fields import checked, plain
+from ycsbpy.measure.server_facts import Counters, Setup
 from ycsbpy.measure.store_facts import Store, stores_from_json, stores_to_json
 
 if TYPE_CHECKING:
@@ -14,6 +16,9 @@ __all__ = ["FEW_CLIENTS", "IN_STORES", "PARTS", "Breakdown", "Diagnosis", "Findi
 
 FEW_CLIENTS = "few_clients"
 """The rule that advises more clients."""
+
+RESTART, EVICTIONS = "restart", "evictions"
+"""The rules whose findings are also problems of their phase."""
 
 SHORTEST_S = 0.95
 """A phase must last this many seconds to show what limited it."""
@@ -43,6 +48,7 @@ PARTS = {
     "retries": "other retries",
     **IN_STORES,
     "rest": "network and unexplained",
+    "server": "the server and the network",
     "calls": "waiting for its calls",
 }
 """All parts of an operation's time."""
@@ -120,6 +126,10 @@ class Diagnosis:
     """Whether the phase was too short for findings."""
     missed: tuple[Breakdown, ...] = ()
     """The kinds of operations that missed an objective for their latency. The findings are then about these."""
+    setup: Setup | None = None
+    """When the database acknowledges a write, and the few settings that decide figures."""
+    _counters: Counters | None = field(default=None, repr=False)
+    """What the servers have counted. For TiKV, the ``stores`` have this."""
 
     def to_json(self) -> dict[str, Any]:
         return {
@@ -132,6 +142,8 @@ class Diagnosis:
             "missed": [asdict(each) | {"mean_ns": each.mean_ns} for each in self.missed],
             **stores_to_json(self.stores),
             "keys": None if self.keys is None else _with_lists(asdict(self.keys)),
+            "setup": plain(self.setup),
+            "counters": plain(self._counters),
         }
 
     @classmethod
@@ -147,7 +159,14 @@ class Diagnosis:
             gap=str(data["gap"]),
             is_short=bool(data["is_short"]),
             missed=tuple(map(_breakdown, data.get("missed", ()))),
+            setup=checked(Setup | None, data.get("setup"), "setup"),
+            _counters=checked(Counters | None, data.get("counters"), "counters"),
         )
+
+
+def counters_of(diagnosis: Diagnosis) -> Counters | None:
+    """The part of a diagnosis that is not published."""
+    return diagnosis._counters  # noqa: SLF001
 
 
 def _with_lists(value: Any) -> Any:

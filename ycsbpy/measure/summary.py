@@ -341,7 +341,7 @@ class Summary:
     times: Mapping[str, Mapping[str, int]] = field(default_factory=dict, repr=False)
     """Where the time of each kind of operation went, as sums by name. Only the native driver measures this."""
     diagnosis: Diagnosis | None = None
-    """Where the time went, what limited the phase, and the stores. Only phases on TiKV have one."""
+    """Where the time went, what limited the phase, and the servers. Only phases on TiKV and other servers have one."""
     calls: Mapping[str, CallCounts] = field(default_factory=dict)
     """What the calls of each operation did. Only scenarios have this."""
     engine: str = ""

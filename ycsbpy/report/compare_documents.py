@@ -13,6 +13,7 @@ from ycsbpy.ops import TOTAL
 from ycsbpy.report.caveats import ClientPath, assumed_spread, different_paths, is_limited_by_client, some_of
 from ycsbpy.report.comparison_rows import CAPACITY, Check, ComparisonRow, FailOn, change_text
 from ycsbpy.report.measured import NamedDocument, differing
+from ycsbpy.report.write_cost import different_settings, has_writes, setup_of, unequal_writes
 from ycsbpy.statistics.comparison import NARROW, Speed, compare, level_of
 from ycsbpy.wording import per_second, seconds
 
@@ -89,6 +90,7 @@ def compare_documents(
     warnings = [str(each) for each in (*before, *now) if each not in failed]
     warnings += _limits_of_searches(runs) if is_search else _limits_of_runs(runs)
     warnings += _limits_of_clients(runs)
+    warnings += _unequal_servers(runs)
     warnings += _embedded(runs)
     warnings += _scripts_of_redis(runs)
     labels = _label(old), _label(new)
@@ -263,6 +265,14 @@ def _differences(runs: Sequence[NamedDocument]) -> Iterator[str]:
     hosts = {(each.document.environment.get("hostname"), each.document.environment.get("cpus")) for each in runs}
     if len(hosts) > 1:
         yield "the load was generated on different machines"
+
+
+def _unequal_servers(runs: Sequence[NamedDocument]) -> Iterator[str]:
+    if unequal := unequal_writes((each.name, setup_of(each.run)) for each in runs if has_writes(each.run)):
+        yield unequal
+    diagnoses = [each.run.diagnosis for each in runs]  # those of stores are compared in full
+    for name, values in different_settings([each.setup for each in diagnoses if each and not each.stores]).items():
+        yield f"the servers differ in {name}: {', '.join(values)}"
 
 
 def _cluster_differences(old: NamedDocument, new: NamedDocument) -> Iterator[str]:

@@ -10,6 +10,7 @@ from ycsbpy.measure.summary import TOTAL, LatencyStats
 from ycsbpy.ops import Outcome
 from ycsbpy.report.call_counts import call_lines, flow_lines
 from ycsbpy.report.why import is_too_short
+from ycsbpy.report.write_cost import setup_of, write_text
 from ycsbpy.wording import counted, duration, per_second, seconds
 
 if TYPE_CHECKING:
@@ -49,6 +50,8 @@ def details(summary: Summary, show: Latency = Latency.BOTH) -> list[tuple[str, s
         lines.append(("Requests", f"{summary.attempts.requests:,}, some repeated after {reasons}"))
     if summary.recovery is not None:
         lines.append(("Recovery", summary.recovery.text))
+    if writes := write_text(setup_of(summary)):
+        lines.append(("Writes", writes))
     if client := _client(summary):
         lines.append(("Client", client))
     for generator in summary.load_generators:

@@ -9,11 +9,13 @@ from typing import TYPE_CHECKING
 from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.report.caveats import ClientPath, is_limited_by_client
 from ycsbpy.report.details import notes
+from ycsbpy.report.write_cost import has_writes, setup_of
 from ycsbpy.wording import counted
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
+    from ycsbpy.measure.server_facts import Setup
     from ycsbpy.report.document import Document
     from ycsbpy.report.measured import NamedDocument
 
@@ -23,7 +25,7 @@ __all__ = ["RunFacts", "client_setup"]
 @dataclass(frozen=True, slots=True)
 class RunFacts:
     """``setup`` has titles and texts, and ``properties`` those that were set. ``calls`` are those of all operations of
-    a scenario, in ``seconds``."""
+    a scenario, in ``seconds``. ``server`` is the setup of the database."""
 
     path: ClientPath = field(default_factory=ClientPath)
     is_limited_by_client: bool = False
@@ -31,6 +33,8 @@ class RunFacts:
     properties: Mapping[str, str] = field(default_factory=dict)
     calls: CallCounts | None = None
     seconds: float = 0.0
+    server: Setup | None = None
+    has_writes: bool = False
 
     @classmethod
     def of(cls, named: NamedDocument) -> RunFacts:
@@ -41,7 +45,8 @@ class RunFacts:
             return cls(ClientPath.of(named), setup=setup, properties=document.config)
         run = named.run
         calls = sum(run.calls.values(), CallCounts()) if run.calls else None
-        return cls(ClientPath.of(named), is_limited_by_client(named), setup, document.config, calls, run.seconds)
+        path, is_limited = ClientPath.of(named), is_limited_by_client(named)
+        return cls(path, is_limited, setup, document.config, calls, run.seconds, setup_of(run), has_writes(run))
 
 
 def client_setup(document: Document) -> list[tuple[str, str]]:

@@ -25,6 +25,7 @@ from ycsbpy.report.measured import NamedDocument, differing
 from ycsbpy.report.text_table import table_lines, wrapped
 from ycsbpy.report.variants import Point, Variant, facts_of
 from ycsbpy.report.winner import decisions, limited_by_client
+from ycsbpy.report.write_cost import different_settings, unequal_writes, write_text
 from ycsbpy.statistics.comparison import RATE, Speed, compare
 from ycsbpy.wording import counted, duration, per_second
 
@@ -159,6 +160,12 @@ class SweepResult:
             names = some_of(row.name for row in limited)
             text = "the database may do better; give the client more cores or a machine of its own"
             yield Problem("Limited by the client", f"{names}: {text}")
+        facts = [(row.name, facts_of(point)) for row in self.rows for point in row.points]
+        if unequal := unequal_writes((name, each.server) for name, each in facts if each.has_writes):
+            yield Problem("Unequal writes", unequal)
+        if settings := different_settings([each.server for _, each in facts]):
+            listed = "; ".join(f"{name} ({', '.join(values)})" for name, values in settings.items())
+            yield Problem("Unequal servers", f"they differ in {listed}")
         if paths := different_paths((row.name, facts_of(point).path) for row in self.rows for point in row.points):
             yield Problem("Different paths", paths)
         found_out = differing([point.settings for point in self.points]) if self.is_sweep else []
@@ -248,6 +255,8 @@ def _figures(row: Variant) -> dict[str, object]:
         for end, value in zip(("", "_low", "_high") if name in (RATE, "p99") else ("",), figure, strict=False):
             record[f"{name}{end}{unit}"] = float(f"{value / size:.6g}") if 0 < value < math.inf else None
     record |= {"limited_by": row.limit, "problem": "".join(map(str, worst_first(row.failures)[:1]))}
+    if writes := "; ".join(filter(None, dict.fromkeys(write_text(facts_of(each).server) for each in row.points))):
+        record["writes"] = writes
     return record | {name: float(f"{value:.6g}") for name, value in flow_figures(*_calls(row)).items()}
 
 

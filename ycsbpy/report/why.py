@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.masking import safe_text
-from ycsbpy.measure.diagnosis import FEW_CLIENTS, IN_STORES, SHORTEST_S
+from ycsbpy.measure.diagnosis import EVICTIONS, FEW_CLIENTS, IN_STORES, RESTART, SHORTEST_S
 from ycsbpy.measure.problems import TARGET_MISSED
 from ycsbpy.ops import TOTAL
 from ycsbpy.wording import duration, per_second
@@ -23,6 +23,7 @@ _PLACES = {
     "in locks and retries": ("locks", "retries"),
     "in the stores": tuple(IN_STORES),
     "in the network or unexplained": ("rest",),
+    "in the server and the network": ("server",),
     "waiting for its calls": ("calls",),
 }
 _SHOWN = 0.05
@@ -45,9 +46,11 @@ def is_too_short(summary: Summary) -> bool:
 
 
 def shown_findings(summary: Summary) -> list[Finding]:
-    """The findings, without the advice of more clients if the headline of a missed target has given it."""
-    is_told = any(problem.title == TARGET_MISSED for problem in summary.problems)
-    return [finding for finding in summary.findings if not (is_told and finding.rule == FEW_CLIENTS)]
+    """The findings, without those that a headline has told: events, and the advice of more clients for a target."""
+    told = {RESTART, EVICTIONS}
+    if any(problem.title == TARGET_MISSED for problem in summary.problems):
+        told.add(FEW_CLIENTS)
+    return [finding for finding in summary.findings if finding.rule not in told]
 
 
 def shown_breakdowns(summary: Summary) -> list[Breakdown]:
@@ -78,7 +81,7 @@ def where_time_went(summary: Summary) -> str:
 def _sentence(time: Breakdown, rate: str) -> str:
     name = "An operation" if time.operation == TOTAL else time.operation
     text = f"{name} takes {duration(time.mean_ns)} on average{rate}"
-    if time.of("rest", "calls") >= (1 - _SHOWN) * time.mean_ns and not time.of(*IN_STORES):
+    if time.of("rest", "server", "calls") >= (1 - _SHOWN) * time.mean_ns and not time.of(*IN_STORES):
         return text
     places = sorted(((time.of(*parts), place) for place, parts in _PLACES.items()), reverse=True)
     return f"{text}: " + ", ".join(f"{duration(ns)} {place}" for ns, place in places if ns >= _SHOWN * time.mean_ns)

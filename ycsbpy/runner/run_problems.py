@@ -13,7 +13,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.access import CONFLICTS
 from ycsbpy.errors import DataIntegrityError, Interrupted, RunError
-from ycsbpy.measure.diagnosis import FEW_CLIENTS
+from ycsbpy.measure.diagnosis import EVICTIONS, FEW_CLIENTS, RESTART
 from ycsbpy.measure.problems import TARGET_MISSED, Problem, worst_first
 from ycsbpy.measure.summary import TOTAL, Accounting
 from ycsbpy.ops import OpKind, Phase
@@ -61,6 +61,8 @@ FOUND_IN_FIGURES = (
     NO_ANSWERS,
     TARGET_MISSED,
     "Objective missed",
+    "Server restarted",
+    "Keys evicted",
 )
 """The titles of the problems that ``problems_of`` finds in a summary."""
 
@@ -111,6 +113,7 @@ def problems_of(plan: PhasePlan, summary: Summary, seen: Sequence[Problem] = ())
         _wrong_data(summary),
         _stopped(plan, summary, seen),
         missing_records(plan, summary.by_kind),
+        *_events(summary),
         _nothing_found(summary),
         failed_operations(plan, summary.accounting, summary.errors),
         silence,
@@ -203,6 +206,12 @@ def _is_in_scenario(error: ErrorCount) -> bool:
     return error.error.startswith("raised_") and bool(_PLACE.match(error.example))
 
 
+def _events(summary: Summary) -> list[Problem]:
+    """What the server's counters say has happened to the records."""
+    events = (finding for finding in summary.findings if finding.rule in (RESTART, EVICTIONS))
+    return [Problem(event.title, f"{event.evidence}. {event.advice}") for event in events]
+
+
 def _wrong_data(summary: Summary) -> Problem | None:
     if not summary.integrity_violations:
         return None
@@ -233,10 +242,12 @@ def _stopped(plan: PhasePlan, summary: Summary, seen: Sequence[Problem]) -> Prob
 def with_diagnosis(summary: Summary, diagnosis: Diagnosis) -> Summary:
     """Add the diagnosis to a phase. It knows the stores, so it can change the reason of a missed target."""
     diagnosed = replace(summary, diagnosis=diagnosis)
+    if events := _events(diagnosed):
+        diagnosed = replace(diagnosed, problems=worst_first([*events, *summary.problems]))
     before, now = _target_missed(summary), _target_missed(diagnosed)
     if now is None:
         return diagnosed
-    return replace(diagnosed, problems=tuple(now if one == before else one for one in summary.problems))
+    return replace(diagnosed, problems=tuple(now if one == before else one for one in diagnosed.problems))
 
 
 def without_more_clients(summary: Summary, reason: str) -> Summary:

@@ -7,6 +7,7 @@ from datetime import UTC, datetime
 from html import escape
 from typing import TYPE_CHECKING
 
+from ycsbpy.report.caveats import some_of
 from ycsbpy.report.chart import Line, Panel, figure
 from ycsbpy.report.page.capacity_chart import overlaid_curves
 from ycsbpy.report.page.parts import heading, page_title, table, verdict_list
@@ -16,6 +17,7 @@ from ycsbpy.report.subject import listed, subject_text
 from ycsbpy.report.sweep_result import flows_of
 from ycsbpy.report.variants import WORKLOAD, Variant, facts_of, name_of
 from ycsbpy.report.winner import deciding_figure
+from ycsbpy.report.write_cost import settings_text, short_text
 from ycsbpy.statistics.comparison import RATE
 from ycsbpy.wording import counted
 
@@ -76,7 +78,7 @@ def sweep_report(result: SweepResult) -> str:
         parts += [*charts[:1], "<h2>Each variant</h2>", figures, *charts[1:]]
         if not result.is_sweep:
             parts.append(_over_dates(result.variants))
-    parts += [_limits(result.rows), _setup(result)]
+    parts += [_servers(result.rows), _limits(result.rows), _setup(result)]
     return file_page(page_title(subject, answer, kind), "\n".join(filter(None, parts)))
 
 
@@ -182,6 +184,24 @@ def _lines(series: _Series, name: str) -> list[Line]:
             )
         )
     return lines
+
+
+def _servers(rows: Sequence[Variant]) -> str:
+    """A row for each setup of a server, with the variants that had it."""
+    names: dict[tuple[str, str, str], list[str]] = {}
+    for row in rows:
+        for point in row.points:
+            if (setup := facts_of(point).server) is not None and point.subject is not None:
+                settings = settings_text({**setup.write_settings, **setup.settings})
+                names.setdefault((point.subject.database, short_text(setup), settings), []).append(row.name)
+    if not names:
+        return ""
+    servers, cells = [server for server, _, _ in names], []
+    for (server, writes, settings), variants in names.items():
+        name = server if servers.count(server) == 1 else f"{server} ({some_of(variants)})"
+        cells.append([escape(text) for text in (name, writes, settings)])
+    head = ["Server", "A write is acknowledged", "Settings"]
+    return f"<h2>What a write costs</h2>\n{table(head, cells, kind='servers', texts=3)}"
 
 
 def _limits(rows: Sequence[Variant]) -> str:

@@ -11,6 +11,7 @@ from ycsbpy.measure.diagnosis import PARTS
 from ycsbpy.measure.store_facts import overview
 from ycsbpy.report.page.parts import table
 from ycsbpy.report.why import shown_findings, where_time_went
+from ycsbpy.report.write_cost import settings_text
 from ycsbpy.wording import clock, counted, duration, per_second
 
 if TYPE_CHECKING:
@@ -102,9 +103,14 @@ def _short(key: str) -> str:
 
 
 def store_settings(summary: Summary) -> str:
-    """The stores' versions, cores, labels and settings, closed at first."""
-    if summary.diagnosis is None or not summary.diagnosis.stores:
+    """The stores' versions, cores, labels and settings, closed at first; of other servers, the few that are known."""
+    if summary.diagnosis is None:
         return ""
+    if not summary.diagnosis.stores:
+        setup = summary.diagnosis.setup
+        if setup is None or not setup.settings:
+            return ""
+        return f'<p class="soft">Settings of the server: {escape(settings_text(setup.settings))}.</p>'
     rows = [[escape(name), escape(text)] for name, text in overview(summary.diagnosis.stores).items()]
     listed = table(["Name", "Value"], rows, kind="settings", texts=2)
     return f"<details><summary>Versions, labels and settings of the stores</summary>\n{listed}</details>"

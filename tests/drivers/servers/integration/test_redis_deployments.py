@@ -123,4 +123,4 @@ def test_evictions_are_named(table):
         inserts = {"readproportion": 0, "updateproportion": 0, "insertproportion": 1, "fieldlength": 5000}
         told = invoke(cache, "run", table=table, ignoremanifest=True, recordcount=40, operationcount=100, **inserts)
         evicted = int(cache.cli("info", "stats").split("evicted_keys:")[1].split()[0])
-        assert int(re.search(r"Redis evicted (\d+) keys", told.output)[1]) == pytest.approx(evicted, abs=3)
+        assert int(re.search(r"the server evicted (\d+) keys", told.output)[1]) == pytest.approx(evicted, abs=3)

@@ -20,7 +20,7 @@ class LeftOut:
     def __init__(self, members: Members) -> None:
         self._members = members
 
-    async def begin(self) -> None:
+    async def begin(self, *, reads: bool) -> None:
         for member in self._members.reached():
             member.problem = ""
 

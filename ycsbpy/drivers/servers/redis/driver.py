@@ -16,13 +16,14 @@ from ycsbpy.drivers.servers.records import MISSING, Fields
 from ycsbpy.drivers.servers.redis.catalog import RedisCatalog
 from ycsbpy.drivers.servers.redis.checks import check_intent
 from ycsbpy.drivers.servers.redis.connection import packed
+from ycsbpy.drivers.servers.redis.counters import info_of
 from ycsbpy.drivers.servers.redis.hashes import Hashes
 from ycsbpy.drivers.servers.redis.layouts import record_key, written
 from ycsbpy.drivers.servers.redis.native import RedisPath
 from ycsbpy.drivers.servers.redis.properties import PROPERTIES, RedisSettings
 from ycsbpy.drivers.servers.redis.router import Router
 from ycsbpy.drivers.servers.redis.strings import Strings
-from ycsbpy.drivers.servers.redis.watcher import RedisWatcher, info_of
+from ycsbpy.drivers.servers.redis.watcher import RedisWatcher
 from ycsbpy.ops import Outcome, Result
 
 if TYPE_CHECKING:
@@ -150,10 +151,8 @@ class RedisDriver(Driver):
         await check_intent(self._for_catalog, intent)
 
     def _watcher(self) -> RedisWatcher:
-        servers = self._for_catalog.masters()
-        if self._server == "unknown":  # for INFO, twemproxy would close the connection of the notes
-            servers = []
-        return RedisWatcher(self._for_catalog, servers, has_hashes=isinstance(self._layout, Hashes))
+        has_hashes = isinstance(self._layout, Hashes)
+        return RedisWatcher(self._for_catalog, has_info=self._server != "unknown", has_hashes=has_hashes)
 
     def _native_path(self) -> RedisPath:
         return RedisPath(self._config, self._settings, self._router)

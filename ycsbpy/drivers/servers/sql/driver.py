@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import asyncio
 import importlib.metadata
+from abc import abstractmethod
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
@@ -19,6 +20,8 @@ from ycsbpy.drivers.servers.sql.checks import Checks
 from ycsbpy.drivers.servers.sql.dialect import NO_TABLE
 from ycsbpy.drivers.servers.sql.settings import KEY_LENGTH, check_names, value_length
 from ycsbpy.drivers.servers.sql.statements import Statements
+from ycsbpy.drivers.servers.watcher import Reading, ServerWatcher
+from ycsbpy.errors import ClusterError
 from ycsbpy.ops import Outcome, Result
 
 if TYPE_CHECKING:
@@ -49,6 +52,7 @@ class SqlDriver(Driver):
         check_server=lambda driver, intent: Checks(
             driver.dialect, driver.catalog(), driver.statements, intent
         ).perform(),
+        watcher=lambda driver: ServerWatcher(driver.reading),
     )
 
     def __init__(self, dialect: Dialect, config: Config) -> None:
@@ -113,6 +117,21 @@ class SqlDriver(Driver):
 
     def catalog(self) -> SqlCatalog:
         return self._catalog
+
+    @abstractmethod
+    async def reading(self) -> Reading:
+        """The server's settings and counters. Raises ``ClusterError``."""
+
+    async def _rows_if_allowed(
+        self, pool: Pool[SqlConnection], query: Callable[[SqlConnection], Awaitable[Sequence[Sequence[Any]]]]
+    ) -> Sequence[Sequence[Any]]:
+        """No rows if the server refuses the query. Raises ``ClusterError`` if it does not answer."""
+        try:
+            return await self._calls.ask(pool, query)
+        except ClusterError as error:
+            if isinstance(error.__cause__, Exception) and self.dialect.refusal(error.__cause__):
+                return ()
+            raise
 
     def _refusal(self, error: Exception) -> Result | None:
         refusal = _NOT_TEXT if isinstance(error, UnicodeError) else self.dialect.refusal(error)

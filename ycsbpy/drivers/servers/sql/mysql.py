@@ -28,16 +28,18 @@ from ycsbpy.drivers.servers.sql.dialect import (
 )
 from ycsbpy.drivers.servers.sql.driver import SqlDriver
 from ycsbpy.drivers.servers.sql.layout import Column, KeyIndex
+from ycsbpy.drivers.servers.sql.mysql_counters import read_mysql
 from ycsbpy.drivers.servers.sql.native import MysqlPath
 from ycsbpy.drivers.servers.sql.settings import KEY, Login, login_properties
 from ycsbpy.errors import NotSupportedError
 from ycsbpy.ops import Outcome, Result
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Awaitable, Mapping, Sequence
 
     from ycsbpy.config import Config
     from ycsbpy.drivers.servers.sql.layout import TableName
+    from ycsbpy.drivers.servers.watcher import Reading
 
 __all__ = ["MysqlDriver"]
 
@@ -380,3 +382,9 @@ class MysqlDriver(SqlDriver):
     @classmethod
     def from_config(cls, config: Config) -> Self:
         return cls(_Mysql(config), config)
+
+    async def reading(self) -> Reading:
+        def query(sql: str) -> Awaitable[Sequence[Sequence[Any]]]:
+            return self._rows_if_allowed(self._spare, lambda connection: _texts(connection, sql))
+
+        return await read_mysql(query, self.dialect.address)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import os
 import re
 import secrets
@@ -27,14 +28,16 @@ from ycsbpy.drivers.servers.sql.dialect import (
 from ycsbpy.drivers.servers.sql.driver import SqlDriver
 from ycsbpy.drivers.servers.sql.layout import Column, KeyIndex
 from ycsbpy.drivers.servers.sql.native import PostgresPath
+from ycsbpy.drivers.servers.sql.postgres_counters import PUBLISH, read_postgres
 from ycsbpy.drivers.servers.sql.settings import KEY, Login, login_properties
 from ycsbpy.ops import Outcome, Result
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Awaitable, Sequence
 
     from ycsbpy.config import Config
     from ycsbpy.drivers.servers.sql.layout import TableName
+    from ycsbpy.drivers.servers.watcher import Reading
 
 __all__ = ["PostgresDriver"]
 
@@ -279,3 +282,28 @@ class PostgresDriver(SqlDriver):
     @classmethod
     def from_config(cls, config: Config) -> Self:
         return cls(_Postgres(config), config)
+
+    async def reading(self) -> Reading:
+        def query(sql: str, *parameters: str) -> Awaitable[Sequence[Sequence[Any]]]:
+            return self._rows_if_allowed(self._spare, lambda connection: connection.rows(sql, parameters))
+
+        dialect = self.dialect
+        is_postgres = self._server.startswith("PostgreSQL") and "-YB-" not in self._server
+        if is_postgres and not dialect.has_pooler and re.match(r"PostgreSQL (1[5-9]|[2-9][0-9])", self._server):
+            await self._publish_counts()
+        table = dialect.qualified(self.statements.layout(self._table).name)
+        return await read_postgres(
+            query, dialect.address, table, is_postgres=is_postgres, has_pooler=dialect.has_pooler
+        )
+
+    async def _publish_counts(self) -> None:
+        """The clients' sessions hold the counts of their last second."""
+
+        async def publish(connection: SqlConnection) -> Sequence[Sequence[Any]]:
+            await connection.command(PUBLISH)
+            return ()
+
+        idle = list(iter(self._pool.take_idle, None))
+        for connection in idle:
+            self._pool.give_back(connection)
+        await asyncio.gather(*(self._rows_if_allowed(self._pool, publish) for _ in idle), return_exceptions=True)

@@ -1,0 +1,173 @@
+"""Reads a database's settings and counters before and after a phase. ``ycsbpy.diagnosis`` draws the conclusions.
+
+A database supplies a function that returns a ``Reading``, with those of these counters that it has:
+
+====================================  =====================================================================
+``uptime_s``                          the time since the server started
+``requests``, ``writes``              the requests of all clients about records, and those that write
+``syncs``, ``sync_s``                 the syncs of the log, and their time
+``most_syncs``                        instead of ``syncs``, if there is only an upper bound
+``pages``, ``misses``, ``miss_s``     the pages that were needed, those not in the cache, their time
+``lock_waits``, ``lock_s``            the waits for locks, and their time
+``conflicts``                         the writes that had to be repeated because of another one
+``evictions``                         the records that were deleted to make room
+====================================  =====================================================================
+"""
+
+from __future__ import annotations
+
+import asyncio
+import math
+import re
+from collections.abc import Mapping
+from dataclasses import dataclass, field, replace
+from time import monotonic
+from typing import TYPE_CHECKING, NamedTuple
+
+from ycsbpy.config.values import printable
+from ycsbpy.drivers.servers.connections import one_line
+from ycsbpy.measure.diagnosis import Diagnosis
+from ycsbpy.measure.server_facts import Counters, Setup
+from ycsbpy.processes.cpus import machine_ticks
+
+if TYPE_CHECKING:
+    from collections.abc import Awaitable, Callable, Iterable
+
+    from ycsbpy.measure.summary import Summary
+
+__all__ = ["EVERYTHING", "Reading", "Sample", "ServerWatcher", "Table", "chosen", "size_text", "translated"]
+
+EVERYTHING = "the server's settings and counters"
+"""What is missing if nothing can be read."""
+
+Table = Mapping[str, tuple[str, float]]
+"""For each counter of a database, the one of ours to which it is added, and the factor."""
+
+_ANSWER_S = 3.0
+_CLOCK_S = 2.0
+"""Some servers tell their uptime in whole seconds."""
+_ON_THIS_MACHINE = re.compile(r"/|localhost\b|127\.|\[::1\]")
+_ONE_EACH = {"READ": 1, "SCAN": 1, "INSERT": 1, "UPDATE": 1, "DELETE": 1}
+
+
+class Sample(NamedTuple):
+    """The counters of one server. ``identity`` tells it from others that can answer at the same address."""
+
+    counters: Mapping[str, float]
+    identity: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class Reading:
+    """``samples`` are by address. ``gap`` says what the server could tell, but does not, and why. The other fields are
+    those of ``Counters``; ``requests_per_record`` needs only the operations with more than one."""
+
+    samples: Mapping[str, Sample] = field(default_factory=dict)
+    setup: Setup | None = None
+    gap: str = ""
+    lag_s: float = 0.0
+    requests_per_record: Mapping[str, int] = field(default_factory=dict)
+    cache_setting: str = ""
+
+
+def translated(table: Table, values: Mapping[str, object]) -> dict[str, float]:
+    """Our counters for those of a database. What is missing or no number is left out."""
+    counters: dict[str, float] = {}
+    for theirs, (ours, factor) in table.items():
+        try:
+            number = float(str(values.get(theirs)))
+        except ValueError:
+            continue
+        if math.isfinite(number):
+            counters[ours] = counters.get(ours, 0.0) + number * factor
+    return counters
+
+
+def chosen(names: Iterable[str], values: Mapping[str, object]) -> dict[str, str]:
+    """Those of these settings that the server has, as texts."""
+    return {name: printable(str(values[name]), 100) or '""' for name in names if values.get(name) is not None}
+
+
+def size_text(size: object) -> str | None:
+    """``128 MiB`` for a number of bytes; ``None`` for anything else."""
+    try:
+        number = float(str(size))
+    except ValueError:
+        return None
+    for unit, unit_bytes in (("GiB", 2**30), ("MiB", 2**20), ("KiB", 2**10)):
+        if number >= unit_bytes:
+            return f"{number / unit_bytes:.4g} {unit}"
+    return f"{number:g}"
+
+
+class _Timed(NamedTuple):
+    reading: Reading
+    asked_s: float
+    answered_s: float
+    machine: Mapping[str, float]
+
+
+class ServerWatcher:
+    """The ``Watcher`` of the drivers of servers."""
+
+    def __init__(self, read: Callable[[], Awaitable[Reading]]) -> None:
+        self._read = read
+        self._first: _Timed | None = None
+
+    async def begin(self, *, reads: bool) -> None:
+        if reads:
+            self._first = await self._timed()
+
+    async def end(self, summary: Summary) -> Summary:
+        if self._first is None:
+            return summary
+        first, last = self._first, await self._timed()
+        counters, gap = _compared(first, last)
+        setup = last.reading.setup or first.reading.setup
+        gap = last.reading.gap or first.reading.gap or gap
+        return replace(summary, diagnosis=Diagnosis(summary.throughput, gap=gap, setup=setup, _counters=counters))
+
+    async def _timed(self) -> _Timed:
+        asked_s = monotonic()
+        try:
+            async with asyncio.timeout(_ANSWER_S):
+                reading = await self._read()
+        except TimeoutError:
+            reading = Reading(gap=f"{EVERYTHING} (no answer within {_ANSWER_S:g} s)")
+        except Exception as error:  # noqa: BLE001  whatever a server has sent, the figures of the run must not be lost
+            reading = Reading(gap=f"{EVERYTHING} ({printable(one_line(error), 200)})")
+        return _Timed(reading, asked_s, monotonic(), machine_ticks())
+
+
+def _compared(first: _Timed, last: _Timed) -> tuple[Counters, str]:
+    """The growth, and which server is left out of it."""
+    shortest_s, longest_s = last.asked_s - first.answered_s, last.answered_s - first.asked_s
+    growth: dict[str, float] = {}
+    restarted, servers, gap = [], 0, ""
+    for address, before in first.reading.samples.items():
+        after = last.reading.samples.get(address)
+        if after is None or after.identity != before.identity:
+            gap = f"the counters of {address} (at the end, another server or none answered)"
+            continue
+        uptime_s = after.counters.get("uptime_s", math.inf)
+        expected_s = before.counters.get("uptime_s", 0.0) + shortest_s
+        if uptime_s <= longest_s + _CLOCK_S and uptime_s < expected_s - _CLOCK_S:
+            restarted.append(address)
+            continue
+        grown = {
+            name: value - before.counters[name] for name, value in after.counters.items() if name in before.counters
+        }
+        grown.pop("uptime_s", None)
+        if grown.get("requests", 0.0) < 0:
+            gap = f"the counters of {address} (they were reset)"
+            continue
+        servers += 1
+        for name, value in grown.items():
+            growth[name] = round(growth.get(name, 0.0) + max(0.0, value), 6)
+    reading = first.reading
+    if reading.samples and all(map(_ON_THIS_MACHINE.match, reading.samples)):
+        growth |= {name: ticks - first.machine.get(name, ticks) for name, ticks in last.machine.items()}
+    requests = {**_ONE_EACH, **reading.requests_per_record}
+    requests["READ_MODIFY_WRITE"] = requests["READ"] + requests["UPDATE"]
+    seconds = round(longest_s, 3)
+    return Counters(seconds, servers, growth, tuple(restarted), reading.lag_s, requests, reading.cache_setting), gap

@@ -1,0 +1,46 @@
+"""What a report knows about the servers of any database: how they are set up, and what they counted in a phase."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping  # noqa: TC003  reports are read by their annotations
+from dataclasses import dataclass, field
+
+__all__ = ["Counters", "Setup"]
+
+
+@dataclass(frozen=True, slots=True)
+class Setup:
+    """When a write is acknowledged, and the few settings that decide figures.
+
+    ``syncs`` says whether a write waits for a sync of the disk; ``None`` if that is not known. It waits until
+    ``copies`` of the ``replicas`` have it; these count the leader too, and are 0 if they are not known.
+    ``write_settings`` are the server's and our settings that decide this, and ``settings`` the others.
+    """
+
+    syncs: bool | None = None
+    copies: int = 0
+    replicas: int = 0
+    write_settings: Mapping[str, str] = field(default_factory=dict)
+    settings: Mapping[str, str] = field(default_factory=dict)
+
+
+@dataclass(frozen=True, slots=True)
+class Counters:
+    """By how much the counters of ``servers`` servers grew in ``seconds`` around a phase, for all their clients.
+
+    ``growth`` has the names of ``drivers/servers/watcher.py``, and lacks those that the database does not count. It may
+    include up to ``lag_s`` seconds of our earlier work. ``requests_per_record`` has the most requests that the driver
+    sends for a read, an update and so on. ``cache_setting`` names the setting of the cache's size.
+    """
+
+    seconds: float = 0.0
+    servers: int = 0
+    growth: Mapping[str, float] = field(default_factory=dict)
+    restarted: tuple[str, ...] = ()
+    lag_s: float = 0.0
+    requests_per_record: Mapping[str, int] = field(default_factory=dict)
+    cache_setting: str = ""
+
+    def of(self, name: str) -> float:
+        """The growth of a counter; 0 if there is none."""
+        return self.growth.get(name, 0.0)

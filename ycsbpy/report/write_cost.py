@@ -1,0 +1,83 @@
+"""Says when a server acknowledges a write, and in what the servers of several runs differ."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ycsbpy.config.masking import safe_text
+from ycsbpy.report.caveats import some_of
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping, Sequence
+
+    from ycsbpy.measure.server_facts import Setup
+    from ycsbpy.measure.summary import Summary
+
+__all__ = [
+    "different_settings",
+    "has_writes",
+    "settings_text",
+    "setup_of",
+    "short_text",
+    "unequal_writes",
+    "write_text",
+]
+
+_WHEN = {True: "after a sync", False: "before a sync"}
+_READS = ("READ", "SCAN", "BATCH_READ")
+
+
+def setup_of(summary: Summary) -> Setup | None:
+    return summary.diagnosis.setup if summary.diagnosis else None
+
+
+def has_writes(summary: Summary) -> bool:
+    if summary.calls:
+        return any(counts.bytes_written for counts in summary.calls.values())
+    return any(ended.done for kind, ended in summary.by_kind.items() if kind not in _READS)
+
+
+def write_text(setup: Setup | None) -> str:
+    """``acknowledged after a sync, on 2 of 3 replicas (w=majority)``; empty if nothing is known."""
+    if setup is None or (setup.syncs is None and not setup.copies):
+        return ""
+    text = f"acknowledged {short_text(setup)}"
+    return f"{text} ({settings_text(setup.write_settings)})" if setup.write_settings else text
+
+
+def short_text(setup: Setup) -> str:
+    """``after a sync, on 2 of 3 replicas``"""
+    when = "before or after a sync" if setup.syncs is None else _WHEN[setup.syncs]
+    if not setup.copies:
+        return f"{when}, on an unknown number of replicas"
+    if setup.replicas > 1:
+        return f"{when}, on {setup.copies} of {setup.replicas} replicas"
+    return f"{when}, on one server" if setup.copies == 1 else f"{when}, on {setup.copies} replicas"
+
+
+def settings_text(settings: Mapping[str, str]) -> str:
+    return safe_text(", ".join(f"{name}={value}" for name, value in settings.items()))
+
+
+def unequal_writes(runs: Iterable[tuple[str, Setup | None]]) -> str:
+    """A sentence about the runs with these names; empty unless it is known that their writes cost different things."""
+    names: dict[str, list[str]] = {}
+    known = []
+    for name, setup in runs:
+        if setup is not None and write_text(setup):
+            names.setdefault(short_text(setup), []).append(name)
+            known.append(setup)
+    syncs, copies = {each.syncs for each in known} - {None}, {each.copies for each in known} - {0}
+    if len(syncs) < 2 and len(copies) < 2:
+        return ""
+    parts = (f"{text} for {some_of(names[text])}" for text in sorted(names))
+    return f"a write is acknowledged {'; '.join(parts)}"
+
+
+def different_settings(setups: Sequence[Setup | None]) -> dict[str, list[str]]:
+    """Each setting that has several values, with these. One that only some servers have is no difference."""
+    values: dict[str, dict[str, None]] = {}
+    for setup in filter(None, setups):
+        for name, value in {**setup.write_settings, **setup.settings}.items():
+            values.setdefault(name, {})[value] = None
+    return {name: list(found) for name, found in values.items() if len(found) > 1}
