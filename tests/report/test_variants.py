@@ -10,6 +10,7 @@ import reportkit
 from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.measure.diagnosis import Diagnosis
 from ycsbpy.measure.problems import Problem
+from ycsbpy.measure.server_facts import Setup
 from ycsbpy.measure.summary import ClientLoad, LoadGenerator
 from ycsbpy.report.compare_documents import compare_documents
 from ycsbpy.report.details import details
@@ -205,3 +206,37 @@ def test_the_hit_ratio_and_the_megabytes_of_a_scenario_are_shown() -> None:
     assert f"threadcount=8: {text}" in words(sweep)
     assert sweep_report(sweep).count(text) == 1
     assert ",0.9999,12.5,0.5" in sweep.to_csv()
+
+
+def on_server(rate, database, server, setup):
+    diagnosis = Diagnosis(rate, setup=setup, gap="" if setup else "<anything>")
+    return measured(rate, "database", database, {"server": server}, diagnosis=diagnosis)
+
+
+def test_a_sweep_says_what_a_write_costs_on_each_server() -> None:
+    found = swept(
+        on_server(1, "pg", "PostgreSQL 15", Setup(True, 2, 3, {"fsync": "on"}, {"cache": "1 GiB"})),
+        on_server(3, "redis", "Redis <8>", Setup(False, 1, settings={"cache": "2 GiB"})),
+        on_server(2, "mysql", "TiDB 8", None),
+    )
+    assert [str(problem) for problem in found.problems] == [
+        (
+            "Unequal writes: a write is acknowledged after a sync, on 2 of 3 replicas (database=pg); before a sync, on "
+            "one server (database=redis); it is not known when (database=mysql)"
+        ),
+        "Unequal servers: they differ in cache (1 GiB, 2 GiB)",
+    ]
+    assert "acknowledged after a sync, on 2 of 3 replicas (fsync=on)" in found.to_csv()
+    page = sweep_report(found)
+    for text in (
+        "Best rate: Redis &lt;8&gt; (",
+        "fsync=on, cache=1 GiB",
+        "not known",
+        "Not measured: &lt;anything&gt;",
+    ):
+        assert text in page
+
+
+def test_servers_that_are_alike_are_not_named() -> None:
+    setups = Setup(True, 1, 1, {"fsync": "on"}), Setup(True, 1, 0, {"appendfsync": "always"}), Setup(None, 1)
+    assert not swept(*(on_server(1, f"db{at}", "any", setup) for at, setup in enumerate(setups))).problems

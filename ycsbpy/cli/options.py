@@ -302,7 +302,7 @@ def bench_options(command: Callable[..., None]) -> Callable[..., None]:
         "--no-diagnosis",
         cls=SharedOption,
         is_flag=True,
-        help="Do not read the stores' metrics, and do not say what limited the run.",
+        help="Do not read the servers' counters, and do not say what limited the run.",
     )
     @click.option(
         "--no-events",

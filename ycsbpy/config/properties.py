@@ -551,7 +551,7 @@ _RUN_PROPERTIES = (
         "diagnosis",
         Kind.BOOL,
         "true",
-        "Whether to say what limited the run. For this, /metrics and /config of each store's status address are read.",
+        "Whether to say what limited the run. For this, the servers' settings and counters are read.",
         _RUN,
         flag="--no-diagnosis",
     ),

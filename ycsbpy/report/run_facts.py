@@ -35,6 +35,8 @@ class RunFacts:
     seconds: float = 0.0
     server: Setup | None = None
     has_writes: bool = False
+    gap: str = ""
+    """What the diagnosis could not measure."""
 
     @classmethod
     def of(cls, named: NamedDocument) -> RunFacts:
@@ -46,7 +48,8 @@ class RunFacts:
         run = named.run
         calls = sum(run.calls.values(), CallCounts()) if run.calls else None
         path, is_limited = ClientPath.of(named), is_limited_by_client(named)
-        return cls(path, is_limited, setup, document.config, calls, run.seconds, setup_of(run), has_writes(run))
+        gap = run.diagnosis.gap if run.diagnosis else ""
+        return cls(path, is_limited, setup, document.config, calls, run.seconds, setup_of(run), has_writes(run), gap)
 
 
 def client_setup(document: Document) -> list[tuple[str, str]]:

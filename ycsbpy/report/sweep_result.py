@@ -23,7 +23,7 @@ from ycsbpy.report.comparison_rows import change_text
 from ycsbpy.report.document import read_document
 from ycsbpy.report.measured import NamedDocument, differing
 from ycsbpy.report.text_table import table_lines, wrapped
-from ycsbpy.report.variants import Point, Variant, facts_of
+from ycsbpy.report.variants import SERVER, Point, Variant, facts_of
 from ycsbpy.report.winner import decisions, limited_by_client
 from ycsbpy.report.write_cost import different_settings, unequal_writes, write_text
 from ycsbpy.statistics.comparison import RATE, Speed, compare
@@ -169,7 +169,7 @@ class SweepResult:
         if paths := different_paths((row.name, facts_of(point).path) for row in self.rows for point in row.points):
             yield Problem("Different paths", paths)
         found_out = differing([point.settings for point in self.points]) if self.is_sweep else []
-        for setting, variables in (("recordcount", ["recordcount"]), ("cluster", ["tikv.pd", "database"])):
+        for setting, variables in (("recordcount", ["recordcount"]), ("cluster", ["tikv.pd", "database", SERVER])):
             if setting in found_out and {*variables, "file"}.isdisjoint(self.variants[0].values):
                 yield Problem("Unequal runs", f"they differ in {setting}, which was not to vary")
         if self.is_sweep and len({point._made_by for point in self.points} - {()}) > 1:  # noqa: SLF001

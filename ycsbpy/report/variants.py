@@ -27,9 +27,11 @@ if TYPE_CHECKING:
     from ycsbpy.report.measured import NamedDocument
     from ycsbpy.statistics.comparison import Estimate, Range
 
-__all__ = ["LEVEL", "WORKLOAD", "Point", "Variant", "facts_of", "grouped", "name_of"]
+__all__ = ["LEVEL", "SERVER", "WORKLOAD", "Point", "Variant", "facts_of", "grouped", "name_of"]
 
 WORKLOAD = "workload"
+SERVER = "server"
+"""On a page, this variable replaces ``database``, and has values such as ``MariaDB 10.11``."""
 _RANKS = (50.0, 99.0, 99.9)
 LEVEL = 0.05
 _LIMITS = {Limit.CLIENT: "This client", Limit.MAX_RATE: "--max-rate"}
@@ -155,7 +157,8 @@ class Variant:
 
 def name_of(values: Mapping[str, str]) -> str:
     """``workload=a threadcount=8``"""
-    return " ".join(value if name == "label" else f"{name}={value}" for name, value in values.items()) or "all runs"
+    words = (value if name in ("label", SERVER) else f"{name}={value}" for name, value in values.items())
+    return " ".join(words) or "all runs"
 
 
 def grouped(points: Sequence[Point]) -> tuple[Variant, ...]:

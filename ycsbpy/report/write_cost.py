@@ -62,15 +62,19 @@ def settings_text(settings: Mapping[str, str]) -> str:
 def unequal_writes(runs: Iterable[tuple[str, Setup | None]]) -> str:
     """A sentence about the runs with these names; empty unless it is known that their writes cost different things."""
     names: dict[str, list[str]] = {}
-    known = []
+    known, unknown = [], []
     for name, setup in runs:
         if setup is not None and write_text(setup):
             names.setdefault(short_text(setup), []).append(name)
             known.append(setup)
+        else:
+            unknown.append(name)
     syncs, copies = {each.syncs for each in known} - {None}, {each.copies for each in known} - {0}
     if len(syncs) < 2 and len(copies) < 2:
         return ""
-    parts = (f"{text} for {some_of(names[text])}" for text in sorted(names))
+    parts = [f"{text} ({some_of(names[text])})" for text in sorted(names)]
+    if unknown:
+        parts.append(f"it is not known when ({some_of(unknown)})")
     return f"a write is acknowledged {'; '.join(parts)}"
 
 

@@ -36,6 +36,9 @@ def test_one_client_limits_the_rate(stores):
     (read,) = summary.diagnosis.breakdowns
     assert min(read.of("timestamps"), read.of("store_rest"), read.of("rest")) > 0
     assert [bool(store.version and store.cores and store.config) for store in summary.diagnosis.stores] == [True] * 3
+    setup = summary.diagnosis.setup
+    assert (setup.copies, setup.replicas) == (2, 3)
+    assert setup.syncs == (setup.write_settings.get("raftstore.sync-log") != "false")
 
 
 @pytest.mark.real

@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 import math
+from dataclasses import replace
 from datetime import UTC, datetime
 from html import escape
+from itertools import starmap
 from typing import TYPE_CHECKING
 
+from ycsbpy.measure.server_facts import Setup
 from ycsbpy.report.caveats import some_of
 from ycsbpy.report.chart import Line, Panel, figure
 from ycsbpy.report.page.capacity_chart import overlaid_curves
@@ -15,9 +18,9 @@ from ycsbpy.report.page.setup_section import setup_section
 from ycsbpy.report.page.template import file_page
 from ycsbpy.report.subject import listed, subject_text
 from ycsbpy.report.sweep_result import flows_of
-from ycsbpy.report.variants import WORKLOAD, Variant, facts_of, name_of
+from ycsbpy.report.variants import SERVER, WORKLOAD, Variant, facts_of, name_of
 from ycsbpy.report.winner import deciding_figure
-from ycsbpy.report.write_cost import settings_text, short_text
+from ycsbpy.report.write_cost import settings_text, short_text, write_text
 from ycsbpy.statistics.comparison import RATE
 from ycsbpy.wording import counted
 
@@ -32,6 +35,7 @@ if TYPE_CHECKING:
 __all__ = ["sweep_report"]
 
 _INTERVALS = "Bars are 95 % intervals. They assume how much runs differ, and each further run corrects that."
+_NOT_KNOWN = "not known"
 _MOST_COMMANDS = 5
 _LONGEST_TITLE = 110
 _FIGURES = {RATE: "Operations a second", "p99": "p99", "p50": "p50"}
@@ -43,6 +47,7 @@ _COLOURS = (0, 1, 2, 3, 4, 6, 7, 5)
 
 def sweep_report(result: SweepResult) -> str:
     """The HTML document."""
+    result = _with_names_of_servers(result)
     size = counted(len(result.points), "run")
     if not result.is_trend:
         size += f" of {counted(len(result.variants), 'variant')}"
@@ -66,6 +71,7 @@ def sweep_report(result: SweepResult) -> str:
         *(f'<p class="soft">Note: {escape(note)}.</p>' for note in result.notes),
     ]
     figures = table(head, rows, kind="operations variants", rare=(1, 4))
+    figures += _servers(result.rows) + _limits(result.rows)
     figures += _paragraphs("What the calls did", flows_of(result.rows))
     if not result.variants[0].values:
         parts += [
@@ -78,8 +84,27 @@ def sweep_report(result: SweepResult) -> str:
         parts += [*charts[:1], "<h2>Each variant</h2>", figures, *charts[1:]]
         if not result.is_sweep:
             parts.append(_over_dates(result.variants))
-    parts += [_servers(result.rows), _limits(result.rows), _setup(result)]
+    parts.append(_setup(result))
     return file_page(page_title(subject, answer, kind), "\n".join(filter(None, parts)))
+
+
+def _with_names_of_servers(result: SweepResult) -> SweepResult:
+    """Readers know ``MariaDB 10.11``, not the driver ``mysql``. Nothing changes if two have the same name."""
+    pairs = {
+        (variant.values.get("database", ""), point.subject.database)
+        for variant in result.variants
+        for point in variant.points
+        if point.subject and point.figures
+    }
+    servers = dict(pairs)
+    if "" in servers or len(pairs) < 2 or not len(pairs) == len(servers) == len(set(servers.values())):
+        return result
+
+    def renamed(name: str, value: str) -> tuple[str, str]:
+        return (SERVER, servers.get(value, value)) if name == "database" else (name, value)
+
+    variants = (replace(each, values=dict(starmap(renamed, each.values.items()))) for each in result.variants)
+    return replace(result, variants=tuple(variants))
 
 
 def _subject(result: SweepResult) -> str:
@@ -89,7 +114,7 @@ def _subject(result: SweepResult) -> str:
     if len({each.work for each in subjects}) > 1:
         named.add(WORKLOAD)
     if len({each.database for each in subjects}) > 1:
-        named.add("database")
+        named |= {"database", SERVER}
     varied = [name for name in result.variants[0].values if name not in named]
     if subjects and varied:
         return f"{subject_text(subjects)}, by {listed(varied, 'setting')}"
@@ -165,7 +190,7 @@ def _panel(series: _Series, name: str, *, apart: bool = False) -> Panel:
     if name != RATE:
         return Panel(name, lines, unit="us", log=True, dots=True, apart=apart)
     rates = [rate for line in lines for _, rate in line.points if rate]
-    is_wide = len(lines) > 1 and bool(rates) and max(rates) > _FAR_APART * min(rates)
+    is_wide = (apart or len(lines) > 1) and bool(rates) and max(rates) > _FAR_APART * min(rates)
     return Panel(_FIGURES[name], lines, log=is_wide, dots=True, apart=apart)
 
 
@@ -191,10 +216,12 @@ def _servers(rows: Sequence[Variant]) -> str:
     names: dict[tuple[str, str, str], list[str]] = {}
     for row in rows:
         for point in row.points:
-            if (setup := facts_of(point).server) is not None and point.subject is not None:
+            if point.figures and point.subject is not None:
+                setup = facts_of(point).server or Setup()
+                writes = short_text(setup) if write_text(setup) else _NOT_KNOWN
                 settings = settings_text({**setup.write_settings, **setup.settings})
-                names.setdefault((point.subject.database, short_text(setup), settings), []).append(row.name)
-    if not names:
+                names.setdefault((point.subject.database, writes, settings), []).append(row.name)
+    if all(writes == _NOT_KNOWN and not settings for _, writes, settings in names):
         return ""
     servers, cells = [server for server, _, _ in names], []
     for (server, writes, settings), variants in names.items():
@@ -205,8 +232,15 @@ def _servers(rows: Sequence[Variant]) -> str:
 
 
 def _limits(rows: Sequence[Variant]) -> str:
-    found = {row.name: point.why for row in rows for point in row.points if point.why and point.limit == row.limit}
-    return _paragraphs("What limited each point", list(found.items()))
+    names: dict[str, list[str]] = {}
+    for row in rows:
+        for point in [point for point in row.points if point.limit == row.limit][-1:]:
+            text = point.why
+            if gap := facts_of(point).gap:
+                text = f"{text} Not measured: {gap}.".strip()
+            if text:
+                names.setdefault(text, []).append(row.name)
+    return _paragraphs("What limited each point", [(", ".join(names[text]), text) for text in names])
 
 
 def _paragraphs(title: str, texts: Sequence[tuple[str, str]]) -> str:
@@ -223,7 +257,10 @@ def _setup(result: SweepResult) -> str:
     found: dict[str, dict[str, None]] = {title: {} for title in ("Command", "Server")}
     for point in points:
         for title, text in facts_of(point).setup:
-            found.setdefault("Server" if title == "Cluster" else title, {})[text] = None
+            if title == "Cluster":
+                found["Server"][f"TiKV: {text}"] = None
+            else:
+                found.setdefault(title, {})[text] = None
     pairs = [("Date", f"{' to '.join(dict.fromkeys(ends))} UTC")]
     for title, texts in found.items():
         if title in ("Driver", "Library"):

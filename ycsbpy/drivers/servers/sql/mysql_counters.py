@@ -71,7 +71,7 @@ def _identity(variables: Mapping[str, str]) -> str:
 
 def _setup(variables: Mapping[str, str], status: Mapping[str, str]) -> Setup:
     deciding = chosen([_FLUSH], variables)
-    syncs = variables.get(_FLUSH) in ("1", "3")
+    syncs = variables.get(_FLUSH) in ("1", "3") and variables.get("innodb_flush_method") != "nosync"
     if variables.get("log_bin") == "ON":
         deciding |= chosen(["sync_binlog"], variables)
         syncs = syncs or variables.get("sync_binlog") == "1"
