@@ -6,6 +6,7 @@ import subprocess
 from pathlib import Path
 
 import pytest
+from mongodb_messages import commands_in
 from native.http2_harness import build
 
 from ycsbpy.ops import OpKind
@@ -110,19 +111,6 @@ def answered():
         return result.decode(), list(commands_in(sent))
 
     return run
-
-
-def commands_in(data):
-    while data:
-        length, _, *rest, body_length = struct.unpack_from("<iiiiIBi", data)
-        assert rest == [0, 2013, 0, 0]
-        command, sequence = bson.decode(data[21 : 21 + body_length]), data[21 + body_length : length]
-        if sequence:
-            assert struct.unpack_from("<Bi", sequence) == (1, len(sequence) - 1)
-            name, _, documents = sequence[5:].partition(b"\0")
-            command[name.decode()] = bson.decode_all(documents)
-        yield command
-        data = data[length:]
 
 
 @pytest.mark.parametrize(("kind", "rows", "data", "result"), CASES, ids=range(len(CASES)))

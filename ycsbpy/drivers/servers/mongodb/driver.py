@@ -19,6 +19,7 @@ from ycsbpy.drivers.servers.calls import READS, WRITES, Calls
 from ycsbpy.drivers.servers.connections import Pool, one_line
 from ycsbpy.drivers.servers.mongodb import checks
 from ycsbpy.drivers.servers.mongodb.catalog import MongoCatalog, fields_of
+from ycsbpy.drivers.servers.mongodb.native import MongoPath
 from ycsbpy.drivers.servers.mongodb.sessions import PROPERTIES, MongoConnector, failure, refusal
 from ycsbpy.drivers.servers.records import DONE, MISSING, NO_RECORD, Fields
 from ycsbpy.errors import ClusterError
@@ -57,9 +58,11 @@ class MongoDriver(Driver):
         address=lambda driver: driver.connector.address,
         check_job=lambda driver, intent: driver.check_job(intent),
         check_server=lambda driver, intent: driver.check_server(intent),
+        native=lambda driver: MongoPath(driver.config, driver.connector),
     )
 
     def __init__(self, config: Config) -> None:
+        self.config = config
         self.connector = MongoConnector(config)
         self._client = self.connector.client
         try:

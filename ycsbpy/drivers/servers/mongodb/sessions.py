@@ -28,7 +28,7 @@ from ycsbpy.ops import Outcome, Result
 if TYPE_CHECKING:
     from ycsbpy.config import Config
 
-__all__ = ["PROPERTIES", "UNAUTHORIZED", "Document", "MongoConnector", "failure", "reason_of", "refusal"]
+__all__ = ["NOT_PRIMARY", "PROPERTIES", "UNAUTHORIZED", "Document", "MongoConnector", "failure", "reason_of", "refusal"]
 
 Document = dict[str, Any]
 
@@ -76,6 +76,16 @@ _NOT_DONE = {
     17419: "bson_object_too_large",
 }
 """The errors after which nothing was written. Others can interrupt a write, or come from a router that has lost it."""
+NOT_PRIMARY = {
+    91: "shutdown_in_progress",
+    189: "primary_stepped_down",
+    10107: "not_writable_primary",
+    11600: "interrupted_at_shutdown",
+    11602: "interrupted_due_to_repl_state_change",
+    13435: "not_primary_no_secondary_ok",
+    13436: "not_primary_or_secondary",
+}
+"""The errors of a member that is no longer the primary. Those of single statements come without their names."""
 
 
 def failure(error: Mapping[str, Any]) -> Result:
@@ -84,7 +94,7 @@ def failure(error: Mapping[str, Any]) -> Result:
     if code in _NOT_DONE:
         return Result(Outcome.FAILED, error=_NOT_DONE[code], detail=text)
     name = re.sub(r"(?<=[a-z])(?=[A-Z])", "_", error.get("codeName", f"error_{code}")).lower()
-    return Result(Outcome.UNKNOWN, error=name, detail=text)
+    return Result(Outcome.UNKNOWN, error=NOT_PRIMARY.get(code, name), detail=text)
 
 
 def refusal(error: Exception) -> Result | None:
@@ -103,9 +113,10 @@ class MongoConnector(Connector[AsyncClientSession]):
     def __init__(self, config: Config) -> None:
         url = config.text(_URL)
         _check_options(config)
+        self.options = _options(config)
         try:
             with warnings.catch_warnings(action="ignore", category=UserWarning):  # about other makers' servers
-                self.client = AsyncMongoClient[Document](url, **_options(config))
+                self.client = AsyncMongoClient[Document](url, **self.options)
         except (PyMongoError, ValueError, TypeError, OSError) as error:
             raise config.error(_URL, one_line(error)) from None
         if not self.client.write_concern.acknowledged:
