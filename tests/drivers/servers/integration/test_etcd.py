@@ -1,9 +1,7 @@
 """What only the driver for etcd does."""
 
-import re
-from urllib.request import urlopen
-
 import pytest
+from etcd_members import counters
 from processes import reserved_port
 from serverkit import invoke, session_on
 from servers import PASSWORD, Etcd
@@ -42,21 +40,13 @@ def words(text):
     return " ".join(text.split())
 
 
-def counters(etcd):
-    """The Raft proposals, and the calls of the service KV."""
-    with urlopen(f"{etcd.url}/metrics", timeout=60) as answer:
-        text = answer.read().decode()
-    proposals = re.search(r"^etcd_server_proposals_committed_total (.+)", text, re.MULTILINE)[1]
-    calls = re.findall(r'^grpc_server_started_total.*"etcdserverpb.KV".* (.+)', text, re.MULTILINE)
-    return float(proposals), sum(map(float, calls))
-
-
+@pytest.mark.parametrize("engine", ["native", "python"])
 @pytest.mark.parametrize(("blind", "calls_each"), [("false", 2), ("true", 1)])
-def test_an_update_is_one_proposal_also_on_a_contended_record(etcd, table, blind, calls_each):
+def test_an_update_is_one_proposal_also_on_a_contended_record(etcd, table, engine, blind, calls_each):
     invoke(etcd, "load", table=table, recordcount=2)
     updates = {"readproportion": 0, "updateproportion": 1, "blindupdates": blind, "operationcount": 200}
     before = counters(etcd)
-    result = invoke(etcd, "run --threads 32 --ignore-manifest", table=table, recordcount=2, **updates)
+    result = invoke(etcd, "run --threads 32 --ignore-manifest", table=table, recordcount=2, engine=engine, **updates)
     proposals, calls = (now - then for now, then in zip(counters(etcd), before, strict=True))
     assert 200 <= proposals <= 202  # the command also checks its rights
     assert 0 <= calls - 200 * calls_each < 20

@@ -17,10 +17,12 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.catalog import Selection
     from ycsbpy.ops import Row
 
-__all__ = ["MOST_REQUESTS", "EtcdCatalog"]
+__all__ = ["MOST_BYTES", "MOST_REQUESTS", "EtcdCatalog"]
 
 MOST_REQUESTS = 127
 """In one transaction. By default etcd allows 128, and a nested transaction counts its own request too."""
+MOST_BYTES = 1_400_000
+"""Of one transaction. By default, etcd refuses requests above 1.5 MiB."""
 _PAGE = 5000
 _SPACE = "etcd keeps the old revisions; etcdctl compact and etcdctl defrag free their space"
 

@@ -15,10 +15,11 @@ from ycsbpy.drivers.capabilities import Capabilities
 from ycsbpy.drivers.data_limits import DataLimits
 from ycsbpy.drivers.rowcodec import record_key, table_prefix, table_range
 from ycsbpy.drivers.servers.calls import READS, WRITES, Calls
-from ycsbpy.drivers.servers.etcd.catalog import MOST_REQUESTS, EtcdCatalog
+from ycsbpy.drivers.servers.etcd.catalog import MOST_BYTES, MOST_REQUESTS, EtcdCatalog
 from ycsbpy.drivers.servers.etcd.checks import check_intent
 from ycsbpy.drivers.servers.etcd.left_out import LeftOut
-from ycsbpy.drivers.servers.etcd.members import Channel, Members, refusal
+from ycsbpy.drivers.servers.etcd.members import NO_SUCH_KEY, Channel, Members, refusal
+from ycsbpy.drivers.servers.etcd.native import EtcdPath
 from ycsbpy.drivers.servers.etcd.properties import PROPERTIES, connectors
 from ycsbpy.drivers.servers.records import DONE, MISSING, NO_RECORD, Fields, changed_json, from_json, to_json
 from ycsbpy.ops import Outcome, Result
@@ -35,10 +36,7 @@ if TYPE_CHECKING:
 
 __all__ = ["EtcdDriver"]
 
-_MOST_BYTES = 1_400_000
-"""Of one transaction. By default, etcd refuses requests above 1.5 MiB."""
 _NAMES = {RangeRequest: "range", PutRequest: "put", DeleteRangeRequest: "delete_range", TxnRequest: "txn"}
-_DELETED_MEANWHILE = "etcdserver: key not found"
 
 
 class EtcdDriver(Driver):
@@ -51,11 +49,13 @@ class EtcdDriver(Driver):
         check_job=lambda driver, intent: driver.note_intent(intent),
         check_server=lambda driver, intent: check_intent(driver.ask, intent),
         watcher=lambda driver: LeftOut(driver.members),
+        native=lambda driver: EtcdPath(driver.members, driver.config),
     )
     properties = PROPERTIES
 
     def __init__(self, config: Config) -> None:
         table_prefix(config.text("table"))
+        self.config = config
         self.members = Members(connectors(config))
         self._calls = Calls(config.number("etcd.timeout"), refusal)
         self._fields = Fields(config)
@@ -125,7 +125,7 @@ class EtcdDriver(Driver):
         answer = await self._calls.run(self.members, WRITES, Channel.call, request)
         if not isinstance(answer, Result):
             return DONE
-        return MISSING if answer.detail == _DELETED_MEANWHILE else answer
+        return MISSING if answer.detail == NO_SUCH_KEY else answer
 
     async def delete(self, table: str, key: bytes) -> Result:
         (answer,) = await self._send(WRITES, [DeleteRangeRequest(key=record_key(table, key))])
@@ -210,7 +210,7 @@ def _parts(requests: Sequence[Request]) -> Iterator[list[Request]]:
     part: list[Request] = []
     size = 0
     for request in requests:
-        if part and (len(part) == MOST_REQUESTS or size + request.ByteSize() > _MOST_BYTES):
+        if part and (len(part) == MOST_REQUESTS or size + request.ByteSize() > MOST_BYTES):
             yield part
             part, size = [], 0
         part.append(request)

@@ -11,7 +11,7 @@ import grpc
 
 from ycsbpy.config.tls import connection_problem
 from ycsbpy.drivers.servers.connections import Connections, Connector, SharedConnection, one_line
-from ycsbpy.drivers.servers.settings import go_seconds
+from ycsbpy.drivers.servers.settings import address_text, go_seconds
 from ycsbpy.errors import ClusterError
 from ycsbpy.ops import Outcome, Result
 from ycsbpy.proto import etcdpb_pb2 as etcdpb
@@ -20,8 +20,9 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from ycsbpy.config import Config
+    from ycsbpy.drivers.servers.tls import TlsContext
 
-__all__ = ["Channel", "EtcdConnector", "Members", "refusal"]
+__all__ = ["NO_SUCH_KEY", "OLD_TOKEN", "Channel", "EtcdConnector", "Members", "refusal", "status_result"]
 
 _OPTIONS = (
     ("grpc.max_receive_message_length", -1),
@@ -47,12 +48,15 @@ _NOT_DONE = {
 }
 _ALSO_NOT_DONE = ("etcdserver: no leader", "etcdserver: too many requests", "grpc: received message larger than max")
 """Not "database space exceeded": the write that crosses the quota is applied, and gets that error."""
-_OLD_TOKEN = (
+OLD_TOKEN = (
     "etcdserver: invalid auth token",
     "etcdserver: revision of auth store is old",
     "auth: revision in header is old",
+    "etcdserver: user name is empty",
 )
-"""The token has expired, or users or roles have changed since the login. etcd has not executed the call."""
+"""The token has expired, or users, roles or the need for them have changed since the login.
+etcd has not executed the call."""
+NO_SUCH_KEY = "etcdserver: key not found"
 _NO_USERS = "etcdserver: authentication is not enabled"
 
 
@@ -60,8 +64,12 @@ def refusal(error: Exception) -> Result | None:
     """The result of a write that etcd has answered with an error; ``None`` if it has not answered."""
     if not isinstance(error, grpc.aio.AioRpcError):
         return None
-    code, text = error.code(), one_line(Exception(error.details() or error.code().name))
-    if code in _NOT_DONE or text.startswith(_ALSO_NOT_DONE + _OLD_TOKEN):
+    return status_result(error.code(), error.details() or "")
+
+
+def status_result(code: grpc.StatusCode, message: str) -> Result | None:
+    text = one_line(Exception(message or code.name))
+    if code in _NOT_DONE or text.startswith(_ALSO_NOT_DONE + OLD_TOKEN):
         return Result(Outcome.FAILED, error=code.name.lower(), detail=text)
     if text.startswith("etcdserver:"):
         return Result(Outcome.UNKNOWN, error=code.name.lower(), detail=text)
@@ -79,6 +87,10 @@ class Channel:
         self._token: tuple[tuple[str, str], ...] | None = None
         self._logging_in = asyncio.Lock()
 
+    @property
+    def token(self) -> str:
+        return self._token[0][1] if self._token else ""
+
     async def call(self, request: object, *, may_log_in: bool = True) -> Any:
         """Call the method that takes this request. If etcd refuses the token, log in and call once more."""
         token = self._token
@@ -87,7 +99,7 @@ class Channel:
         except grpc.aio.AioRpcError as error:
             if refusal(error) is None:
                 raise ConnectionError(error.details()) from None
-            if not (may_log_in and token and error.details() in _OLD_TOKEN):
+            if not (may_log_in and self.member.login.name and error.details() in OLD_TOKEN):
                 raise
         async with self._logging_in:
             if self._token is token:
@@ -107,9 +119,13 @@ class Channel:
 
 
 class EtcdConnector(Connector[Channel]):
-    def __init__(self, address: str, credentials: grpc.ChannelCredentials | None, config: Config) -> None:
-        self.address = address
-        self.place = f"etcd at {address}"
+    def __init__(
+        self, host: str, port: int, tls: TlsContext | None, credentials: grpc.ChannelCredentials | None, config: Config
+    ) -> None:
+        """``tls`` has the same files as ``credentials``, for the native engine."""
+        self.host, self.port, self.tls = host, port, tls
+        self.address = address_text(host, port)
+        self.place = f"etcd at {self.address}"
         self.seconds = go_seconds(config, "etcd.dial_timeout")
         self.version = "unknown"
         self.problem = ""
@@ -133,7 +149,7 @@ class EtcdConnector(Connector[Channel]):
                 await channel.log_in()
             with suppress(grpc.aio.AioRpcError):  # it may tell its status only to root
                 self.version = (await channel.call(etcdpb.StatusRequest())).version
-            await self._check_reads(channel)
+            await self.check_reads(channel)
         except BaseException:
             self.abort(channel)
             raise
@@ -146,7 +162,7 @@ class EtcdConnector(Connector[Channel]):
             self.problem = str(error)
             raise
 
-    async def _check_reads(self, channel: Channel) -> None:
+    async def check_reads(self, channel: Channel) -> None:
         """A member that has lost the others, or has just come back, tells its status long before it can read."""
         try:
             await channel.call(self._probe)
@@ -203,6 +219,17 @@ class Members(Connections[Channel]):
 
     async def take(self) -> Channel:
         return self.take_idle() or await next(self._turns).take()
+
+    async def valid_token(self, connector: EtcdConnector) -> str:
+        """The token with which a member serves reads now; empty without a user. Raises ``ClusterError``."""
+        member = self._members[connector]
+        if (channel := member.take_idle()) is not None:
+            try:
+                async with asyncio.timeout(connector.seconds):
+                    await connector.check_reads(channel)
+            except (OSError, grpc.aio.AioRpcError):
+                member.discard(channel)
+        return (await member.take()).token
 
     async def _reconnect(self, member: SharedConnection[Channel]) -> None:
         try:

@@ -10,7 +10,7 @@ import grpc
 from ycsbpy.config.property_class import Property
 from ycsbpy.config.values import Kind
 from ycsbpy.drivers.servers.etcd.members import EtcdConnector
-from ycsbpy.drivers.servers.settings import address_text, go_time_property, host_and_port, of_go_ycsb, timeout_property
+from ycsbpy.drivers.servers.settings import go_time_property, host_and_port, of_go_ycsb, timeout_property
 from ycsbpy.drivers.servers.tls import tls_context
 
 if TYPE_CHECKING:
@@ -50,20 +50,20 @@ def connectors(config: Config) -> list[EtcdConnector]:
     for endpoint in config.items(_ENDPOINTS):
         scheme, _, address = endpoint.removesuffix("/").rpartition("://")
         schemes.add(scheme)
-        addresses.append(address_text(*host_and_port(config, _ENDPOINTS, address, 2379)))
+        addresses.append(host_and_port(config, _ENDPOINTS, address, 2379))
     if not (schemes <= {"", "http"} or schemes <= {"", "https"}):
         raise config.error(_ENDPOINTS, "must all begin with http://, or all with https://")
     for given, missing in ((_USER, _PASSWORD), (_PASSWORD, _USER)):
         if config.text(given) and not config.text(missing):
             raise config.error(given, f"needs {missing} too")
-    credentials = None
+    tls, credentials = None, None
     if "https" in schemes:
-        tls_context(config, ca=_CA, cert=_CERT, key=_KEY)  # gRPC would not say what is wrong with a file
+        tls = tls_context(config, ca=_CA, cert=_CERT, key=_KEY)  # first: gRPC would not say what is wrong with a file
         credentials = grpc.ssl_channel_credentials(*(_content(config, name) for name in (_CA, _KEY, _CERT)))
     else:
         for name in filter(config.text, (_CA, _CERT, _KEY)):
             raise config.error(name, f"has no effect unless {_ENDPOINTS} begins with https://")
-    return [EtcdConnector(address, credentials, config) for address in addresses]
+    return [EtcdConnector(host, port, tls, credentials, config) for host, port in addresses]
 
 
 def _content(config: Config, name: str) -> bytes | None:

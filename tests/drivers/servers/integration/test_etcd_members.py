@@ -1,0 +1,102 @@
+"""Several members, and logins that expire, in the native engine and in Python."""
+
+import contextlib
+import signal
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+from etcd_members import counters, three_members
+from processes import until
+from serverkit import invoke, started
+from servers import PASSWORD, UP_S, Etcd
+
+from ycsbpy.report.document import read_document
+
+pytestmark = [pytest.mark.long, pytest.mark.parametrize("engine", ["native", "python"])]
+
+
+@pytest.fixture(scope="module")
+def cluster():
+    Etcd.require()
+    with three_members() as members:
+        yield members
+
+
+@pytest.fixture
+def members(cluster):
+    assert until(lambda: all(member.serves() for member in cluster), UP_S)
+    return cluster
+
+
+def on_all(members, table):
+    return {"table": table, "recordcount": 50, "etcd.endpoints": ",".join(member.url for member in members)}
+
+
+def gets_calls(etcd):
+    """Far more than a command makes for its checks and notes."""
+    before = counters(etcd)[1]
+    return until(lambda: counters(etcd)[1] > before + 150, UP_S)
+
+
+@contextlib.contextmanager
+def running(etcd, folder, **properties):
+    """Workload A runs during the block. Yields a list, which then gets the summary."""
+    summaries, before = [], counters(etcd)[1]
+    command = f"run -P workloada --threads 8 --target 400 --duration 5m --json {folder}/report.json"
+    with ThreadPoolExecutor() as reader, started(etcd, command, dataintegrity=True, **properties) as run:
+        output = reader.submit(run.stdout.read)
+        assert until(lambda: output.done() or counters(etcd)[1] > before + 150, UP_S)
+        assert not output.done(), output.result()
+        yield summaries
+        run.send_signal(signal.SIGINT)
+        output.result(UP_S)
+    summaries.append(read_document(f"{folder}/report.json").phases[-1])
+
+
+@pytest.mark.parametrize("threads", [1, 2])
+def test_members_get_even_load(members, table, engine, threads):
+    properties = {**on_all(members, table), "engine": engine, "native.threads": threads}
+    invoke(members[0], "load", **properties)
+    before = [counters(member)[1] for member in members]
+    invoke(members[0], "run -P workloadc --threads 16", **properties, operationcount=900)
+    for member, calls in zip(members, before, strict=True):
+        assert 295 <= counters(member)[1] - calls <= 320
+
+
+@pytest.mark.parametrize("fault", ["killed", "frozen"])
+def test_a_run_goes_on_without_the_leader_and_names_it(members, table, engine, fault, tmp_path):
+    properties = {**on_all(members, table), "engine": engine}
+    invoke(members[0], "load", **properties, dataintegrity=True)
+    other, _, leader = sorted(members, key=lambda member: member.is_leader())
+    impatient = {"etcd.timeout": "1s", "etcd.dial_timeout": "1s"}
+    with running(other, tmp_path, **properties, **impatient) as summaries:
+        with getattr(leader, fault)():
+            assert until(other.serves, UP_S)
+            assert all(gets_calls(other) for _ in range(6))  # at this rate, longer than two time limits
+        assert until(leader.serves, UP_S)
+        assert gets_calls(leader)
+    (summary,) = summaries
+    assert summary.engine == engine
+    assert summary.accounting.adds_up
+    assert summary.accounting.not_found == summary.integrity_violations == 0
+    (left_out,) = (problem for problem in summary.problems if problem.title == "Member left out")
+    assert f"etcd at {leader.address}" in left_out.text
+
+
+def test_no_operation_fails_when_its_token_ends(table, engine, tmp_path):
+    Etcd.require()
+    properties = {
+        "table": table,
+        "recordcount": 50,
+        "engine": engine,
+        "etcd.username": "root",
+        "etcd.password": PASSWORD,
+    }
+    with Etcd() as etcd:
+        etcd.demand_passwords()
+        invoke(etcd, "load", **properties, dataintegrity=True)
+        with running(etcd, tmp_path, **properties) as summaries:
+            assert etcd.cli("auth", "disable") == "Authentication Disabled"  # this ends all tokens
+            etcd.demand_passwords()
+            assert gets_calls(etcd)
+    assert not summaries[0].errors

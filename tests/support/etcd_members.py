@@ -1,0 +1,60 @@
+"""An etcd of several members, and the counters of one."""
+
+from __future__ import annotations
+
+import contextlib
+import re
+from typing import TYPE_CHECKING
+from urllib.request import urlopen
+
+from processes import port_is_open, reserved_port, until
+from servers import UP_S, Etcd
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+
+class Member(Etcd):
+    def __init__(self, peer: str, peers: list[str]) -> None:
+        super().__init__()
+        self._peer, self._peers = peer, peers
+
+    def prepare(self) -> None:
+        pass
+
+    def commands(self) -> list[list[object]]:
+        cluster = ",".join(f"m{number}={peer}" for number, peer in enumerate(self._peers))
+        (command,) = super().commands()
+        return [[*command, "--name", f"m{self._peers.index(self._peer)}", "--initial-cluster", cluster, "--pre-vote"]]
+
+    def is_ready(self) -> bool:
+        """It serves only when another member has started too."""
+        return port_is_open(self.address)
+
+    def serves(self) -> bool:
+        return super().is_ready()
+
+    def is_leader(self) -> bool:
+        return "\netcd_server_is_leader 1\n" in _metrics(self)
+
+
+@contextlib.contextmanager
+def three_members() -> Iterator[list[Member]]:
+    with contextlib.ExitStack() as stack:
+        peers = [f"http://127.0.0.1:{stack.enter_context(reserved_port())}" for _ in range(3)]
+        members = [stack.enter_context(Member(peer, peers)) for peer in peers]
+        assert until(lambda: all(member.serves() for member in members), UP_S)
+        yield members
+
+
+def counters(etcd: Etcd) -> tuple[float, float]:
+    """The Raft proposals, and the calls of the service KV."""
+    text = _metrics(etcd)
+    (proposals,) = re.findall(r"^etcd_server_proposals_committed_total (.+)", text, re.MULTILINE)
+    calls = re.findall(r'^grpc_server_started_total.*"etcdserverpb.KV".* (.+)', text, re.MULTILINE)
+    return float(proposals), sum(map(float, calls))
+
+
+def _metrics(etcd: Etcd) -> str:
+    with urlopen(f"{etcd.url}/metrics", timeout=UP_S) as answer:
+        return str(answer.read().decode())
