@@ -114,6 +114,7 @@ cdef class ClientLoop:
         from asyncio import CancelledError, current_task, sleep  # `ycsbpy --help` imports this module
 
         cdef Turns turns = self._shared.dispenser
+        cdef _Direct direct = _Direct()
         cdef uint64_t begun
         cdef bint is_cancelled = False
         phase, workload, clock = self._shared.plan.phase, self._shared.workload, self._shared.clock
@@ -148,7 +149,7 @@ cdef class ClientLoop:
                 return
             begun, kind = turns.begun, kind_of(operation)
             try:
-                result = await self._methods[kind](operation)
+                result = await direct.of(self._methods[kind](operation))
                 if type(result) is not result_type:
                     result = self._checked(result)
             except (CancelledError, Exception) as error:  # an error in a driver must not end the run

@@ -7,6 +7,10 @@ from cpython.ref cimport Py_DECREF, Py_INCREF
 
 from awaitable cimport PYGEN_ERROR, PYGEN_NEXT, PYGEN_RETURN, PyIter_Send, PySendResult, resume_with, steps_of
 
+from types import CoroutineType as _CoroutineType
+
+cdef object CoroutineType = _CoroutineType
+
 
 cdef class _Relay:
     """A subclass says what is awaited first, and gets the answer or the exception. It then returns the result, raises,
@@ -99,3 +103,33 @@ cdef PySendResult send_to_relay(relay, sent, PyObject** given) except PYGEN_ERRO
     Py_INCREF(value)
     given[0] = <PyObject*> value
     return PYGEN_RETURN if (<_Relay> relay).steps is None else PYGEN_NEXT
+
+
+@cython.final
+cdef class _Direct:
+    """Awaits coroutines of Python, one after the other. Cython's own `await` wraps each, and gets its result as an
+    exception."""
+
+    cdef object coroutine
+
+    cdef object of(self, awaitable):
+        if type(awaitable) is not CoroutineType:
+            return awaitable
+        self.coroutine = awaitable
+        return self
+
+    def __await__(self):
+        return self
+
+    def throw(self, *error):
+        return self.coroutine.throw(*error)
+
+    def close(self):
+        self.coroutine.close()
+
+
+cdef PySendResult send_directly(direct, sent, PyObject** given) except PYGEN_ERROR:
+    return PyIter_Send((<_Direct> direct).coroutine, sent, given)
+
+
+resume_with(<PyTypeObject*> _Direct, send_directly)

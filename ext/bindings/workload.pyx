@@ -10,8 +10,10 @@ the returned ``bytes`` objects, and all operations share the same ``str`` object
 
 cimport cython
 from cpython.bytes cimport PyBytes_AS_STRING, PyBytes_FromStringAndSize, PyBytes_GET_SIZE
+from cpython.object cimport PyTypeObject
 from cpython.pycapsule cimport PyCapsule_New
 from cpython.dict cimport PyDict_Copy, PyDict_SetItem
+from cpython.tuple cimport PyTuple_SET_ITEM
 from cython.operator cimport dereference
 from libc.stdint cimport UINT64_MAX, int64_t, uint64_t
 from libc.string cimport memcpy
@@ -51,6 +53,11 @@ from cxx_integrity cimport CxxStrictData, Finding, kStampSize
 from cxx_pacing cimport CatchUp, Schedule as CxxSchedule, Stage, kLateNs, kNever
 
 from sys import intern as _intern
+
+
+cdef extern from "Python.h":
+    object PyType_GenericAlloc(PyTypeObject*, Py_ssize_t)
+
 
 cdef const char* SOURCE_CAPSULE = "ycsbpy.OperationSource"
 
@@ -322,8 +329,8 @@ cdef class OperationSource:
 
 
 include "draws.pxi"
-include "clients.pxi"
 include "relay.pxi"
+include "clients.pxi"
 include "db.pxi"
 include "steps.pxi"
 
@@ -440,8 +447,17 @@ cdef class RowResults:
                 row = decoded(value, self._names, fields, True)
         except ValueError as error:
             return self._bad_row(error)
-        outcome, _, rows, error_name, detail, keys = self._found
-        return new_tuple(self._result_type, (outcome, row, rows, error_name, detail, keys))
+        return self.found_with(row)
+
+    cdef object found_with(self, dict row):
+        """``found._replace(row=row)``, without the functions in Python and the tuples in between."""
+        cdef Py_ssize_t place, size = len(self._found)
+        result = PyType_GenericAlloc(<PyTypeObject*> self._result_type, size)
+        for place in range(size):
+            item = row if place == 1 else self._found[place]
+            Py_INCREF(item)
+            PyTuple_SET_ITEM(result, place, item)
+        return result
 
     cdef dict whole_row(self, bytes data):
         """None unless the row has exactly the configured fields, in order."""
@@ -458,9 +474,6 @@ cdef class RowResults:
             PyDict_SetItem(row, name, PyBytes_FromStringAndSize(<const char*> field.value.data(), field.value.size()))
             column += 1
         return row if dereference(reader).done() else None
-
-
-cdef object new_tuple = tuple.__new__  # the constructor of a named tuple is a function in Python
 
 
 @cython.final
