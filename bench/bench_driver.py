@@ -17,10 +17,11 @@ Requirements for the native driver (exit code 1 if one is not met):
 
 The server is a ``NullCluster``: a PD and one native thread with TiKV's protocol. It returns the same row for every read
 and acknowledges every write. Each measurement is a complete command in its own process, with one OS thread for the
-engine. The contestants take turns within a round, and the tables show the median of the rounds. "Bare TCP" is
-``echo.cpp``. It exchanges as many messages and bytes per operation as the native driver did in the same case, with the
-same number of connections and of operations in flight. This is the minimum for a client without any protocol or logic.
-With ``--txn`` there is no such comparison. PD is a Python process, and limits the rate of transactions.
+engine, and counted as ``contestants.py`` says. go-ycsb always has one connection to each store. The contestants take
+turns within a round, and the tables show the median of the rounds. "Bare TCP" is ``echo.cpp``. It exchanges as many
+messages and bytes per operation as the native driver did in the same case, with the same number of connections and of
+operations in flight. This is the minimum for a client without any protocol or logic. With ``--txn`` there is no such
+comparison. PD is a Python process, and limits the rate of transactions.
 
 Processors are kept awake during all measurements (see ``awake.py``), because a store under load does not sleep either.
 ``--let-sleep`` disables this; the requirements are still checked.
@@ -50,7 +51,7 @@ FLOOR = "bare TCP"
 NATIVE = "native"
 GO = "go-ycsb"
 SEVERAL = 3
-TXN_COUNT = 100_000
+TXN_COUNT = 500_000
 
 
 class Cell(NamedTuple):
@@ -72,8 +73,10 @@ class Cell(NamedTuple):
     def count(self, contestant: str) -> int:
         """The number of operations: enough for some seconds with the fast contestants, and fewer for the slow ones."""
         if contestant == NATIVE:
-            return 20_000 if self.clients == 1 else 200_000 if self.clients == 16 else 500_000
-        return 3_000 if self.clients == 1 else 10_000 if contestant != GO else 20_000
+            return {1: 40_000, 16: 500_000}.get(self.clients, 1_500_000)
+        if self.clients == 1:
+            return 10_000
+        return 80_000 if contestant == GO else 10_000
 
 
 GRID = [
@@ -110,6 +113,7 @@ def main() -> int:
     contestants = [*given.drivers.split(","), *([GO] if binary else [])]
     grid = TXN if given.txn else QUICK if given.quick else GRID
     cells = [cell for cell in grid if not given.only or cell.phase in given.only]
+    cells = [cell for cell in cells if not given.clients or cell.clients in given.clients]
     results: Results = {cell: {} for cell in cells}
     traffic: dict[Cell, Traffic] = {}
     with (
@@ -145,6 +149,7 @@ def arguments() -> argparse.Namespace:
     parser.add_argument("--txn", action="store_true", help="each operation is a transaction")
     parser.add_argument("--let-sleep", action="store_true", help="do not keep the processors awake")
     parser.add_argument("--only", type=lambda text: text.split(","), help="load, A or C, separated by commas")
+    parser.add_argument("--clients", type=int, nargs="+", help="only the cells with these numbers of clients")
     parser.add_argument("--drivers", default=f"{NATIVE},tikv-client", help="which, separated by commas")
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--json", type=Path, metavar="FILE", help="write all rounds there")
@@ -156,7 +161,6 @@ def measure(name: str, cell: Cell, cluster: NullCluster, binary: str, *, txn: bo
     count = min(cell.count(name), TXN_COUNT) if txn else cell.count(name)
     properties: dict[str, object] = {
         "tikv.pd": cluster.endpoint,
-        "tikv.conncount": cell.connections,
         "threadcount": cell.clients,
         "recordcount": count if cell.phase == "load" else RECORDS,
         "operationcount": count,
@@ -169,6 +173,7 @@ def measure(name: str, cell: Cell, cluster: NullCluster, binary: str, *, txn: bo
     if name == GO:
         result = go_ycsb(binary, cell.phase, properties)
     else:
+        properties["tikv.conncount"] = cell.connections
         own = {"native.threads": 1} if name == NATIVE else {}
         # The driver for tikv-client reads each commit again, and null stores keep nothing.
         confirmed = not txn or name != "tikv-client"
@@ -187,7 +192,7 @@ def measure(name: str, cell: Cell, cluster: NullCluster, binary: str, *, txn: bo
 def floor(echo: Path, cell: Cell, traffic: Traffic) -> Result:
     """Exchange the same messages without a protocol. An operation with several exchanges counts as if they ran one
     after the other."""
-    count = 5 * cell.count(NATIVE) if cell.clients > 1 else cell.count(NATIVE)
+    count = cell.count(NATIVE)
     one = bare_tcp(echo, traffic.request, traffic.answer, cell.clients, cell.connections * cell.stores, count)
     times = traffic.exchanges
     return Result(one.rate / times, one.cpu_us * times, one.p50_us * times, one.p99_us * times)

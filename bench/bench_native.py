@@ -1,12 +1,12 @@
 """Compares complete commands with each TiKV driver: their rate and the CPU time of the client.
 
-    python bench/bench_native.py                      # on its own mini-cluster, a few minutes
+    python bench/bench_native.py                      # all cases, on its own mini-cluster
     python bench/bench_native.py --pd 10.0.1.5:2379   # on a real cluster; loads the table ``benchnative``
     YCSBPY_GO_YCSB=/path/to/go-ycsb python bench/bench_native.py
 
-Each measurement is a new process: ``ycsbpy load`` or ``run`` with a driver, or go-ycsb with the same properties and
-rows, counted as ``contestants.py`` says. The contestants take turns within a round, and the tables show the median of
-the rounds. The last column is the CPU time per operation as a multiple of the native driver's.
+Each measurement is a new process: ``ycsbpy load`` or ``run`` with a driver, or go-ycsb with its best settings and as
+many rows, counted as ``contestants.py`` says. The contestants take turns within a round, and the tables show the median
+of the rounds. The last column is the CPU time per operation as a multiple of the native driver's.
 
 On the mini-cluster, the client and the servers share the machine. So the operations per second mainly depend on the
 servers, and on the CPU time that the client leaves them. The CPU time per operation is that of the client only.
@@ -46,12 +46,12 @@ class Shape:
 
 
 SHAPES = (
-    Shape(1, 1, 2_000, 1_000),
-    Shape(16, 1, 20_000, 3_000),
-    Shape(16, 16, 20_000, 3_000),
-    Shape(64, 1, 50_000, 5_000),
-    Shape(256, 1, 100_000, 5_000),
-    Shape(1024, 4, 100_000, 5_000),
+    Shape(1, 1, 5_000, 3_000),
+    Shape(16, 1, 30_000, 10_000),
+    Shape(16, 16, 30_000, 10_000),
+    Shape(64, 1, 100_000, 10_000),
+    Shape(256, 1, 100_000, 10_000),
+    Shape(1024, 4, 100_000, 10_000),
 )
 
 
@@ -78,9 +78,8 @@ def theirs(binary: str, pd: str, phase: str, shape: Shape, records: int) -> Resu
         phase,
         {
             "tikv.pd": pd,
-            "tikv.conncount": shape.connections,
             "table": f"{TABLE}go",
-            "recordcount": count if phase == "load" else min(records, 5_000),
+            "recordcount": count if phase == "load" else records,
             "operationcount": count,
             "threadcount": shape.clients,
         },
@@ -124,7 +123,8 @@ def main() -> None:
     parser.add_argument("--records", type=int, default=20_000)
     parser.add_argument("--drivers", default=",".join(DRIVERS))
     parser.add_argument("--clients", type=int, action="append", help="only these numbers, on one connection")
-    parser.add_argument("--operations", type=int, default=5_000, help="of each run with --clients (default: 5000)")
+    parser.add_argument("--operations", type=int, default=30_000, help="of each run with --clients (default: 30000)")
+    parser.add_argument("--only", nargs="+", choices=PHASES, default=list(PHASES), help="default: all")
     arguments = parser.parse_args()
     shapes = [Shape(clients, 1, arguments.operations, arguments.operations) for clients in arguments.clients or ()]
     drivers = arguments.drivers.split(",")
@@ -133,8 +133,8 @@ def main() -> None:
     with cluster(arguments.pd) as pd:
         ours(pd, "native", "load", Shape(64, 1, arguments.records, 0), arguments.records)
         if binary:
-            theirs(binary, pd, "load", Shape(64, 1, 0, 5_000), 0)
-        for phase in PHASES:
+            theirs(binary, pd, "load", Shape(64, 1, 0, arguments.records), 0)
+        for phase in arguments.only:
             for shape in shapes or SHAPES:
                 print(f"\n{phase}, threadcount {shape.clients}, conncount {shape.connections}\n")
                 print(HEAD)

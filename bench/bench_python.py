@@ -4,7 +4,7 @@
     YCSBPY_GO_YCSB=/path/to/go-ycsb python bench/bench_python.py
 
 Each measurement is a new process with 64 clients on null stores. The cases take turns, and the table shows the medians.
-The CPU time is that of all threads. The floor is a coroutine that does nothing but wait for a future.
+``contestants.py`` says how they are counted. The floor is a coroutine that does nothing but wait for a future.
 
 The exit code is 1 if a case needs more than its share of the CPU of go-ycsb's read, or if a run that is ten times as
 long needs 5 MiB more.
@@ -45,13 +45,13 @@ class Case(NamedTuple):
 
 
 CASES = [
-    Case("built-in workload: read", "workloadc", {}, 300_000),
-    Case("scenario: get", SCENARIO, {"weight.get": 1, "tikv.type": "raw"}, 100_000, READ_SHARE),
-    Case("scenario: put", SCENARIO, {"weight.put": 1, "tikv.type": "raw"}, 100_000),
-    Case("Workload class: read", "workloadc", {"workload": "python_workloads:Reads"}, 100_000, READ_SHARE),
-    Case("Workload class: insert", "workloadc", {"workload": "python_workloads:Inserts"}, 100_000),
-    Case("transaction: read 2 keys, write 3", SCENARIO, {"weight.change": 1}, 30_000, 0.2),
-    Case("the same, pessimistic", SCENARIO, {"weight.change": 1, "tikv.pessimistic": "true"}, 30_000),
+    Case("built-in workload: read", "workloadc", {}, 1_500_000),
+    Case("scenario: get", SCENARIO, {"weight.get": 1, "tikv.type": "raw"}, 400_000, READ_SHARE),
+    Case("scenario: put", SCENARIO, {"weight.put": 1, "tikv.type": "raw"}, 400_000),
+    Case("Workload class: read", "workloadc", {"workload": "python_workloads:Reads"}, 400_000, READ_SHARE),
+    Case("Workload class: insert", "workloadc", {"workload": "python_workloads:Inserts"}, 400_000),
+    Case("transaction: read 2 keys, write 3", SCENARIO, {"weight.change": 1}, 100_000, 0.2),
+    Case("the same, pessimistic", SCENARIO, {"weight.change": 1, "tikv.pessimistic": "true"}, 100_000),
 ]
 
 
@@ -102,7 +102,7 @@ def main() -> int:
                 times.append(ycsbpy("auto", "C", properties, file=case.file).cpu_us)
             floors.append(uvloop.run(floor_us()))
             if binary:
-                theirs.append(go_ycsb(binary, "C", common | {"operationcount": 30_000}).cpu_us)
+                theirs.append(go_ycsb(binary, "C", common | {"operationcount": 100_000}).cpu_us)
         memory = [
             peak_mib(common | {"tikv.pd": txn.endpoint}, operations)
             for operations in (200_000, 2_000_000)

@@ -4,8 +4,9 @@ All are counted in the same way, from outside: the CPU time of the process (user
 TCP socket to its end, less that of the same command with one operation for each client. The first step removes most of
 the noise of a start, and the second the rest of its time. This needs Linux.
 
-go-ycsb gets the settings with which it needs the least CPU: one connection to each TiKV, and rare garbage collections.
-A property or ``GOGC`` in the environment replaces them.
+go-ycsb gets the settings with which it needs the least CPU: one connection to each TiKV, messages with room for all
+clients, rare garbage collections, and one thread that runs Go code. A property, or ``GOGC`` and ``GOMAXPROCS`` in the
+environment, replace them.
 """
 
 from __future__ import annotations
@@ -74,7 +75,7 @@ def _run(command: Sequence[object], server: ServerMeter) -> _Usage:
     server_s = server.cpu_s()
     before, began = resource.getrusage(resource.RUSAGE_CHILDREN), time.monotonic()
     with tempfile.TemporaryFile("w+") as output:
-        environment = {"GOGC": "800", **os.environ}
+        environment = {"GOGC": "800", "GOMAXPROCS": "1", **os.environ}
         with subprocess.Popen(words, stdout=output, stderr=subprocess.STDOUT, env=environment) as process:
             start_s = _cpu_until_first_socket(process)
         after, seconds = resource.getrusage(resource.RUSAGE_CHILDREN), time.monotonic() - began
@@ -171,11 +172,13 @@ def go_ycsb(
 ) -> Result:
     """Measure a command of go-ycsb."""
     verb, workload = PHASES[phase]
-    best = {"tikv.conncount": 1, "debug.pprof": "127.0.0.1:0"}  # by default, its profiler listens on all interfaces
+    clients = int(str(properties.get("threadcount", 1)))
+    best: dict[str, object] = {"tikv.conncount": 1, "tikv.batchsize": max(128, clients)}
+    best["debug.pprof"] = "127.0.0.1:0"  # by default, its profiler listens on all interfaces
     command = [binary, verb, database, "-P", ROOT / "workloads" / workload]
     result, output = _of_workload(command, phase, {**best, **properties}, server, twice=True)
     lines = re.findall(r"^TOTAL\s.*OPS: ([\d.]+).*50th\(us\): (\d+).*99th\(us\): (\d+)", output, re.MULTILINE)
-    if not lines or (database != "tikv" and "_ERROR" in output):
+    if not lines or "_ERROR" in output:
         raise SystemExit(f"go-ycsb, {phase}: operations failed: {output[-500:]}")
     rate, p50, p99 = (float(value) for value in lines[-1])
     return replace(result, rate=rate, p50_us=p50, p99_us=p99)
