@@ -1,14 +1,18 @@
 """What a result says about a server that stops answering, restarts or is left out, on both paths."""
 
+import asyncio
 import signal
 
 import pytest
-from serverkit import invoke, started
+from serverkit import invoke, session_on, started
 from servers import MariaDB
 
+from ycsbpy.drivers.connection_log import ConnectionLog, logging_to
+from ycsbpy.ops import Outcome
 from ycsbpy.report.document import read_document
 
-pytestmark = [pytest.mark.long, pytest.mark.parametrize("engine", ["auto", "python"])]
+pytestmark = pytest.mark.long
+both_paths = pytest.mark.parametrize("engine", ["auto", "python"])
 RECORDS = {"recordcount": 20, "fieldcount": 1}
 READS = {"readproportion": 1, "updateproportion": 0, "threadcount": 4, "target": 50, "operationcount": 10**6}
 
@@ -32,6 +36,7 @@ def problems_after_interrupt(run, path):
     return {problem.title: problem.text for problem in read_document(str(path)).headlines}
 
 
+@both_paths
 def test_a_healthy_run_has_lost_no_connection(server, table, engine):
     properties = {"table": table, "engine": engine, **RECORDS}
     output = invoke(server, "load", threadcount=4, **properties).output
@@ -39,6 +44,7 @@ def test_a_healthy_run_has_lost_no_connection(server, table, engine):
     assert "Connections lost" not in output
 
 
+@both_paths
 def test_a_frozen_server_is_no_queue(server, table, engine, tmp_path):
     properties = {"table": table, "engine": engine, **RECORDS}
     invoke(server, "load", **properties)
@@ -52,6 +58,7 @@ def test_a_frozen_server_is_no_queue(server, table, engine, tmp_path):
     assert not any(advice in output for advice in ("may queue", "--threads", "Too few clients"))
 
 
+@both_paths
 def test_connections_that_were_made_again_are_counted(server, table, engine, tmp_path):
     properties = {"table": table, "engine": engine, **RECORDS}
     invoke(server, "load", **properties)
@@ -66,6 +73,7 @@ def test_connections_that_were_made_again_are_counted(server, table, engine, tmp
     assert server.database in problems["Connections lost"]
 
 
+@both_paths
 def test_an_instance_that_dies_is_named(table, engine, tmp_path):
     MariaDB.require()
     path = tmp_path / "run.json"
@@ -80,3 +88,21 @@ def test_an_instance_that_dies_is_named(table, engine, tmp_path):
             wait_for_more(run, 1000)
             problems = problems_after_interrupt(run, path)
     assert problems["Server left out"].startswith(f"mysql at {second.address}: ")
+
+
+def test_a_restart_between_two_calls_is_counted(server, table):
+    def restart():
+        with server.killed():
+            pass
+
+    async def read_around_restart(driver):
+        with logging_to(ConnectionLog()) as log:
+            await driver.read(table, b"key", None)
+            await asyncio.to_thread(restart)
+            async with asyncio.timeout(60):
+                while (await driver.read(table, b"key", None)).outcome is not Outcome.NOT_FOUND:  # noqa: ASYNC110
+                    await asyncio.sleep(0.1)
+        return [problem.title for problem in log.problems()]
+
+    with session_on(server, table) as session:
+        assert session.finish(read_around_restart(session.driver)) == ["Connections lost"]

@@ -16,6 +16,7 @@ from bson.errors import BSONError
 from pymongo import AsyncMongoClient
 from pymongo.asynchronous.client_session import AsyncClientSession
 from pymongo.errors import NotPrimaryError, OperationFailure, PyMongoError, ServerSelectionTimeoutError
+from pymongo.monitoring import ServerHeartbeatFailedEvent, ServerHeartbeatListener
 from pymongo.uri_parser import split_options
 
 from ycsbpy.config.property_class import Property
@@ -26,6 +27,8 @@ from ycsbpy.drivers.servers.tls import tls_context
 from ycsbpy.ops import Outcome, Result
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
+
     from ycsbpy.config import Config
 
 __all__ = ["NOT_PRIMARY", "PROPERTIES", "UNAUTHORIZED", "Document", "MongoConnector", "failure", "reason_of", "refusal"]
@@ -107,6 +110,22 @@ def refusal(error: Exception) -> Result | None:
     return None
 
 
+class _Heartbeats(ServerHeartbeatListener):
+    """Tells the address of a server that PyMongo's monitor has lost."""
+
+    def __init__(self, lost: Callable[[Any], None]) -> None:
+        self._lost = lost
+
+    def started(self, event: object) -> None:
+        pass
+
+    def succeeded(self, event: object) -> None:
+        pass
+
+    def failed(self, event: ServerHeartbeatFailedEvent) -> None:
+        self._lost(event.connection_id)
+
+
 class MongoConnector(Connector[AsyncClientSession]):
     """Raises ``PropertyError``. The client connects at its first call."""
 
@@ -114,9 +133,10 @@ class MongoConnector(Connector[AsyncClientSession]):
         url = config.text(_URL)
         _check_options(config)
         self.options = _options(config)
+        self._open: set[AsyncClientSession] = set()
         try:
             with warnings.catch_warnings(action="ignore", category=UserWarning):  # about other makers' servers
-                self.client = AsyncMongoClient[Document](url, **self.options)
+                self.client = AsyncMongoClient[Document](url, event_listeners=[_Heartbeats(self._lost)], **self.options)
         except (PyMongoError, ValueError, TypeError, OSError) as error:
             raise config.error(_URL, one_line(error)) from None
         if not self.client.write_concern.acknowledged:
@@ -126,10 +146,22 @@ class MongoConnector(Connector[AsyncClientSession]):
 
     async def connect(self) -> AsyncClientSession:
         await self.client.admin.command("ping", read_preference=self.client.read_preference)
-        return self.client.start_session(causal_consistency=False)
+        session = self.client.start_session(causal_consistency=False)
+        self._open.add(session)
+        return session
 
     def abort(self, connection: AsyncClientSession) -> None:
         """PyMongo has closed the socket of a failed call. The server forgets a session that is not used."""
+        self._open.discard(connection)
+
+    def is_open(self, connection: AsyncClientSession) -> bool:
+        return connection in self._open
+
+    def _lost(self, address: Any) -> None:
+        """PyMongo replaces the sockets to a lost primary without a word. The pool learns of it through its sessions."""
+        server = self.client.topology_description.server_descriptions().get(address)
+        if server is not None and server.is_writable:
+            self._open.clear()
 
     def why_not(self, error: Exception) -> str:
         return reason_of(error)
