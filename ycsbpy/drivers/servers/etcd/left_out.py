@@ -5,28 +5,34 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from ycsbpy.drivers.servers.watcher import Reading, ServerWatcher
 from ycsbpy.measure.problems import Problem, worst_first
 
 if TYPE_CHECKING:
+    from collections.abc import Awaitable, Callable
+
     from ycsbpy.drivers.servers.etcd.members import Members
     from ycsbpy.measure.summary import Summary
 
 __all__ = ["LeftOut"]
 
 
-class LeftOut:
+class LeftOut(ServerWatcher):
     """The driver's ``Watcher``."""
 
-    def __init__(self, members: Members) -> None:
+    def __init__(self, members: Members, read: Callable[[], Awaitable[Reading]]) -> None:
+        super().__init__(read)
         self._members = members
 
     async def begin(self, *, reads: bool) -> None:
         for member in self._members.reached():
             member.problem = ""
+        await super().begin(reads=reads)
 
     async def end(self, summary: Summary) -> Summary:
         members = self._members.connectors
         reasons = [member.problem for member in members if member.problem]
+        summary = await super().end(summary)
         if not reasons or len(members) == 1:
             return summary
         text = f"{len(reasons)} of {len(members)} in etcd.endpoints got no calls for some or all of the time: "

@@ -37,6 +37,7 @@ _METHODS: dict[Any, tuple[str, Any]] = {
     etcdpb.DeleteRangeRequest: ("KV/DeleteRange", etcdpb.DeleteRangeResponse),
     etcdpb.TxnRequest: ("KV/Txn", etcdpb.TxnResponse),
     etcdpb.AuthenticateRequest: ("Auth/Authenticate", etcdpb.AuthenticateResponse),
+    etcdpb.MemberListRequest: ("Cluster/MemberList", etcdpb.MemberListResponse),
     etcdpb.StatusRequest: ("Maintenance/Status", etcdpb.StatusResponse),
 }
 _RECONNECT_PAUSE_S = 0.5

@@ -19,9 +19,11 @@ from ycsbpy.drivers.servers.calls import READS, WRITES, Calls
 from ycsbpy.drivers.servers.connections import Pool, one_line
 from ycsbpy.drivers.servers.mongodb import checks
 from ycsbpy.drivers.servers.mongodb.catalog import MongoCatalog, fields_of
+from ycsbpy.drivers.servers.mongodb.counters import read_mongodb
 from ycsbpy.drivers.servers.mongodb.native import MongoPath
 from ycsbpy.drivers.servers.mongodb.sessions import PROPERTIES, MongoConnector, failure, refusal
 from ycsbpy.drivers.servers.records import DONE, MISSING, NO_RECORD, Fields
+from ycsbpy.drivers.servers.watcher import Reading, ServerWatcher
 from ycsbpy.errors import ClusterError
 from ycsbpy.ops import Outcome, Result
 
@@ -58,6 +60,7 @@ class MongoDriver(Driver):
         address=lambda driver: driver.connector.address,
         check_job=lambda driver, intent: driver.check_job(intent),
         check_server=lambda driver, intent: driver.check_server(intent),
+        watcher=lambda driver: ServerWatcher(driver.reading),
         native=lambda driver: MongoPath(driver.config, driver.connector),
     )
 
@@ -107,6 +110,19 @@ class MongoDriver(Driver):
             found = await self._ask_if_known({**listing, "authorizedCollections": True})
             collections = found.get("cursor", {}).get("firstBatch", ())
             checks.check_writable(hello, self._client.write_concern.document.get("w"), collections)
+
+    async def reading(self) -> Reading:
+        """The server's settings and counters."""
+        return await read_mongodb(self._ask_admin, self.connector.address, self._client.write_concern.document)
+
+    async def _ask_admin(self, command: Document) -> Document:
+        async def ask(session: AsyncClientSession) -> Document:
+            try:
+                return await self._client.admin.command(command, session=session)
+            except OperationFailure:  # the user lacks a privilege, or the server the command
+                return {}
+
+        return await self._calls.ask(self._sessions, ask)
 
     async def _ask(self, command: Document) -> Document:
         return await self._calls.ask(self._sessions, self._read_command, command)
