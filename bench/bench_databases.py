@@ -165,7 +165,7 @@ def main() -> int:
                 for workload in filter(options.workloads.__contains__, WORKLOADS):
                     comparison.measure(workload)
             missed += comparison.missed
-            remarks.append(f"{name}: ycsbpy's client was {'; '.join(sorted(comparison.paths))}")
+            remarks.append(f"{name}: ycsbpy's engine was {' and '.join(sorted(comparison.paths))}")
             if kind.tool and not shutil.which(kind.tool):
                 remarks.append(f"{name}: {kind.tool} is not in PATH")
     print(*remarks, sep="\n")

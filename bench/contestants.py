@@ -49,7 +49,7 @@ class Result:
     is_precise: bool = True
     """Whether the operations took more CPU time than the start that was subtracted."""
     path: str = ""
-    """Of ycsbpy: the client that its report names."""
+    """Of ycsbpy: ``native`` or ``python``."""
 
 
 class ServerMeter:
@@ -163,8 +163,7 @@ def ycsbpy(
         raise SystemExit(f"{driver}, {phase}: {accounting['failed']} operations failed")
     rate = (accounting["ok"] + accounting["unknown"]) / measured["elapsed_ns"] * 1e9
     times = series.get("TOTAL", next(iter(series.values())))["service"]["percentiles_ns"]
-    path = document["driver"].get("client", "")
-    return replace(result, rate=rate, p50_us=times["50"] / 1e3, p99_us=times["99"] / 1e3, path=path)
+    return replace(result, rate=rate, p50_us=times["50"] / 1e3, p99_us=times["99"] / 1e3, path=measured["engine"])
 
 
 def go_ycsb(

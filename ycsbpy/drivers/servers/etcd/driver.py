@@ -79,7 +79,7 @@ class EtcdDriver(Driver):
             "client": f"grpcio {grpc.__version__}",
             "server": "etcd " + ", ".join(sorted({member.version for member in reached})),
             "address": ",".join(member.address for member in reached),
-            "connections": "one to each member, shared by all clients",
+            "connections": "one to each member, shared by the clients of a thread",
         }
 
     async def close(self) -> None:
