@@ -26,8 +26,8 @@ from ycsbpy.minicluster import NullCluster
 MEDIAN_BAR_US = 250.0
 TAIL_BAR = 0.05
 SECONDS = 5
-PROBES = 10
-"""Before its operations, a command looks at the table with at most so many reads."""
+PROBES = 50
+"""Besides its operations, a command looks at the table and keeps its notes with at most so many calls."""
 MEAN_S = 0.0054
 """The approximate duration of an operation."""
 
