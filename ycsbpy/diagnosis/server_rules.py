@@ -32,6 +32,7 @@ _FEWEST = 10
 _COLD_PAGES = 300
 """A server reads about so many pages of its own after a start, or for new connections."""
 _FULL_MACHINE = 0.95
+_SLOW_SYNC_WITHOUT_CORES_S = 0.01
 _FOR_A_CLIENT, _FOR_A_FAILURE = 8, 4
 """The most requests beside the operations: to set up a connection, and after an error or a missing record."""
 _NOTES_A_SECOND = 6
@@ -134,8 +135,10 @@ def slow_syncs(server: ServerFigures) -> Finding | None:
         return min(each.of("server"), (1 + busy) * sync_ns)
 
     time = server.run.time(waited)
-    # Without a free core, a thread also waits for one after each sync.
-    if sync_ns < SLOW_SYNC_S * NS_PER_SECOND or time.share < NOTABLE * (2 if _is_machine_full(counters) else 1):
+    slow_s, share = SLOW_SYNC_S, NOTABLE
+    if _is_machine_full(counters):  # a thread then also waits for a core after each sync
+        slow_s, share = _SLOW_SYNC_WITHOUT_CORES_S, 2 * NOTABLE
+    if sync_ns < slow_s * NS_PER_SECOND or time.share < share:
         return None
     return slow_disk("log", sync_ns, "" if "syncs" in counters.growth else "or more", time)
 

@@ -100,3 +100,8 @@ def test_no_operation_fails_when_its_token_ends(table, engine, tmp_path):
             etcd.demand_passwords()
             assert gets_calls(etcd)
     assert not summaries[0].errors
+
+
+def test_a_write_needs_a_majority_also_if_only_one_member_is_named(members, table, engine):
+    told = invoke(members[0], "load", table=table, recordcount=10, engine=engine).output
+    assert "acknowledged after a sync, on 2 of 3 replicas" in told

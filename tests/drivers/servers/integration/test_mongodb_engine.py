@@ -152,6 +152,16 @@ def primary_of(members):
     return next(member for member, role in zip(members, roles(), strict=True) if role["isWritablePrimary"])
 
 
+@pytest.mark.parametrize(
+    ("options", "cost"), [("", (True, 2, 3)), ("&w=1", (False, 1, 3)), ("&w=3&journal=true", (True, 3, 3))]
+)
+def test_the_write_concern_decides_what_a_write_costs(members, table, options, cost):
+    primary_of(members)
+    url = f"mongodb://{','.join(member.address for member in members)}/?replicaSet=set{options}"
+    setup = work(ycsbpy.load, {"mongodb.url": url}, table).diagnosis.setup
+    assert (setup.syncs, setup.copies, setup.replicas) == cost
+
+
 @pytest.mark.parametrize("engine", PATHS)
 @pytest.mark.parametrize("fault", ["step down", "killed"])
 def test_a_load_follows_the_primary_and_loses_no_acknowledged_write(members, table, engine, fault):
