@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.measure.capacity import Limit
 from ycsbpy.report.text_table import wrapped
 from ycsbpy.report.why import why_lines
+from ycsbpy.report.write_cost import setup_of, write_text
 from ycsbpy.wording import counted, duration
 
 if TYPE_CHECKING:
@@ -32,7 +33,8 @@ def search_lines(document: Document) -> list[str]:
 def capacity_lines(capacity: Capacity, phases: Sequence[Summary] = ()) -> list[str]:
     """Return the result in lines of at most 80 characters: a sentence, its interval, a table with a bar chart, and
     what limits the rate according to the ``phases`` of its document."""
-    why = [line for phase in phases for title, text in why_lines(phase) for line in wrapped(f"{title}: {text}")]
+    pairs = [pair for phase in phases for pair in (("Writes", write_text(setup_of(phase))), *why_lines(phase))]
+    why = [line for title, text in pairs if text for line in wrapped(f"{title}: {text}")]
     higher = [line for text in higher_rate(capacity) for line in wrapped(text)]
     return [*answer(capacity), *higher, "", *_curve(capacity), *[""] * bool(why), *why]
 

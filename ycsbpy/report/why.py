@@ -47,8 +47,9 @@ def is_too_short(summary: Summary) -> bool:
 
 def shown_findings(summary: Summary) -> list[Finding]:
     """The findings, without those that a headline has told: events, and the advice of more clients for a target."""
-    told = {RESTART, EVICTIONS}
-    if any(problem.title == TARGET_MISSED for problem in summary.problems):
+    titles = {problem.title for problem in summary.problems}
+    told = {each.rule for each in summary.findings if each.rule in (RESTART, EVICTIONS) and each.title in titles}
+    if TARGET_MISSED in titles:
         told.add(FEW_CLIENTS)
     return [finding for finding in summary.findings if finding.rule not in told]
 
