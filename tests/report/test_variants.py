@@ -8,7 +8,7 @@ import pytest
 import reportkit
 
 from ycsbpy.measure.call_counts import CallCounts
-from ycsbpy.measure.diagnosis import Diagnosis
+from ycsbpy.measure.diagnosis import Diagnosis, Finding
 from ycsbpy.measure.problems import Problem
 from ycsbpy.measure.server_facts import Setup
 from ycsbpy.measure.summary import ClientLoad, LoadGenerator
@@ -229,7 +229,7 @@ def test_a_sweep_says_what_a_write_costs_on_each_server() -> None:
     assert "acknowledged after a sync, on 2 of 3 replicas (fsync=on)" in found.to_csv()
     page = sweep_report(found)
     for text in (
-        "Best rate: Redis &lt;8&gt; (",
+        "Redis &lt;8&gt;, which does not wait for syncs (",
         "fsync=on, cache=1 GiB",
         "not known",
         "Not measured: &lt;anything&gt;",
@@ -240,3 +240,9 @@ def test_a_sweep_says_what_a_write_costs_on_each_server() -> None:
 def test_servers_that_are_alike_are_not_named() -> None:
     setups = Setup(True, 1, 1, {"fsync": "on"}), Setup(True, 1, 0, {"appendfsync": "always"}), Setup(None, 1)
     assert not swept(*(on_server(1, f"db{at}", "any", setup) for at, setup in enumerate(setups))).problems
+
+
+def test_a_busy_machine_is_named_before_the_figures() -> None:
+    busy = Diagnosis(1, (Finding("other_programs", "Busy machine", "it is full", "Stop them"),))
+    (problem,) = swept(measured(1, value=8, diagnosis=busy), measured(2, value=32)).problems
+    assert str(problem).startswith("Busy machine: threadcount=8: ")

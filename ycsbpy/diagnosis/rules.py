@@ -14,7 +14,7 @@ from ycsbpy.diagnosis.causes import FEWER_WRITERS, NOTABLE, misses_in_cache, oth
 from ycsbpy.diagnosis.figures import pool_size
 from ycsbpy.diagnosis.metrics import POOLS, READS, SLOW_SYNC_S
 from ycsbpy.measure.diagnosis import FEW_CLIENTS, Finding
-from ycsbpy.measure.problems import TARGET_MISSED
+from ycsbpy.measure.problems import BUSY_MACHINE, TARGET_MISSED
 from ycsbpy.runner.client_estimate import too_few_clients
 from ycsbpy.runner.contention import conflicts_met, failed_by_conflicts, lost_attempts
 from ycsbpy.runner.python_delays import PYTHON_DELAYS
@@ -221,7 +221,7 @@ def other_programs(run: Figures) -> Finding | None:
         f"{host.cores:g} cores"
     )
     ns = _needs_cpu(run) * (1 - host.used / host.cores)
-    return Finding("other_programs", "Busy machine", evidence, "Stop the other programs", ns)
+    return Finding("other_programs", BUSY_MACHINE, evidence, "Stop the other programs", ns)
 
 
 def full_pool(run: Figures) -> Finding | None:

@@ -13,7 +13,7 @@ from ycsbpy.diagnosis.causes import FEWER_WRITERS, NOTABLE, misses_in_cache, oth
 from ycsbpy.diagnosis.metrics import SLOW_SYNC_S
 from ycsbpy.diagnosis.rules import client_cpu, few_clients, most_important
 from ycsbpy.measure.diagnosis import EVICTIONS, FEW_CLIENTS, RESTART, Finding
-from ycsbpy.measure.problems import TARGET_MISSED
+from ycsbpy.measure.problems import BUSY_MACHINE, TARGET_MISSED
 from ycsbpy.runner.contention import lost_attempts
 from ycsbpy.wording import counted
 
@@ -194,7 +194,7 @@ def busy_machine(server: ServerFigures) -> Finding | None:
     if has_its_rate or not _is_machine_full(counters) or server.run.in_flight <= 2:
         return None
     evidence = f"the server shares this machine with the client, and it is {_machine_busy(counters):.0%} busy"
-    return Finding("other_programs", "Busy machine", evidence, "Give the server a machine of its own")
+    return Finding("other_programs", BUSY_MACHINE, evidence, "Give the server a machine of its own")
 
 
 def _writes(operation: Breakdown) -> bool:

@@ -18,6 +18,8 @@ __all__ = ["FEW_CLIENTS_AT_TIMES", "PYTHON_DELAYS", "TARGET_MISSED", "TOO_FEW_CL
 
 TARGET_MISSED = "Target missed"
 """The title of the problem of a run that fell behind its target rate."""
+BUSY_MACHINE = "Busy machine"
+"""The title of the finding that the machine of the client and the servers has no core left."""
 TOO_FEW_CLIENTS = "Too few clients"
 FEW_CLIENTS_AT_TIMES = "Few clients"
 """The titles of the advice to use more clients: for the rate itself, and for its random arrivals."""

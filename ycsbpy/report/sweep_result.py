@@ -16,7 +16,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.errors import Interrupted, RunError, UsageError
 from ycsbpy.measure import notebook
 from ycsbpy.measure.call_counts import CallCounts
-from ycsbpy.measure.problems import Problem, worst_first
+from ycsbpy.measure.problems import BUSY_MACHINE, Problem, worst_first
 from ycsbpy.report.call_counts import flow_figures, flow_text
 from ycsbpy.report.caveats import assumed_spread, different_paths, some_of
 from ycsbpy.report.comparison_rows import change_text
@@ -160,6 +160,10 @@ class SweepResult:
             names = some_of(row.name for row in limited)
             text = "the database may do better; give the client more cores or a machine of its own"
             yield Problem("Limited by the client", f"{names}: {text}")
+        if crowded := [row.name for row in self.rows if row.limit == BUSY_MACHINE]:
+            names = "all variants" if len(crowded) == len(self.rows) else some_of(crowded)
+            text = "the server ran on the client's machine, which had no core left, so it can do better"
+            yield Problem(BUSY_MACHINE, f"{names}: {text}")
         facts = [(row.name, facts_of(point)) for row in self.rows for point in row.points]
         if unequal := unequal_writes((name, each.server) for name, each in facts if each.has_writes):
             yield Problem("Unequal writes", unequal)

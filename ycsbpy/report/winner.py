@@ -73,12 +73,19 @@ def _decision(rivals: Sequence[Variant], workload: str) -> Decision:
         compare(each.estimates(figure), first.estimates(figure), level, more_is_faster=by_rate) for each in others
     ]
     best = name(first)
+    if _syncs(first) == {False} and any(True in _syncs(each) for each in others):
+        best += ", which does not wait for syncs"
     if limited_by_client([first]):
         best += f"; the client limited it, so its {figure} is {bound}"
     if close := [each for each, change in zip(others, changes, strict=True) if change.speed is not Speed.FASTER]:
         return Decision(None, f"Best {subject}: too close to call ({some_of(map(name, [first, *close]))})")
     text = f"Best {subject}: {best} ({change_text(changes[0].change)} against {name(others[0])})"
     return Decision(first, text, tuple(_at_the_ends(first, rivals)))
+
+
+def _syncs(variant: Variant) -> set[bool | None]:
+    """Whether the writes of its runs waited for a sync."""
+    return {facts.server.syncs for facts in map(facts_of, variant.points) if facts.server and facts.has_writes}
 
 
 def _at_the_ends(best: Variant, rivals: Sequence[Variant]) -> Iterator[str]:

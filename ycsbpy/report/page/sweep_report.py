@@ -259,6 +259,8 @@ def _setup(result: SweepResult) -> str:
         for title, text in facts_of(point).setup:
             if title == "Cluster":
                 found["Server"][f"TiKV: {text}"] = None
+            elif title in ("Driver", "Library") and facts_of(point).path.engine == "native":
+                found.setdefault("Driver", {})["ycsbpy's native engine"] = None  # the library only prepared the table
             else:
                 found.setdefault(title, {})[text] = None
     pairs = [("Date", f"{' to '.join(dict.fromkeys(ends))} UTC")]
