@@ -135,10 +135,10 @@ def slow_syncs(server: ServerFigures) -> Finding | None:
         return min(each.of("server"), (1 + busy) * sync_ns)
 
     time = server.run.time(waited)
-    slow_s, share = SLOW_SYNC_S, NOTABLE
+    slow_s = SLOW_SYNC_S
     if _is_machine_full(counters):  # a thread then also waits for a core after each sync
-        slow_s, share = _SLOW_SYNC_WITHOUT_CORES_S, 2 * NOTABLE
-    if sync_ns < slow_s * NS_PER_SECOND or time.share < share:
+        slow_s = _SLOW_SYNC_WITHOUT_CORES_S
+    if sync_ns < slow_s * NS_PER_SECOND or time.share < NOTABLE:
         return None
     return slow_disk("log", sync_ns, "" if "syncs" in counters.growth else "or more", time)
 

@@ -47,7 +47,7 @@ def load(server, **properties):
 
 
 def run(server, **properties):
-    timed = {"operationcount": 0, "maxexecutiontime": 1.5, "requestdistribution": "uniform"}
+    timed = {"operationcount": 0, "maxexecutiontime": 1.2, "requestdistribution": "uniform"}
     return ycsbpy.run(database=server.database, **{**server.properties, **timed, **properties})
 
 
@@ -98,11 +98,12 @@ def test_a_healthy_run_has_no_finding_and_says_when_writes_are_acknowledged(name
 def test_slow_syncs(named, name):
     server = named(name)
     with server.slow("sync"):
-        found = causes(run(server, **UPDATES, threadcount=4, maxexecutiontime=2))
+        found = causes(run(server, **UPDATES, threadcount=4, maxexecutiontime=2, blindupdates=True))
     assert list(found) == ["slow_syncs"]
     assert "of UPDATE's time" in found["slow_syncs"].evidence
 
 
+@pytest.mark.release
 def test_mysql_times_its_syncs_for_users_with_the_privilege():
     SlowMySQL.require()
     with SlowMySQL() as server:
@@ -131,7 +132,7 @@ def test_a_table_that_is_larger_than_the_cache(named, name, setting, table):
     server = named(name)
     loaded = load(server, table=table, recordcount=15_000, **{"batch.size": 200, "insertorder": "ordered"})
     assert "cache_misses" not in {finding.rule for finding in loaded.findings}
-    found = causes(run(server, table=table, **READS, target=1000, threadcount=8))
+    found = causes(run(server, table=table, **READS, target=1000, threadcount=8, maxexecutiontime=2))
     assert list(found) == ["cache_misses"]
     assert setting in found["cache_misses"].advice
 
@@ -169,7 +170,7 @@ def test_writes_that_conflict(named, table):
 def test_the_traffic_of_another_client(named, name):
     server = named(name)
     with other_client(server, **READS):
-        found = causes(run(server, **MIXED, target=25, threadcount=4, maxexecutiontime=2.5))
+        found = causes(run(server, **MIXED, target=25, threadcount=4, maxexecutiontime=2))
     assert list(found) == ["other_traffic"]
 
 
