@@ -9,7 +9,7 @@ use_directory_urls: false # so that pages work from a folder too, without a serv
 theme:
   name: material
   font: false # nothing is fetched from elsewhere
-  features: [navigation.top, content.code.copy, toc.follow]
+  features: [navigation.sections, navigation.top, content.code.copy, toc.follow]
   palette:
     - media: "(prefers-color-scheme: light)"
       scheme: default
