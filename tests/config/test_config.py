@@ -249,7 +249,7 @@ def test_errors_say_where() -> None:
     assert str(refused(["file"])).startswith("file:2: malformed")
 
 
-@pytest.mark.parametrize("override", ["recordcount", "=5", "", " = 5", "recordcount:5"])
+@pytest.mark.parametrize("override", ["recordcount", "", "recordcount:5"])
 def test_options_without_a_name_or_a_value(override: str) -> None:
     error = refused(overrides=[override])
     assert str(error) == f'-p "{override}": write name=value'

@@ -359,3 +359,13 @@ def test_a_secret_beside_its_name_is_not_repeated(database, written):
 
 def test_an_empty_password_can_stand_before_the_database():
     assert CliRunner().invoke(app, "explain -P workloada -p mysql.password= memory").exit_code == 0
+
+
+@pytest.mark.parametrize(
+    "written", ["-pS3", "-pS3cret", "-p secretS3 memory", "-p=S3", "-p =S3", "-p 'S3 S3'", "-pS3.x"]
+)
+def test_a_secret_without_a_name_is_not_repeated(written):
+    done = CliRunner().invoke(app, f"explain -P workloada {written}")
+    assert done.exit_code == 2
+    assert "write name=value" in done.output
+    assert "S3" not in done.output

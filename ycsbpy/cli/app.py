@@ -158,7 +158,7 @@ class LazyGroup(click.Group):
 
 def _check_for_loose_secrets(words: list[str]) -> None:
     """Refuse ``-p db.password SECRET`` here. Later, the secret would be quoted as a wrong argument."""
-    from ycsbpy.config.masking import resembles_secret
+    from ycsbpy.config.masking import masked_unless_name, resembles_secret
     from ycsbpy.drivers.registry import driver_names
 
     for flag, (written, following) in zip(words, pairwise(words[1:]), strict=False):
@@ -168,7 +168,7 @@ def _check_for_loose_secrets(words: list[str]) -> None:
             continue
         is_argument = following in driver_names() or "://" in following or os.path.exists(following)  # noqa: PTH110
         if not equals or not is_argument:
-            raise UsageError(f"{flag} {name}: write name=value, without spaces around =")
+            raise UsageError(f"{flag} {masked_unless_name(name)}: write name=value, without spaces around =")
 
 
 def _version(ctx: click.Context, _parameter: click.Parameter, asked: bool) -> None:

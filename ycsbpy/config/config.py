@@ -11,7 +11,6 @@ from __future__ import annotations
 import dataclasses
 import enum
 import os
-import re
 import stat
 from pathlib import Path
 from typing import TYPE_CHECKING, Self
@@ -19,7 +18,7 @@ from typing import TYPE_CHECKING, Self
 from ycsbpy.config import go_ycsb
 from ycsbpy.config.expansion import expanded, references
 from ycsbpy.config.input_files import file_name
-from ycsbpy.config.masking import MASK, is_secret, masked, remember, resembles_secret, safe_text
+from ycsbpy.config.masking import MASK, is_secret, masked, masked_unless_name, remember, safe_text
 from ycsbpy.config.properties import MAX_COUNT, PROPERTY_TABLE, find_property
 from ycsbpy.config.propsfile import read_properties
 from ycsbpy.config.shipped_workloads import shipped_workload, shipped_workloads
@@ -358,10 +357,7 @@ def _written_as_options(overrides: Sequence[str]) -> Iterator[_Written]:
         name = name.strip()
         place = _place(override, "-p")
         if not equals or not name:
-            shown = override
-            if is_secret(override) or resembles_secret(re.split(r"[\s:]", name)[0]):
-                shown = re.sub(r"(?s)([\s:]).+", rf"\1{MASK}", override)
-            raise UsageError(f'{place} "{printable(shown)}": write name=value')
+            raise UsageError(f'{place} "{printable(masked_unless_name(override))}": write name=value')
         yield _Written(name, text, place, Rank.OPTION)
 
 

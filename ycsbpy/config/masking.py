@@ -33,6 +33,7 @@ __all__ = [
     "masked",
     "masked_arguments",
     "masked_broadly",
+    "masked_unless_name",
     "remember",
     "resembles_secret",
     "safe_data",
@@ -80,6 +81,7 @@ _BEARER = re.compile(r"\b(?:Bearer|Authorization: Basic) ([\w.~+/=-]{8,})")
 _MECHANISM = re.compile(r"authMechanismProperties=([^&;\s]+)", re.IGNORECASE)
 _MECHANISM_PROPERTY = re.compile(r"(\w+)(?::|%3A)([^,]+)", re.IGNORECASE)
 _PART_OF_VALUE, _PART_OF_TEXT = re.compile(r"(?:://)?((?:(?!://).)++)"), re.compile(r"(?:://)?((?:(?!://)\S)++)")
+_NAME_OF_SECRET = re.compile(r"[a-z]+(?:[._][a-z]+)+")
 _PROPERTY_FLAG = re.compile(r"--prop=|-[a-oq-z]*p=?|")
 _CONTROLS = re.compile("[\x00-\x08\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069\ud800-\udfff]")
 _SHORTEST = 4
@@ -103,6 +105,16 @@ def resembles_secret(name: str) -> bool:
     """Like ``is_secret``, also for a misspelt name."""
     last_word = re.split("[._-]", name.lower())[-1]
     return is_secret(name) or bool(difflib.get_close_matches(last_word, ("password", "secret", "token"), cutoff=0.7))
+
+
+def masked_unless_name(text: str) -> str:
+    """What can be shown of a ``-p`` that is not ``name=value``. MySQL's own client takes a password in that way."""
+    name, *rest = re.split(r"([\s:=])", text, maxsplit=1)
+    if not text or (name.lower() in PROPERTY_TABLE and not resembles_secret(name)):
+        return text
+    if not _NAME_OF_SECRET.fullmatch(name) or not resembles_secret(name):
+        return MASK
+    return name + rest[0] + MASK if rest else name
 
 
 def remember(name: str, text: str, *, secret: bool = False) -> None:
