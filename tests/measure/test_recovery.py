@@ -42,6 +42,13 @@ def test_without_a_fault_there_is_nothing_to_recover_from() -> None:
     assert recovery_of([], START, []) is None
 
 
+def test_short_windows_show_that_the_rate_did_not_come_back() -> None:
+    whole = [window(0, 20), window(1, 20), window(2, 0, failed=20), window(3, 0, failed=20)]
+    short = [Window(one.start_ns // 5, one.end_ns // 5, one.series) for one in whole]
+    recovery = recovery_of(short, START, [])
+    assert (recovery.rate_before, recovery.worst_rate, recovery.back_ns) == (100, 0, None)
+
+
 def test_a_store_that_does_not_answer_for_a_while() -> None:
     rates = windows(90, 100, 110, 100, 60, 0, 0, 98, 30, 99, 101, 100, 50)
     events = [

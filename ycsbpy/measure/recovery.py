@@ -103,15 +103,15 @@ def recovery_of(
     if not faults:
         return None
     fault_ns, before, after, ended = min(faults), list[float](), list[tuple[int, float]](), Counter[str]()
-    whole = []
+    whole, too_short = [], min(_PART_OF_A_SECOND, windows[0].seconds / 2)
     for window in windows:
-        if window.seconds > _PART_OF_A_SECOND:
+        if window.seconds > too_short:
             whole.append((_rate(window), window.start_ns))
         for name, part in window.series.items():
             ended[name.rpartition("-")[2]] += part.count
         if window.end_ns <= fault_ns:
             before = [*before[1 - _BEFORE :], _rate(window)]
-        elif window.seconds > _PART_OF_A_SECOND:
+        elif window.seconds > too_short:
             after.append((window.start_ns - fault_ns, _rate(window)))
     rate = median(before) if before else 0.0
     back_ns, worst = _dip(after, rate)
