@@ -84,6 +84,10 @@ class ServerPath(NativePath):
     def answer(self, topic: str, words: Sequence[bytes]) -> Words:
         """Answer a question of the codec."""
 
+    def place_of(self, pool: int, number: int) -> str:
+        """The server that this connection is going to try, for messages."""
+        return self.place
+
     def lost(self, pool: int) -> None:
         """The engine has lost a connection, or it could not be made."""
 
@@ -108,6 +112,7 @@ class ServerPath(NativePath):
 
     async def logged_in(self, wire: Wire, pool: int, number: int) -> Words:
         """``log_in`` within its time limit. Raises ``ClusterError`` and ``NeedsPythonError``."""
+        place = self.place_of(pool, number)
         try:
             async with asyncio.timeout(self.connect_seconds):
                 return await self.log_in(wire, pool, number)
@@ -119,7 +124,7 @@ class ServerPath(NativePath):
             reason = "nothing listens there"
         except Exception as error:  # noqa: BLE001  the server's messages are not trusted
             reason = one_line(error)
-        raise ClusterError(f"cannot connect to {self.place}: {reason}")
+        raise ClusterError(f"cannot connect to {place}: {reason}")
 
     def _answer(self, question: Sequence[bytes]) -> Words:
         topic, *words = question

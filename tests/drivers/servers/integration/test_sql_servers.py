@@ -123,6 +123,15 @@ def test_instances_get_connections_in_turn(server, table):
     assert {read.outcome for read in reads} == {Outcome.NOT_FOUND}
 
 
+def test_the_engine_names_the_instance_that_is_dead(server, table):
+    if server.database != "mysql":
+        pytest.skip("only TiDB has instances")
+    with reserved_port() as port:
+        instances = {"tidb.instances": f"{server.address},127.0.0.1:{port}", "engine": "native"}
+        said = invoke(server, "load --threads 4", 4, table=table, recordcount=8, **instances).stderr
+    assert f"cannot connect to mysql at 127.0.0.1:{port}: nothing listens there" in said
+
+
 @pytest.mark.long
 def test_workers_load_after_one_drop(server, table):
     pytest.importorskip("distributed")

@@ -8,6 +8,7 @@ from collections import Counter
 from typing import TYPE_CHECKING, ClassVar
 
 from ycsbpy.drivers.servers.native_path import ServerPath
+from ycsbpy.drivers.servers.settings import address_text
 from ycsbpy.drivers.servers.sql.dialect import NO_TABLE, STATEMENTS
 from ycsbpy.ops import Outcome
 
@@ -38,10 +39,18 @@ class _SqlPath(ServerPath):
     async def prepare(self) -> None:
         await self._driver.release_connections()
 
-    async def log_in(self, wire: Wire, pool: int, number: int) -> Words:
+    def _address_of(self, number: int) -> tuple[str, int]:
         """After a failure, the connection tries the next server."""
         addresses = self._dialect.addresses
-        address = addresses[(number + self._failures[number]) % len(addresses)]
+        return addresses[(number + self._failures[number]) % len(addresses)]
+
+    def place_of(self, pool: int, number: int) -> str:
+        if len(self._dialect.addresses) == 1:
+            return self.place
+        return f"{self._driver.name} at {address_text(*self._address_of(number))}"
+
+    async def log_in(self, wire: Wire, pool: int, number: int) -> Words:
+        address = self._address_of(number)
         self._failures[number] += 1
         with self._dialect.trying(*address):
             await wire.connect(self._dialect.socket or address)
