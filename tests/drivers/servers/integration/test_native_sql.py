@@ -114,3 +114,14 @@ def test_the_logins_of_postgresql(server, table, method, tmp_path, monkeypatch):
     if method == "scram-sha-256":
         monkeypatch.setitem(sys.modules, "scramp", None)
         assert "needs the package scramp" in work(ycsbpy.load, server, table, {"pg.user": table}).why_python
+
+
+@on(MySQL)
+def test_a_table_too_wide_for_the_user_is_refused_before_the_old_one_is_dropped(server, table):
+    user = {"mysql.user": "bench", "mysql.password": PASSWORD, "dropdata": True, "recordcount": 2}
+    for count, length in ((196, 100), (300, 5)):
+        work(ycsbpy.load, server, table, {**user, "fieldcount": count, "fieldlength": length})
+    for count, length in ((197, 100), (300, 10)):
+        with pytest.raises(ycsbpy.errors.NotSupportedError, match="grant SESSION_VARIABLES_ADMIN"):
+            work(ycsbpy.load, server, table, {**user, "fieldcount": count, "fieldlength": length})
+        assert server.sql(f"SELECT COUNT(*) FROM {table}") == "2"

@@ -146,6 +146,8 @@ class SqlCatalog(Catalog):
             statements.use(table, replace(statements.layout(table), replaces=False))
 
     async def may_create(self, table: str) -> bool:
+        """Raises ``NotSupportedError`` if the user may create only narrower tables."""
+        await self._ask(partial(self._dialect.check_width, count=len(self._statements.fields), length=self._length))
         asking = partial(self._dialect.may_create, table=await self._name(table))
         return await self._ask(asking, _ANY_ERROR) is not False
 

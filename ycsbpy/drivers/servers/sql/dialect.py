@@ -226,6 +226,9 @@ class Dialect(Connector[SqlConnection]):
         """What the user should know before such records are loaded into a new table."""
         return ""
 
+    async def check_width(self, connection: SqlConnection, count: int, length: int) -> None:
+        """Raise ``NotSupportedError`` if only other users may create a table with such fields. Nothing is written."""
+
     @abstractmethod
     async def may_create(self, connection: SqlConnection, table: TableName) -> bool:
         """False if the user certainly may not create the table. Nothing is written."""

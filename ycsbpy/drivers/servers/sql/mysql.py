@@ -73,8 +73,10 @@ _TEXT_TYPE = re.compile(
 _TEXT_BYTES = {"tiny": 2**8 - 1, "": 2**16 - 1, "medium": 2**24 - 1}
 _VARIABLES = (
     "SHOW VARIABLES WHERE Variable_name IN ('lower_case_table_names', 'max_allowed_packet', 'default_storage_engine', "
-    "'innodb_page_size', 'tidb_txn_entry_size_limit', 'tidb_config')"
+    "'innodb_page_size', 'innodb_strict_mode', 'character_set_database', "
+    "'tidb_txn_entry_size_limit', 'tidb_config')"
 )
+_CHARACTER_BYTES = {"utf8mb4": 4, "utf8mb3": 3, "utf8": 3}
 _MOST_COLUMNS = 1017
 _TIDB_ROW_BYTES = 6 * 2**20
 _INNODB_POINTER = 22
@@ -144,6 +146,8 @@ class _Mysql(Dialect):
         self._most_columns = 4096
         self._page_bytes = 0
         """The size of InnoDB's pages, if new tables are InnoDB's."""
+        self._is_strict = False
+        self._character_bytes = 1
         self._tidb_row_bytes = 0
         if config.boolean("mysql.force_index"):
             self.index_hint = " FORCE INDEX(`PRIMARY`)"
@@ -214,6 +218,8 @@ class _Mysql(Dialect):
             self._tidb_row_bytes = _number(variables.get("tidb_txn_entry_size_limit")) or usual
         elif variables.get("default_storage_engine") == "InnoDB":
             self._most_columns, self._page_bytes = _MOST_COLUMNS, _number(variables.get("innodb_page_size"))
+            self._is_strict = variables.get("innodb_strict_mode") == "ON"
+            self._character_bytes = _CHARACTER_BYTES.get(variables.get("character_set_database", ""), 1)
 
     def folded(self, table: str) -> str:
         return table.lower() if self._ignores_case else table
@@ -280,6 +286,12 @@ class _Mysql(Dialect):
         """A row has half a page. Its header has a bit for each field, and with a usual key about 50 bytes more."""
         return not self._page_bytes or count * (each + 1 / 8) + 50 < min(self._page_bytes // 2 - 66, 2**14)
 
+    async def check_width(self, connection: SqlConnection, count: int, length: int) -> None:
+        """MySQL assumes that each value stays in the row with up to 40 bytes."""
+        in_row = min(length * self._character_bytes, _INNODB_NEVER_MOVED) + 1
+        if self._is_strict and not self._fits_in_row(count, in_row):
+            await _set_strict_mode(connection, "ON", count)  # it changes nothing, but needs the same right
+
     async def may_create(self, connection: SqlConnection, table: TableName) -> bool:
         """The server checks rights when it prepares a statement."""
         assert isinstance(connection, _Connection)
@@ -303,14 +315,18 @@ class _Mysql(Dialect):
         definition = self.definition(table, fields, long_type, self._key_option)
         if await _fits(connection, definition):
             return
-        try:  # MySQL assumes that each value stays in the row with 40 bytes
-            await connection.command("SET SESSION innodb_strict_mode = OFF")
-        except MySQLError as error:
-            raise NotSupportedError(
-                f"MySQL takes {len(fields):,} such fields only without innodb_strict_mode, and the user may not turn "
-                "that off; grant SESSION_VARIABLES_ADMIN, or lower fieldcount"
-            ) from error
+        await _set_strict_mode(connection, "OFF", len(fields))
         await connection.command(definition)
+
+
+async def _set_strict_mode(connection: SqlConnection, value: str, count: int) -> None:
+    try:
+        await connection.command(f"SET SESSION innodb_strict_mode = {value}")
+    except MySQLError as error:
+        raise NotSupportedError(
+            f"MySQL takes {count:,} such fields only without innodb_strict_mode, and the user may not turn "
+            "that off; grant SESSION_VARIABLES_ADMIN, or lower fieldcount"
+        ) from error
 
 
 async def _fits(connection: SqlConnection, definition: str) -> bool:
