@@ -13,6 +13,7 @@ from ycsbpy.errors import (
 from ycsbpy.measure.problems import Problem
 from ycsbpy.observe.events import with_recovery
 from ycsbpy.runner.stop import LOW_DISK, TABLE_LOST
+from ycsbpy.version import __version__
 
 if TYPE_CHECKING:
     from ycsbpy.jobs.job import Job, Say
@@ -77,10 +78,13 @@ class RunningJob:
             problems.append(Problem("Interrupted", "nothing was measured yet", Interrupted.exit_code))
         phases = [with_recovery(phase, self.events) for phase in self.phases]
         found = (*problems, *(problem for phase in phases for problem in phase.problems))
+        driver = dict(self.driver)
+        if "server" in driver and any(phase.engine == "native" for phase in phases):
+            driver["client"] = f"ycsbpy {__version__}, native engine"
         return self.job.document(
             phases,
             cluster=self.cluster,
-            driver=self.driver,
+            driver=driver,
             warnings=(*self.job.warnings, *self.warnings, *(str(one) for one in found if not one.exit_code)),
             problems=problems,
             events=self.events,

@@ -124,3 +124,10 @@ def test_the_engine_is_the_default_and_the_result_says_why_it_did_not_run(server
     assert "in Python, because the engine leaves retries" in invoke(server, "load", **retries).stderr
     for command in ("load", "load --dry-run"):
         assert "engine: native cannot run" in invoke(server, command, 2, **retries, engine="native").stderr
+
+
+@pytest.mark.parametrize("engine", ["native", "python"])
+def test_a_report_names_the_client_that_was_measured(server, table, engine, tmp_path):
+    invoke(server, f"load --json {tmp_path}/r.json", table=table, recordcount=5, engine=engine)
+    client = ycsbpy.read_document(tmp_path / "r.json").driver["client"]
+    assert client.endswith("native engine") == (engine == "native")

@@ -112,6 +112,7 @@ def test_a_comparison_names_the_scripts_of_an_older_report(redis, table, tmp_pat
     old.write_text(json.dumps(document))
     assert not [line for line in ycsbpy.compare(old, new).warnings if "Lua" in line]
     del document["driver"]["writes"]
+    document["driver"]["client"] = "hiredis 3.0.0"
     old.write_text(json.dumps(document))
     (line,) = (line for line in ycsbpy.compare(old, new).warnings if "Lua" in line)
     assert "old.json" in line
