@@ -14,6 +14,7 @@ from ycsbpy.tables.deleted_records import deletes
 from ycsbpy.tables.insert_position import first_free, missing_share
 from ycsbpy.tables.load_parts import Part
 from ycsbpy.tables.loaded_records import NOT_FOUND, may_miss
+from ycsbpy.tables.users import LOST_TABLE
 from ycsbpy.workload.core import CoreWorkload, next_to_delete, records_of
 
 if TYPE_CHECKING:
@@ -32,6 +33,8 @@ _WITHIN_S = 10.0
 _LAG_S = (0.0, 0.5, 2.0)
 """The pauses before each look at the loaded records. Reads may go to a replica that is behind."""
 _LARGE_SAMPLE = 1000
+_WITHOUT_TABLE = ("no_such_table", "wrong_data")
+"""The errors that a dropped table causes."""
 
 
 async def loss_after(
@@ -40,11 +43,22 @@ async def loss_after(
     """A problem if records are missing that no run has deleted, or if deletes found none."""
     with suppress(ClusterError, TimeoutError):  # the phase itself reports what is wrong with the database
         async with asyncio.timeout(_WITHIN_S):
+            if table is not None and await _was_emptied(job, table, workload, summary):
+                text = f"{table} was dropped or emptied during this {job.command}; load it again"
+                return Problem(LOST_TABLE, text, RunError.exit_code)
             if job.command == "load" and table is not None and not table.is_lost:
                 return await _after_load(job, driver, workload, summary)
             if job.command == "run" and isinstance(workload, CoreWorkload) and deletes(workload):
                 return _vain_deletes(workload, summary) or await _beside_deletes(job, driver, workload, summary)
     return None
+
+
+async def _was_emptied(job: Work, table: Table, workload: Workload, summary: Summary) -> bool:
+    """Another program has left the notes, so nothing has stopped the command."""
+    if table.is_lost or not isinstance(workload, CoreWorkload) or deletes(workload) or may_miss(job, 1, 1):
+        return False
+    has_signs = summary.accounting.not_found or any(one.error in _WITHOUT_TABLE for one in summary.errors)
+    return bool(has_signs and summary.accounting.ok and table.description) and await table.is_empty()
 
 
 async def _after_load(job: Work, driver: Driver | SyncDriver, workload: Workload, summary: Summary) -> Problem | None:

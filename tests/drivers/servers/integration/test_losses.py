@@ -238,3 +238,18 @@ def test_only_the_last_shard_updates_the_statistics_and_shows_that(server, table
     monkeypatch.setattr(analysis, "_FIRST_S", 0.001)
     outputs = [said(server, f"load --seed 1 --shard {shard}/3", table=table, recordcount=9) for shard in (0, 2, 1)]
     assert ["updating the statistics" in output for output in outputs] == [False, False, True]
+
+
+def test_a_run_says_that_another_program_has_emptied_its_table(server, table, monkeypatch):
+    invoke(server, "load", table=table, **{**SHAPE, "recordcount": 5})
+
+    async def emptying(job, driver, *arguments):
+        for number in range(5):
+            await driver.delete(table, b"user%d" % number)
+        return await losses.loss_after(job, driver, *arguments)
+
+    lose(server, table, [2, 3])
+    reads = {"table": table, "operationcount": 50, "readproportion": 1, "updateproportion": 0, "seed": 1}
+    assert "emptied" not in said(server, "run", 1, **reads)
+    monkeypatch.setattr("ycsbpy.jobs.prepare_table.loss_after", emptying)
+    assert f"ycsbpy: Table lost: the table {table} was dropped or emptied" in said(server, "run", 1, **reads)
