@@ -219,7 +219,7 @@ class Inserts(ycsbpy.Workload):
         return ycsbpy.Operation(number, ycsbpy.OpKind.INSERT, b"%d" % number, values={"field0": b"v"})
 
 
-@pytest.mark.parametrize("name", later_members("ycsbpy.workload.base Workload"))
+@pytest.mark.parametrize("name", [*later_members("ycsbpy.workload.base Workload"), "settings"])
 def test_an_old_workload_may_use_any_later_name(name, monkeypatch):
     kinds = list(with_namesakes(Inserts, name))
     if name in ("load_bytes", "explanation", "load_keys"):

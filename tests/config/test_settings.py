@@ -323,13 +323,6 @@ def test_proportions_that_do_not_sum_to_1(written: str, warnings: tuple[str, ...
     assert RunSettings.from_config(config, "load").warnings == ()
 
 
-def test_rows_that_tikv_refuses_as_it_comes() -> None:
-    assert WorkloadSettings.from_config(config_of("fieldlength=1000000")).warnings == (
-        "records have up to 9.5 MiB; TiKV refuses those above 8 MiB unless raft-entry-max-size is raised",
-    )
-    assert WorkloadSettings.from_config(config_of("fieldlength=800000")).warnings == ()
-
-
 @pytest.mark.parametrize(
     ("profile", "law", "drawn"),
     [

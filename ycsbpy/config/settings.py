@@ -45,8 +45,6 @@ MAX_KEY_BYTES = 8192
 MAX_ROW_BYTES = 64 * 2**20
 """Eight times what TiKV accepts by default."""
 MAX_BATCH_BYTES = 256 * 2**20
-USUAL_ROW_BYTES = 8 * 2**20
-"""TiKV's default ``raftstore.raft-entry-max-size``."""
 _DIGITS = 19  # of 2^63, the largest hash; record numbers are smaller
 _MAX_WAIT_DAYS = 30
 _LEAST_TARGET = 0.001  # operations per second
@@ -112,7 +110,8 @@ class WorkloadSettings:
         _check_key_length(config)
         fieldlengths = _field_lengths(config)
         longest = config.integer("fieldlength") if fieldlengths is None else fieldlengths.longest
-        warnings = _row_warnings(config, longest) + _exponent_warnings(config)
+        _check_row_size(config, longest)
+        warnings = _exponent_warnings(config)
         shard = _shard(config)
         prefix = config.text("fieldnameprefix")
         strict = config.text("dataintegrity") == "strict"
@@ -580,8 +579,8 @@ def _field_lengths(config: Config) -> LengthHistogram | None:
         raise config.error("fieldlengthhistogram", printable(str(error))) from error
 
 
-def _row_warnings(config: Config, longest: int) -> list[str]:
-    """Check that rows and batches are within their limits, and warn if they exceed TiKV's default limit."""
+def _check_row_size(config: Config, longest: int) -> None:
+    """Check that rows and batches are within their limits."""
     row = config.integer("fieldcount") * longest
     if row > MAX_ROW_BYTES:
         size = f"records would have up to {row} bytes; the limit is {MAX_ROW_BYTES}"
@@ -590,10 +589,6 @@ def _row_warnings(config: Config, longest: int) -> list[str]:
     if (batch := row * config.integer("batch.size")) > MAX_BATCH_BYTES:
         size = f"a batch would have up to {batch} bytes; the limit is {MAX_BATCH_BYTES}"
         raise clash(config, size, "batch.size", "fieldlength", "fieldcount")
-    if row > USUAL_ROW_BYTES:
-        mib = shown(round(row / 2**20, 1))
-        return [f"records have up to {mib} MiB; TiKV refuses those above 8 MiB unless raft-entry-max-size is raised"]
-    return []
 
 
 def _mix_warnings(config: Config) -> list[str]:

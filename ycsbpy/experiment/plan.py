@@ -313,7 +313,7 @@ def _checked(database: str, config: Config, options: Options) -> Job:
     job = options.job(database, config)
     checked = check_job(job, lambda _: None, is_local=options.workers is None)  # each run warns
     if checked.capabilities.has_catalog and job.settings.pre_split != 1:
-        checked.check_job(replace(job, command="load"))
+        checked.check_job(replace(job, command="load"), lambda _: None)
     plan = phase_plans(job, load_first=False)[-1]
     if plan.count is None and not plan.seconds:
         raise UsageError("this run would never end; write for example --duration 1m")

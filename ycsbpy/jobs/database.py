@@ -91,7 +91,7 @@ class Database:
         """A driver for the checks that need no server; ``None`` if none can be made yet."""
         return self.driver()
 
-    def check_job(self, job: Job) -> None:
+    def check_job(self, job: Job, warn: Say) -> None:
         """Raise ``UsageError`` for a job that this kind of database cannot do."""
         if job.splits:
             raise NotSupportedError(f"presplit: needs the driver native or python, not {self.choice.name}")

@@ -18,7 +18,7 @@ from ycsbpy.measure.objectives import Objective, for_operations, objectives_of
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.report.document import Document, environment
 from ycsbpy.runner.phases import run_phase
-from ycsbpy.workload.namesakes import without_namesakes
+from ycsbpy.workload.namesakes import settings_of, without_namesakes
 from ycsbpy.workload.registry import make_workload
 
 if TYPE_CHECKING:
@@ -167,8 +167,7 @@ class Job:
     @property
     def follows_properties(self) -> bool:
         """Whether the properties describe the records. A workload that was passed as an object may have its own."""
-        own = getattr(self.workload, "settings", None)
-        if self.has_own_workload and isinstance(own, WorkloadSettings):
+        if self.has_own_workload and (own := settings_of(self.workload)):
             named = WorkloadSettings.from_config(self.config)
             return self.workload.describes_table and _OF_RECORDS(own) == _OF_RECORDS(named)
         return self.workload.describes_table and self.workload.table == self.config.text("table")

@@ -6,7 +6,6 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.config import Rank
-from ycsbpy.config.settings import WorkloadSettings
 from ycsbpy.drivers.capabilities import Intent, capabilities_of
 from ycsbpy.errors import ClusterError, NotSupportedError
 from ycsbpy.history.recorder import check_recordable
@@ -16,8 +15,10 @@ from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.runner.batches import check_batches
 from ycsbpy.runner.native_choice import check_python_allowed, not_native, operations_of
+from ycsbpy.workload.namesakes import settings_of
 
 if TYPE_CHECKING:
+    from ycsbpy.config.settings import WorkloadSettings
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.drivers.data_limits import DataLimits
     from ycsbpy.jobs.database import Database
@@ -47,7 +48,7 @@ def check_job(job: Job, warn: Say, *, is_local: bool = True, has_client: bool = 
     _check_limits(job, capabilities.data_limits)
     if (driver := database.driver_to_check()) is not None:
         check_driver(job, driver, intent_of(job, warn, is_new=is_new))
-    database.check_job(job)
+    database.check_job(job, warn)
     _check_dropdata(job, warn)
     if capabilities.has_server and not capabilities.needs_tikv and job.config.rank("tikv.pd") >= Rank.OPTION:
         place = database.address() or "server that its own properties name"
@@ -77,7 +78,7 @@ def intent_of(job: Job, warn: Say, *, is_new: bool) -> Intent:
     operations = operations_of(job.workload, Phase.RUN) if job.command == "run" else frozenset()
     if loads:
         operations |= operations_of(job.workload, Phase.LOAD)
-    settings = getattr(job.workload, "settings", None)
+    settings = settings_of(job.workload)
     return Intent(
         command=job.command,
         config=job.config,
@@ -86,9 +87,9 @@ def intent_of(job: Job, warn: Say, *, is_new: bool) -> Intent:
         loads=loads,
         writes=loads or job.writes,
         drops=job.drops,
-        largest_record=settings.largest_record if isinstance(settings, WorkloadSettings) else 0,
+        largest_record=settings.largest_record if settings else 0,
         warn=warn,
-        longest_key=_longest_key(settings) if isinstance(settings, WorkloadSettings) else 0,
+        longest_key=_longest_key(settings) if settings else 0,
         verifies=job.existing_data,
     )
 
@@ -120,8 +121,7 @@ def _check_limits(job: Job, limits: DataLimits) -> None:
     names = workload.operation_names(Phase.RUN)
     if job.command == "run" and not limits.scans and OpKind.SCAN.name in names and names != workload.kind_names:
         raise NotSupportedError(f"{database} cannot read records in key order, and this workload has scans")
-    settings = getattr(workload, "settings", None)
-    if not isinstance(settings, WorkloadSettings):
+    if (settings := settings_of(workload)) is None:
         return
     if limits.key_bytes is not None and (longest := _longest_key(settings)) > limits.key_bytes:
         raise NotSupportedError(

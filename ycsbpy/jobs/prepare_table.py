@@ -51,6 +51,7 @@ async def _prepare(running: RunningJob, database: Database, ready: Ready, stack:
 async def drop_data(job: Job, table: Table, say: Say) -> None:
     """Do what ``dropdata=true`` asks for."""
     noted = Table(table.catalog, table.name)  # also with --ignore-manifest, its description must not stay
+    noted.silent = table.silent
     await noted.refresh()
     for line in f"dropdata: {await Deletion(noted, job.config, say).perform()}".splitlines():
         say(line)

@@ -6,16 +6,19 @@ Nothing is written here.
 from __future__ import annotations
 
 import asyncio
-from contextlib import AsyncExitStack, asynccontextmanager
+from contextlib import AsyncExitStack, asynccontextmanager, suppress
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.clock import SystemClock
-from ycsbpy.errors import ClusterError, NoClusterError, NotSupportedError
+from ycsbpy.config.values import printable
+from ycsbpy.errors import ClusterError, NoClusterError, NotSupportedError, RunError
 from ycsbpy.jobs.conclusion import check_files
 from ycsbpy.jobs.job_checks import check_driver, intent_of
 from ycsbpy.jobs.opening import opened
+from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.ops import Phase
 from ycsbpy.runner.calls import own_calls_of
+from ycsbpy.runner.phases import try_clients
 from ycsbpy.tables.deleted_records import deletes
 from ycsbpy.tables.description import Description
 from ycsbpy.tables.extent import on_remaining
@@ -74,6 +77,8 @@ async def connect(running: RunningJob, database: Database, stack: AsyncExitStack
     config = completion.config
     if ready.table is not None:
         config = await completion.read(ready.driver, ready.table, config)
+        if completion.otherwise is not None and database.capabilities.has_server:
+            await _check_exists(ready.table)
     elif running.job.command == "load" and not ready.is_new:
         raise NotSupportedError(f"--resume: the driver {ready.driver.name} keeps no progress of loads")
     running.job = running.job.completed(config)
@@ -82,6 +87,15 @@ async def connect(running: RunningJob, database: Database, stack: AsyncExitStack
         await connection.aclose()
         await _open(running, database, connection)
     return await _with_table(running.job, database)
+
+
+async def _check_exists(table: Table) -> None:
+    """Raise ``RunError`` instead of asking the user for the properties of a table that is not there."""
+    with suppress(ClusterError, TimeoutError):
+        async with asyncio.timeout(_WITHIN_S):
+            if not table.notes and await table.is_empty():
+                advice = "load it first, or name another with --table"
+                raise RunError(f"no such table, or an empty one: {printable(table.name)}; {advice}")
 
 
 async def _open(running: RunningJob, database: Database, stack: AsyncExitStack) -> None:
@@ -115,7 +129,17 @@ async def check_server(running: RunningJob, database: Database, ready: Ready, st
         workload = await _insert_after_existing(running, driver, workload)
     if table is not None and job.writes:
         await check_not_used(table, User("drop") if job.drops else user_of(job))
+    if table is not None and job.command == "load" and database.capabilities.has_server:
+        await _check_clients(running, driver)
     return ready._replace(workload=workload)
+
+
+async def _check_clients(running: RunningJob, driver: Driver | SyncDriver) -> None:
+    """A load changes the table before its phase connects. Shards connect only together, for even load behind a
+    balancer."""
+    job = running.job
+    if job.settings.shard.is_whole:
+        await try_clients(phase_plans(job, load_first=False)[-1], job.workload, driver, running.stop)
 
 
 async def _read_notes(table: Table, *, is_needed: bool) -> None:

@@ -160,6 +160,10 @@ class ReadyEngine(CountingEngine):
         finally:
             waiting.cancel()
 
+    async def close(self) -> None:
+        """Disconnect. ``run`` does that itself."""
+        await to_its_end(self._native.close)
+
     async def run(self, origin_ns: int, deadline_ns: int | None, clock: Clock) -> EngineResult:
         """Run the phase from ``origin_ns`` on and return when its last operation has ended."""
         engine, stop = self._engine, self._stop
@@ -176,7 +180,7 @@ class ReadyEngine(CountingEngine):
             with stop.listening(stopped):
                 await to_its_end(engine.join, cancel=partial(engine.stop, at_once=True))
         finally:
-            await to_its_end(self._native.close)
+            await self.close()
         if engine.broken:
             raise RunError(f"a thread of the engine failed: {engine.broken}")
         stopped_by = stop.reason

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import time
-from contextlib import AsyncExitStack, suppress
+from contextlib import AsyncExitStack, asynccontextmanager, suppress
 from dataclasses import replace
 from functools import partial
 from inspect import isawaitable
@@ -37,7 +37,7 @@ from ycsbpy.runner.run_problems import problems_of, started_late
 from ycsbpy.runner.stop import StopSignal
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import AsyncIterator, Mapping, Sequence
 
     from ycsbpy.clock import Clock
     from ycsbpy.drivers.native_path import NativePath
@@ -77,8 +77,39 @@ async def run_phase(
         await stop.unless_requested(start.wait_to_connect())
     async with AsyncExitStack() as stack:
         connections = stack.enter_context(logging_to(connection_log()))
-        engine, inner = None, unwrapped(driver)
-        path, reason = native_path_of(inner), not_native(driver, workload, plan)
+        path = native_path_of(unwrapped(driver))
+        engine, reason = await stack.enter_async_context(_connected(plan, workload, driver, path, stop, sinks))
+        counting = engine or await _serving_engine(path, workload, stop, plan.busy_clients)
+        origin_ns, late_ns = await _beginning(start, plan, clock, stop, engine)
+        in_engine = engine is not None
+        state = PhaseState(plan, workload, driver, clock, stop, sinks, in_engine=in_engine, origin_ns=origin_ns)
+        connections.clear()
+        summary = await _PhaseRun(state, observer, sinks, engine, counting).run()
+    summary = replace(summary, why_python=reason if path else "")
+    if late_ns:
+        summary = replace(summary, problems=worst_first((*summary.problems, started_late(late_ns))))
+    return summary
+
+
+async def try_clients(plan: PhasePlan, workload: Workload, driver: Driver | SyncDriver, stop: StopSignal) -> None:
+    """Connect the clients of a phase without running it. Raises what the phase would raise before it begins."""
+    async with _connected(plan, workload, driver, native_path_of(unwrapped(driver)), stop, Sinks()) as (engine, _):
+        if engine is not None:
+            await engine.close()
+
+
+@asynccontextmanager
+async def _connected(
+    plan: PhasePlan,
+    workload: Workload,
+    driver: Driver | SyncDriver,
+    path: NativePath | None,
+    stop: StopSignal,
+    sinks: Sinks,
+) -> AsyncIterator[tuple[ReadyEngine | None, str]]:
+    """Connect the clients. Give their engine, or the reason why they run in Python."""
+    engine, inner, reason = None, unwrapped(driver), not_native(driver, workload, plan)
+    async with AsyncExitStack() as stack:
         if path is not None and not reason:
             from ycsbpy.runner.engine import ready_engine
 
@@ -90,16 +121,7 @@ async def run_phase(
             check_python_allowed(reason, workload, plan)
             if capabilities_of(inner).expects_clients:
                 await stop.unless_requested(_expect_clients(inner, plan.busy_clients))
-        counting = engine or await _serving_engine(path, workload, stop, plan.busy_clients)
-        origin_ns, late_ns = await _beginning(start, plan, clock, stop, engine)
-        in_engine = engine is not None
-        state = PhaseState(plan, workload, driver, clock, stop, sinks, in_engine=in_engine, origin_ns=origin_ns)
-        connections.clear()
-        summary = await _PhaseRun(state, observer, sinks, engine, counting).run()
-    summary = replace(summary, why_python=reason if path else "")
-    if late_ns:
-        summary = replace(summary, problems=worst_first((*summary.problems, started_late(late_ns))))
-    return summary
+        yield engine, reason
 
 
 async def _beginning(

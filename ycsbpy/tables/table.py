@@ -39,6 +39,8 @@ class Table:
         """The last text of each note that this command has read or stored."""
         self.written: dict[str, str] = {}
         """The notes that this command has stored."""
+        self.silent: dict[str, str] = {}
+        """The notes of commands that seem to have been killed. One that changes shows that its command is alive."""
         self.is_lost = False
         """Whether it was dropped or replaced while this command used it. No further note is written then."""
 

@@ -99,20 +99,29 @@ def users_of(table: Table) -> dict[str, User]:
     return users
 
 
-async def _first_alive(table: Table, matters: Callable[[str, User], bool], own: str = "") -> User | None:
-    """Watch the users that matter, and return the first one that proves to be alive. Delete the notes of killed ones.
+def _killed(table: Table) -> list[str]:
+    return [name for name, text in table.silent.items() if table.notes.get(name) == text]
+
+
+def _to_watch(table: Table, matters: Callable[[User], bool], own: str) -> dict[str, User]:
+    ignored = {own, *_killed(table)}
+    return {name: user for name, user in users_of(table).items() if name not in ignored and matters(user)}
+
+
+async def _first_alive(table: Table, matters: Callable[[User], bool], own: str = "") -> User | None:
+    """Watch the users that matter, and return the first one that proves to be alive. This only reads.
 
     Of two commands that wait for each other, the one whose note has the smaller name goes on.
     """
     first_seen: dict[str, User] = {}
     deadline = time.monotonic() + SILENT_S
-    while users := {name: user for name, user in users_of(table).items() if name != own and matters(name, user)}:
+    while users := _to_watch(table, matters, own):
         alive = {name: user for name, user in users.items() if first_seen.setdefault(name, user) != user}
         for name, user in alive.items():
             if user.is_admitted or name < own or time.monotonic() > deadline + SILENT_S:
                 return user
         if not alive and time.monotonic() > deadline:
-            await table.delete(*users)
+            table.silent |= {name: table.notes[name] for name in users}
             return None
         await asyncio.sleep(_LOOK_S)
         await table.refresh()
@@ -123,7 +132,7 @@ async def check_not_dropped(table: Table) -> None:
     """Raise ``UsageError`` if a command is dropping the table, and ``RunError`` if one was interrupted at that."""
     if DROPPING not in table.notes:
         return
-    if (other := await _first_alive(table, lambda _, user: user.command == "drop")) is not None:
+    if (other := await _first_alive(table, lambda user: user.command == "drop")) is not None:
         raise _refusal(table, other, "is dropping it")
     if DROPPING in table.notes:
         raise RunError(
@@ -133,7 +142,7 @@ async def check_not_dropped(table: Table) -> None:
 
 async def check_not_used(table: Table, user: User) -> None:
     """Raise ``UsageError`` if a living command contradicts this one, which has not written its note yet."""
-    if (other := await _first_alive(table, lambda _, other: bool(user.contradicts(other)))) is not None:
+    if (other := await _first_alive(table, lambda other: bool(user.contradicts(other)))) is not None:
         raise _refusal(table, other, user.contradicts(other))
 
 
@@ -171,9 +180,10 @@ class Presence:
         """Raises ``UsageError`` if a living command contradicts this one."""
         table, user = self._table, self._user
         await table.refresh()  # after writing, so that at least one of two commands sees the other
-        other = await _first_alive(table, lambda _, other: bool(user.contradicts(other)), self.name)
+        other = await _first_alive(table, lambda other: bool(user.contradicts(other)), self.name)
         if other is not None:
             raise _refusal(table, other, user.contradicts(other))
+        await table.delete(*_killed(table))
         self._user = replace(self._user, is_admitted=True)
         self._is_listed, self._was_described = self.name in table.notes, self._is_described()
         self._seen, self._entered_s = users_of(table), time.monotonic()

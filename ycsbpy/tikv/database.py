@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.cluster.benchmark_feed import BenchmarkFeed, playground_at
 from ycsbpy.config import TikvSettings
-from ycsbpy.config.values import printable
+from ycsbpy.config.values import printable, shown
 from ycsbpy.drivers.registry import DriverChoice
 from ycsbpy.drivers.tikv.tikv_driver import TikvDriver
 from ycsbpy.drivers.tikv.tikv_python import TikvPythonDriver
@@ -21,10 +21,12 @@ from ycsbpy.measure.progress import Observers
 from ycsbpy.observe.clock_check import clock_warnings
 from ycsbpy.observe.events import recorded_events
 from ycsbpy.ops import Phase
+from ycsbpy.plugin_members import has_value
 from ycsbpy.tikv.disk_space import check_room_to_write, disks_watched
 from ycsbpy.tikv.find_cluster import Cluster, cluster_for
 from ycsbpy.tikv.guard import Guard
 from ycsbpy.tikv.pre_split import check_pre_split, pre_split
+from ycsbpy.workload.namesakes import settings_of
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Iterable, Iterator
@@ -39,6 +41,8 @@ if TYPE_CHECKING:
 __all__ = ["TikvDatabase"]
 
 _PYTHON = DriverChoice("python", TikvPythonDriver)
+_USUAL_ROW_BYTES = 8 * 2**20
+"""TiKV's default ``raftstore.raft-entry-max-size``."""
 
 
 class TikvDatabase(Database):
@@ -52,8 +56,9 @@ class TikvDatabase(Database):
         """An open driver may say how it reaches TiKV. The properties of a job may then name another cluster, or
         none."""
         super().__init__(choice, config, given)
-        own = getattr(given, "settings", settings)
-        self._own_settings = own if isinstance(own, TikvSettings) else None
+        if given is not None and has_value(given, "settings", TikvSettings):
+            settings = given.settings  # type: ignore[union-attr]
+        self._own_settings = settings
         self.tikv = self._own_settings or TikvSettings.from_config(config)
         self._place: tuple[str, str] | None = None
         """The addresses at which PD was found, and how."""
@@ -78,9 +83,12 @@ class TikvDatabase(Database):
             return self.choice.driver_class.from_settings(replace(self.tikv, pd=("unknown:0",)), self.config)
         return None
 
-    def check_job(self, job: Job) -> None:
+    def check_job(self, job: Job, warn: Say) -> None:
         if job.splits:
             check_pre_split(job.workload, self.choice.driver_class)
+        if (settings := settings_of(job.workload)) and settings.largest_record > _USUAL_ROW_BYTES:
+            mib = shown(round(settings.largest_record / 2**20, 1))
+            warn(f"records have up to {mib} MiB; TiKV refuses those above 8 MiB unless raft-entry-max-size is raised")
 
     @property
     def is_named(self) -> bool:

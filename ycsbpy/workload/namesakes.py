@@ -12,6 +12,7 @@ from numbers import Integral, Real
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy._native.workload import OperationSource, StrictData
+from ycsbpy.config.settings import WorkloadSettings
 from ycsbpy.ops import Phase
 from ycsbpy.plugin_members import has_method, has_value
 from ycsbpy.workload.base import Workload
@@ -20,7 +21,7 @@ from ycsbpy.workload.key_order import KeyOrder
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-__all__ = ["without_namesakes"]
+__all__ = ["settings_of", "without_namesakes"]
 
 _FIRST = {"table", "warnings", "batches", "checks", "draw", "draw_as", "completed", "check", "for_thread"}
 """The members of the first release."""
@@ -54,6 +55,14 @@ def without_namesakes(workload: Workload) -> Workload:
     passed_on = {name: _passed_on(workload, name) for name in usable}
     stand_in: Workload = type(type(workload).__name__, (Workload,), {**passed_on, "__module__": __name__})()
     return stand_in
+
+
+def settings_of(workload: Workload) -> WorkloadSettings | None:
+    """Those of a built-in workload, or of one that is made like it."""
+    if not has_value(workload, "settings", WorkloadSettings):
+        return None
+    settings: WorkloadSettings = workload.settings  # type: ignore[attr-defined]
+    return settings
 
 
 def _is_member(workload: Workload, name: str) -> bool:

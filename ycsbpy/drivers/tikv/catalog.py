@@ -22,6 +22,7 @@ from ycsbpy.drivers.tikv.storage_api import check_api_version
 from ycsbpy.drivers.tikv.tikv_errors import Failure, Proof
 from ycsbpy.errors import ClusterError, PropertyError
 from ycsbpy.ops import Outcome
+from ycsbpy.plugin_members import has_value
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -140,8 +141,10 @@ class TikvCatalog(Catalog):
         raise ClusterError(": ".join(filter(None, (result.error, result.detail))))
 
     def _settings(self) -> TikvSettings:
-        settings = getattr(self._driver, "settings", None)
-        return settings if isinstance(settings, TikvSettings) else TikvSettings.from_config(self._config)
+        if not has_value(self._driver, "settings", TikvSettings):
+            return TikvSettings.from_config(self._config)
+        settings: TikvSettings = self._driver.settings  # type: ignore[union-attr]
+        return settings
 
 
 async def _check_other_kind(table: str, tikv: TikvSettings, prefix: bytes) -> None:

@@ -1,5 +1,7 @@
 """A refused command leaves each database as it was, and a dry run makes the refusals that need no server."""
 
+import json
+from dataclasses import asdict
 from types import SimpleNamespace
 
 import pytest
@@ -10,7 +12,9 @@ from servers import SERVERS, RedisCluster, RedisStrings
 from ycsbpy.config import make_config
 from ycsbpy.drivers.catalog import Catalog
 from ycsbpy.drivers.registry import driver_class, driver_properties
+from ycsbpy.errors import UsageError
 from ycsbpy.jobs.existing_table import ask
+from ycsbpy.tables import users
 
 KINDS = [kind for kind in SERVERS if kind not in (RedisStrings, RedisCluster)]
 SHAPE = {"recordcount": 5, "insertorder": "ordered", "fieldcount": 1, "operationcount": 5}
@@ -164,6 +168,50 @@ def test_a_table_in_use_gets_no_note(loaded, monkeypatch):
         monkeypatch.setattr("ycsbpy.tables.users.SILENT_S", 60)
         assert "is in use" in refusal(loaded, f"{LOAD} -p keyprefix=other")
     assert written == []
+
+
+def test_the_note_of_a_killed_command_is_deleted_only_by_a_job_that_writes(loaded, monkeypatch):
+    killed = json.dumps({**users.FORMAT.marker, **asdict(users.User("drop", is_admitted=True))})
+    config = make_config(loaded.properties, extra=driver_properties(loaded.database))
+    ask(loaded.database, config, None, lambda _, table: table.write("user-killed", killed), None)
+    monkeypatch.setattr(users, "SILENT_S", 0.1)
+
+    async def refuse(*_):
+        raise UsageError("the last refusal")
+
+    with monkeypatch.context() as patch:
+        patch.setattr("ycsbpy.jobs.bench._write", lambda *arguments, **_: refuse())
+        assert "the last refusal" in refusal(loaded, "run")
+    assert contents(loaded)[0]["user-killed"] == killed
+    monkeypatch.setattr(users, "SILENT_S", 2)
+    invoke(loaded, "run -P shape")
+    assert "user-killed" not in contents(loaded)[0]
+
+
+@pytest.mark.parametrize("flags", ["", "-p dropdata=true", "-p dropdata=true -p engine=python"])
+def test_a_load_with_too_many_clients_changes_nothing(server, loaded, monkeypatch, flags):
+    if server.database not in SQL:
+        pytest.skip("it takes thousands of clients")
+    before, written = contents(loaded), writes_to_catalogs(monkeypatch)
+    said = invoke(loaded, f"load -P shape -p recordcount=200 --threads 200 {flags}", 4).stderr
+    assert "200 clients need a connection each" in " ".join(said.split())
+    assert written == []
+    assert until(lambda: server.sql("SELECT 1") == "1")
+    assert contents(loaded) == before
+
+
+def test_a_run_without_recordcount_names_the_missing_table(server, table):
+    if server.database == "tikv":
+        pytest.skip("it has no tables")
+    assert "no such table" in invoke(server, "run", 1, table=table, operationcount=5).stderr
+
+
+def test_only_tikv_has_its_limit_of_rows(server):
+    if server.database == "etcd":
+        pytest.skip("it refuses such records")
+    large = invoke(server, "load --dry-run", recordcount=1, fieldlength=1_000_000).output
+    assert ("9.5 MiB; TiKV refuses those above 8 MiB" in large) == (server.database == "tikv")
+    assert "TiKV refuses" not in invoke(server, "load --dry-run", recordcount=1, fieldlength=800_000).output
 
 
 def test_an_applications_table_gets_no_note(server, table, monkeypatch):
