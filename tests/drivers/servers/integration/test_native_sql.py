@@ -41,7 +41,7 @@ def logged_statements(server, table, run):
 
 def allow(server, user, method):
     rules = server.folder / "rules"
-    rules.write_text(f"{rules.read_text()}\nhost all {user} 127.0.0.1/32 {method}")
+    rules.write_text(f"host all {user} 127.0.0.1/32 {method}\n{rules.read_text()}")  # the first match counts
     server.sql("SELECT pg_reload_conf()")
 
 
