@@ -129,7 +129,7 @@ def test_a_batch_of_the_native_engine_appears_as_a_whole(
     properties = {"tikv.pd": cluster.pd_address, "tikv.type": "txn", "tikv.driver": "native", "txn.retries": 100_000}
     properties |= {"table": table, "recordcount": size, "fieldcount": 1, "fieldlength": 16, "seed": 5}
     mix = {"readproportion": 0, "updateproportion": 1, "requestdistribution": "sequential"}
-    mix |= {"batch.size": size, "operationcount": batches * size, "threadcount": 4}
+    mix |= {"batch.size": size, "operationcount": batches * size, "threadcount": 4, "valueseed": 0}
     workload = CoreWorkload.from_config(make_config(properties | mix), 5)
     writer = {}
     for number in range(batches * size):
