@@ -21,7 +21,7 @@ check: ## lint, types, imports, generated files and documentation
 docs: ## show the documentation on http://127.0.0.1:8000
 	$(RUN) mkdocs serve
 
-bench: ## run the quick benchmarks; docs/performance.md lists all
+bench: ## run the quick benchmarks; bench/README.md has more
 	$(RUN) bench_generators
 	$(RUN) bench_driver --quick
 
