@@ -2,6 +2,8 @@
 
 import asyncio
 import json
+import signal
+import socket
 
 import pytest
 from click.testing import CliRunner
@@ -130,6 +132,22 @@ def test_the_engine_names_the_instance_that_is_dead(server, table):
         instances = {"tidb.instances": f"{server.address},127.0.0.1:{port}", "engine": "native"}
         said = invoke(server, "load --threads 4", 4, table=table, recordcount=8, **instances).stderr
     assert f"cannot connect to mysql at 127.0.0.1:{port}: nothing listens there" in said
+
+
+def test_an_interrupt_while_the_clients_of_a_load_connect_leaves_the_table(server, table):
+    if server.database != "mysql":
+        pytest.skip("only TiDB has instances")
+    invoke(server, "load", table=table, recordcount=3)
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        silent.settimeout(120)
+        instances = {"tidb.instances": f"{server.address},127.0.0.1:{silent.getsockname()[1]}"}
+        with started(server, "load --threads 4 -p dropdata=true", table=table, recordcount=8, **instances) as load:
+            with silent.accept()[0]:
+                load.send_signal(signal.SIGINT)
+                output, _ = load.communicate()
+            assert load.returncode == 130, output
+    assert "Traceback" not in output
+    assert server.sql(f"SELECT COUNT(*) FROM {table}") == "3"
 
 
 @pytest.mark.long
