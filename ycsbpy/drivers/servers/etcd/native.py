@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
 __all__ = ["EtcdPath"]
 
-_CLIENTS_PER_THREAD = 64
+_CLIENTS_PER_THREAD = 256
 """The calls of a thread share its system calls, so fewer clients would need more CPU for each operation."""
 
 
