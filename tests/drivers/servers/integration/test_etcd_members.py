@@ -72,7 +72,8 @@ def test_a_run_goes_on_without_the_leader_and_names_it(members, table, engine, f
     with running(other, tmp_path, **properties, **impatient) as summaries:
         with getattr(leader, fault)():
             assert until(other.serves, UP_S)
-            assert all(gets_calls(other) for _ in range(6))  # at this rate, longer than two time limits
+            # Three time limits pass until it is left out: a call, a check and a new connection. These calls take eight.
+            assert all(gets_calls(other) for _ in range(16))
         assert until(leader.serves, UP_S)
         assert gets_calls(leader)
     (summary,) = summaries
