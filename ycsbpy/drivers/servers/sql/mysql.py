@@ -87,6 +87,16 @@ _INNODB_SHORT_COLUMN = 255
 """So do those of a VARCHAR that holds at most this many bytes."""
 
 
+class _Library(Connection):
+    _transport: Any
+
+    def close(self) -> None:
+        """The library calls this if its login fails. A goodbye of TLS could outlast the event loop."""
+        if self._transport is not None:
+            self._transport.abort()
+        super().close()
+
+
 class _Connection(SqlConnection):
     def __init__(self, library: Any) -> None:
         self.library = library
@@ -154,7 +164,7 @@ class _Mysql(Dialect):
 
     async def connect_to(self, host: str, port: int) -> SqlConnection:
         login = self.login
-        library = Connection(  # type: ignore[no-untyped-call]
+        library = _Library(  # type: ignore[no-untyped-call]
             host=host,
             port=port,
             unix_socket=self.socket or None,
