@@ -92,7 +92,7 @@ def test_a_third_party_is_found_by_its_entry_point(declared: dict[str, Any]) -> 
     declared["other"] = OtherDriver
     assert "other" in driver_names()
     assert driver_class("other") is OtherDriver
-    assert choose_driver("other", make_config()) == ("other", OtherDriver, "")
+    assert choose_driver("other", make_config()) == ("other", OtherDriver, "", None)
 
 
 def test_a_plugin_keeps_the_name_of_a_database_that_is_now_built_in(declared: dict[str, Any]) -> None:
@@ -221,7 +221,7 @@ def test_a_third_party_driver_of_tikv_is_a_choice_and_brings_its_properties(decl
         assert "other.size" not in config.properties
     config = make_config({"tikv.driver": "other", "other.size": 5}, extra=driver_properties("tikv", "other"))
     assert config.integer("other.size") == 5
-    assert choose_driver("tikv", config) == ("other", TunableDriver, "")
+    assert choose_driver("tikv", config) == ("other", TunableDriver, "", None)
     config = make_config({"other.size": 4}, extra=driver_properties("other"))
     assert config.integer("other.size") == 4
 

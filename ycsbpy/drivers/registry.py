@@ -64,6 +64,8 @@ class DriverChoice(NamedTuple):
     name: str
     driver_class: type[DriverBase]
     reason: str = ""
+    tikv: TikvSettings | None = None
+    """The settings, if they were read for the choice."""
 
 
 def driver_names() -> list[str]:
@@ -162,7 +164,7 @@ def _choose_tikv_driver(tikv: TikvSettings) -> DriverChoice:
             continue
         refusals = driver.refusals(tikv)
         if not refusals:
-            return DriverChoice(name, driver, "; ".join(passed_over))
+            return DriverChoice(name, driver, "; ".join(passed_over), tikv)
         refused = True
         passed_over += [f"{prop}: {why}" for prop, why in refusals.items()]
     message = f"no TiKV driver can be used: {'; '.join(passed_over)}"

@@ -59,7 +59,7 @@ class TikvDatabase(Database):
         if given is not None and has_value(given, "settings", TikvSettings):
             settings = given.settings  # type: ignore[union-attr]
         self._own_settings = settings
-        self.tikv = self._own_settings or TikvSettings.from_config(config)
+        self.tikv = self._own_settings or choice.tikv or TikvSettings.from_config(config)
         self._place: tuple[str, str] | None = None
         """The addresses at which PD was found, and how."""
 
@@ -67,14 +67,18 @@ class TikvDatabase(Database):
 
     def _new_driver(self, config: Config) -> Driver | SyncDriver:
         if issubclass(self.choice.driver_class, TikvDriver):
-            return self.choice.driver_class.from_settings(
-                self._own_settings or TikvSettings.from_config(config), config
-            )
+            return self.choice.driver_class.from_settings(self.tikv, config)
         return super()._new_driver(config)
 
     def reconfigure(self, config: Config) -> bool:
-        self.tikv = self._own_settings or TikvSettings.from_config(self.placed(config))
-        return super().reconfigure(config)
+        return self._take(config, self._own_settings or TikvSettings.from_config(self.placed(config)))
+
+    def _take(self, config: Config, settings: TikvSettings) -> bool:
+        """Like ``reconfigure``, with the settings of these properties."""
+        has_changed, self.tikv = settings != self.tikv, settings
+        if has_changed:
+            self._made = None
+        return super().reconfigure(config) or has_changed
 
     def driver_to_check(self) -> DriverBase | None:
         if self.is_named or self.given is not None:
@@ -110,7 +114,7 @@ class TikvDatabase(Database):
         async with cluster_for(self.config, self.tikv, say, may_start=may_start) as cluster:
             self.facts, self.is_fresh = cluster.facts, cluster.fresh
             self._place = cluster.facts["pd"], cluster.facts["kind"]
-            self.reconfigure(self.config)
+            self._take(self.config, self._own_settings or cluster.tikv)
             yield
 
     def _cluster(self) -> Cluster:
