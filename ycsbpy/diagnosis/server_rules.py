@@ -29,7 +29,7 @@ __all__ = ["ServerFigures", "events", "server_findings"]
 _READS = ("READ", "SCAN")
 _TOLERANCE = 1.25
 _FEWEST = 10
-_COLD_PAGES = 300
+_COLD_PAGES = 500
 """A server reads about so many pages of its own after a start, or for new connections."""
 _FULL_MACHINE = 0.95
 _SLOW_SYNC_WITHOUT_CORES_S = 0.01

@@ -37,6 +37,7 @@ def named():
                 KINDS[name].require()
                 running[name] = stack.enter_context(KINDS[name]())
                 load(running[name])
+                run(running[name], **UPDATES, operationcount=400, maxexecutiontime=0, threadcount=8)  # a warm-up
             return running[name]
 
         yield server_of
