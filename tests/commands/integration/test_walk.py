@@ -142,7 +142,7 @@ def test_a_signal_in_the_middle_leaves_nothing(number: int) -> None:
         env=python_environment(),
     )  # fmt: skip
     assert running.stdout is not None
-    while not running.stdout.readline().startswith("ok   replication"):
+    while not running.stdout.readline().startswith("..   load more"):
         assert running.poll() is None
     with Playground.attach() as playground:
         pids = {row.pid: start_time(row.pid) for row in playground.display().rows}
