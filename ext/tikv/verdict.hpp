@@ -129,7 +129,7 @@ struct Known {
 /// request may have been applied.
 [[nodiscard]] inline Meaning store_error(std::string_view text) noexcept {
     static constexpr Verdict kRefused{Proof::request_refused, Next::give_up};
-    static constexpr std::array<detail::Known, 11> kTexts{{
+    static constexpr std::array<detail::Known, 12> kTexts{{
         {"max key size exceeded", {"key_too_large", kRefused}},
         {"keytoolarge", {"key_too_large", kRefused}},
         {"invalid cf name", {"invalid_cf", kRefused}},
@@ -141,6 +141,7 @@ struct Known {
         {"apiversionnotmatched", {"api_version_not_matched", kRefused}},
         {"key mode mismatched", {"invalid_key_mode", kRefused}},
         {"invalidkeymode", {"invalid_key_mode", kRefused}},
+        {"invalidkeyrangemode", {"invalid_key_mode", kRefused}},
     }};
     const Meaning* const known = detail::meaning_of(text, kTexts);
     return known != nullptr ? *known : Meaning{"store_error", {Proof::nothing, Next::give_up}};

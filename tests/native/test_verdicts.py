@@ -36,6 +36,7 @@ TEXTS = [
     "ApiVersionNotMatched { cmd: raw_put }",
     "key mode mismatched with the request mode",
     "InvalidKeyMode { cmd: raw_put }",
+    "InvalidKeyRangeMode { cmd: scan }",
     "Invalid CF",
     "keytoolarge?",
     "max key size",

@@ -32,6 +32,11 @@ def command(pd, line):
             "write -p tikv.apiversion=V2",
         ),
         (
+            'Error(InvalidKeyRangeMode { cmd: scan, storage_api_version: V2, range: (Some("79"), Some("7A")) })',
+            {"tikv.type": "txn"},
+            "write -p tikv.apiversion=V2",
+        ),
+        (
             "Error(ApiVersionNotMatched { cmd: get, storage_api_version: V1ttl, req_api_version: V1 })",
             {"tikv.type": "txn"},
             "write tikv.type=raw",

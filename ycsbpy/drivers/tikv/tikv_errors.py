@@ -131,7 +131,7 @@ _STORE_ERRORS = _texts(
     (r"cf is deprecated", "invalid_cf"),
     (r"ttl is not enabled|TtlNotEnabled", "ttl_not_enabled"),
     (r"api version in request does not match|ApiVersionNotMatched", "api_version_not_matched"),
-    (r"key mode mismatched|InvalidKeyMode", "invalid_key_mode"),
+    (r"key mode mismatched|InvalidKey(Range)?Mode", "invalid_key_mode"),
 )
 """Messages in a response's ``error`` that refuse the request itself. Other errors may occur after the write was
 applied."""
