@@ -201,6 +201,10 @@ class Session final : public servers::Session {
         } else if (_kind == Write::update && _matched < _accepted.size()) {
             _commands.read_keys(*_call, _accepted);
             return await_documents(Step::find_updated, _accepted.size());
+        } else if (_kind == Write::remove && _matched < _accepted.size()) {
+            // The server only counts them. Workloads delete the oldest records first.
+            missing(Records(_accepted).first(_accepted.size() - _matched));
+            done(_accepted);
         } else {
             done(_accepted);
         }

@@ -79,6 +79,7 @@ CASES = [
     (UPDATE, 3, replies(written(2), REFUSED), "unknown unknown unknown: ambiguous"),
     (DELETE, 1, replies(written(1)), "ok"),
     (DELETE, 1, replies(written(0)), "not_found"),
+    (DELETE, 3, replies(written(2)), "not_found ok ok"),
     (READ, 1, message(found(record(0)), 2), "failed: bad_reply"),
     (READ, 1, message(found(record(0)), kind=1), "failed: bad_reply"),
     (READ, 1, message(found(record(0)), flags=2), "failed: bad_reply"),

@@ -83,6 +83,15 @@ def test_wrong_and_missing_records_are_found(server, table, engine, batch):
     assert summary.integrity_example.startswith("user10: field field2 is ")
 
 
+@pytest.mark.parametrize("engine", PATHS)
+def test_a_batch_of_deletes_that_misses_one_record_is_no_success(server, table, engine):
+    work(ycsbpy.load, server, table, "python")
+    remove(server, table, [2])
+    deletes = {"readproportion": 0, "updateproportion": 0, "deleteproportion": 1, "batch.size": 4}
+    ended = work(ycsbpy.run, server, table, engine, operationcount=8, allowmisses="100%", **deletes).accounting
+    assert (ended.not_found, ended.ok) == (1, 1)
+
+
 @pytest.fixture
 def proxied(server):
     """A proxy, and the properties that lead through it."""

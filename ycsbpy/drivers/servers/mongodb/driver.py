@@ -244,8 +244,10 @@ class MongoDriver(Driver):
         return results | dict.fromkeys(set(accepted) - {document["_id"] for document in documents}, MISSING)
 
     async def _delete(self, table: str, rows: Mapping[str, Row]) -> dict[str, Result]:
+        """The server says only how many records were missing. As in SQL, they are taken to be the first ones."""
         results, deleted = await self._write("delete", table, {name: {"q": {"_id": name}, "limit": 1} for name in rows})
-        return {name: MISSING if result is DONE and not deleted else result for name, result in results.items()}
+        accepted = [name for name, result in results.items() if result is DONE]
+        return results | dict.fromkeys(accepted[: max(0, len(accepted) - deleted)], MISSING)
 
     async def _write(self, kind: str, table: str, statements: Mapping[str, Document]) -> tuple[dict[str, Result], int]:
         """Send one command. Return the result of each statement, and how many records the command has found."""
