@@ -4,7 +4,7 @@ import gc
 import uuid
 
 import pytest
-from servers import SERVERS, RedisStrings
+from servers import PASSWORD, SERVERS, MongoDB, RedisStrings
 
 EACH_SERVER = {"scope": "session", "ids": lambda kind: kind.name}
 
@@ -36,6 +36,24 @@ def secured(request, certificates):
     request.param.require()
     with request.param(certificates) as running:
         yield running
+
+
+@pytest.fixture(scope="module")
+def mongodb(certificates):
+    """A server with TLS and a password."""
+    MongoDB.require()
+    with MongoDB(certificates) as running:
+        yield running
+
+
+@pytest.fixture(scope="module")
+def client(mongodb):
+    """PyMongo, as that server's administrator."""
+    import pymongo
+
+    login = {"username": "bench", "password": PASSWORD}
+    with pymongo.MongoClient(mongodb.address, tls=True, tlsCAFile=mongodb.pem("ca"), **login) as connected:
+        yield connected
 
 
 @pytest.fixture

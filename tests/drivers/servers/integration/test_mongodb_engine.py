@@ -8,7 +8,7 @@ from contextlib import ExitStack
 import pytest
 from mongodb_messages import commands_in
 from processes import until
-from servers import PASSWORD, UP_S, MongoDB
+from servers import UP_S, MongoDB
 from slow_proxy import Proxy
 
 import ycsbpy
@@ -23,20 +23,6 @@ PATHS = ("native", "python")
 def work(function, properties, table, **more):
     properties = {**properties, "table": table, "recordcount": 20, "insertorder": "ordered", **more}
     return function("workloada", database="mongodb", properties=properties)
-
-
-@pytest.fixture(scope="module")
-def mongodb(certificates):
-    MongoDB.require()
-    with MongoDB(certificates) as running:
-        yield running
-
-
-@pytest.fixture(scope="module")
-def client(mongodb):
-    login = {"username": "bench", "password": PASSWORD}
-    with pymongo.MongoClient(mongodb.address, tls=True, tlsCAFile=mongodb.pem("ca"), **login) as connected:
-        yield connected
 
 
 def commands_about(table, proxy):

@@ -1,24 +1,7 @@
 """A user needs only the privileges that the manual lists, and what cannot work is refused before the first write."""
 
-import pytest
 from serverkit import invoke
-from servers import PASSWORD, MongoDB
-
-
-@pytest.fixture(scope="module")
-def mongodb(certificates):
-    MongoDB.require()
-    with MongoDB(certificates) as running:
-        yield running
-
-
-@pytest.fixture(scope="module")
-def client(mongodb):
-    import pymongo
-
-    login = {"username": "bench", "password": PASSWORD}
-    with pymongo.MongoClient(mongodb.address, tls=True, tlsCAFile=mongodb.pem("ca"), **login) as connected:
-        yield connected
+from servers import PASSWORD
 
 
 def user_with(client, table, actions, more=()):
