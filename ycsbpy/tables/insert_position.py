@@ -118,9 +118,8 @@ async def exist(driver: Driver | SyncDriver, workload: Workload, numbers: Iterab
     """Whether each of these records exists. Raises ``ClusterError`` if a read fails."""
     keys = [workload.key(number) for number in numbers]
     if isinstance(driver, Driver):
-        fields = (
-            () if capabilities_of(driver).has_server else None
-        )  # an SQL table may have other fields than are configured so far
+        # An SQL table may have other fields than are configured so far.
+        fields = () if capabilities_of(driver).has_server else None
         results = await asyncio.gather(*(driver.read(workload.table, key, fields) for key in keys))
     else:
         given_up = threading.Event()

@@ -231,9 +231,8 @@ class Presence:
     async def _restore(self, expected: set[str]) -> None:
         """Store the notes again that a cache has evicted."""
         table = self._table
-        for name in sorted(
-            expected & table.known.keys(), reverse=True
-        ):  # the description last: its absence starts this
+        # The description comes last, because its absence starts this.
+        for name in sorted(expected & table.known.keys(), reverse=True):
             if name not in table.notes and name != DROPPING and not name.startswith(_PREFIX):
                 text = f"those about {table} were gone, and were stored again; allowmisses takes that for an eviction"
                 self._tell_once(Problem("Notes evicted", text))

@@ -80,7 +80,6 @@ class Login:
     tls: TlsContext | None
     needs_tls: bool
     """If not, ``tls`` is only for a server that has TLS."""
-    """The paths of ``ca``, ``cert`` and ``key``, as far as they are set."""
     seconds: float
 
     @classmethod
