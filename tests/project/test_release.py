@@ -30,6 +30,12 @@ def test_the_changelog_begins_with_the_version() -> None:
     assert version("ycsbpy") == match[1]
 
 
+def test_the_images_in_the_manual_have_this_version() -> None:
+    pages = [ROOT / "docs" / "kubernetes.md", *(ROOT / "docs" / "kubernetes").iterdir()]
+    tags = {tag for page in pages for tag in re.findall(r"ycsbpy:(\d[\d.]*)", page.read_text())}
+    assert tags == {version("ycsbpy")}
+
+
 @CHECKOUT
 def test_a_missing_compiler_is_reported_in_one_sentence() -> None:
     pytest.importorskip("Cython")
