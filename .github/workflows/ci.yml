@@ -27,5 +27,5 @@ jobs:
           key: ${{ matrix.part }}-${{ hashFiles('ext/**', 'setup.py', 'pyproject.toml') }}
           restore-keys: ${{ matrix.part }}-
       - uses: mamba-org/setup-micromamba@v2 # for .ci/install-servers
-        if: matrix.part == 'tests'
+        if: matrix.part == 'tests' || matrix.part == 'package'
       - run: PIP_CACHE_DIR="$PWD/build/pip" COVERAGE="$GITHUB_STEP_SUMMARY" .ci/run ${{ matrix.part }}

@@ -31,6 +31,8 @@ PASSWORD = "p@ss:w/rd 1"
 """The password of secured servers. Its characters need care in a URL."""
 UP_S = 120.0
 NOBODY = 65534
+UNSANITIZED = ["env", "-u", "LD_PRELOAD"]
+"""With the library that ``.ci/sanitized`` preloads, PostgreSQL hangs and MongoDB does not start."""
 
 
 class Server(ABC):
@@ -125,7 +127,7 @@ class Server(ABC):
         """Start the server, or start it again with its files and ports after ``kill``."""
         log = self.folder / "output.log"
         for command in self.commands():
-            words = [str(word) for word in command]
+            words = [*UNSANITIZED, *map(str, command)]
             self._children.append(self._supervisor.start(self.name, words, log, stop_signal=signal.SIGKILL, group=True))
         until(lambda: self._has_ended() or self.is_ready(), UP_S)
         assert self.is_ready(), f"{self.name} has not started:\n{log_tail(log, 30)}"
@@ -196,7 +198,7 @@ def _is_alive(pid: int) -> bool:
 def output_of(*command: object) -> str:
     """Run a client program, and return its output. It may fail."""
     words = [str(word) for word in command]
-    return subprocess.run(words, capture_output=True, text=True, check=False, timeout=UP_S).stdout
+    return subprocess.run([*UNSANITIZED, *words], capture_output=True, text=True, check=False, timeout=UP_S).stdout
 
 
 class Redis(Server):
