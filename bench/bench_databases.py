@@ -1,7 +1,7 @@
 """Compares the client's and the server's CPU time per operation with go-ycsb's, on a real server of each database.
 
-    YCSBPY_GO_YCSB=/path/to/go-ycsb python bench/bench_databases.py     # about twelve minutes
-    YCSBPY_GO_YCSB=/path/to/go-ycsb python bench/bench_databases.py --only etcd --workloads C --clients 32 --seconds 5
+    YCSBPY_GO_YCSB=/path/to/go-ycsb python bench/bench_databases.py     # about 25 minutes
+    YCSBPY_GO_YCSB=/path/to/go-ycsb python bench/bench_databases.py --only etcd --workloads C --clients 32
 
 It starts the servers of the tests (``.ci/install-servers``), one at a time. Workloads C and A have 10,000 records of
 1 kB and uniform keys; a load begins without a table. All programs make the same number of operations, on the same
@@ -140,7 +140,7 @@ def arguments() -> argparse.Namespace:
     parser.add_argument("--workloads", nargs="+", choices=WORKLOADS, default=WORKLOADS, help="default: all")
     parser.add_argument("--clients", nargs="+", type=int, default=[32, 256], help="up to 512 (default: 32 256)")
     parser.add_argument("--rounds", type=int, default=3, help="runs of each program (default: 3)")
-    parser.add_argument("--seconds", type=float, default=1.5, help="the length of a run of go-ycsb (default: 1.5)")
+    parser.add_argument("--seconds", type=float, default=6, help="the length of a run of go-ycsb (default: 6)")
     parser.add_argument("-p", action="append", default=[], metavar="NAME=VALUE", help="for the runs of ycsbpy")
     options = parser.parse_args()
     options.go_ycsb = os.environ.get("YCSBPY_GO_YCSB")
