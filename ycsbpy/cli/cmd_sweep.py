@@ -8,7 +8,6 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import click
-import uvloop
 
 from ycsbpy.cli import echo
 from ycsbpy.cli.options import FILE, bench_options, pre_split_option, warmup_option, without_options
@@ -20,7 +19,7 @@ from ycsbpy.experiment.folder import Folder
 from ycsbpy.experiment.plan import RELOADS, Options, Plan, parse_vary
 from ycsbpy.experiment.released_sweeps import default_folder
 from ycsbpy.experiment.sweeping import perform_sweep
-from ycsbpy.jobs.event_loop import run_and_close, stopped_by_signals
+from ycsbpy.jobs.event_loop import JobLoop, run_and_close, stopped_by_signals
 from ycsbpy.measure.progress import Silent
 from ycsbpy.report.live import live_line
 from ycsbpy.report.sweep_state import CSV_FILE, PAGE_FILE
@@ -135,7 +134,7 @@ def sweep(
     if dry_run:
         echo.show("\n".join(plan.lines(Folder(folder, plan).left)))
         return
-    printer, stop, loop = _Printer(), StopSignal(last_resort=end_at_once), uvloop.new_event_loop()
+    printer, stop, loop = _Printer(), StopSignal(last_resort=end_at_once), JobLoop()
     with printer.line or nullcontext(), stopped_by_signals(loop, stop, printer.say):
         result = run_and_close(loop, perform_sweep(plan, folder, stop=stop, say=printer.say, observer=printer))
     echo.say(f"wrote {folder / PAGE_FILE} and {folder / CSV_FILE}\n")

@@ -18,10 +18,9 @@ from contextlib import suppress
 from dataclasses import asdict, dataclass, replace
 from typing import TYPE_CHECKING, Any
 
-import uvloop
-
 from ycsbpy.errors import YcsbpyError
 from ycsbpy.jobs.bench import perform_async
+from ycsbpy.jobs.event_loop import JobLoop
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.job_checks import check_job
 from ycsbpy.measure.histogram import decode, encode
@@ -95,7 +94,7 @@ def run_shard(order: Order) -> tuple[int, bytes]:
 
     Errors are not raised, because not all of them survive pickling.
     """
-    with asyncio.Runner(loop_factory=uvloop.new_event_loop) as runner:
+    with asyncio.Runner(loop_factory=JobLoop) as runner:
         try:
             return 0, runner.run(_Shard(order).run())
         except YcsbpyError as error:

@@ -10,10 +10,8 @@ import time
 from contextlib import AsyncExitStack, nullcontext
 from typing import TYPE_CHECKING
 
-import uvloop
-
 from ycsbpy.drivers.connection_log import ConnectionLog, logging_to
-from ycsbpy.jobs.event_loop import run_and_close, stopped_by_signals
+from ycsbpy.jobs.event_loop import JobLoop, run_and_close, stopped_by_signals
 from ycsbpy.jobs.job_checks import check_job
 from ycsbpy.jobs.job_phases import run_phases
 from ycsbpy.jobs.memory_check import check_memory
@@ -52,7 +50,7 @@ def perform(
     the results until the stop. ``how`` does the job, by default ``perform_async``. Raises ``YcsbpyError`` if the job
     cannot start.
     """
-    stop, loop = stop or StopSignal(), uvloop.new_event_loop()
+    stop, loop = stop or StopSignal(), JobLoop()
     if (start_ns := job.settings.start_at_ns) is not None and start_ns > time.time_ns():
         say(start_text(start_ns))
     with stopped_by_signals(loop, stop, say):

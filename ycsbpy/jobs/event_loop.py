@@ -17,11 +17,37 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.job import Say
     from ycsbpy.runner.stop import StopSignal
 
-__all__ = ["run_and_close", "run_blocking", "stopped_by_signals"]
+__all__ = ["JobLoop", "run_and_close", "run_blocking", "stopped_by_signals"]
 
 Answer = TypeVar("Answer")
 
 _CLEAN_UP_S = 2.0
+
+
+class JobLoop(uvloop.Loop):
+    """A library closes a TLS connection after a failed login, and does not wait for the server's goodbye. This loop
+    cuts such connections before it closes, so that they are not left open."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._secured: dict[Any, Any] = {}
+        """The TLS transport on each plain one."""
+
+    async def start_tls(self, transport: Any, *arguments: Any, **options: Any) -> Any:
+        secured = await super().start_tls(transport, *arguments, **options)
+        self._secured = {plain: tls for plain, tls in self._secured.items() if not plain.is_closing()}
+        if secured is not None:
+            self._secured[transport] = secured
+        return secured
+
+    def close(self) -> None:
+        leaving = [plain for plain, tls in self._secured.items() if tls.is_closing() and not plain.is_closing()]
+        self._secured.clear()
+        for plain in leaving:
+            plain.abort()
+        if leaving:
+            self.run_until_complete(asyncio.sleep(0))
+        super().close()
 
 
 def run_and_close(loop: asyncio.AbstractEventLoop, work: Awaitable[Answer]) -> Answer:
@@ -40,7 +66,7 @@ def run_and_close(loop: asyncio.AbstractEventLoop, work: Awaitable[Answer]) -> A
 def run_blocking(work: Coroutine[Any, Any, Answer], interrupt: Callable[[], object] | None = None) -> Answer:
     """Wait for a coroutine, also on a thread that runs an event loop already, as in a notebook. Ctrl-C calls
     ``interrupt`` on the coroutine's loop. Without that, it cancels the coroutine and is raised."""
-    loop = uvloop.new_event_loop()
+    loop = JobLoop()
     task = loop.create_task(work)
     with ThreadPoolExecutor(1, "ycsbpy") as thread:
         done = thread.submit(run_and_close, loop, task)

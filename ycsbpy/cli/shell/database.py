@@ -15,11 +15,10 @@ from contextlib import contextmanager, suppress
 from functools import partial
 from typing import TYPE_CHECKING, Self
 
-import uvloop
-
 from ycsbpy.drivers.base import SyncDriver
 from ycsbpy.drivers.capabilities import catalog_of
 from ycsbpy.jobs.connection import connected
+from ycsbpy.jobs.event_loop import JobLoop
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterator
@@ -116,7 +115,7 @@ class Database:
         self._calls.shutdown(wait=False)
 
     def _run(self) -> None:
-        with asyncio.Runner(loop_factory=uvloop.new_event_loop) as runner:
+        with asyncio.Runner(loop_factory=JobLoop) as runner:
             try:
                 runner.run(self._serve())
             except asyncio.CancelledError:
