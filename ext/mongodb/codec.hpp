@@ -202,7 +202,7 @@ class Session final : public servers::Session {
             _commands.read_keys(*_call, _accepted);
             return await_documents(Step::find_updated, _accepted.size());
         } else if (_kind == Write::remove && _matched < _accepted.size()) {
-            // The server only counts them. Workloads delete the oldest records first.
+            // The server only counts the deleted records. The first ones are the oldest, so they count as missing.
             missing(Records(_accepted).first(_accepted.size() - _matched));
             done(_accepted);
         } else {

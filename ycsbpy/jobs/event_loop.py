@@ -25,8 +25,8 @@ _CLEAN_UP_S = 2.0
 
 
 class JobLoop(uvloop.Loop):
-    """A library closes a TLS connection after a failed login, and does not wait for the server's goodbye. This loop
-    cuts such connections before it closes, so that they are not left open."""
+    """An event loop that aborts the TLS connections which are still shutting down when it closes. asyncpg leaves one
+    behind after a failed login."""
 
     def __init__(self) -> None:
         super().__init__()

@@ -231,7 +231,7 @@ class Presence:
     async def _restore(self, expected: set[str]) -> None:
         """Store the notes again that a cache has evicted."""
         table = self._table
-        # The description comes last, because its absence starts this.
+        # Store the description last: as long as it is missing, the next look restores the notes again.
         for name in sorted(expected & table.known.keys(), reverse=True):
             if name not in table.notes and name != DROPPING and not name.startswith(_PREFIX):
                 text = f"those about {table} were gone, and were stored again; allowmisses takes that for an eviction"

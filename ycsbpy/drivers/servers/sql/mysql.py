@@ -91,7 +91,7 @@ class _Library(Connection):
     _transport: Any
 
     def close(self) -> None:
-        """The library calls this if its login fails. A goodbye of TLS could outlast the event loop."""
+        """The library calls this if its login fails. Abort, because the event loop may end before TLS has shut down."""
         if self._transport is not None:
             self._transport.abort()
         super().close()
