@@ -32,12 +32,16 @@ class JobLoop(uvloop.Loop):
         super().__init__()
         self._secured: dict[Any, Any] = {}
         """The TLS transport on each plain one."""
+        self._most_secured = 0
+        """Closed ones are forgotten whenever their number has doubled, so thousands of logins stay cheap."""
 
     async def start_tls(self, transport: Any, *arguments: Any, **options: Any) -> Any:
         secured = await super().start_tls(transport, *arguments, **options)
-        self._secured = {plain: tls for plain, tls in self._secured.items() if not plain.is_closing()}
         if secured is not None:
             self._secured[transport] = secured
+        if len(self._secured) > self._most_secured:
+            self._secured = {plain: tls for plain, tls in self._secured.items() if not plain.is_closing()}
+            self._most_secured = 2 * len(self._secured)
         return secured
 
     def close(self) -> None:
