@@ -248,7 +248,8 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         }
     }
 
-    /// The calls on the connection end with this error. Python makes a new connection.
+    /// The calls on the connection end with this error. Python reports the loss and connects again, unless
+    /// the user has given up the phase.
     void close(Connection& connection, std::string_view error, std::string_view detail) {
         if (std::exchange(connection.is_closed, true)) {
             return;
@@ -256,7 +257,9 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         const bool was_busy = std::exchange(_is_busy, true);
         _reactor.remove(connection.fd());
         _closed.push_back(connection.id);
-        _shared.lost.put(connection.ticket);
+        if (!_told_forced) {
+            _shared.lost.put(connection.ticket);
+        }
         update_pool(connection);
         take_ended(connection);
         const std::int64_t now = loop::now_ns();

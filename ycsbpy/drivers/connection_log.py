@@ -23,29 +23,28 @@ class ConnectionLog:
 
     def clear(self) -> None:
         """A phase begins."""
-        self._missing: Counter[str] = Counter()
+        self._lost: Counter[str] = Counter()
         self._made_again: Counter[str] = Counter()
         self._left_out: dict[str, str] = {}
 
     def lost(self, place: str) -> None:
-        self._missing[place] += 1
+        self._lost[place] += 1
 
     def made(self, place: str) -> None:
-        if self._missing[place]:
-            self._missing[place] -= 1
+        if self._made_again[place] < self._lost[place]:
             self._made_again[place] += 1
 
     def left_out(self, place: str, reason: str) -> None:
-        """One of several servers has not taken a connection, so another one gets it."""
+        """One of several servers has not taken a connection, or has lost its last one."""
         self._left_out.setdefault(place, reason)
 
     def problems(self) -> Iterator[Problem]:
-        if count := self._made_again.total():
-            places = ", ".join(sorted(self._made_again))
-            text = f"{count:,} to {places} broke or timed out, and {'was' if count == 1 else 'were'} made again"
-            yield Problem("Connections lost", text)
+        if count := self._lost.total():
+            places, again = ", ".join(sorted(self._lost)), self._made_again.total()
+            made = f"{again:,} {'was' if again == 1 else 'were'}" if again else "none was"
+            yield Problem("Connections lost", f"{count:,} to {places} broke or timed out, and {made} made again")
         for place, reason in self._left_out.items():
-            yield Problem("Server left out", f"{place}: {reason}; the other servers got its connections")
+            yield Problem("Server left out", f"{place}: {reason}; the other servers got its load")
 
 
 _LOG: ContextVar[ConnectionLog | None] = ContextVar("connection log", default=None)

@@ -6,6 +6,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from ycsbpy.drivers.connection_log import ConnectionLog, logging_to
 from ycsbpy.drivers.servers.calls import READS, WRITES, Calls
 from ycsbpy.drivers.servers.connections import Connector, Pool, SharedConnection
 from ycsbpy.errors import ClusterError
@@ -120,6 +121,54 @@ def test_cancelled_calls_stay_cancelled_and_leave_their_places():
         assert sum(one.open for one in pool.connector.made) == 1
 
     asyncio.run(main())
+
+
+def reported(scene):
+    with logging_to(ConnectionLog()) as log:
+        asyncio.run(scene)
+    return {problem.title: problem.text for problem in log.problems()}
+
+
+@pytest.mark.parametrize("is_idle", [True, False])
+@pytest.mark.parametrize(("lost", "is_left_out"), [((1,), False), ((0, 1), False), ((1, 3), True)])
+def test_lost_connections_are_reported_if_the_others_are_enough(lost, is_left_out, is_idle):
+    class TwoServers(Objects):
+        def place_of(self, connection):
+            return f"server {connection.number % 2}"
+
+    async def work(connection):
+        if connection.number in lost:
+            raise OSError
+
+    async def main():
+        calls, pool = Calls(60, refusal), Pool(TwoServers())
+        await pool.fill(4)
+        for number, connection in enumerate(pool.connector.made):
+            connection.number, connection.open = number, not (is_idle and number in lost)
+        for _ in range(8):
+            await calls.run(pool, READS, work)
+
+    problems = reported(main())
+    assert problems["Connections lost"].startswith(f"{len(lost)} to the test's server broke")
+    assert problems["Connections lost"].endswith("none was made again")
+    assert problems.get("Server left out", "").startswith("server 1: ") == is_left_out
+
+
+@pytest.mark.parametrize("kind", [Pool, SharedConnection])
+@pytest.mark.parametrize("asks", [True, False])
+def test_a_connection_that_we_give_up_is_not_lost(kind, asks):
+    async def main():
+        calls, pool = Calls(60, refusal), kind(Objects())
+        await pool.open()
+        task = asyncio.create_task(calls.ask(pool, hang) if asks else calls.run(pool, READS, hang))
+        await asyncio.sleep(0)
+        task.cancel()
+        await asyncio.wait([task])
+        assert await calls.run(pool, READS, answer) == OK
+        assert len(pool.connector.made) == 2
+        pool.close()
+
+    assert not reported(main())
 
 
 def test_a_server_without_room_for_all_clients_is_one_line():

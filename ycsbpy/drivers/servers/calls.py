@@ -71,7 +71,7 @@ class Calls:
             answer = await work(connection, *arguments)
         except asyncio.CancelledError:
             if connection is not None:
-                connections.discard(connection)
+                connections.discard(connection, is_lost=task not in self._begun)
             if task in self._begun or task.uncancel():  # somebody else has cancelled it
                 raise
             return self._too_late(if_lost, was_sent=connection is not None)
@@ -97,7 +97,7 @@ class Calls:
         """Like ``run``, for rare calls such as those of a ``Catalog``: it tries only once to connect, and raises
         ``ClusterError`` for a failure. ``seconds`` is another time limit. ``work`` may raise ycsbpy's own errors."""
         place, seconds = connections.connector.place, seconds or self.seconds
-        connection, is_usable = None, False
+        connection, is_usable, is_lost = None, False, True
         try:
             async with asyncio.timeout(seconds):
                 connection = await connections.take()
@@ -106,6 +106,9 @@ class Calls:
         except YcsbpyError:
             is_usable = True
             raise
+        except asyncio.CancelledError:
+            is_lost = False
+            raise
         except TimeoutError:
             raise ClusterError(f"{place}: no answer within {seconds:g} s") from None
         except Exception as error:
@@ -113,8 +116,10 @@ class Calls:
             is_usable = refusal is not None
             raise ClusterError(f"{place}: {(refusal and refusal.detail) or one_line(error)}") from error
         finally:
-            if connection is not None:
-                (connections.give_back if is_usable else connections.discard)(connection)
+            if connection is not None and is_usable:
+                connections.give_back(connection)
+            elif connection is not None:
+                connections.discard(connection, is_lost=is_lost)
         return answer
 
     def close(self) -> None:

@@ -46,6 +46,10 @@ class Connector(ABC, Generic[C]):
         """False if the server has closed the connection. A call then takes a new one, and loses nothing."""
         return True
 
+    def place_of(self, connection: C) -> str:
+        """Like ``place``, but only one server if the connections go to several."""
+        return self.place
+
     def why_not(self, error: Exception) -> str:
         """What the user is told if ``connect`` has raised this."""
         return one_line(error)
@@ -82,8 +86,9 @@ class Connections(ABC, Generic[C]):
         """The call has its answer."""
 
     @abstractmethod
-    def discard(self, connection: C) -> None:
-        """The call has no answer, so nobody knows what the connection will deliver next."""
+    def discard(self, connection: C, *, is_lost: bool = True) -> None:
+        """The call has no answer, so nobody knows what the connection will deliver next. The report counts it, unless
+        it is not lost, but given up by us."""
 
     @abstractmethod
     def close(self) -> None:
@@ -123,7 +128,7 @@ class Pool(Connections[C]):
                 reason = f"{error} ({count:,} clients need a connection each, and {len(self):,} got one)"
                 self.size = size
                 while self._idle and len(self) > before:
-                    self.discard(self._idle.pop())
+                    self.discard(self._idle.pop(), is_lost=False)
                 raise ClusterError(reason) from error
 
     async def _add(self) -> None:
@@ -178,11 +183,19 @@ class Pool(Connections[C]):
         if not (self._waiting and self._hand_over(connection)):
             self._idle.append(connection)
 
-    def discard(self, connection: C) -> None:
+    def discard(self, connection: C, *, is_lost: bool = True) -> None:
         self.connector.abort(connection)
         if self._all.pop(id(connection), None) is not None:
-            connection_log().lost(self.connector.place)
+            if is_lost:
+                self._log_loss(self.connector.place_of(connection))
             self._offer_place()
+
+    def _log_loss(self, server: str) -> None:
+        """If the other connections are enough for the rate, no call finds out that this server is gone."""
+        log = connection_log()
+        log.lost(self.connector.place)
+        if self._all and all(self.connector.place_of(other) != server for other in self._all.values()):
+            log.left_out(server, "its last connection broke or timed out")
 
     def _offer_place(self) -> None:
         if self._hand_over(None):
@@ -199,7 +212,7 @@ class Pool(Connections[C]):
     def close(self) -> None:
         self._idle.clear()
         for connection in list(self._all.values()):
-            self.discard(connection)
+            self.discard(connection, is_lost=False)
 
 
 class SharedConnection(Connections[C]):
@@ -228,12 +241,13 @@ class SharedConnection(Connections[C]):
     def give_back(self, connection: C) -> None:
         pass
 
-    def discard(self, connection: C) -> None:
+    def discard(self, connection: C, *, is_lost: bool = True) -> None:
         if connection is self._current:
             self._current = None
             self.connector.abort(connection)
-            connection_log().lost(self.connector.place)
+            if is_lost:
+                connection_log().lost(self.connector.place)
 
     def close(self) -> None:
         if self._current is not None:
-            self.discard(self._current)
+            self.discard(self._current, is_lost=False)

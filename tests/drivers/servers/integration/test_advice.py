@@ -1,6 +1,7 @@
 """What a result says about a server that stops answering, restarts or is left out, on both paths."""
 
 import asyncio
+import re
 import signal
 
 import pytest
@@ -59,6 +60,21 @@ def test_a_frozen_server_is_no_queue(server, table, engine, tmp_path):
 
 
 @both_paths
+def test_operations_that_the_user_gives_up_lose_no_connection(server, table, engine, tmp_path):
+    properties = {"table": table, "engine": engine, **RECORDS}
+    invoke(server, "load", **properties)
+    path = tmp_path / "run.json"
+    with started(server, f"run --json {path}", **properties, **READS | {"target": 0, "operationcount": 10**9}) as run:
+        wait_for_more(run, 1)
+        with server.frozen():
+            for answer in ("waiting for the operations", "giving up the operations"):
+                run.send_signal(signal.SIGINT)
+                assert any(answer in line for line in run.stdout)
+        run.stdout.read()
+    assert "Connections lost" not in [problem.title for problem in read_document(str(path)).headlines]
+
+
+@both_paths
 def test_connections_that_were_made_again_are_counted(server, table, engine, tmp_path):
     properties = {"table": table, "engine": engine, **RECORDS}
     invoke(server, "load", **properties)
@@ -69,12 +85,14 @@ def test_connections_that_were_made_again_are_counted(server, table, engine, tmp
             pass
         wait_for_more(run, 100)  # reports from before the fault may still be in the pipe
         problems = problems_after_interrupt(run, path)
-    assert " made again" in problems["Connections lost"]
+    assert re.search(r"\d (was|were) made again", problems["Connections lost"])
     assert server.database in problems["Connections lost"]
 
 
 @both_paths
-def test_an_instance_that_dies_is_named(table, engine, tmp_path):
+@pytest.mark.parametrize("target", [20, 400])
+def test_an_instance_that_dies_is_named(table, engine, target, tmp_path):
+    """At the low rate, the other instance's connections are enough, so no call asks for a new one."""
     MariaDB.require()
     path = tmp_path / "run.json"
     with MariaDB() as first, MariaDB() as second:
@@ -82,10 +100,10 @@ def test_an_instance_that_dies_is_named(table, engine, tmp_path):
         for each in (first, second):
             invoke(each, "load", **properties)
         properties["tidb.instances"] = f"{first.address},{second.address}"
-        with started(first, f"run --json {path}", **properties, **READS | {"threadcount": 8, "target": 400}) as run:
+        with started(first, f"run --json {path}", **properties, **READS | {"threadcount": 8, "target": target}) as run:
             wait_for_more(run, 1)
             second.kill()
-            wait_for_more(run, 1000)
+            wait_for_more(run, 3 * target)
             problems = problems_after_interrupt(run, path)
     assert problems["Server left out"].startswith(f"mysql at {second.address}: ")
 

@@ -243,8 +243,8 @@ class Members(Connections[Channel]):
     def give_back(self, connection: Channel) -> None:
         pass
 
-    def discard(self, connection: Channel) -> None:
-        self._members[connection.member].discard(connection)
+    def discard(self, connection: Channel, *, is_lost: bool = True) -> None:
+        self._members[connection.member].discard(connection, is_lost=is_lost)
 
     def close(self) -> None:
         for attempt in self._attempts.values():

@@ -50,6 +50,9 @@ class NoTlsError(Exception):
 class SqlConnection(ABC):
     """Each statement commits by itself, unless a transaction was begun."""
 
+    place: str
+    """Its server, for messages."""
+
     @abstractmethod
     async def rows(self, sql: str, parameters: Sequence[object]) -> Sequence[Sequence[Any]]:
         """Run a prepared query."""
@@ -115,12 +118,20 @@ class Dialect(Connector[SqlConnection]):
 
     async def connect(self) -> SqlConnection:
         host, port = next(self._turns)
+        place = self.place_at(host, port)
         try:
             with self.trying(host, port):
-                return await self._connect_securely(host, port)
+                connection = await self._connect_securely(host, port)
         except Exception as error:
-            address = self.socket or address_text(host, port)
-            raise ClusterError(f"cannot connect to {self._name} at {address}: {self.why_not(error)}") from error
+            raise ClusterError(f"cannot connect to {place}: {self.why_not(error)}") from error
+        connection.place = place
+        return connection
+
+    def place_at(self, host: str, port: int) -> str:
+        return f"{self._name} at {self.socket or address_text(host, port)}"
+
+    def place_of(self, connection: SqlConnection) -> str:
+        return connection.place
 
     @contextmanager
     def trying(self, host: str, port: int) -> Iterator[None]:
@@ -130,7 +141,7 @@ class Dialect(Connector[SqlConnection]):
         except (Exception, asyncio.CancelledError) as error:
             if len(self.addresses) > 1:
                 reason = self.why_not(error) if isinstance(error, Exception) else "no answer"
-                connection_log().left_out(f"{self._name} at {address_text(host, port)}", reason)
+                connection_log().left_out(self.place_at(host, port), reason)
             raise
 
     async def _connect_securely(self, host: str, port: int) -> SqlConnection:

@@ -261,7 +261,7 @@ async def _end_idle(pool: Pool[SqlConnection]) -> None:
                 await asyncio.gather(*(connection.leave() for connection in idle), return_exceptions=True)
     finally:
         for connection in idle:
-            pool.discard(connection)
+            pool.discard(connection, is_lost=False)
 
 
 async def _read(connection: SqlConnection, sql: str, names: Names, key: bytes) -> Result:

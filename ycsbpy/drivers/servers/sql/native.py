@@ -8,7 +8,6 @@ from collections import Counter
 from typing import TYPE_CHECKING, ClassVar
 
 from ycsbpy.drivers.servers.native_path import ServerPath
-from ycsbpy.drivers.servers.settings import address_text
 from ycsbpy.drivers.servers.sql.dialect import NO_TABLE, STATEMENTS
 from ycsbpy.ops import Outcome
 
@@ -45,9 +44,7 @@ class _SqlPath(ServerPath):
         return addresses[(number + self._failures[number]) % len(addresses)]
 
     def place_of(self, pool: int, number: int) -> str:
-        if len(self._dialect.addresses) == 1:
-            return self.place
-        return f"{self._driver.name} at {address_text(*self._address_of(number))}"
+        return self._dialect.place_at(*self._address_of(number))
 
     async def log_in(self, wire: Wire, pool: int, number: int) -> Words:
         address = self._address_of(number)
