@@ -74,6 +74,9 @@ def test_a_run_goes_on_without_the_leader_and_names_it(members, table, engine, f
             assert until(other.serves, UP_S)
             # Three time limits pass until it is left out: a call, a check and a new connection. These calls take eight.
             assert all(gets_calls(other) for _ in range(16))
+        if not until(leader.serves, 5):  # a thawed etcd can need minutes for the Raft messages that have piled up
+            with leader.killed():
+                pass
         assert until(leader.serves, UP_S)
         assert gets_calls(leader)
     (summary,) = summaries
