@@ -46,6 +46,7 @@ _BAD_NAME = Result(
 )
 _AMBIGUOUS = Result(Outcome.UNKNOWN, error="ambiguous", detail="the server does not say which records were missing")
 _COMMAND_RECORDS = 100_000
+_GOODBYE_S = 1.0
 _STATEMENTS = {"insert": "documents", "update": "updates", "delete": "deletes"}
 
 
@@ -144,7 +145,8 @@ class MongoDriver(Driver):
     async def close(self) -> None:
         self._calls.close()
         self._sessions.close()
-        await self._client.close()
+        with pymongo.timeout(_GOODBYE_S):  # it looks for a server to end its sessions on
+            await self._client.close()
 
     def describe(self) -> Mapping[str, str]:
         return {
