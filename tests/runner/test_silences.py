@@ -6,12 +6,12 @@ import pytest
 from phasekit import MS, OK, SECOND, go, taking
 
 from ycsbpy.measure.call_counts import CallCounts
+from ycsbpy.measure.silences import no_answers
 from ycsbpy.measure.summary import ClientLoad
 from ycsbpy.ops import Outcome, Phase, Result
 from ycsbpy.runner.client_estimate import too_few_clients
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.runner.run_problems import after_early_warning, cpu_advice, problems_of
-from ycsbpy.runner.silences import no_answers
 from ycsbpy.testing import VirtualClock
 
 PLAN = PhasePlan(Phase.RUN, None, clients=4, target=50, seconds=8)

@@ -17,13 +17,13 @@ from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.jobs.database import database_of
 from ycsbpy.jobs.job import Job
 from ycsbpy.measure.problems import TARGET_MISSED, Problem, worst_first
+from ycsbpy.measure.silences import silent_ns
 from ycsbpy.ops import OpKind
 from ycsbpy.processes.memory_limit import COPIES_IN_FLIGHT, lack_of_memory
 from ycsbpy.report.distinct_files import named
 from ycsbpy.runner.phases import run_phase
 from ycsbpy.runner.recorded_times import RecordedTimes
 from ycsbpy.runner.run_problems import client_is_limit
-from ycsbpy.runner.silences import silent_ns
 from ycsbpy.wording import counted, seconds
 from ycsbpy.workload.trace import ReplayWorkload
 from ycsbpy.workload.trace_formats.reader import FilePath, TraceReader, TraceStream, files_of

@@ -25,6 +25,9 @@ FEW_CLIENTS_AT_TIMES = "Few clients"
 """The titles of the advice to use more clients: for the rate itself, and for its random arrivals."""
 PYTHON_DELAYS = "Delayed by Python"
 """The title of the problem of a run whose operations waited for the interpreter."""
+CONNECTIONS_LOST = "Connections lost"
+SERVER_LEFT_OUT = "Server left out"
+"""The titles of what became of the connections to a server."""
 
 _ERRORS = (DataIntegrityError, Interrupted, ClusterError, RunError, ObjectiveMissed)
 """The errors that a run can end with, the worst first."""

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.masking import safe_text
 from ycsbpy.measure.diagnosis import EVICTIONS, FEW_CLIENTS, IN_STORES, RESTART, SHORTEST_S
 from ycsbpy.measure.problems import TARGET_MISSED
+from ycsbpy.measure.silences import silent_ns
 from ycsbpy.ops import TOTAL
 from ycsbpy.wording import duration, per_second
 
@@ -74,7 +75,8 @@ def where_time_went(summary: Summary) -> str:
     # A search for the capacity explains the step that was too much.
     rate = "" if diagnosis.rate == summary.throughput else f" at {per_second(diagnosis.rate)} ops/s"
     sentences = [*(_sentence(each, rate) for each in shown), diagnosis.ruled_out]
-    if not diagnosis.findings and not any(each.of("scenario") > each.mean_ns / 2 for each in shown):
+    is_own_time = any(each.of("scenario") > each.mean_ns / 2 for each in shown)
+    if not (diagnosis.findings or is_own_time or silent_ns(summary)):
         sentences.append("No cause stands out")
     return " ".join(f"{sentence}." for sentence in sentences if sentence)
 

@@ -17,9 +17,9 @@ from typing import TYPE_CHECKING
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.diagnosis import FEW_CLIENTS, Finding
 from ycsbpy.measure.problems import FEW_CLIENTS_AT_TIMES, TOO_FEW_CLIENTS, Problem
+from ycsbpy.measure.silences import silent_ns
 from ycsbpy.ops import TOTAL
 from ycsbpy.runner.contention import contention
-from ycsbpy.runner.silences import silent_ns
 from ycsbpy.wording import counted, duration, per_second
 
 if TYPE_CHECKING:

@@ -14,14 +14,14 @@ from ycsbpy.config.values import printable
 from ycsbpy.drivers.access import CONFLICTS
 from ycsbpy.errors import DataIntegrityError, Interrupted, RunError
 from ycsbpy.measure.diagnosis import EVICTIONS, FEW_CLIENTS, RESTART
-from ycsbpy.measure.problems import TARGET_MISSED, Problem, worst_first
+from ycsbpy.measure.problems import CONNECTIONS_LOST, SERVER_LEFT_OUT, TARGET_MISSED, Problem, worst_first
+from ycsbpy.measure.silences import NO_ANSWERS, no_answers, silent_ns
 from ycsbpy.measure.summary import TOTAL, Accounting
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.runner.calls import INTERRUPTED
 from ycsbpy.runner.client_estimate import is_unsteady, too_few_clients
 from ycsbpy.runner.contention import contention
 from ycsbpy.runner.python_delays import PYTHON_DELAYS
-from ycsbpy.runner.silences import NO_ANSWERS, no_answers, silent_ns
 from ycsbpy.runner.stop import INTERRUPT, NO_PROGRESS
 from ycsbpy.wording import counted, duration, per_second
 
@@ -225,7 +225,8 @@ def _stopped(plan: PhasePlan, summary: Summary, seen: Sequence[Problem]) -> Prob
     if summary.stopped_by == INTERRUPT:
         return Problem("Interrupted", "the figures cover only the time before the interruption", Interrupted.exit_code)
     if summary.stopped_by == NO_PROGRESS:
-        why = f"; {seen[0].text}" if seen else most_frequent(summary.errors)
+        causes = [problem for problem in seen if problem.title not in (CONNECTIONS_LOST, SERVER_LEFT_OUT)]
+        why = f"; {causes[0].text}" if causes else most_frequent(summary.errors)
         text = f"nothing succeeded for {plan.give_up_after:g} s{why}"
         return Problem("Gave up", text, RunError.exit_code)
     if summary.stopped_by and plan.phase == Phase.LOAD:
