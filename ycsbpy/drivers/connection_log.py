@@ -7,7 +7,7 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import TYPE_CHECKING
 
-from ycsbpy.measure.problems import Problem
+from ycsbpy.measure.problems import CONNECTIONS_LOST, SERVER_LEFT_OUT, Problem
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -42,9 +42,9 @@ class ConnectionLog:
         if count := self._lost.total():
             places, again = ", ".join(sorted(self._lost)), self._made_again.total()
             made = f"{again:,} {'was' if again == 1 else 'were'}" if again else "none was"
-            yield Problem("Connections lost", f"{count:,} to {places} broke or timed out, and {made} made again")
+            yield Problem(CONNECTIONS_LOST, f"{count:,} to {places} broke or timed out, and {made} made again")
         for place, reason in self._left_out.items():
-            yield Problem("Server left out", f"{place}: {reason}; the other servers got its load")
+            yield Problem(SERVER_LEFT_OUT, f"{place}: {reason}; the other servers got its load")
 
 
 _LOG: ContextVar[ConnectionLog | None] = ContextVar("connection log", default=None)

@@ -56,7 +56,21 @@ def test_a_frozen_server_is_no_queue(server, table, engine, tmp_path):
             output = run.stdout.read()
     (text,) = (each.text for each in read_document(str(path)).headlines if "the server stopped answering" in each.text)
     assert text.endswith("did not answer again")
-    assert not any(advice in output for advice in ("may queue", "--threads", "Too few clients"))
+    assert not any(advice in output for advice in ("may queue", "--threads", "Too few clients", "No cause stands out"))
+
+
+def test_a_server_that_stays_dead_has_lost_its_connections(server, table, tmp_path):
+    properties = {"table": table, **RECORDS}
+    invoke(server, "load", **properties)
+    path = tmp_path / "run.json"
+    with started(server, f"run --json {path}", giveupafter=3, **properties, **READS) as run:
+        wait_for_more(run, 1)
+        with server.killed():
+            output = run.stdout.read()
+    problems = {problem.title: problem.text for problem in read_document(str(path)).headlines}
+    assert server.database in problems["Connections lost"]
+    assert "made again" not in problems["Gave up"]
+    assert "close() did not return" not in output
 
 
 @both_paths
