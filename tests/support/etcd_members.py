@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import json
 import re
 from typing import TYPE_CHECKING
 from urllib.request import urlopen
@@ -47,12 +48,16 @@ def three_members() -> Iterator[list[Member]]:
         yield members
 
 
-def counters(etcd: Etcd) -> tuple[float, float]:
-    """The Raft proposals, and the calls of the service KV."""
-    text = _metrics(etcd)
-    (proposals,) = re.findall(r"^etcd_server_proposals_committed_total (.+)", text, re.MULTILINE)
-    calls = re.findall(r'^grpc_server_started_total.*"etcdserverpb.KV".* (.+)', text, re.MULTILINE)
-    return float(proposals), sum(map(float, calls))
+def kv_calls(etcd: Etcd) -> float:
+    """The calls of the service KV."""
+    calls = re.findall(r'^grpc_server_started_total.*"etcdserverpb.KV".* (.+)', _metrics(etcd), re.MULTILINE)
+    return sum(map(float, calls))
+
+
+def proposals(etcd: Etcd) -> int:
+    """The committed Raft proposals. The metric for them can lag behind the answers; the status does not."""
+    with urlopen(f"{etcd.url}/v3/maintenance/status", b"{}", timeout=UP_S) as answer:
+        return int(json.load(answer)["raftIndex"])
 
 
 def _metrics(etcd: Etcd) -> str:

@@ -1,7 +1,7 @@
 """What only the driver for etcd does."""
 
 import pytest
-from etcd_members import counters
+from etcd_members import kv_calls, proposals
 from processes import reserved_port
 from serverkit import invoke, session_on
 from servers import PASSWORD, Etcd
@@ -45,11 +45,10 @@ def words(text):
 def test_an_update_is_one_proposal_also_on_a_contended_record(etcd, table, engine, blind, calls_each):
     invoke(etcd, "load", table=table, recordcount=2)
     updates = {"readproportion": 0, "updateproportion": 1, "blindupdates": blind, "operationcount": 200}
-    before = counters(etcd)
+    proposals_before, calls_before = proposals(etcd), kv_calls(etcd)
     result = invoke(etcd, "run --threads 32 --ignore-manifest", table=table, recordcount=2, engine=engine, **updates)
-    proposals, calls = (now - then for now, then in zip(counters(etcd), before, strict=True))
-    assert 200 <= proposals <= 202  # the command also checks its rights
-    assert 0 <= calls - 200 * calls_each < 20
+    assert 200 <= proposals(etcd) - proposals_before <= 202  # the command also checks its rights
+    assert 0 <= kv_calls(etcd) - calls_before - 200 * calls_each < 20
     assert ("blindupdates=true makes it one call" in words(result.output)) == (blind == "false")
 
 
@@ -87,10 +86,10 @@ def test_a_token_that_is_no_longer_valid_is_replaced(with_users, table):
     with session_on(with_users, table, **new_user(with_users, table, {table: "readwrite"})) as session:
         with_users.cli("auth", "disable")  # this ends all tokens
         with_users.demand_passwords()
-        before, _ = counters(with_users)
+        before = proposals(with_users)
         results = session.at_once([(OpKind.INSERT, table, b"%d" % key, {"field0": b"a"}) for key in range(10)])
         assert {result.outcome for result in results} == {Outcome.OK}
-        assert counters(with_users)[0] - before == 11  # with one login
+        assert proposals(with_users) - before == 11  # with one login
 
 
 def test_the_rights_in_the_manual_are_enough(with_users, table):

@@ -5,7 +5,7 @@ import signal
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from etcd_members import counters, three_members
+from etcd_members import kv_calls, three_members
 from processes import until
 from serverkit import invoke, started
 from servers import PASSWORD, UP_S, Etcd
@@ -34,18 +34,18 @@ def on_all(members, table):
 
 def gets_calls(etcd):
     """Far more than a command makes for its checks and notes."""
-    before = counters(etcd)[1]
-    return until(lambda: counters(etcd)[1] > before + 150, UP_S)
+    before = kv_calls(etcd)
+    return until(lambda: kv_calls(etcd) > before + 150, UP_S)
 
 
 @contextlib.contextmanager
 def running(etcd, folder, **properties):
     """Workload A runs during the block. Yields a list, which then gets the summary."""
-    summaries, before = [], counters(etcd)[1]
+    summaries, before = [], kv_calls(etcd)
     command = f"run -P workloada --threads 8 --target 400 --duration 5m --json {folder}/report.json"
     with ThreadPoolExecutor() as reader, started(etcd, command, dataintegrity=True, **properties) as run:
         output = reader.submit(run.stdout.read)
-        assert until(lambda: output.done() or counters(etcd)[1] > before + 150, UP_S)
+        assert until(lambda: output.done() or kv_calls(etcd) > before + 150, UP_S)
         assert not output.done(), output.result()
         yield summaries
         run.send_signal(signal.SIGINT)
@@ -57,10 +57,10 @@ def running(etcd, folder, **properties):
 def test_members_get_even_load(members, table, engine, threads):
     properties = {**on_all(members, table), "engine": engine, "native.threads": threads}
     invoke(members[0], "load", **properties)
-    before = [counters(member)[1] for member in members]
+    before = [kv_calls(member) for member in members]
     invoke(members[0], "run -P workloadc --threads 16", **properties, operationcount=900)
     for member, calls in zip(members, before, strict=True):
-        assert 295 <= counters(member)[1] - calls <= 320
+        assert 295 <= kv_calls(member) - calls <= 320
 
 
 @pytest.mark.parametrize("fault", ["killed", "frozen"])
