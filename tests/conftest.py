@@ -280,3 +280,14 @@ def _handlers() -> Iterator[None]:
     for number, handler in before.items():
         if signal.getsignal(number) is not handler:
             signal.signal(number, handler)
+
+
+@pytest.fixture(autouse=True)
+def _secrets() -> Iterator[None]:
+    """Forget a test's secrets when it ends. The process would mask them in the texts of all later tests."""
+    from ycsbpy.config import masking
+
+    with pytest.MonkeyPatch.context() as patch:
+        for name in ("_known", "_harmless"):
+            patch.setattr(masking, name, set(getattr(masking, name)))
+        yield
