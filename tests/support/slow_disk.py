@@ -41,7 +41,7 @@ class OnSlowDisk:
 
 
 class SlowMariaDB(OnSlowDisk, MariaDB):
-    options = ("--innodb-flush-log-at-trx-commit=1", "--innodb-buffer-pool-size=6M")
+    options = ("--innodb-flush-log-at-trx-commit=1",)
 
 
 class SlowMySQL(OnSlowDisk, MySQL):

@@ -126,11 +126,22 @@ def test_a_slow_disk_is_no_cause_for_writes_that_do_not_wait_for_it(named):
     assert write_text(result.diagnosis.setup) == "acknowledged before a sync, on one server (w=1, journal=false)"
 
 
+@pytest.fixture
+def small_cache(name):
+    """A server with a small cache. It is not shared, because other tests would get its misses."""
+    KINDS[name].require()
+    server = KINDS[name]()
+    if name == "mariadb":
+        server.options = (*server.options, "--innodb-buffer-pool-size=6M")
+    with server:
+        yield server
+
+
 @pytest.mark.parametrize(
     ("name", "setting"), [("mariadb", "innodb_buffer_pool_size"), ("postgresql", "shared_buffers")]
 )
-def test_a_table_that_is_larger_than_the_cache(named, name, setting, table):
-    server = named(name)
+def test_a_table_that_is_larger_than_the_cache(small_cache, setting, table):
+    server = small_cache
     loaded = load(server, table=table, recordcount=15_000, **{"batch.size": 200, "insertorder": "ordered"})
     assert "cache_misses" not in {finding.rule for finding in loaded.findings}
     found = causes(run(server, table=table, **READS, target=1000, threadcount=8, maxexecutiontime=2))
