@@ -215,7 +215,9 @@ def test_a_restart(named, name):
     server = named(name)
     command = "run --duration 2m --target 50 --allow-errors 100%"
     with started(server, command, operationcount=0, **READS) as process:
-        assert until(lambda: "TOTAL" in process.stdout.readline())
+        reports = (line for line in process.stdout if line.startswith("TOTAL "))
+        for _ in range(20):  # 4 s: the server may just have started, and its uptime has only whole seconds
+            next(reports)
         with server.killed():
             pass
         process.terminate()
