@@ -1,6 +1,7 @@
 """What a result says about a server that stops answering, restarts or is left out, on both paths."""
 
 import asyncio
+import contextlib
 import re
 import signal
 
@@ -31,6 +32,16 @@ def wait_for_more(run, more):
     assert any(count >= first + more for count in reports)
 
 
+@contextlib.contextmanager
+def reading(server, table, engine, path, **changes):
+    """Load the table and start a run of reads. The block begins when reads succeed."""
+    properties = {"table": table, "engine": engine, **RECORDS}
+    invoke(server, "load", **properties)
+    with started(server, f"run --json {path}", **properties, **READS | changes) as run:
+        wait_for_more(run, 1)
+        yield run
+
+
 def problems_after_interrupt(run, path):
     run.send_signal(signal.SIGINT)
     run.stdout.read()
@@ -47,26 +58,18 @@ def test_a_healthy_run_has_lost_no_connection(server, table, engine):
 
 @both_paths
 def test_a_frozen_server_is_no_queue(server, table, engine, tmp_path):
-    properties = {"table": table, "engine": engine, **RECORDS}
-    invoke(server, "load", **properties)
     path = tmp_path / "run.json"
-    with started(server, f"run --json {path}", giveupafter=3, **properties, **READS, **server.impatient) as run:
-        wait_for_more(run, 1)
-        with server.frozen():
-            output = run.stdout.read()
+    with reading(server, table, engine, path, giveupafter=3, **server.impatient) as run, server.frozen():
+        output = run.stdout.read()
     (text,) = (each.text for each in read_document(str(path)).headlines if "the server stopped answering" in each.text)
     assert text.endswith("did not answer again")
     assert not any(advice in output for advice in ("may queue", "--threads", "Too few clients", "No cause stands out"))
 
 
 def test_a_server_that_stays_dead_has_lost_its_connections(server, table, tmp_path):
-    properties = {"table": table, **RECORDS}
-    invoke(server, "load", **properties)
     path = tmp_path / "run.json"
-    with started(server, f"run --json {path}", giveupafter=3, **properties, **READS) as run:
-        wait_for_more(run, 1)
-        with server.killed():
-            output = run.stdout.read()
+    with reading(server, table, "auto", path, giveupafter=3) as run, server.killed():
+        output = run.stdout.read()
     problems = {problem.title: problem.text for problem in read_document(str(path)).headlines}
     assert server.database in problems["Connections lost"]
     assert "made again" not in problems["Gave up"]
@@ -75,11 +78,8 @@ def test_a_server_that_stays_dead_has_lost_its_connections(server, table, tmp_pa
 
 @both_paths
 def test_operations_that_the_user_gives_up_lose_no_connection(server, table, engine, tmp_path):
-    properties = {"table": table, "engine": engine, **RECORDS}
-    invoke(server, "load", **properties)
     path = tmp_path / "run.json"
-    with started(server, f"run --json {path}", **properties, **READS | {"target": 0, "operationcount": 10**9}) as run:
-        wait_for_more(run, 1)
+    with reading(server, table, engine, path, target=0, operationcount=10**9) as run:
         with server.frozen():
             for answer in ("waiting for the operations", "giving up the operations"):
                 run.send_signal(signal.SIGINT)
@@ -90,11 +90,8 @@ def test_operations_that_the_user_gives_up_lose_no_connection(server, table, eng
 
 @both_paths
 def test_connections_that_were_made_again_are_counted(server, table, engine, tmp_path):
-    properties = {"table": table, "engine": engine, **RECORDS}
-    invoke(server, "load", **properties)
     path = tmp_path / "run.json"
-    with started(server, f"run --json {path}", giveupafter=0, **properties, **READS) as run:
-        wait_for_more(run, 1)
+    with reading(server, table, engine, path, giveupafter=0) as run:
         with server.killed():
             pass
         wait_for_more(run, 100)  # reports from before the fault may still be in the pipe
