@@ -33,7 +33,7 @@ class JobLoop(uvloop.Loop):
         self._secured: dict[Any, Any] = {}
         """The TLS transport on each plain one."""
         self._most_secured = 0
-        """Closed ones are forgotten whenever their number has doubled, so thousands of logins stay cheap."""
+        """When ``_secured`` grows beyond this size, its closed transports are removed."""
 
     async def start_tls(self, transport: Any, *arguments: Any, **options: Any) -> Any:
         secured = await super().start_tls(transport, *arguments, **options)

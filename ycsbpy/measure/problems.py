@@ -27,7 +27,7 @@ PYTHON_DELAYS = "Delayed by Python"
 """The title of the problem of a run whose operations waited for the interpreter."""
 CONNECTIONS_LOST = "Connections lost"
 SERVER_LEFT_OUT = "Server left out"
-"""The titles of what became of the connections to a server."""
+"""The titles of the warnings about connections to a server."""
 
 _ERRORS = (DataIntegrityError, Interrupted, ClusterError, RunError, ObjectiveMissed)
 """The errors that a run can end with, the worst first."""

@@ -47,7 +47,7 @@ class Connector(ABC, Generic[C]):
         return True
 
     def place_of(self, connection: C) -> str:
-        """Like ``place``, but only one server if the connections go to several."""
+        """The server of this connection, for messages. ``place`` may name several."""
         return self.place
 
     def why_not(self, error: Exception) -> str:
@@ -87,8 +87,8 @@ class Connections(ABC, Generic[C]):
 
     @abstractmethod
     def discard(self, connection: C, *, is_lost: bool = True) -> None:
-        """The call has no answer, so nobody knows what the connection will deliver next. The report counts it, unless
-        it is not lost, but given up by us."""
+        """The call has no answer, so nobody knows what the connection will deliver next. Pass ``is_lost=False`` if we
+        end the connection ourselves; the report then does not count it."""
 
     @abstractmethod
     def close(self) -> None:
@@ -191,7 +191,7 @@ class Pool(Connections[C]):
             self._offer_place()
 
     def _log_loss(self, server: str) -> None:
-        """If the other connections are enough for the rate, no call finds out that this server is gone."""
+        """Count the loss, and name a server that has no connection left. At a low rate, no call may try it again."""
         log = connection_log()
         log.lost(self.connector.place)
         if self._all and all(self.connector.place_of(other) != server for other in self._all.values()):

@@ -145,7 +145,7 @@ class MongoDriver(Driver):
     async def close(self) -> None:
         self._calls.close()
         self._sessions.close()
-        with pymongo.timeout(_GOODBYE_S):  # it looks for a server to end its sessions on
+        with pymongo.timeout(_GOODBYE_S):  # PyMongo would wait for a dead server, to end its sessions
             await self._client.close()
 
     def describe(self) -> Mapping[str, str]:
