@@ -62,6 +62,7 @@ def test_a_host_may_have_a_port(host, address):
 
 
 def test_a_missing_library_is_one_line_with_the_command(monkeypatch):
+    pytest.importorskip("setuptools")  # a program may have imported it, and it then watches the search for pip
     find = importlib.util.find_spec
     monkeypatch.setattr(importlib.util, "find_spec", lambda name: None if name == "asyncmy" else find(name))
     result = load("tidb")

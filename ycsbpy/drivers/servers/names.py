@@ -5,6 +5,7 @@ from __future__ import annotations
 import importlib.util
 import shlex
 import sys
+from importlib.machinery import PathFinder
 from typing import NamedTuple
 
 __all__ = ["SERVER_DRIVERS", "ServerEntry", "aliases", "missing_library"]
@@ -41,5 +42,6 @@ def missing_library(name: str) -> str:
     if not missing:
         return ""
     python = shlex.quote(sys.executable)
-    install = f"{python} -m pip install" if importlib.util.find_spec("pip") else f"uv pip install --python {python}"
+    has_pip = PathFinder.find_spec("pip")  # with importlib.util.find_spec, an imported setuptools would warn
+    install = f"{python} -m pip install" if has_pip else f"uv pip install --python {python}"
     return f"{name} needs {' and '.join(missing)}; install with: {install} {' '.join(missing)}"
