@@ -24,6 +24,7 @@ from hypothesis import settings
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+    from shared_servers import SharedServers
     from tikvclusters import TikvClusters
 
     from ycsbpy.minicluster import MiniCluster
@@ -37,7 +38,7 @@ OURS = (
     "TIKV_SERVER",
     "TIUP",
     "GO_YCSB",
-    "NEED_SERVERS",
+    "NEED_ALL",
     "HDRHISTOGRAM_JAR",
     "SOAK_SECONDS",
     "DEBUG",
@@ -186,6 +187,8 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 def pytest_configure(config: pytest.Config) -> None:
+    for plugin in ("fewer_cases", "skipped_tests"):
+        config.pluginmanager.import_plugin(plugin)
     config.addinivalue_line("markers", "real(only=False): .ci/real runs it; with only=True, it is skipped elsewhere")
 
 
@@ -198,8 +201,14 @@ def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool 
     return None
 
 
+@pytest.hookimpl(trylast=True)  # after pytest's own order
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """Give long tests more time than the limit in ``pyproject.toml``, and skip those that lack real programs."""
+    """Give long tests more time than the limit in ``pyproject.toml``, and skip those that lack real programs.
+
+    Tests on the same kind of server follow each other. A worker gets neighbours, so few workers start that server."""
+    from shared_servers import kind_of
+
+    items.sort(key=kind_of)
     if config.getoption("not_quick"):
         items[:] = [item for item in items if item.get_closest_marker("long") or not _is_quick(item.path)]
     missing = ".ci/real runs this test"
@@ -252,6 +261,15 @@ def tikv_clusters(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempP
     clusters = TikvClusters(tmp_path_factory, are_real=option("real"), tiup_version=option("tiup_version"))
     with contextlib.closing(clusters):
         yield clusters
+
+
+@pytest.fixture(scope="session")
+def shared_servers() -> Iterator[SharedServers]:
+    """Starts each kind of database server once."""
+    from shared_servers import SharedServers
+
+    with contextlib.closing(SharedServers()) as servers:
+        yield servers
 
 
 @pytest.fixture

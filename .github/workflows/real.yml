@@ -26,7 +26,7 @@ jobs:
       - run: .ci/real ${{ matrix.version }} --basetemp "$RUNNER_TEMP/real"
       - name: Both paths on TiDB
         if: ${{ !cancelled() }}
-        env: {YCSBPY_TIDB: "${{ matrix.version }}", YCSBPY_NEED_SERVERS: "1"}
+        env: {YCSBPY_TIDB: "${{ matrix.version }}", YCSBPY_NEED_ALL: "1"}
         run: |
           tiup install "tidb:$YCSBPY_TIDB"
           sudo apt-get update -qq && sudo apt-get install -qq -y --no-install-recommends mariadb-client-core

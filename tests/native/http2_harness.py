@@ -8,6 +8,7 @@ also fail on memory errors.
 from __future__ import annotations
 
 import json
+import os
 import struct
 import subprocess
 from dataclasses import dataclass, field
@@ -36,7 +37,9 @@ Headers: TypeAlias = "Sequence[tuple[str | bytes, str | bytes]]"
 def build(*sources: Path) -> Path:
     """Compile a program, with sanitizers where they work."""
     flags = ["-O0", "-g1", "-Werror", "-D_GLIBCXX_ASSERTIONS", "-DYCSBPY_ZLIB"]
-    return compiled(*sources, flags=flags if unusable(*SANITIZE) else [*flags, *SANITIZE], libraries=["-lz"])
+    if (reason := unusable(*SANITIZE)) and os.environ.get("YCSBPY_NEED_ALL"):
+        raise AssertionError(f"the sanitizers do not work here: {reason}")
+    return compiled(*sources, flags=flags if reason else [*flags, *SANITIZE], libraries=["-lz"])
 
 
 def _pack(headers: Headers) -> bytes:

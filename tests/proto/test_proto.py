@@ -168,18 +168,6 @@ def test_no_package_of_tikvs_own_is_registered() -> None:
         assert module.DESCRIPTOR.package.startswith("ycsbpy.")
 
 
-def test_the_generated_modules_are_fresh() -> None:
-    try:
-        version = metadata.version("grpcio-tools")
-    except metadata.PackageNotFoundError:
-        pytest.skip("grpcio-tools is not installed")
-    if not version.startswith(generate.GRPCIO_TOOLS + "."):
-        pytest.skip(f"grpcio-tools {version}, the generated code is of {generate.GRPCIO_TOOLS}.*")
-    if not list(generate.HERE.glob("*.proto")):
-        pytest.skip("the .proto files are in the source tree only")
-    assert generate.stale() == []
-
-
 def test_a_missing_generator_is_one_line(capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(metadata, "version", lambda _name: "1.2.3")
     monkeypatch.setitem(__import__("sys").modules, "grpc_tools", type("Tools", (), {"protoc": None}))

@@ -49,7 +49,7 @@ def has_real_programs() -> bool:
     return bool(os.environ.get(PD_SERVER) and os.environ.get(TIKV_SERVER))
 
 
-needs_real_programs = pytest.mark.skipif(bool(missing_programs()), reason=missing_programs())
+needs_real_programs = pytest.mark.skipif(bool(missing_programs()), reason=f"it needs a real TiKV: {missing_programs()}")
 
 FEW_FILES = {name: tikv.TIKV_CONFIG[name] for name in ("rocksdb", "raftdb")}
 UP_S = 120.0

@@ -71,10 +71,8 @@ class Server(ABC):
 
     @classmethod
     def require(cls) -> None:
-        """Skip the test if the server cannot be used. With ``YCSBPY_NEED_SERVERS``, fail instead."""
+        """Skip the test if the server cannot be used."""
         if reason := cls.missing():
-            if os.environ.get("YCSBPY_NEED_SERVERS"):
-                pytest.fail(reason)
             pytest.skip(reason)
 
     @property

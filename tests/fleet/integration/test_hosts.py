@@ -19,9 +19,8 @@ if TYPE_CHECKING:
 
 pytestmark = [
     pytest.mark.long,
-    pytest.mark.skipif(
-        sys.platform != "linux" or os.geteuid() != 0 or not shutil.which("ip"), reason="needs root and ip on Linux"
-    ),
+    pytest.mark.skipif(sys.platform != "linux" or not shutil.which("ip"), reason="needs ip on Linux"),
+    pytest.mark.skipif(os.geteuid() != 0, reason="network namespaces: the system does not allow it without root"),
 ]
 
 HOSTS = 3
@@ -78,7 +77,7 @@ class Hosts:
     def _ip(*arguments: str) -> None:
         done = subprocess.run(["ip", *arguments], capture_output=True, text=True, check=False)
         if done.returncode and "add" in arguments:
-            pytest.skip(f"ip {' '.join(arguments)}: {done.stderr}")  # a container without the rights
+            pytest.skip(f"ip {' '.join(arguments)}: the system does not allow it: {done.stderr}")
 
 
 @pytest.fixture

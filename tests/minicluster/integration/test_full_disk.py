@@ -51,13 +51,13 @@ class Disk:
 def disk(tmp_path: Path) -> Iterator[Disk]:
     """A disk of 256 MiB for one of the stores with their data in ``tmp_path``."""
     if os.geteuid() != 0:
-        pytest.skip("a disk of its own for a store needs root, to mount it")
+        pytest.skip("mounting a disk: the system does not allow it without root")
     made = Disk(tmp_path / f"store-{SMALL}")
     try:
         made.mount(256)
     except (OSError, subprocess.CalledProcessError) as error:
         said = error.stderr.decode().strip() if isinstance(error, subprocess.CalledProcessError) else str(error)
-        pytest.skip(f"no tmpfs can be mounted here: {said}")
+        pytest.skip(f"mounting a disk: the system does not allow it: {said}")
     try:
         yield made
     finally:
