@@ -2,11 +2,10 @@
 
 import gc
 import uuid
+from types import SimpleNamespace
 
 import pytest
 from servers import PASSWORD, SERVERS, MongoDB, RedisStrings
-
-EACH_SERVER = {"scope": "session", "ids": lambda kind: kind.name}
 
 
 def pytest_itemcollected(item):
@@ -22,28 +21,29 @@ def _garbage():
     gc.collect()
 
 
-@pytest.fixture(params=SERVERS, **EACH_SERVER)
-def server(request):
-    """Tests must leave it running."""
-    request.param.require()
-    with request.param() as running:
-        yield running
-
-
-@pytest.fixture(params=[kind for kind in SERVERS if kind is not RedisStrings], **EACH_SERVER)
-def secured(request, certificates):
-    """A server with TLS and a password."""
-    request.param.require()
-    with request.param(certificates) as running:
-        yield running
+@pytest.fixture(params=SERVERS, ids=lambda kind: kind.name)
+def server(request, shared_servers):
+    """Tests share it. ``on`` of ``shared_servers.py`` chooses other kinds for a test."""
+    return shared_servers.of(request.param) if request.param else request.getfixturevalue("tikv")
 
 
 @pytest.fixture(scope="module")
-def mongodb(certificates):
+def tikv(tikv_clusters):
+    """TiKV, as far as ``serverkit`` needs a server."""
+    with tikv_clusters.shared("raw") as cluster:
+        yield SimpleNamespace(database="tikv", properties={"tikv.pd": cluster.pd_address, "diagnosis": False})
+
+
+@pytest.fixture(params=[kind for kind in SERVERS if kind is not RedisStrings], ids=lambda kind: kind.name)
+def secured(request, shared_servers, certificates):
     """A server with TLS and a password."""
-    MongoDB.require()
-    with MongoDB(certificates) as running:
-        yield running
+    return shared_servers.of(request.param, certificates)
+
+
+@pytest.fixture(scope="module")
+def mongodb(shared_servers, certificates):
+    """A server with TLS and a password."""
+    return shared_servers.of(MongoDB, certificates)
 
 
 @pytest.fixture(scope="module")
