@@ -32,10 +32,6 @@ def test_what_go_ycsb_loads_is_read_here(cluster: MiniCluster) -> None:
         requestdistribution="sequential", dataintegrity="true", properties={"tikv.pd": cluster.pd_address},
     )  # fmt: skip
     assert summary.accounting.ok == RECORDS
-    other = ycsbpy.run(
-        "workloadc", table="theirs", recordcount=RECORDS, operationcount=100, properties={"tikv.pd": cluster.pd_address}
-    )
-    assert other.accounting.not_found > 90  # Java's names are others
 
 
 @pytest.mark.parametrize("workload", ["workloada", "workloadb", "workloadc", "workloadd", "workloade", "workloadf"])

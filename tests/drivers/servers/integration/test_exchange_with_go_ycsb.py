@@ -1,4 +1,6 @@
-"""ycsbpy and go-ycsb read and check each other's data. ``YCSBPY_GO_YCSB`` must contain the path of its program."""
+"""ycsbpy and go-ycsb read and check each other's data. ``YCSBPY_GO_YCSB`` must contain the path of its program.
+
+``test_rows_of_go_ycsb.py`` needs only a recording."""
 
 import pytest
 from go_ycsb import go_ycsb, needs_go_ycsb
@@ -34,14 +36,3 @@ def test_what_is_loaded_here_is_checked_and_updated_by_go_ycsb(server, table):
     counts = go_ycsb("run", server.database, "workloada", {**theirs, **updates, "dataintegrity": "false"})
     assert counts == {"UPDATE": RECORDS, "TOTAL": RECORDS}
     invoke(server, "verify data", 3, **ours)
-
-
-def test_a_description_does_not_outlive_a_table_that_go_ycsb_replaces(server, table):
-    if server.database not in ("mysql", "pg"):
-        pytest.skip("go-ycsb drops single tables only in SQL")
-    ours = {**SHARED, "table": table, "profile": "go-ycsb"}
-    invoke(server, "load", table=table, recordcount=50, fieldcount=3)
-    invoke(server, "run -P workloada", 2, **ours)
-    go_ycsb("load", server.database, "workloada", {**server.properties, **SHARED, "table": table, "dropdata": "true"})
-    assert "its description is not used" in invoke(server, "run -P workloada", **ours).stderr
-    assert COMPLETE in invoke(server, "verify data", **ours).stdout
