@@ -1,4 +1,6 @@
-"""Causes that are planted in a cluster. On a busy machine, there can be further true findings."""
+"""We read a cluster's metrics, and name a cause that is planted there.
+
+A busy machine can add further true findings, and change their order. ``test_recorded_causes.py`` tests these."""
 
 import os
 import signal
@@ -8,6 +10,10 @@ from contextlib import suppress
 import pytest
 
 import ycsbpy
+from ycsbpy.config import make_config
+from ycsbpy.jobs.bench import perform
+from ycsbpy.jobs.job import Job
+from ycsbpy.measure.progress import Silent
 from ycsbpy.minicluster import MiniCluster
 
 
@@ -27,12 +33,13 @@ def run(cluster, workload, seconds=3, **properties):
     return ycsbpy.run(workload, operationcount=0, maxexecutiontime=seconds, **on(cluster), **properties)
 
 
+def finding(summary, rule):
+    return {each.rule: each for each in summary.findings}[rule]
+
+
 @pytest.mark.real
-def test_one_client_limits_the_rate(stores):
-    summary = run(stores, "workloadc", threadcount=1)
-    rules = [finding.rule for finding in summary.findings]
-    assert "few_clients" in rules
-    assert "other_traffic" not in rules
+def test_the_time_is_divided_and_the_settings_are_read(stores):
+    summary = ycsbpy.run("workloadc", operationcount=150, target=50, **on(stores))
     (read,) = summary.diagnosis.breakdowns
     assert min(read.of("timestamps"), read.of("store_rest"), read.of("rest")) > 0
     assert [bool(store.version and store.cores and store.config) for store in summary.diagnosis.stores] == [True] * 3
@@ -43,9 +50,9 @@ def test_one_client_limits_the_rate(stores):
 
 @pytest.mark.real
 def test_hot_keys(stores):
-    first, *_ = run(stores, "workloada", 2, recordcount=2, threadcount=16, **{"txn.retries": 1000}).findings
-    assert (first.rule, first.title) == ("conflicts", "Conflicts on hot keys")
-    assert "2 keys get 100% of the requests" in first.evidence
+    found = finding(run(stores, "workloada", 2, recordcount=2, threadcount=16, **{"txn.retries": 1000}), "conflicts")
+    assert found.title == "Conflicts on hot keys"
+    assert "2 keys get 100% of the requests" in found.evidence
 
 
 @pytest.mark.real
@@ -63,12 +70,12 @@ def test_a_paused_store(stores):
     thread = threading.Thread(target=pause)
     thread.start()
     try:
-        first, *_ = run(stores, "workloadc", threadcount=64, target=100).findings
+        found = finding(run(stores, "workloadc", threadcount=64, target=100), "slow_store")
     finally:
         over.set()
         thread.join()
-    assert (first.rule, first.stores) == ("slow_store", (store.id,))
-    assert store.address in first.evidence
+    assert found.stores == (store.id,)
+    assert store.address in found.evidence
 
 
 def test_it_can_be_switched_off(stores):
@@ -76,11 +83,23 @@ def test_it_can_be_switched_off(stores):
 
 
 @pytest.mark.long
-def test_workers_are_not_other_traffic_to_each_other(stores):
-    diagnosis = run(stores, "workloadc", 4, threadcount=16, target=200, workers=2).diagnosis
-    assert diagnosis.breakdowns[0].count > 600
-    assert sum(store.rate("requests") for store in diagnosis.stores) > 150
-    assert "other_traffic" not in [finding.rule for finding in diagnosis.findings]
+def test_the_diagnosis_of_workers_covers_all_shards(stores):
+    summary = ycsbpy.run("workloadc", operationcount=800, threadcount=16, target=200, workers=2, **on(stores))
+    assert summary.diagnosis.breakdowns[0].count == 800
+    assert all(store.seconds for store in summary.diagnosis.stores)
+    assert "other_traffic" not in [each.rule for each in summary.findings]
+
+
+class Once(Silent):
+    """Does something when the first operations of a phase have ended."""
+
+    def __init__(self, action):
+        self._action = action
+
+    def progress(self, progress):
+        if progress.ended and self._action:
+            self._action()
+            self._action = None
 
 
 @pytest.mark.long
@@ -90,12 +109,13 @@ def test_each_operation_that_waits_for_a_lost_store_counts_once(fault):
         cluster.wait_replicated()
         (leader,) = ycsbpy.load("workloadc", recordcount=50, **on(cluster)).windows[-1].stores
         pid = next(store.process.pid for store in cluster.stores if store.id == leader)
-        threading.Timer(2, os.kill, (pid, fault)).start()
+        reads = {"recordcount": 50, "readproportion": 1, "updateproportion": 0, "operationcount": 1200}
+        job = Job.of("run", "tikv", make_config({**on(cluster), **reads, "threadcount": 32, "target": 200}))
         try:
-            summary = run(cluster, "workloadc", 7, threadcount=32, target=200)
+            (summary,) = perform(job, observer=Once(lambda: os.kill(pid, fault))).phases
         finally:
             with suppress(ProcessLookupError):
                 os.kill(pid, signal.SIGCONT)
     assert any(problem.text.endswith("; 32 operations affected") for problem in summary.problems)
     if fault == signal.SIGSTOP:
-        assert (summary.findings[0].rule, summary.findings[0].stores) == ("slow_store", (leader,))
+        assert finding(summary, "slow_store").stores == (leader,)
