@@ -13,7 +13,7 @@ from ycsbpy.drivers.connection_log import ConnectionLog, logging_to
 from ycsbpy.ops import Outcome
 from ycsbpy.report.document import read_document
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.long, pytest.mark.each_value_once]
 both_paths = pytest.mark.parametrize("engine", ["auto", "python"])
 RECORDS = {"recordcount": 20, "fieldcount": 1}
 READS = {"readproportion": 1, "updateproportion": 0, "threadcount": 4, "target": 50, "operationcount": 10**6}
@@ -101,7 +101,7 @@ def test_connections_that_were_made_again_are_counted(server, table, engine, tmp
 
 
 @both_paths
-@pytest.mark.parametrize("target", [20, 400])
+@pytest.mark.parametrize("target", [400, 20])
 def test_an_instance_that_dies_is_named(table, engine, target, tmp_path):
     """At the low rate, the other instance's connections are enough, so no call asks for a new one."""
     MariaDB.require()

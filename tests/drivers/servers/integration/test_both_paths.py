@@ -5,26 +5,37 @@ from base64 import b64encode
 import pytest
 from mysql_family import FAMILY
 from serverkit import invoke, session_on
-from servers import SERVERS
+from servers import SERVERS, RedisCluster
+from shared_servers import on
 from slow_proxy import Proxy
 
 import ycsbpy
 from ycsbpy.ops import Outcome
 
-pytestmark = [
-    pytest.mark.long,
-    pytest.mark.parametrize("server", [*SERVERS, *FAMILY], indirect=True, scope="session", ids=lambda kind: kind.name),
-]
+pytestmark = pytest.mark.long
+KINDS = (*SERVERS, *FAMILY)
+on_each = on(*KINDS)
+without_redis_cluster = on(*(kind for kind in KINDS if kind is not RedisCluster))
+"""The engine leaves a batch for several nodes to Python. A proxy is of no use, because the nodes name each other."""
 PATHS = ("native", "python")
 RECORDS = 60
 SHAPE = {"recordcount": RECORDS, "fieldcount": 3, "fieldlength": 20, "insertorder": "ordered"}
 MIX = {f"{kind}proportion": 1 for kind in ("read", "update", "insert", "readmodifywrite", "delete")}
 
 
+def on_each_with(name, **cases):
+    """Run a test on each kind of server with each of these settings, but without batches on Redis Cluster."""
+    pairs = [
+        pytest.param(kind, settings, id=f"{kind.name}-{case}")
+        for kind in KINDS
+        for case, settings in cases.items()
+        if kind is not RedisCluster or "batch.size" not in settings
+    ]
+    return pytest.mark.parametrize(("server", name), pairs, indirect=["server"])
+
+
 def work(function, server, table, engine, **properties):
     properties = {**server.properties, **SHAPE, "seed": 7, "valueseed": 0, **properties}
-    if engine == "native" and properties.get("batch.size") and server.name == "redis-cluster":
-        pytest.skip("the engine leaves a batch for several nodes to Python")
     properties |= {"table": table, "engine": engine, "allowerrors": "100%"}
     summary = function("workloada", database=server.database, properties=properties)
     assert summary.engine == engine
@@ -42,15 +53,12 @@ def remove(server, table, numbers):
             assert session.delete(table, b"user%d" % number).outcome is Outcome.OK
 
 
-@pytest.mark.parametrize(
+@on_each_with(
     "settings",
-    [
-        {"absentreadfraction": 0.3},
-        {"readallfields": False, "writeallfields": True, "fieldlengthdistribution": "uniform"},
-        {"batch.size": 7, "readallfields": False},
-        {"batch.size": 7, "blindupdates": True},
-    ],
-    ids=["single", "other fields", "batches", "blind batches"],
+    single={"absentreadfraction": 0.3},
+    other_fields={"readallfields": False, "writeallfields": True, "fieldlengthdistribution": "uniform"},
+    batches={"batch.size": 7, "readallfields": False},
+    blind_batches={"batch.size": 7, "blindupdates": True},
 )
 def test_one_seed_gives_the_same_outcomes_and_the_same_table(server, table, settings):
     scans = {"scanproportion": 1, "maxscanlength": 5} if server.scans and "batch.size" not in settings else {}
@@ -71,7 +79,7 @@ def test_one_seed_gives_the_same_outcomes_and_the_same_table(server, table, sett
 
 
 @pytest.mark.parametrize("engine", PATHS)
-@pytest.mark.parametrize("batch", [{}, {"batch.size": 4}], ids=["single", "batches"])
+@on_each_with("batch", single={}, batches={"batch.size": 4})
 def test_wrong_and_missing_records_are_found(server, table, engine, batch):
     work(ycsbpy.load, server, table, engine, dataintegrity=True, **batch)
     remove(server, table, [30])
@@ -84,6 +92,7 @@ def test_wrong_and_missing_records_are_found(server, table, engine, batch):
 
 
 @pytest.mark.parametrize("engine", PATHS)
+@without_redis_cluster
 def test_a_batch_of_deletes_that_misses_one_record_is_no_success(server, table, engine):
     work(ycsbpy.load, server, table, "python")
     remove(server, table, [2])
@@ -95,13 +104,13 @@ def test_a_batch_of_deletes_that_misses_one_record_is_no_success(server, table, 
 @pytest.fixture
 def proxied(server):
     """A proxy, and the properties that lead through it."""
-    if server.name == "redis-cluster":
-        pytest.skip("its nodes name their own addresses")
     with Proxy(server.port) as proxy:
         yield proxy, server.properties_at(proxy.port)
 
 
 @pytest.mark.parametrize("engine", PATHS)
+@without_redis_cluster
+@pytest.mark.each_value_once
 def test_latencies_include_the_delay_of_a_proxy_and_the_wait_for_a_client(server, table, engine, proxied):
     proxy, through = proxied
     work(ycsbpy.load, server, table, engine)
@@ -112,6 +121,7 @@ def test_latencies_include_the_delay_of_a_proxy_and_the_wait_for_a_client(server
     assert series.response.max_ns >= 20 * 10_000_000 - 19 * 1_000_000
 
 
+@without_redis_cluster
 def test_a_reply_that_is_not_understood_is_no_success_and_costs_its_connection(server, table, proxied):
     proxy, through = proxied
     work(ycsbpy.load, server, table, "native")
@@ -127,6 +137,7 @@ def test_a_reply_that_is_not_understood_is_no_success_and_costs_its_connection(s
     assert [error.error for error in summary.errors] == ["bad_reply"]
 
 
+@on_each
 def test_the_engine_is_the_default_and_the_result_says_why_it_did_not_run(server, table):
     assert "in the native engine" in invoke(server, "load", table=table, recordcount=5).stderr
     retries = {"table": table, "recordcount": 5, "core_workload_insertion_retry_limit": 1}
@@ -136,6 +147,7 @@ def test_the_engine_is_the_default_and_the_result_says_why_it_did_not_run(server
 
 
 @pytest.mark.parametrize("engine", ["native", "python"])
+@on_each
 def test_a_report_names_the_client_that_was_measured(server, table, engine, tmp_path):
     invoke(server, f"load --json {tmp_path}/r.json", table=table, recordcount=5, engine=engine)
     client = ycsbpy.read_document(tmp_path / "r.json").driver["client"]

@@ -5,12 +5,11 @@ import json
 import re
 import signal
 from dataclasses import asdict
-from types import SimpleNamespace
 
 import pytest
 from processes import until
 from serverkit import invoke, started
-from servers import SERVERS, RedisCluster, RedisStrings
+from shared_servers import FIVE_DATABASES, TIKV, on
 
 import ycsbpy
 from ycsbpy.config import make_config
@@ -24,19 +23,7 @@ from ycsbpy.tables.load_progress import ProgressKeeper
 NONE = {"readproportion": 0, "updateproportion": 0}
 DELETES = {**NONE, "deleteproportion": 1}
 SHAPE = {"recordcount": 100, "insertorder": "ordered", "fieldcount": 1}
-TIKV = pytest.param(None, marks=pytest.mark.real, id="tikv")
-KINDS = [kind for kind in SERVERS if kind not in (RedisStrings, RedisCluster)]
-
-
-@pytest.fixture(scope="module", params=[TIKV, *KINDS], ids=lambda kind: kind.name)
-def server(request, tikv_clusters):
-    if request.param is None:
-        with tikv_clusters.shared("raw") as cluster:
-            yield SimpleNamespace(database="tikv", properties={"tikv.pd": cluster.pd_address, "diagnosis": False})
-        return
-    request.param.require()
-    with request.param() as running:
-        yield running
+pytestmark = on(TIKV, *FIVE_DATABASES)
 
 
 def ask(server, table, question):
@@ -94,6 +81,7 @@ def test_deletes_in_a_range_excuse_no_record_before_it(server, loaded):
 
 
 @pytest.mark.parametrize("threads", [1, 16])
+@pytest.mark.each_value_once
 def test_a_run_that_deletes_still_notices_missing_records(server, loaded, threads):
     mix = {**NONE, "readproportion": 0.8, "deleteproportion": 0.1, "operationcount": 100, "seed": 1}
     invoke(server, f"run --threads {threads}", table=loaded, requestdistribution="sequential", **mix)
@@ -114,6 +102,7 @@ def test_what_a_killed_run_may_have_deleted_is_in_doubt(server, loaded):
 
 
 @pytest.mark.parametrize("was_killed", [False, True])
+@pytest.mark.each_value_once
 def test_the_note_of_an_earlier_release_excuses_no_loss(server, loaded, was_killed):
     async def write(_, opened):
         await opened.write("deletes", '{"format": 1, "oldest": 5}')
@@ -127,6 +116,7 @@ def test_the_note_of_an_earlier_release_excuses_no_loss(server, loaded, was_kill
 
 
 @pytest.mark.parametrize("other", ["drop --yes", "load -p dropdata=true -p fieldcount=2 -p recordcount=5"])
+@pytest.mark.each_value_once
 def test_a_load_that_stood_still_stops_if_its_table_was_taken(server, table, other, monkeypatch):
     monkeypatch.setattr(users, "SILENT_S", 0.2)
     with started(server, "load --target 20", table=table, **{**SHAPE, "recordcount": 10_000}) as load:
@@ -151,6 +141,7 @@ async def lose_the_last_writes(table):
 
 
 @pytest.mark.parametrize(("loss", "why"), [(lose_everything, "its notes are gone"), (lose_the_last_writes, "restart")])
+@pytest.mark.each_value_once
 def test_a_load_fails_if_the_database_loses_data_before_its_end(server, table, loss, why, monkeypatch):
     async def end_with_loss(keeper, summary):
         await end(keeper, summary)

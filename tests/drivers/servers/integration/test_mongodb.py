@@ -8,10 +8,8 @@ from ycsbpy.ops import Operation, OpKind, Outcome
 
 
 @pytest.fixture(scope="module")
-def mongodb():
-    MongoDB.require()
-    with MongoDB() as running:
-        yield running
+def mongodb(shared_servers):
+    return shared_servers.of(MongoDB)
 
 
 @pytest.fixture

@@ -150,6 +150,7 @@ def test_the_write_concern_decides_what_a_write_costs(members, table, options, c
 
 @pytest.mark.parametrize("engine", PATHS)
 @pytest.mark.parametrize("fault", ["step down", "killed"])
+@pytest.mark.each_value_once
 def test_a_load_follows_the_primary_and_loses_no_acknowledged_write(members, table, engine, fault):
     primary = primary_of(members)
     url = f"mongodb://{','.join(member.address for member in members)}/?replicaSet=set&w=majority"

@@ -6,14 +6,11 @@ import sys
 import pytest
 from mysql_family import MySQL
 from servers import PASSWORD, MariaDB, PostgreSQL
+from shared_servers import on
 
 import ycsbpy
 
 pytestmark = pytest.mark.long
-
-
-def on(*kinds):
-    return pytest.mark.parametrize("server", kinds, indirect=True, scope="session", ids=lambda kind: kind.name)
 
 
 def work(function, server, table, properties):

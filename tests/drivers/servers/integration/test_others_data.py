@@ -122,6 +122,7 @@ def refusal(server):
 
 @pytest.mark.parametrize("is_loaded", [False, True])
 @pytest.mark.parametrize("key", RECORDS)
+@pytest.mark.each_value_once
 def test_drop_and_dropdata_keep_it(place, table, key, is_loaded):
     server, application = place
     if is_loaded:

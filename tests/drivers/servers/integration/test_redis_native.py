@@ -9,6 +9,7 @@ from processes import until
 from redis_servers import RedisWithReplica
 from serverkit import invoke, started
 from servers import Redis, RedisCluster
+from shared_servers import on
 
 import ycsbpy
 from ycsbpy.report.document import read_document
@@ -53,11 +54,12 @@ def test_a_unix_socket_with_a_user_and_a_numbered_database(redis, table):
 
 
 @pytest.mark.parametrize("datatype", ["hash", "string"])
-def test_a_cluster_with_tls_gets_each_key_at_its_master(certificates, table, datatype):
-    RedisCluster.require()
-    with RedisCluster(certificates) as secured:
-        assert load_and_run(secured, table, **{"redis.datatype": datatype}).engine == "native"
-        assert not [port for port in secured.ports if "MOVED" in secured.cli("info", "errorstats", port=port)]
+@on(RedisCluster, fixture="secured")
+def test_a_cluster_with_tls_gets_each_key_at_its_master(secured, table, datatype):
+    for port in secured.ports:
+        secured.cli("config", "resetstat", port=port)
+    assert load_and_run(secured, table, **{"redis.datatype": datatype}).engine == "native"
+    assert not [port for port in secured.ports if "MOVED" in secured.cli("info", "errorstats", port=port)]
 
 
 def test_a_shared_connection_sends_pipelines(redis, table):

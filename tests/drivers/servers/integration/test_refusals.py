@@ -7,7 +7,8 @@ from types import SimpleNamespace
 import pytest
 from processes import until
 from serverkit import invoke, started
-from servers import SERVERS, RedisCluster, RedisStrings
+from servers import Etcd, MariaDB, PostgreSQL
+from shared_servers import FIVE_DATABASES, TIKV, on
 
 from ycsbpy.config import make_config
 from ycsbpy.drivers.catalog import Catalog
@@ -16,7 +17,7 @@ from ycsbpy.errors import UsageError
 from ycsbpy.jobs.existing_table import ask
 from ycsbpy.tables import users
 
-KINDS = [kind for kind in SERVERS if kind not in (RedisStrings, RedisCluster)]
+on_all = on(TIKV, *FIVE_DATABASES)
 SHAPE = {"recordcount": 5, "insertorder": "ordered", "fieldcount": 1, "operationcount": 5}
 LOAD = "load -p dropdata=true"
 INSERTS = "-p readproportion=0 -p updateproportion=0 -p insertproportion=1"
@@ -46,7 +47,7 @@ class Picky(Plain):
         raise ycsbpy.errors.NotSupportedError("this driver does not suit")
 """
 
-ALL = {"tikv", *(kind.database for kind in KINDS)}
+ALL = {"tikv", *(kind.database for kind in FIVE_DATABASES)}
 OTHERS = ALL - {"tikv"}
 SQL = {"mysql", "pg", "postgresql", "mariadb"}
 WITHOUT_SERVER = [
@@ -77,21 +78,6 @@ BY_SERVER = [
     (SQL, "load -p fieldcount=2", "has no column field1"),
     (OTHERS, "sweep --vary threadcount=1,2 --pre-split 4", "presplit"),
 ]
-
-
-@pytest.fixture(
-    scope="module",
-    params=[pytest.param(None, marks=pytest.mark.real), *KINDS],
-    ids=lambda kind: kind.name if kind else "tikv",
-)
-def server(request, tikv_clusters):
-    if request.param is None:
-        with tikv_clusters.shared("raw") as cluster:
-            yield SimpleNamespace(database="tikv", properties={"tikv.pd": cluster.pd_address, "diagnosis": False})
-        return
-    request.param.require()
-    with request.param() as running:
-        yield running
 
 
 @pytest.fixture
@@ -140,6 +126,7 @@ def refusal(place, command):
     return " ".join(invoke(place, f"{name} -P shape {flags}", 2).stderr.split())
 
 
+@on_all
 def test_refusals_that_need_no_server(loaded, monkeypatch):
     before = contents(loaded)
     with monkeypatch.context() as patch:
@@ -152,6 +139,7 @@ def test_refusals_that_need_no_server(loaded, monkeypatch):
     assert contents(loaded) == before
 
 
+@on_all
 def test_refusals_that_read_the_server(loaded, monkeypatch):
     before, written = contents(loaded), writes_to_catalogs(monkeypatch)
     for databases, command, words in BY_SERVER:
@@ -161,6 +149,7 @@ def test_refusals_that_read_the_server(loaded, monkeypatch):
     assert contents(loaded) == before
 
 
+@on_all
 def test_a_table_in_use_gets_no_note(loaded, monkeypatch):
     with started(loaded, "run -P shape -p operationcount=0 --target 5 --duration 200s"):
         assert until(lambda: any('"is_admitted": true' in text for text in contents(loaded)[0].values()))
@@ -170,6 +159,7 @@ def test_a_table_in_use_gets_no_note(loaded, monkeypatch):
     assert written == []
 
 
+@on_all
 def test_the_note_of_a_killed_command_is_deleted_only_by_a_job_that_writes(loaded, monkeypatch):
     killed = json.dumps({**users.FORMAT.marker, **asdict(users.User("drop", is_admitted=True))})
     config = make_config(loaded.properties, extra=driver_properties(loaded.database))
@@ -189,9 +179,9 @@ def test_the_note_of_a_killed_command_is_deleted_only_by_a_job_that_writes(loade
 
 
 @pytest.mark.parametrize("flags", ["", "-p dropdata=true", "-p dropdata=true -p engine=python"])
+@on(MariaDB, PostgreSQL)
 def test_a_load_with_too_many_clients_changes_nothing(server, loaded, monkeypatch, flags):
-    if server.database not in SQL:
-        pytest.skip("it takes thousands of clients")
+    """The other databases take thousands of clients."""
     before, written = contents(loaded), writes_to_catalogs(monkeypatch)
     said = invoke(loaded, f"load -P shape -p recordcount=200 --threads 200 {flags}", 4).stderr
     assert "200 clients need a connection each" in " ".join(said.split())
@@ -200,23 +190,21 @@ def test_a_load_with_too_many_clients_changes_nothing(server, loaded, monkeypatc
     assert contents(loaded) == before
 
 
+@on(*FIVE_DATABASES)
 def test_a_run_without_recordcount_names_the_missing_table(server, table):
-    if server.database == "tikv":
-        pytest.skip("it has no tables")
     assert "no such table" in invoke(server, "run", 1, table=table, operationcount=5).stderr
 
 
+@on(TIKV, *(kind for kind in FIVE_DATABASES if kind is not Etcd))
 def test_only_tikv_has_its_limit_of_rows(server):
-    if server.database == "etcd":
-        pytest.skip("it refuses such records")
+    """etcd refuses such records."""
     large = invoke(server, "load --dry-run", recordcount=1, fieldlength=1_000_000).output
     assert ("9.5 MiB; TiKV refuses those above 8 MiB" in large) == (server.database == "tikv")
     assert "TiKV refuses" not in invoke(server, "load --dry-run", recordcount=1, fieldlength=800_000).output
 
 
+@on(MariaDB, PostgreSQL)
 def test_an_applications_table_gets_no_note(server, table, monkeypatch):
-    if not hasattr(server, "sql"):
-        pytest.skip("it has no SQL")
     server.sql(f"CREATE TABLE {table} (id INT); INSERT INTO {table} VALUES (7)")
     written = writes_to_catalogs(monkeypatch)
     assert "it stays" in invoke(server, LOAD, 2, table=table, recordcount=5).stderr
@@ -224,6 +212,7 @@ def test_an_applications_table_gets_no_note(server, table, monkeypatch):
     assert server.sql(f"SELECT id FROM {table}").split()[-1] == "7"
 
 
+@on_all
 def test_a_dry_run_names_the_server(loaded, server):
     shown = invoke(loaded, "load -P shape --dry-run").stdout
     is_tikv = server.database == "tikv"
@@ -238,6 +227,8 @@ def test_a_dry_run_names_the_server(loaded, server):
 @pytest.mark.parametrize(
     "command", ["run -P shape", "run -p fieldcount=1 -p operationcount=5", "load --resume -P shape"]
 )
+@on_all
+@pytest.mark.each_value_once
 def test_the_driver_is_opened_once(loaded, monkeypatch, command):
     opened = opens(loaded, monkeypatch)
     invoke(loaded, command)

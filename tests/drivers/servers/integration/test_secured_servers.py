@@ -2,7 +2,8 @@
 
 import pytest
 from serverkit import invoke
-from servers import PASSWORD
+from servers import PASSWORD, MariaDB, PostgreSQL
+from shared_servers import on
 
 pytestmark = pytest.mark.long
 
@@ -16,8 +17,6 @@ def test_a_load_and_a_run_work_and_show_no_password(secured, table, engine, tmp_
 
 
 def test_a_wrong_password_is_one_line(secured, table):
-    if not secured.password_property:
-        pytest.skip("it has no password")
     result = invoke(secured, "load", 4, table=table, recordcount=1, **{secured.password_property: "mistaken"})
     assert "mistaken" not in result.output
     assert result.stderr.splitlines()[-1].startswith("ycsbpy: cannot connect to ")
@@ -28,8 +27,7 @@ def test_a_certificate_of_another_authority_is_refused(secured, table):
     assert "certificate" in invoke(secured, "load", 4, table=table, recordcount=1, **other).stderr
 
 
+@on(MariaDB, PostgreSQL, fixture="secured")
 def test_sslmode_prefer_uses_the_tls_that_a_server_has(secured, table):
     """The server lets this user in only with TLS."""
-    if f"{secured.database}.sslmode" not in secured.properties:
-        pytest.skip("it has no sslmode")
     invoke(secured, "load", table=table, recordcount=1, **{f"{secured.database}.sslmode": "prefer"})

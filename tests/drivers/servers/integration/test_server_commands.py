@@ -23,6 +23,7 @@ def is_empty(server, table):
 
 @pytest.mark.long
 @pytest.mark.parametrize("batch", [1, 7])
+@pytest.mark.each_value_once
 def test_the_workloads_run_and_keep_the_data(server, table, batch):
     properties = {**server.properties, "table": table, "dataintegrity": True, "threadcount": 4}
     batches = {**properties, "batch.size": batch}

@@ -73,6 +73,7 @@ def line_of(run, pattern):
 
 @pytest.mark.parametrize("engine", ["native", "python"])
 @pytest.mark.parametrize("fault", ["killed", "frozen"])
+@pytest.mark.each_value_once
 def test_a_run_counts_what_fails_and_goes_on(server, table, fault, engine, tmp_path):
     records = {"table": table, "recordcount": 100, "dataintegrity": True}
     invoke(server, "load -P workloada --threads 8", **records)

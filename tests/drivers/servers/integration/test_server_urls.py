@@ -7,6 +7,7 @@ import pytest
 from click.testing import CliRunner
 from serverkit import invoke
 from servers import PASSWORD, MariaDB, MongoDB, PostgreSQL, Redis
+from shared_servers import on
 
 import ycsbpy
 from ycsbpy.cli.app import app
@@ -19,13 +20,13 @@ URLS = {
     MongoDB: "mongodb://bench:{password}@{address}/mine?authSource=admin&tls=true&tlsCAFile={ca}",
 }
 OWN_DATABASE = {Redis: {"redis.db": 3}, MongoDB: {"mongodb.db": "mine"}}
-
-
-@pytest.fixture(scope="module", params=URLS, ids=lambda kind: kind.name)
-def secured(request, certificates):
-    request.param.require()
-    with request.param(certificates) as running:
-        yield running
+on_each = on(*URLS, fixture="secured")
+on_one = on(
+    PostgreSQL,
+    *(pytest.param(kind, marks=pytest.mark.release) for kind in (MariaDB, Redis, MongoDB)),
+    fixture="secured",
+)
+"""For what does not depend on the database, once its URL has been understood."""
 
 
 @pytest.fixture(autouse=True)
@@ -57,6 +58,7 @@ def assert_no_password(folder, *texts):
         assert not [text[:200] for text in (*texts, *files) if form in text]
 
 
+@on_each
 def test_the_commands_take_a_url(secured, table, command, tmp_path):
     (tmp_path / "trace").write_text('{"kind":"insert","key":"user1","values":{"field0":"x"}}\n')
     lines = [
@@ -73,6 +75,7 @@ def test_the_commands_take_a_url(secured, table, command, tmp_path):
     assert_no_password(tmp_path, *outputs)
 
 
+@on_each
 def test_python_takes_a_url(secured, table, tmp_path):
     place = {"database": url_of(secured), "table": table}
     assert ycsbpy.load("workloada", recordcount=20, **place).accounting.ok == 20
@@ -85,12 +88,14 @@ def test_python_takes_a_url(secured, table, tmp_path):
 
 
 @pytest.mark.long
+@on_one
 def test_workers_get_the_password(secured, table, command, tmp_path):
     line = f"load {{}} -P workloada -p recordcount=20 --threads 2 --workers 2 --table {table} --json load.json"
     assert_no_password(tmp_path, command(line, url_of(secured)))
     assert ycsbpy.read_document("load.json").phases[0].accounting.ok == 20
 
 
+@on_one
 def test_a_sweep_varies_urls(secured, command, tmp_path):
     line = "sweep -P workloada -p recordcount=20 -p operationcount=20 --vary database=memory,{}"
     outputs = [command(line, url_of(secured)) for _ in range(2)]
@@ -99,5 +104,6 @@ def test_a_sweep_varies_urls(secured, command, tmp_path):
     assert_no_password(tmp_path, *outputs)
 
 
+@on_each
 def test_a_wrong_password_is_not_repeated(secured, table, command):
     assert "wr0ng" not in command(f"load {{}} -P workloada --table {table}", url_of(secured, "wr0ng/one"), 4)

@@ -7,18 +7,18 @@ import pytest
 from balancer import balancer
 from serverkit import invoke, session_on, started
 from servers import MariaDB, PostgreSQL
+from shared_servers import on
 
 from ycsbpy.ops import Operation, OpKind
 
-pytestmark = pytest.mark.parametrize("server", [MariaDB, PostgreSQL], indirect=True, ids=lambda kind: kind.name)
+
+@pytest.fixture(params=[MariaDB, PostgreSQL], ids=lambda kind: kind.name)
+def server(request, shared_servers):
+    return shared_servers.of(request.param)
+
 
 SMALL = {"recordcount": 12, "operationcount": 40, "fieldcount": 1}
 MIXED = {"readproportion": 0.4, "updateproportion": 0.3, "scanproportion": 0.2, "insertproportion": 0.1}
-
-
-def only(server, database):
-    if server.database != database:
-        pytest.skip(f"this is about {database}")
 
 
 def refusal(server, command, code=2, /, **properties):
@@ -207,16 +207,17 @@ def test_wide_records_and_large_batches_load(server, table, shape):
 
 
 @pytest.mark.parametrize(
-    ("shape", "reason"),
+    ("server", "shape", "reason"),
     [
-        ({"fieldcount": 2000, "fieldlength": 1}, "a table has at most"),
-        ({"fieldcount": 600}, "600 fields of 100 bytes are too many"),
-        ({"fieldlength": 2_000_000}, "raise its max_allowed_packet"),
+        (MariaDB, {"fieldcount": 2000, "fieldlength": 1}, "a table has at most"),
+        (MariaDB, {"fieldcount": 600}, "600 fields of 100 bytes are too many"),
+        (MariaDB, {"fieldlength": 2_000_000}, "raise its max_allowed_packet"),
+        (PostgreSQL, {"fieldcount": 2000, "fieldlength": 1}, "a table has at most"),
+        (PostgreSQL, {"fieldcount": 600}, "600 fields of 100 bytes are too many"),
     ],
+    indirect=["server"],
 )
 def test_what_no_table_can_hold_is_refused_before_the_old_one_is_dropped(server, table, shape, reason):
-    if "packet" in reason:
-        only(server, "mysql")
     invoke(server, "load", table=table, **SMALL)
     assert reason in refusal(server, "load -p dropdata=true -p recordcount=2", table=table, **shape)
     assert server.sql(f"SELECT count(*) FROM {table}") == "12"
@@ -256,8 +257,8 @@ def assert_even(keys, total):
         pytest.param("--threads 6 --workers 3", marks=pytest.mark.long),
     ],
 )
+@on(MariaDB)
 def test_instances_get_even_load(server, table, clients):
-    only(server, "mysql")
     if "workers" in clients:
         pytest.importorskip("distributed")
     invoke(server, "load", table=table, **BALANCED)
@@ -278,6 +279,7 @@ def test_instances_get_even_load(server, table, clients):
         pytest.param("--threads 6 --workers 3 -p engine=python", marks=pytest.mark.long),
     ],
 )
+@pytest.mark.each_value_once
 def test_the_servers_behind_a_balancer_get_even_load(server, table, clients):
     if "workers" in clients:
         pytest.importorskip("distributed")

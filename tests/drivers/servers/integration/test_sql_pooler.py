@@ -2,11 +2,11 @@
 
 import json
 
-import pytest
 from pgbouncer import PgBouncer
 from serverkit import invoke, started
+from shared_servers import on
 
-pytestmark = pytest.mark.parametrize("server", [PgBouncer], indirect=True, ids=lambda kind: kind.name)
+pytestmark = on(PgBouncer)
 
 
 def contents(server, table):

@@ -10,13 +10,17 @@ from click.testing import CliRunner
 from processes import reserved_port, until
 from serverkit import arguments, driver_for, invoke, session_on, started
 from servers import MariaDB, PostgreSQL
+from shared_servers import on
 
 from ycsbpy.cli.app import app
 from ycsbpy.errors import ClusterError
 from ycsbpy.ops import Operation, OpKind, Outcome
 from ycsbpy.testing.driver_contract import Session
 
-pytestmark = pytest.mark.parametrize("server", [MariaDB, PostgreSQL], indirect=True, ids=lambda kind: kind.name)
+
+@pytest.fixture(params=[MariaDB, PostgreSQL], ids=lambda kind: kind.name)
+def server(request, shared_servers):
+    return shared_servers.of(request.param)
 
 
 def test_names_stay_names(server, table):
@@ -113,9 +117,8 @@ def test_a_trace_of_sizes_gets_text_and_room(server, table, tmp_path):
     assert "keys of up to 65 bytes" in invoke(server, f"replay {trace}", 2, table=table).stderr
 
 
+@on(MariaDB)
 def test_instances_get_connections_in_turn(server, table):
-    if server.database != "mysql":
-        pytest.skip("only TiDB has instances")
     with reserved_port() as port:
         driver = driver_for(server, **{"tidb.instances": f"{server.address}, 127.0.0.1:{port}", "mysql.port": port})
         with Session(driver) as session:
@@ -125,18 +128,16 @@ def test_instances_get_connections_in_turn(server, table):
     assert {read.outcome for read in reads} == {Outcome.NOT_FOUND}
 
 
+@on(MariaDB)
 def test_the_engine_names_the_instance_that_is_dead(server, table):
-    if server.database != "mysql":
-        pytest.skip("only TiDB has instances")
     with reserved_port() as port:
         instances = {"tidb.instances": f"{server.address},127.0.0.1:{port}", "engine": "native"}
         said = invoke(server, "load --threads 4", 4, table=table, recordcount=8, **instances).stderr
     assert f"cannot connect to mysql at 127.0.0.1:{port}: nothing listens there" in said
 
 
+@on(MariaDB)
 def test_an_interrupt_while_the_clients_of_a_load_connect_leaves_the_table(server, table):
-    if server.database != "mysql":
-        pytest.skip("only TiDB has instances")
     invoke(server, "load", table=table, recordcount=3)
     with socket.create_server(("127.0.0.1", 0)) as silent:
         silent.settimeout(120)
@@ -151,10 +152,9 @@ def test_an_interrupt_while_the_clients_of_a_load_connect_leaves_the_table(serve
 
 
 @pytest.mark.long
+@on(PostgreSQL)
 def test_workers_load_after_one_drop(server, table):
     pytest.importorskip("distributed")
-    if server.database != "pg":
-        pytest.skip("once is enough")
     invoke(server, "load", table=table, recordcount=50, fieldcount=1)
     with started(server, "load --workers 2 --threads 4", table=table, recordcount=20, dropdata=True) as load:
         output, _ = load.communicate()
