@@ -59,13 +59,19 @@ def compiled(
             _delete_old()
             with tempfile.TemporaryDirectory(dir=CACHE) as folder:
                 made = Path(folder) / "program"
-                command += [*map(str, sources), "-o", str(made), *libraries]
-                done = subprocess.run(command, capture_output=True, text=True, check=False)
-                if done.returncode:
-                    raise CompileError(done.stderr)
+                objects = [f"{folder}/{source.stem}.o" for source in sources]
+                for source, file in zip(sources, objects, strict=True):  # ccache keeps only what is compiled alone
+                    _run([*command, "-c", str(source), "-o", file])
+                _run([*command, *objects, "-o", str(made), *libraries])
                 made.rename(program)
         os.utime(program)
     return program
+
+
+def _run(command: Sequence[str]) -> None:
+    done = subprocess.run(command, capture_output=True, text=True, check=False)
+    if done.returncode:
+        raise CompileError(done.stderr)
 
 
 @functools.cache

@@ -1,8 +1,8 @@
 """Compiles the native test programs with sanitizers and runs them.
 
-They need the compiler that built the package (``$CXX`` or ``c++``) and the libraries of its sanitizers. If these are
-not installed, the tests are skipped. Each variant of the whole engine compiles for minutes. ``.ci/sanitized`` already
-tests one with the memory sanitizers and poll(2), so those variants are left to a release.
+They need the compiler that built the package (``$CXX`` or ``c++``) and the libraries of its sanitizers. Compiling takes
+most of their time, so few are optimised, and CI builds each program once. ``.ci/sanitized`` tests the whole engine with
+the memory sanitizers and poll(2); the other variants are left to a release.
 """
 
 from __future__ import annotations
@@ -20,8 +20,8 @@ MEMORY = (
     "-g1", "-fsanitize=address,undefined,float-cast-overflow", "-fno-sanitize-recover=all", "-D_GLIBCXX_ASSERTIONS",
     "-no-pie",
 )  # fmt: skip
-THREADS = ("-g1", "-fsanitize=thread", "-O1")
-PLAIN = ("-O1",)
+THREADS = ("-g1", "-fsanitize=thread")
+PLAIN = ()
 POLL = (*PLAIN, "-DYCSBPY_PORTABLE=1")
 TLS = "-DYCSBPY_TLS=1"
 OPENSSL = ("-lssl", "-lcrypto")
@@ -35,13 +35,13 @@ USES_OPENSSL = "#include <openssl/ssl.h>\nint main() { return SSL_CTX_new(TLS_cl
         pytest.param("native_engine", THREADS, id="engine-threads"),
         pytest.param("native_engine", POLL, id="engine-poll", marks=pytest.mark.release),
         pytest.param("native_generators", MEMORY, id="generators-memory"),
-        pytest.param("native_recording", MEMORY, id="recording-memory"),
+        pytest.param("native_recording", MEMORY, id="recording-memory", marks=pytest.mark.release),
         pytest.param("native_recording", THREADS, id="recording-threads"),
         pytest.param("native_http2", MEMORY, id="http2-memory"),
         pytest.param("native_kvproto", MEMORY, id="kvproto-memory"),
         pytest.param("native_etcd", MEMORY, id="etcd-memory"),
-        pytest.param("native_regions", (*MEMORY, "-O1"), id="regions-memory"),
-        pytest.param("native_regions", THREADS, id="regions-threads"),
+        pytest.param("native_regions", (*MEMORY, "-O1"), id="regions-memory", marks=pytest.mark.release),
+        pytest.param("native_regions", (*THREADS, "-O1"), id="regions-threads"),
         pytest.param("native_clock", MEMORY, id="clock-memory", marks=pytest.mark.release),
         pytest.param("native_clock", PLAIN, id="clock"),
         pytest.param("native_clock", POLL, id="clock-poll", marks=pytest.mark.release),
@@ -50,9 +50,9 @@ USES_OPENSSL = "#include <openssl/ssl.h>\nint main() { return SSL_CTX_new(TLS_cl
         pytest.param("native_sql", MEMORY, id="sql-memory"),
         pytest.param("native_redis", MEMORY, id="redis-memory"),
         pytest.param("native_tls", (*MEMORY, TLS), id="tls-memory"),
-        pytest.param("native_counter", MEMORY, id="counter-memory"),
+        pytest.param("native_counter", MEMORY, id="counter-memory", marks=pytest.mark.release),
         pytest.param("native_counter", THREADS, id="counter-threads"),
-        pytest.param("native_integrity", MEMORY, id="integrity-memory"),
+        pytest.param("native_integrity", MEMORY, id="integrity-memory", marks=pytest.mark.release),
         pytest.param("native_integrity", THREADS, id="integrity-threads"),
     ],
 )
