@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from ycsbpy.proto import pdpb_pb2 as pdpb
 
 
-@pytest.mark.parametrize("seed", seeds(ci=3, release=6))
+@pytest.mark.parametrize("seed", seeds(ci=1, release=6))
 def test_a_cluster_grows_shrinks_and_loses_stores(seed: int) -> None:
     """Each command is checked: a majority is running, no store has two replicas, and the leader is not removed
     (placementkit)."""
@@ -56,6 +56,7 @@ def test_regions_are_checked_after_the_clock_was_set_back(monkeypatch: pytest.Mo
 
 
 @pytest.mark.long
+@pytest.mark.release
 def test_many_stores() -> None:
     sim = Simulation(7, stores=40, schedule=PLAYGROUND)
     sim.split(90)

@@ -64,6 +64,7 @@ class Both:
 
 @pytest.mark.long
 @pytest.mark.parametrize("workload", WORKLOADS)
+@pytest.mark.release
 def test_a_hundred_thousand_operations_of_each_workload(workload: str) -> None:
     both = Both.of(**WORKLOADS[workload])
     for number in range(100_000):

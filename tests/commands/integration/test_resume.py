@@ -87,6 +87,7 @@ def test_a_killed_load_continues_where_it_was(cluster: MiniCluster, tmp_path: Pa
 
 
 @pytest.mark.long
+@pytest.mark.release
 def test_a_load_is_killed_ten_times(cluster: MiniCluster) -> None:
     records, random_ = 20 * RATE, random.Random(5)
     wanted = flags(cluster, records)

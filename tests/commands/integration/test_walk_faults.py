@@ -122,7 +122,7 @@ def seen_by_pd(pd: PdHttp) -> bool:
         ("load", "replication"),
         pytest.param("load more", "replication again", marks=pytest.mark.ondemand),
         pytest.param("replication again", "", marks=pytest.mark.ondemand),  # PD waits a minute before it gives it up
-        ("scale out", ""),
+        pytest.param("scale out", "", marks=pytest.mark.release),
     ],
 )
 @pytest.mark.usefixtures("quick")
@@ -193,12 +193,12 @@ def test_a_full_disk(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Two of three stores fail. The load ends after some time without a successful operation."""
     monkeypatch.setattr(walk_module, "GIVE_UP_S", 2.0)
     if os.geteuid() != 0:
-        pytest.skip("a small disk needs root, to mount it")
+        pytest.skip("mounting a disk: the system does not allow it without root")
     data = tmp_path / "data"
     data.mkdir()
     command = ["mount", "-t", "tmpfs", "-o", "size=150m,mode=755", "tmpfs", str(data)]
     if subprocess.run(command, check=False, capture_output=True).returncode:
-        pytest.skip("no tmpfs can be mounted here")
+        pytest.skip("mounting a disk: the system does not allow it")
     try:
         spec = Spec(backend="minicluster", data_dir=data)
         proof = walk(plan(spec=spec, records=50_000, threads=64))

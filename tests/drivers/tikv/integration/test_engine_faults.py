@@ -6,6 +6,7 @@ result of a write.
 
 from __future__ import annotations
 
+import shutil
 import time
 from typing import TYPE_CHECKING
 
@@ -38,9 +39,10 @@ def cluster() -> Iterator[MiniCluster]:
         for name in FAULTS
     ],
 )
+@pytest.mark.each_value_once
 def test_it_goes_on(cluster: MiniCluster, fault: str, *, txn: bool) -> None:
     if fault == "a store is cut off" and not can_cut_off():
-        pytest.skip("packets can be dropped only with nftables, as root")
+        pytest.skip(f"dropping packets: {'the system does not allow it' if shutil.which('nft') else 'nft is missing'}")
     cluster.wait_replicated()
     (victim,) = set(leaders(cluster))
     with Load(cluster.pd_address, txn=txn, records=200) as load:
