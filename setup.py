@@ -46,7 +46,7 @@ OPENSSL = ["-lssl", "-lcrypto"]
 UNDEFINE: list[str] = []
 
 if switch("DEBUG") or switch("SANITIZE") or switch("COVERAGE"):
-    COMPILE += ["-O1", "-g1"] if switch("SANITIZE") else ["-O0", "-g"]
+    COMPILE += ["-O0", "-g1" if switch("SANITIZE") else "-g"]
     COMPILE += ["-fno-omit-frame-pointer", "-D_GLIBCXX_ASSERTIONS"]
     UNDEFINE += ["NDEBUG"]
 else:

@@ -11,7 +11,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [lint, readme, tests, package]
+        part: [readme, tests, lint, package]
     runs-on: ubuntu-24.04
     container:
       image: python:3.11-bookworm # its glibc decides with which systems the wheels work
@@ -27,5 +27,5 @@ jobs:
           key: ${{ matrix.part }}-${{ hashFiles('ext/**', 'setup.py', 'pyproject.toml') }}
           restore-keys: ${{ matrix.part }}-
       - uses: mamba-org/setup-micromamba@v2 # for .ci/install-servers
-        if: matrix.part == 'tests' || matrix.part == 'package'
+        if: matrix.part != 'lint'
       - run: PIP_CACHE_DIR="$PWD/build/pip" COVERAGE="$GITHUB_STEP_SUMMARY" .ci/run ${{ matrix.part }}
