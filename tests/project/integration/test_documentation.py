@@ -50,7 +50,7 @@ INSTEAD = {
     "'30s:1000, 2m:5000, 0s:2000, 1m:2000, 30s:0'": "'1s:100, 0s:50, 1s:50'",
     "--target 20000 \\\n    --slo 'READ.p99<5ms' --slo 'errors<0.1%' --slo 'rate>=99%'":
         "--target 200 --slo 'READ.p99<50s' --slo 'errors<0.1%' --slo 'rate>=1%'",
-    "--slo 'READ.p99 < 200ms'": "--slo 'READ.p99 < 50s' --minutes 0.5 --max-rate 100",
+    "--slo 'READ.p99 < 200ms'": "--slo 'READ.p99 < 1s' --minutes 0.5 --max-rate 100",
     "tikv.pd=127.0.0.1:2379": "tikv.pd={pd}",
     "recordcount=1000000": "recordcount=2000",
     "operationcount=1000000": "operationcount=2000",
