@@ -136,7 +136,7 @@ def locked_rows(table):
 
 def writes_to_one_record(table):
     table.load(recordcount=1, fieldlength=20_000)
-    return table.run(**UPDATES, target=3000, threadcount=64, writeallfields=True)
+    return table.run(**UPDATES, target=0, duration=SECONDS, threadcount=64, writeallfields=True)
 
 
 def other_reader(table):
