@@ -1,6 +1,8 @@
 """Fixtures that run a test once on each server of ``SERVERS``."""
 
+import functools
 import gc
+import importlib.metadata
 import uuid
 from types import SimpleNamespace
 
@@ -19,6 +21,16 @@ def _garbage():
     """What a test leaves open must be reported for this test, and not for a later one."""
     yield
     gc.collect()
+    gc.freeze()  # the next collection need not visit the libraries again
+
+
+_entry_points = functools.cache(importlib.metadata.entry_points)
+
+
+@pytest.fixture(autouse=True)
+def _no_new_plugins(monkeypatch):
+    """Each command looks through all packages for plugins, which takes a fifth of these tests' time."""
+    monkeypatch.setattr(importlib.metadata, "entry_points", _entry_points)
 
 
 @pytest.fixture(params=SERVERS, ids=lambda kind: kind.name)
