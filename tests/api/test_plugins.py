@@ -193,6 +193,7 @@ def command(*words):
 
 @forms
 @pytest.mark.parametrize("name", [*later_members("ycsbpy.drivers.base Driver"), "settings", "reports_waits_to"])
+@pytest.mark.each_value_once
 def test_an_old_driver_may_use_any_later_name(base, name, monkeypatch):
     for kind in with_namesakes(plugin(base, monkeypatch), name):
         monkeypatch.setitem(globals(), "Mine", kind)

@@ -24,9 +24,13 @@ pytestmark = pytest.mark.long
 
 FUZZ = Path(__file__).parent / "fuzz"
 TARGETS = sorted(path.stem.removeprefix("fuzz_") for path in FUZZ.glob("fuzz_*.cpp"))
+IN_CI = ("grpc", "hpack", "http2")
+"""The others take long to compile. Their code has other tests under sanitizers in CI."""
 
 
-@pytest.mark.parametrize("target", TARGETS)
+@pytest.mark.parametrize(
+    "target", [pytest.param(name, marks=() if name in IN_CI else pytest.mark.release) for name in TARGETS]
+)
 def test_the_corpus_again(target: str, tmp_path: Path) -> None:
     shutil.unpack_archive(FUZZ / "corpus" / f"{target}.zip", tmp_path)
     inputs = sorted(tmp_path.iterdir())
