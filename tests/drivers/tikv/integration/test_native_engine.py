@@ -469,7 +469,8 @@ def test_the_engine_has_the_schedule_of_the_python_runners_and_drops_late_operat
     intended = sorted(int(line["timestamp_us"]) + int(line["latency_us"]) - int(line["response_us"]) for line in lines)
     due = [times.due_ns(number) // 1000 for number in range(count)]
     planned = {at + off for at in due for off in range(-4, 5)}
-    assert all(at - intended[0] + due[0] in planned for at in intended)
+    # The first operations can be dropped too, so any one may be the first that was sent.
+    assert any(all(at - intended[0] + first in planned for at in intended) for first in due)
 
 
 def test_wrong_data_is_found() -> None:
