@@ -205,7 +205,7 @@ def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
     """Give long tests more time than the limit in ``pyproject.toml``, and skip those that lack real programs.
 
-    Tests on the same kind of server follow each other. A worker gets neighbours, so few workers start that server."""
+    Also sort the tests by their kind of server. Each worker gets consecutive tests, so few workers start a server."""
     from shared_servers import kind_of
 
     items.sort(key=kind_of)

@@ -1,6 +1,6 @@
 """The time line of a run in which a store stands still: the slow store, the events, and the recovery.
 
-``test_recovery.py`` tests the figures of a recovery, which here depend on the machine."""
+In a live run, the figures of a recovery depend on the machine, so ``test_recovery.py`` tests them."""
 
 from __future__ import annotations
 

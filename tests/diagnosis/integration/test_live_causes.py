@@ -1,6 +1,6 @@
 """We read a cluster's metrics, and name a cause that is planted there.
 
-A busy machine can add further true findings, and change their order. ``test_recorded_causes.py`` tests these."""
+A busy machine can add true findings and change their order, so ``test_recorded_causes.py`` tests the exact list."""
 
 import os
 import signal

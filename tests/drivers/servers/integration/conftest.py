@@ -29,19 +29,19 @@ _entry_points = functools.cache(importlib.metadata.entry_points)
 
 @pytest.fixture(autouse=True)
 def _no_new_plugins(monkeypatch):
-    """Each command looks through all packages for plugins, which takes a fifth of these tests' time."""
+    """Search the packages for plugins only once. Otherwise each command does so, which is slow."""
     monkeypatch.setattr(importlib.metadata, "entry_points", _entry_points)
 
 
 @pytest.fixture(params=SERVERS, ids=lambda kind: kind.name)
 def server(request, shared_servers):
-    """Tests share it. ``on`` of ``shared_servers.py`` chooses other kinds for a test."""
+    """A running server that tests share. The decorator ``shared_servers.on`` chooses other kinds for a test."""
     return shared_servers.of(request.param) if request.param else request.getfixturevalue("tikv")
 
 
 @pytest.fixture(scope="module")
 def tikv(tikv_clusters):
-    """TiKV, as far as ``serverkit`` needs a server."""
+    """A TiKV cluster, with the attributes of a server that ``serverkit`` uses."""
     with tikv_clusters.shared("raw") as cluster:
         yield SimpleNamespace(database="tikv", properties={"tikv.pd": cluster.pd_address, "diagnosis": False})
 
