@@ -14,7 +14,9 @@ class Setup:
 
     ``syncs`` says whether a write waits for a sync of the disk; ``None`` if that is not known. It waits until
     ``copies`` of the ``replicas`` have it; these count the leader too, and are 0 if they are not known.
-    ``write_settings`` are the server's and our settings that decide this, and ``settings`` the others.
+    With ``only_leader_syncs``, the other copies have received the write, but need not have synced it.
+    ``write_settings`` are the server's and our settings that decide this, and ``settings`` the others. ``layout`` names
+    the table's shards, partitions, indexes or engine in one line; it is empty for a table as ycsbpy creates it.
     """
 
     syncs: bool | None = None
@@ -22,6 +24,8 @@ class Setup:
     replicas: int = 0
     write_settings: Mapping[str, str] = field(default_factory=dict)
     settings: Mapping[str, str] = field(default_factory=dict)
+    only_leader_syncs: bool = False
+    layout: str = ""
 
 
 @dataclass(frozen=True, slots=True)

@@ -10,7 +10,7 @@ from ycsbpy.measure.summary import TOTAL, LatencyStats
 from ycsbpy.ops import Outcome
 from ycsbpy.report.call_counts import call_lines, flow_lines
 from ycsbpy.report.why import is_too_short
-from ycsbpy.report.write_cost import setup_of, write_text
+from ycsbpy.report.write_cost import layout_text, setup_of, write_text
 from ycsbpy.wording import counted, duration, per_second, seconds
 
 if TYPE_CHECKING:
@@ -52,6 +52,8 @@ def details(summary: Summary, show: Latency = Latency.BOTH) -> list[tuple[str, s
         lines.append(("Recovery", summary.recovery.text))
     if writes := write_text(setup_of(summary)):
         lines.append(("Writes", writes))
+    if layout := layout_text(setup_of(summary)):
+        lines.append(("Layout", layout))
     if client := _client(summary):
         lines.append(("Client", client))
     for generator in summary.load_generators:

@@ -16,6 +16,7 @@ if TYPE_CHECKING:
 __all__ = [
     "different_settings",
     "has_writes",
+    "layout_text",
     "settings_text",
     "setup_of",
     "short_text",
@@ -48,11 +49,22 @@ def write_text(setup: Setup | None) -> str:
 def short_text(setup: Setup) -> str:
     """``after a sync, on 2 of 3 replicas``"""
     when = "before or after a sync" if setup.syncs is None else _WHEN[setup.syncs]
+    if _only_leader_syncs(setup):
+        when = "after a sync of only the leader"
     if not setup.copies:
         return f"{when}, on an unknown number of replicas"
     if setup.replicas > 1:
         return f"{when}, on {setup.copies} of {setup.replicas} replicas"
     return f"{when}, on one server" if setup.copies == 1 else f"{when}, on {setup.copies} replicas"
+
+
+def _only_leader_syncs(setup: Setup) -> bool:
+    return bool(setup.syncs) and setup.only_leader_syncs and setup.copies != 1
+
+
+def layout_text(setup: Setup | None) -> str:
+    """``sharded by a hashed _id``; empty for a table as ycsbpy creates it."""
+    return safe_text(setup.layout) if setup else ""
 
 
 def settings_text(settings: Mapping[str, str]) -> str:
@@ -70,7 +82,8 @@ def unequal_writes(runs: Iterable[tuple[str, Setup | None]]) -> str:
         else:
             unknown.append(name)
     syncs, copies = {each.syncs for each in known} - {None}, {each.copies for each in known} - {0}
-    if len(syncs) < 2 and len(copies) < 2:
+    leaders = {_only_leader_syncs(each) for each in known if each.syncs and each.copies > 1}
+    if len(syncs) < 2 and len(copies) < 2 and len(leaders) < 2:
         return ""
     parts = [f"{text} ({some_of(names[text])})" for text in sorted(names)]
     if unknown:
@@ -84,4 +97,5 @@ def different_settings(setups: Sequence[Setup | None]) -> dict[str, list[str]]:
     for setup in filter(None, setups):
         for name, value in {**setup.write_settings, **setup.settings}.items():
             values.setdefault(name, {})[value] = None
+        values.setdefault("the table's layout", {})[layout_text(setup) or "none named"] = None
     return {name: list(found) for name, found in values.items() if len(found) > 1}

@@ -20,7 +20,7 @@ from ycsbpy.report.subject import listed, subject_text
 from ycsbpy.report.sweep_result import flows_of
 from ycsbpy.report.variants import SERVER, WORKLOAD, Variant, facts_of, name_of
 from ycsbpy.report.winner import deciding_figure
-from ycsbpy.report.write_cost import settings_text, short_text, write_text
+from ycsbpy.report.write_cost import layout_text, settings_text, short_text, write_text
 from ycsbpy.statistics.comparison import RATE
 from ycsbpy.wording import counted
 
@@ -220,6 +220,7 @@ def _servers(rows: Sequence[Variant]) -> str:
                 setup = facts_of(point).server or Setup()
                 writes = short_text(setup) if write_text(setup) else _NOT_KNOWN
                 settings = settings_text({**setup.write_settings, **setup.settings})
+                settings = "; ".join(filter(None, [layout_text(setup), settings]))
                 names.setdefault((point.subject.database, writes, settings), []).append(row.name)
     if all(writes == _NOT_KNOWN and not settings for _, writes, settings in names):
         return ""
