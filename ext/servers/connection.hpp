@@ -73,10 +73,11 @@ class Connection {
     std::int64_t added_ns = 0;
     std::uint32_t id = 0;
     std::uint32_t pool = 0;
-    std::uint32_t calls = 0;  ///< in flight
-    bool is_free = false;     ///< whether it is in its pool's queue
-    bool is_due = false;      ///< whether it sends at the end of the pass
-    bool is_blocked = false;  ///< whether it waits until its socket is writable
+    std::uint32_t calls = 0;   ///< in flight
+    bool is_free = false;      ///< whether it is in its pool's queue
+    bool is_due = false;       ///< whether it sends at the end of the pass
+    bool is_blocked = false;   ///< whether it waits until its socket is writable
+    bool is_outdated = false;  ///< whether it only waits for the answers to its calls, and is then replaced
     bool is_closed = false;
 
   private:

@@ -22,7 +22,7 @@ using engine::Outcome;
 enum class After : std::uint8_t {
     keep = 0,
     close = 1,
-    close_pool = 2,  ///< the pool's idle connections too, because they lead to the wrong server
+    renew = 2,  ///< it leads to the wrong server; Python says when which connections are replaced
 };
 
 /// What an error of the server means, by the table of the database's Python driver.

@@ -11,6 +11,8 @@
 #include <cstdio>
 #include <deque>
 #include <memory>
+#include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -74,12 +76,14 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
 
     static constexpr std::uint64_t kMailbox = ~std::uint64_t{0};
     static constexpr std::int64_t kTickNs = 250'000'000;
+    static constexpr std::int64_t kQuestionPauseNs = 50'000'000;
     static constexpr std::size_t kRoom = 256 * 1024;
     static constexpr std::size_t kMostAtOnce = 100'000;  ///< so that a pass ends although calls fail without I/O
 
     struct Pool {
         std::deque<Connection*> free;
         std::deque<std::uint32_t> waiting;  ///< clients
+        std::int64_t next_question_ns = 0;  ///< when Python may be asked again which connections are outdated
         bool is_matchable = false;          ///< whether it is in `_matchable`
     };
 
@@ -187,6 +191,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
             send_in_time(connection);
             take_ended(connection);
             update_pool(connection);
+            close_if_done(connection);
         } catch (const BadReply& error) {
             close(connection, "bad_reply", std::string("the reply is not understood: ") + error.what());
         } catch (const Lost& error) {
@@ -217,10 +222,14 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
             return;
         }
         const std::int64_t now = _received_ns != 0 ? _received_ns : loop::now_ns();
-        After after = After::keep;
+        bool must_close = false;
+        std::optional<std::string> sign;
         for (const auto [call, again_in] : ended) {
             --connection.calls;
-            after = std::max(after, call->after());
+            must_close = must_close || call->after() == After::close;
+            if (call->after() == After::renew) {
+                sign = call->detail();
+            }
             if (again_in != kNoPool) {
                 wait_in(again_in, call->client);
             } else {
@@ -228,16 +237,16 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
             }
         }
         ended.clear();
-        if (after == After::close_pool) {
-            close_idle(connection);
+        if (sign) {
+            renew_connections(connection, *sign, now);
         }
-        if (after != After::keep) {
+        if (must_close) {
             close(connection, "connection_lost", "it was closed after an error of another call");
         }
     }
 
     void update_pool(Connection& connection) {
-        const bool is_free = !connection.is_closed && connection.session().takes_call();
+        const bool is_free = !connection.is_closed && !connection.is_outdated && connection.session().takes_call();
         if (std::exchange(connection.is_free, is_free) == is_free) {
             return;
         }
@@ -277,11 +286,28 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         _is_busy = was_busy;
     }
 
-    void close_idle(const Connection& beside) {
-        for (Connection* const other : std::deque(_pools[beside.pool].free)) {
-            if (other != &beside && other->calls == 0) {
-                close(*other, {}, {});
+    /// The message shows that a connection leads to the wrong server. `ycsbpy/drivers/servers/renewals.py` has the
+    /// rule.
+    void renew_connections(const Connection& misled, const std::string& message, std::int64_t now) {
+        Pool& pool = _pools[misled.pool];
+        if (misled.is_closed || misled.is_outdated || now < pool.next_question_ns) {
+            return;
+        }
+        pool.next_question_ns = now + kQuestionPauseNs;
+        const Words answer = _context.ask({"outdated", std::to_string(misled.ticket), message});
+        const std::set<std::string> tickets(answer.begin(), answer.end());
+        for (const auto& connection : _connections) {
+            if (connection != nullptr && tickets.contains(std::to_string(connection->ticket))) {
+                connection->is_outdated = true;
+                update_pool(*connection);
+                close_if_done(*connection);
             }
+        }
+    }
+
+    void close_if_done(Connection& connection) {
+        if (connection.is_outdated && connection.calls == 0) {
+            close(connection, {}, {});
         }
     }
 

@@ -1,4 +1,4 @@
-"""A balancer of TCP connections in front of one server, which stands for several."""
+"""A balancer of TCP connections in front of one server, which stands for several, or which a test replaces."""
 
 from __future__ import annotations
 
@@ -10,19 +10,22 @@ import threading
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable, Iterator
 
 
 class Balancer(socketserver.ThreadingTCPServer):
     """Gives new connections to its ``ways`` in turn. ``keys`` counts for each way the keys of records that it has seen
-    in requests."""
+    in requests. A test may set ``to``, the server's port for new connections, and ``on_connection``."""
 
     request_queue_size = 128
 
     def __init__(self, port: int, ways: int) -> None:
         super().__init__(("127.0.0.1", 0), socketserver.BaseRequestHandler)
         self.port = self.server_address[1]
-        self._to, self._ways = port, ways
+        self.to, self._ways = port, ways
+        self.on_connection: Callable[[], object] = lambda: None
+        self._events: list[tuple[int, Callable[[], object]]] = []
+        self._lock = threading.Lock()
         self._counts: dict[socket.socket, int] = {}
 
     @property
@@ -30,12 +33,21 @@ class Balancer(socketserver.ThreadingTCPServer):
         counts = list(self._counts.values())
         return [sum(counts[way :: self._ways]) for way in range(self._ways)]
 
+    @property
+    def connections(self) -> int:
+        return len(self._counts)
+
+    def after_keys(self, count: int, event: Callable[[], object]) -> None:
+        """Call ``event`` when so many keys have been seen. All requests wait until it returns."""
+        self._events.append((count, event))
+
     def process_request(self, request: Any, client_address: Any) -> None:
         self._counts[request] = 0
+        self.on_connection()
         super().process_request(request, client_address)
 
     def finish_request(self, request: Any, client_address: Any) -> None:
-        with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", self._to)) as server:
+        with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", self.to)) as server:
             for end in (request, server):
                 end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             while True:
@@ -44,7 +56,14 @@ class Balancer(socketserver.ThreadingTCPServer):
                     return
                 if source is request:
                     self._counts[request] += data.count(b"balanced")
+                    self._call_events()
                 (server if source is request else request).sendall(data)
+
+    def _call_events(self) -> None:
+        with self._lock:
+            while self._events and sum(self.keys) >= self._events[0][0]:
+                _, event = self._events.pop(0)
+                event()
 
 
 @contextlib.contextmanager

@@ -7,10 +7,10 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import TYPE_CHECKING
 
-from ycsbpy.measure.problems import CONNECTIONS_LOST, SERVER_LEFT_OUT, Problem
+from ycsbpy.measure.problems import CONNECTIONS_LOST, CONNECTIONS_RENEWED, SERVER_LEFT_OUT, Problem
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable, Iterator
 
 __all__ = ["ConnectionLog", "connection_log", "logging_to"]
 
@@ -19,6 +19,8 @@ class ConnectionLog:
     """A ``place`` names a server, like ``mysql at 127.0.0.1:3306``."""
 
     def __init__(self) -> None:
+        self.listeners: list[Callable[[], None]] = []
+        """Called at each sign that a server has restarted or was replaced, so that it may have lost writes."""
         self.clear()
 
     def clear(self) -> None:
@@ -26,23 +28,42 @@ class ConnectionLog:
         self._lost: Counter[str] = Counter()
         self._made_again: Counter[str] = Counter()
         self._left_out: dict[str, str] = {}
+        self._renewed: Counter[str] = Counter()
+        self._signs: dict[str, str] = {}
+
+    def disturbed(self) -> None:
+        """Tell the listeners. Drivers call this, on their event loop, when a server has changed its role."""
+        for listener in self.listeners:
+            listener()
 
     def lost(self, place: str) -> None:
         self._lost[place] += 1
+        self.disturbed()
 
     def made(self, place: str) -> None:
         if self._made_again[place] < self._lost[place]:
             self._made_again[place] += 1
 
+    def renewed(self, place: str, message: str) -> None:
+        """All connections to a server are made again, because its message shows that it is the wrong one."""
+        self._signs.setdefault(place, message)
+        self._renewed[place] += 1
+        self.disturbed()
+
     def left_out(self, place: str, reason: str) -> None:
         """One of several servers has not taken a connection, or has lost its last one."""
         self._left_out.setdefault(place, reason)
+        self.disturbed()
 
     def problems(self) -> Iterator[Problem]:
         if count := self._lost.total():
             places, again = ", ".join(sorted(self._lost)), self._made_again.total()
             made = f"{again:,} {'was' if again == 1 else 'were'}" if again else "none was"
             yield Problem(CONNECTIONS_LOST, f"{count:,} to {places} broke or timed out, and {made} made again")
+        for place, rounds in self._renewed.items():
+            times = "once" if rounds == 1 else f"{rounds:,} times"
+            text = f'{times}, in case the address leads to another server now; {place} answered "{self._signs[place]}"'
+            yield Problem(CONNECTIONS_RENEWED, text)
         for place, reason in self._left_out.items():
             yield Problem(SERVER_LEFT_OUT, f"{place}: {reason}; the other servers got its load")
 

@@ -26,6 +26,7 @@ FEW_CLIENTS_AT_TIMES = "Few clients"
 PYTHON_DELAYS = "Delayed by Python"
 """The title of the problem of a run whose operations waited for the interpreter."""
 CONNECTIONS_LOST = "Connections lost"
+CONNECTIONS_RENEWED = "Connections renewed"
 SERVER_LEFT_OUT = "Server left out"
 """The titles of the warnings about connections to a server."""
 

@@ -9,6 +9,7 @@ import pytest
 from ycsbpy.drivers.connection_log import ConnectionLog, logging_to
 from ycsbpy.drivers.servers.calls import READS, WRITES, Calls
 from ycsbpy.drivers.servers.connections import Connector, Pool, SharedConnection
+from ycsbpy.drivers.servers.renewals import Renewals
 from ycsbpy.errors import ClusterError
 from ycsbpy.ops import Outcome, Result
 
@@ -149,7 +150,8 @@ def test_lost_connections_are_reported_if_the_others_are_enough(lost, is_left_ou
             await calls.run(pool, READS, work)
 
     problems = reported(main())
-    assert problems["Connections lost"].startswith(f"{len(lost)} to the test's server broke")
+    servers = ", ".join(sorted({f"server {number % 2}" for number in lost}))
+    assert problems["Connections lost"].startswith(f"{len(lost)} to {servers} broke")
     assert problems["Connections lost"].endswith("none was made again")
     assert problems.get("Server left out", "").startswith("server 1: ") == is_left_out
 
@@ -169,6 +171,65 @@ def test_a_connection_that_we_give_up_is_not_lost(kind, asks):
         pool.close()
 
     assert not reported(main())
+
+
+def test_the_pause_between_renewals_grows_and_is_forgotten():
+    now = SimpleNamespace(s=0.0)
+    renewals, rounds = Renewals(clock=lambda: now.s), []
+    for eighths in [*range(16 * 8), *range(100 * 8, 101 * 8)]:
+        now.s = eighths / 8
+        if renewals.begin_round("one"):
+            rounds.append(now.s)
+    assert rounds == [0, 0.25, 0.75, 1.75, 3.75, 7.75, 11.75, 15.75, 100, 100.25, 100.75]
+    assert renewals.is_outdated("one", renewals.rounds - 1)
+    assert not renewals.is_outdated("one", renewals.rounds)
+    assert not renewals.is_outdated("another", 0)
+
+
+class Demoted(Objects):
+    """Its refusals show the wrong server, and its time stands still."""
+
+    def __init__(self):
+        super().__init__()
+        self.renewals = Renewals(["refused"], clock=lambda: 0.0)
+
+
+@pytest.mark.parametrize("kind", [Pool, SharedConnection])
+def test_a_server_that_stays_read_only_gets_no_storm_of_connections(kind):
+    async def main():
+        connector = Demoted()
+        calls, pool, for_notes = Calls(60, refusal), kind(connector), kind(connector)
+        await for_notes.open()
+        for _ in range(100):
+            assert (await calls.run(pool, WRITES, fail, KeyError("FAILED"))).outcome is Outcome.FAILED
+        assert await calls.ask(for_notes, answer) == OK
+        assert [one.open for one in connector.made] == [False, False, True, True]
+
+    problems = reported(main())
+    assert list(problems) == ["Connections renewed"]
+    assert problems["Connections renewed"].startswith("once")
+
+
+@pytest.mark.parametrize("kind", [Pool, SharedConnection])
+@pytest.mark.parametrize(("outcome", "tries"), [("FAILED", 2), ("UNKNOWN", 1)])
+def test_our_own_call_gets_a_second_connection_if_the_wrong_server_has_not_applied_it(kind, outcome, tries):
+    async def main():
+        pool = kind(Demoted())
+        with pytest.raises(ClusterError):
+            await Calls(60, refusal).ask(pool, fail, KeyError(outcome))
+        assert len(pool.connector.made) == tries
+
+    asyncio.run(main())
+
+
+def test_a_call_without_a_connection_is_told_about_its_own_server():
+    async def main():
+        calls, dead, busy = Calls(0.05, refusal), Pool(Objects()), Pool(Objects(), 0)
+        dead.connector.room = 0
+        await calls.run(dead, READS, answer)
+        assert (await calls.run(busy, READS, answer)).detail.startswith("no connection within")
+
+    asyncio.run(main())
 
 
 def test_a_server_without_room_for_all_clients_is_one_line():

@@ -8,7 +8,8 @@ The server answered with an error                          ``FAILED``  as ``refu
 The connection was lost, or no answer came in time         ``FAILED``  ``UNKNOWN``
 =========================================================  ==========  ===========
 
-Nothing is sent twice. While the server is away, a call tries to connect until its time is over.
+Nothing is sent twice. While the server is away, a call tries to connect until its time is over. After an answer
+such as "read only", later calls get new connections (``renewals.py``).
 """
 
 from __future__ import annotations
@@ -22,7 +23,7 @@ from ycsbpy.errors import ClusterError, YcsbpyError
 from ycsbpy.ops import Outcome, Result
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable
+    from collections.abc import Awaitable, Callable, Sequence
 
     from ycsbpy.drivers.servers.connections import Connections
 
@@ -35,6 +36,10 @@ READS, WRITES = Outcome.FAILED, Outcome.UNKNOWN
 """What a call does, as its outcome if the answer is lost."""
 
 _FIRST_PAUSE_S, _LONGEST_PAUSE_S = 0.01, 0.5
+
+
+class _WrongServerError(ClusterError):
+    """An answer such as "read only" has proved that a call was not applied."""
 
 
 class Calls:
@@ -52,7 +57,7 @@ class Calls:
         self._refusal = refusal
         self._begun: dict[asyncio.Task[Any], float] = {}
         self._timer: asyncio.TimerHandle | None = None
-        self._why_unconnected = ""
+        self._why_unconnected: dict[Connections[Any], str] = {}
 
     async def run(
         self, connections: Connections[C], if_lost: Outcome, work: Callable[..., Awaitable[T]], *arguments: Any
@@ -74,14 +79,14 @@ class Calls:
                 connections.discard(connection, is_lost=task not in self._begun)
             if task in self._begun or task.uncancel():  # somebody else has cancelled it
                 raise
-            return self._too_late(if_lost, was_sent=connection is not None)
+            return self._too_late(connections, if_lost, was_sent=connection is not None)
         except Exception as error:
             if connection is None:
                 raise
             if task not in self._begun:  # the library has turned the cancellation into an error
                 task.uncancel()
                 connections.discard(connection)
-                return self._too_late(if_lost, was_sent=True)
+                return self._too_late(connections, if_lost, was_sent=True)
             return self._failure(connections, connection, error, if_lost)
         else:
             if task not in self._begun:  # the answer came at the last moment
@@ -95,12 +100,23 @@ class Calls:
         self, connections: Connections[C], work: Callable[..., Awaitable[T]], *arguments: Any, seconds: float = 0.0
     ) -> T:
         """Like ``run``, for rare calls such as those of a ``Catalog``: it tries only once to connect, and raises
-        ``ClusterError`` for a failure. ``seconds`` is another time limit. ``work`` may raise ycsbpy's own errors."""
-        place, seconds = connections.connector.place, seconds or self.seconds
-        connection, is_usable, is_lost = None, False, True
+        ``ClusterError`` for a failure. ``seconds`` is another time limit. ``work`` may raise ycsbpy's own errors.
+
+        If the wrong server has refused the work, it is tried once more on a new connection."""
+        try:
+            return await self._ask_once(connections, work, arguments, seconds or self.seconds)
+        except _WrongServerError:
+            return await self._ask_once(connections, work, arguments, seconds or self.seconds)
+
+    async def _ask_once(
+        self, connections: Connections[C], work: Callable[..., Awaitable[T]], arguments: Sequence[Any], seconds: float
+    ) -> T:
+        connector = connections.connector
+        place, connection, is_usable, is_lost = connector.place, None, False, True
         try:
             async with asyncio.timeout(seconds):
                 connection = await connections.take()
+                place = connector.place_of(connection)
                 answer = await work(connection, *arguments)
             is_usable = True
         except YcsbpyError:
@@ -113,6 +129,12 @@ class Calls:
             raise ClusterError(f"{place}: no answer within {seconds:g} s") from None
         except Exception as error:
             refusal = self._refusal(error)
+            if connection is not None and refusal is not None and connector.renewals.is_sign(refusal):
+                connector.renewals.note_sign(place, refusal.detail)
+                connections.retire(connection)
+                connection = None
+                kind = _WrongServerError if refusal.outcome is Outcome.FAILED else ClusterError
+                raise kind(f"{place}: {refusal.detail}") from error
             is_usable = refusal is not None
             raise ClusterError(f"{place}: {(refusal and refusal.detail) or one_line(error)}") from error
         finally:
@@ -134,11 +156,11 @@ class Calls:
             try:
                 connection = await connections.take()
             except ClusterError as error:
-                self._why_unconnected = str(error)
+                self._why_unconnected[connections] = str(error)
                 await asyncio.sleep(pause)
                 pause = min(2 * pause, _LONGEST_PAUSE_S)
             else:
-                self._why_unconnected = ""
+                self._why_unconnected.pop(connections, None)
                 if task.cancelling() == cancellations:
                     return connection
                 connections.give_back(connection)
@@ -149,13 +171,16 @@ class Calls:
         if refusal is None:
             connections.discard(connection)
             return Result(if_lost, error="connection_lost", detail=one_line(error))
+        connector = connections.connector
+        if connector.renewals.is_sign(refusal):
+            connector.renewals.note_sign(connector.place_of(connection), refusal.detail)
         connections.give_back(connection)
         return refusal._replace(outcome=min(refusal.outcome, if_lost))
 
-    def _too_late(self, if_lost: Outcome, *, was_sent: bool) -> Result:
+    def _too_late(self, connections: Connections[C], if_lost: Outcome, *, was_sent: bool) -> Result:
         if was_sent:
             return Result(if_lost, error="timeout", detail=f"no answer within {self.seconds:g} s")
-        detail = self._why_unconnected or f"no connection within {self.seconds:g} s"
+        detail = self._why_unconnected.get(connections) or f"no connection within {self.seconds:g} s"
         return Result(Outcome.FAILED, error="no_connection", detail=detail)
 
     def _expire(self) -> None:

@@ -9,6 +9,7 @@ from typing import Generic, TypeVar
 
 from ycsbpy.config.masking import safe_text
 from ycsbpy.drivers.connection_log import connection_log
+from ycsbpy.drivers.servers.renewals import Renewals
 from ycsbpy.errors import ClusterError
 
 __all__ = ["Connections", "Connector", "Pool", "SharedConnection", "one_line"]
@@ -33,6 +34,8 @@ class Connector(ABC, Generic[C]):
     """For messages, such as ``mysql at 127.0.0.1:3306``."""
     seconds: float = 10.0
     """The time limit of ``connect``."""
+    renewals = Renewals()
+    """A database replaces this with an object that knows its answers such as "read only"."""
 
     @abstractmethod
     async def connect(self) -> C:
@@ -41,6 +44,10 @@ class Connector(ABC, Generic[C]):
     @abstractmethod
     def abort(self, connection: C) -> None:
         """Close a connection at once, without waiting for the server. It may be closed already."""
+
+    def retire(self, connection: C) -> None:
+        """Close a shared connection as soon as the calls on it have ended."""
+        self.abort(connection)
 
     def is_open(self, connection: C) -> bool:
         """False if the server has closed the connection. A call then takes a new one, and loses nothing."""
@@ -90,6 +97,10 @@ class Connections(ABC, Generic[C]):
         """The call has no answer, so nobody knows what the connection will deliver next. Pass ``is_lost=False`` if we
         end the connection ourselves; the report then does not count it."""
 
+    def retire(self, connection: C) -> None:
+        """The call has its answer, but the connection leads to the wrong server. Other calls keep their answers."""
+        self.discard(connection, is_lost=False)
+
     @abstractmethod
     def close(self) -> None:
         """Close all connections."""
@@ -109,6 +120,10 @@ class Pool(Connections[C]):
         self.size = size
         self._idle: deque[C] = deque()
         self._all: dict[int, C] = {}
+        self._rounds_before: dict[int, int] = {}
+        """What ``Renewals`` needs to know about each connection."""
+        self._not_replaced: list[str] = []
+        """The server of each lost connection, until a new one takes its place."""
         self._connecting = 0
         self._waiting: deque[asyncio.Future[C | None]] = deque()
         """Each gets a connection, or ``None`` and a place in ``_connecting``. So no later call can overtake it."""
@@ -138,10 +153,19 @@ class Pool(Connections[C]):
     def take_idle(self) -> C | None:
         while self._idle:
             connection = self._idle.popleft()
-            if self.connector.is_open(connection):
+            if self.connector.renewals.rounds and self._is_outdated(connection):
+                self.retire(connection)
+            elif self.connector.is_open(connection):
                 return connection
-            self.discard(connection)
+            else:
+                self.discard(connection)
         return None
+
+    def _is_outdated(self, connection: C) -> bool:
+        connector = self.connector
+        return connector.renewals.is_outdated(
+            connector.place_of(connection), self._rounds_before.get(id(connection), 0)
+        )
 
     async def take(self) -> C:
         if (connection := self.take_idle()) is not None:
@@ -168,6 +192,7 @@ class Pool(Connections[C]):
 
     async def _connect(self) -> C:
         """Make a connection on a place in ``_connecting``."""
+        rounds_before = self.connector.renewals.rounds
         try:
             connection = await self.connector.connected()
         except BaseException:
@@ -176,16 +201,21 @@ class Pool(Connections[C]):
             raise
         self._connecting -= 1
         self._all[id(connection)] = connection
-        connection_log().made(self.connector.place)
+        self._rounds_before[id(connection)] = rounds_before
+        if self._not_replaced:
+            connection_log().made(self._not_replaced.pop())
         return connection
 
     def give_back(self, connection: C) -> None:
-        if not (self._waiting and self._hand_over(connection)):
+        if self.connector.renewals.rounds and self._is_outdated(connection):
+            self.retire(connection)
+        elif not (self._waiting and self._hand_over(connection)):
             self._idle.append(connection)
 
     def discard(self, connection: C, *, is_lost: bool = True) -> None:
         self.connector.abort(connection)
         if self._all.pop(id(connection), None) is not None:
+            del self._rounds_before[id(connection)]
             if is_lost:
                 self._log_loss(self.connector.place_of(connection))
             self._offer_place()
@@ -193,7 +223,8 @@ class Pool(Connections[C]):
     def _log_loss(self, server: str) -> None:
         """Count the loss, and name a server that has no connection left. At a low rate, no call may try it again."""
         log = connection_log()
-        log.lost(self.connector.place)
+        log.lost(server)
+        self._not_replaced.append(server)
         if self._all and all(self.connector.place_of(other) != server for other in self._all.values()):
             log.left_out(server, "its last connection broke or timed out")
 
@@ -221,19 +252,24 @@ class SharedConnection(Connections[C]):
     def __init__(self, connector: Connector[C]) -> None:
         super().__init__(connector)
         self._current: C | None = None
+        self._rounds_before = 0
         self._connecting = asyncio.Lock()
 
     def take_idle(self) -> C | None:
-        connection = self._current
-        if connection is None or self.connector.is_open(connection):
-            return connection
-        self.discard(connection)
-        return None
+        connection, connector = self._current, self.connector
+        if connection is None:
+            return None
+        if connector.renewals.rounds and connector.renewals.is_outdated(connector.place, self._rounds_before):
+            self.retire(connection)
+        elif not connector.is_open(connection):
+            self.discard(connection)
+        return self._current
 
     async def take(self) -> C:
         async with self._connecting:
             connection = self.take_idle()
             if connection is None:
+                self._rounds_before = self.connector.renewals.rounds
                 connection = self._current = await self.connector.connected()
                 connection_log().made(self.connector.place)
             return connection
@@ -247,6 +283,11 @@ class SharedConnection(Connections[C]):
             self.connector.abort(connection)
             if is_lost:
                 connection_log().lost(self.connector.place)
+
+    def retire(self, connection: C) -> None:
+        if connection is self._current:
+            self._current = None
+            self.connector.retire(connection)
 
     def close(self) -> None:
         if self._current is not None:

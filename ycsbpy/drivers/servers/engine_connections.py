@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from ycsbpy._native.engine import ServerEngine
+    from ycsbpy.drivers.servers.renewals import Renewals
 
     Words = Sequence[bytes | str | int]
 
@@ -32,13 +33,14 @@ _FIRST_PAUSE_S, _LONGEST_PAUSE_S = 0.01, 0.5
 class _Server(Protocol):
     """The part of ``ServerPath`` that is needed here."""
 
-    place: str
+    renewals: Renewals
 
     @property
     def needs_all(self) -> bool: ...
     def pool_sizes(self, clients: int, threads: int) -> Mapping[int, int]: ...
     async def prepare(self) -> None: ...
     async def logged_in(self, wire: Wire, pool: int, number: int) -> Words: ...
+    def server_of(self, wire: Wire) -> str: ...
     def lost(self, pool: int) -> None: ...
 
 
@@ -51,6 +53,12 @@ class _Slot:
     number: int
     thread: int
     is_open: bool = False
+    server: str = ""
+    """Where its last connection has led."""
+    rounds_before: int = 0
+    """What ``Renewals`` needs to know about that connection."""
+    is_outdated: bool = False
+    """Whether the engine was told to close that connection, so that it is not lost."""
     making: asyncio.Task[None] | None = field(default=None, repr=False)
 
 
@@ -92,6 +100,18 @@ class EngineConnections(NativeEngine):
     def close(self) -> None:
         asyncio.run_coroutine_threadsafe(self._close(), self._loop).result()
 
+    def outdated_tickets(self, ticket: int, message: str) -> list[int]:
+        """Which connections a thread must replace, now that one of them has got an answer such as "read only"."""
+        misled, renewals = self._slots[ticket], self._server.renewals
+        if renewals.begin_round(misled.server):
+            self._loop.call_soon_threadsafe(self._log.renewed, misled.server, message)
+        tickets = []
+        for slot in self._slots:
+            if slot.thread == misled.thread and slot.is_open and renewals.is_outdated(slot.server, slot.rounds_before):
+                slot.is_outdated = True
+                tickets.append(slot.ticket)
+        return tickets
+
     # -- on the event loop
 
     def tell(self, news: Words) -> None:
@@ -115,7 +135,8 @@ class EngineConnections(NativeEngine):
     async def _open(self) -> None:
         if self._is_cancelled:
             return
-        self._opening = asyncio.create_task(self._fill())
+        with logging_to(self._log):  # also for the tasks and callbacks that follow from this one
+            self._opening = asyncio.create_task(self._fill())
         await asyncio.wait([self._opening])
         if not self._opening.cancelled():
             self._opening.result()
@@ -144,7 +165,9 @@ class EngineConnections(NativeEngine):
 
     async def _make(self, slot: _Slot) -> None:
         with closing(Wire()) as wire, logging_to(self._log):
+            rounds_before = self._server.renewals.rounds
             login = await self._server.logged_in(wire, slot.pool, slot.number)
+            slot.server, slot.rounds_before, slot.is_outdated = self._server.server_of(wire), rounds_before, False
             self.engine.add(slot.thread, slot.pool, slot.ticket, wire.link, login)
         slot.is_open = True
 
@@ -152,7 +175,8 @@ class EngineConnections(NativeEngine):
         for ticket in self.engine.take_lost():
             slot = self._slots[ticket]
             slot.is_open = False
-            self._log.lost(self._server.place)
+            if not slot.is_outdated:
+                self._log.lost(slot.server)
             self._server.lost(slot.pool)
             self._make_again(slot)
 
@@ -162,7 +186,7 @@ class EngineConnections(NativeEngine):
 
     async def _keep_trying(self, slot: _Slot) -> None:
         """A try keeps its place during the pause, so that thousands of clients do not all try twice a second."""
-        pause = _FIRST_PAUSE_S
+        pause, server_before = _FIRST_PAUSE_S, slot.server
         while not slot.is_open and slot.pool in self._pools:
             async with self._at_once:
                 try:
@@ -174,7 +198,7 @@ class EngineConnections(NativeEngine):
                     pause = min(2 * pause, _LONGEST_PAUSE_S)
                 else:
                     self.engine.set_problem(slot.pool, "")
-                    self._log.made(self._server.place)
+                    self._log.made(server_before)
         slot.making = None
 
     def _tasks(self) -> list[asyncio.Task[None]]:

@@ -10,6 +10,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.masking import safe_text
 from ycsbpy.drivers.native_path import NativePath
 from ycsbpy.drivers.servers.connections import one_line
+from ycsbpy.drivers.servers.renewals import Renewals
 from ycsbpy.errors import ClusterError, YcsbpyError
 from ycsbpy.ops import Outcome, Phase, Result
 from ycsbpy.processes.cpus import usable_cpus
@@ -28,7 +29,7 @@ __all__ = ["ServerPath"]
 
 _CLIENTS_PER_THREAD = 16
 """With fewer, a thread sleeps and wakes for most operations, and each needs more CPU."""
-_KEEP, _CLOSE, _CLOSE_POOL = range(3)
+_KEEP, _CLOSE, _RENEW = range(3)
 """``After`` in ``ext/servers/context.hpp``."""
 
 
@@ -41,13 +42,15 @@ class ServerPath(NativePath):
     needs_all: ClassVar[bool] = True
     """Whether the phase begins only with all connections. If not, each thread needs one in each pool."""
     wrong_server: ClassVar[frozenset[str]] = frozenset()
-    """The names of errors after which the connections of a pool are made again."""
+    """The names of further errors after which connections are made again."""
 
     place: str
     """For messages, such as ``mysql at 127.0.0.1:3306``."""
     seconds: float
     """The time limit of a call."""
     connect_seconds = 10.0
+    renewals = Renewals()
+    """The object of the driver's connections."""
 
     # -- set before the engine asks anything
     table: str
@@ -84,9 +87,10 @@ class ServerPath(NativePath):
     def answer(self, topic: str, words: Sequence[bytes]) -> Words:
         """Answer a question of the codec."""
 
-    def place_of(self, pool: int, number: int) -> str:
-        """The server that this connection is going to try, for messages."""
-        return self.place
+    def server_of(self, wire: Wire) -> str:
+        """The one server that a wire leads to, in the form of ``place``, which may name several."""
+        database, _, addresses = self.place.partition(" at ")
+        return f"{database} at {wire.address or addresses}"
 
     def lost(self, pool: int) -> None:
         """The engine has lost a connection, or it could not be made."""
@@ -112,7 +116,6 @@ class ServerPath(NativePath):
 
     async def logged_in(self, wire: Wire, pool: int, number: int) -> Words:
         """``log_in`` within its time limit. Raises ``ClusterError`` and ``NeedsPythonError``."""
-        place = self.place_of(pool, number)
         try:
             async with asyncio.timeout(self.connect_seconds):
                 return await self.log_in(wire, pool, number)
@@ -124,10 +127,12 @@ class ServerPath(NativePath):
             reason = "nothing listens there"
         except Exception as error:  # noqa: BLE001  the server's messages are not trusted
             reason = one_line(error)
-        raise ClusterError(f"cannot connect to {place}: {reason}")
+        raise ClusterError(f"cannot connect to {self.server_of(wire)}: {reason}")
 
     def _answer(self, question: Sequence[bytes]) -> Words:
         topic, *words = question
+        if topic == b"outdated":
+            return self.connections.outdated_tickets(int(words[0]), words[1].decode(errors="replace"))
         if topic != b"error":
             return self.answer(topic.decode(), words)
         code, message = (word.decode(errors="replace") for word in words)
@@ -137,6 +142,6 @@ class ServerPath(NativePath):
                 Result(Outcome.UNKNOWN, error="connection_lost", detail=safe_text(message)),
                 _CLOSE,
             )
-        elif result.error in self.wrong_server:
-            after = _CLOSE_POOL
+        elif self.renewals.is_sign(result) or result.error in self.wrong_server:
+            after = _RENEW
         return result.error, result.detail, result.outcome, after

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy._native.engine import HAS_TLS, Link
 from ycsbpy.drivers.native_path import NeedsPythonError
+from ycsbpy.drivers.servers.settings import address_text
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -26,11 +27,14 @@ class Wire:
     link: Link
 
     def __init__(self) -> None:
+        self.address = ""
+        """Where it is connected, or has last tried to connect."""
         self._fd = -1
 
     async def connect(self, address: tuple[str, int] | str) -> None:
         """Connect to a host and port, or to the path of a Unix socket."""
         loop = asyncio.get_running_loop()
+        self.address = address if isinstance(address, str) else address_text(*address)
         if isinstance(address, str):
             await self._connect(socket.AF_UNIX, address)
             return

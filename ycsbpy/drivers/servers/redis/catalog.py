@@ -92,7 +92,11 @@ class RedisCatalog(Catalog):
         return rows
 
     async def _for_each(self, if_lost: Outcome, command: str, keys: Sequence[bytes], *arguments: str) -> list[Any]:
-        replies = await self._router.send_all(if_lost, [(key, packed((command, key, *arguments))) for key in keys])
+        router, commands = self._router, [(key, packed((command, key, *arguments))) for key in keys]
+        replies = await router.send_all(if_lost, commands)
+        if any(isinstance(reply, Result) and router.renewals.is_sign(reply) for reply in replies):
+            router.retire_connections()
+            replies = await router.send_all(if_lost, commands)
         for reply in replies:
             if isinstance(reply, Result):
                 raise ClusterError(f"redis: {reply.detail}")

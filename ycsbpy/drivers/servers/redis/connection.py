@@ -16,6 +16,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
     from ycsbpy.drivers.servers.redis.properties import Address, RedisSettings
+    from ycsbpy.drivers.servers.renewals import Renewals
 
 __all__ = ["Connection", "RedisConnector", "check_login", "packed"]
 
@@ -67,6 +68,9 @@ class Connection(asyncio.Protocol):
             if not (reply := self._waiting.popleft()).done():
                 reply.set_exception(ConnectionError(reason))
 
+    def close_when_answered(self) -> None:
+        asyncio.gather(*self._waiting, return_exceptions=True).add_done_callback(lambda _: self.abort())
+
     def _send(self) -> None:
         if self.is_open:
             self._transport.write(b"".join(self._unsent))
@@ -94,8 +98,9 @@ class Connection(asyncio.Protocol):
 
 
 class RedisConnector(Connector[Connection]):
-    def __init__(self, settings: RedisSettings, address: Address) -> None:
+    def __init__(self, settings: RedisSettings, address: Address, renewals: Renewals) -> None:
         self._settings = settings
+        self.renewals = renewals
         self.node = address
         self.host, self._port = address
         self.address = address_text(*address) if self._port else self.host
@@ -127,6 +132,9 @@ class RedisConnector(Connector[Connection]):
 
     def abort(self, connection: Connection) -> None:
         connection.abort()
+
+    def retire(self, connection: Connection) -> None:
+        connection.close_when_answered()
 
     def is_open(self, connection: Connection) -> bool:
         return connection.is_open

@@ -21,9 +21,10 @@ from ycsbpy.drivers.servers.redis.hashes import Hashes
 from ycsbpy.drivers.servers.redis.layouts import record_key, written
 from ycsbpy.drivers.servers.redis.native import RedisPath
 from ycsbpy.drivers.servers.redis.properties import PROPERTIES, RedisSettings
-from ycsbpy.drivers.servers.redis.router import Router
+from ycsbpy.drivers.servers.redis.router import WRONG_SERVER, Router
 from ycsbpy.drivers.servers.redis.strings import Strings
 from ycsbpy.drivers.servers.redis.watcher import RedisWatcher
+from ycsbpy.drivers.servers.renewals import Renewals
 from ycsbpy.ops import Outcome, Result
 
 if TYPE_CHECKING:
@@ -46,9 +47,10 @@ class RedisDriver(Driver):
     def __init__(self, config: Config) -> None:
         self._config = config
         self._settings = RedisSettings.from_config(config)
-        self._router = Router(self._settings)
+        renewals = Renewals(WRONG_SERVER)
+        self._router = Router(self._settings, renewals)
         # A call that is given up closes its connection. The catalog's must not take operations with them.
-        self._for_catalog = Router(replace(self._settings, pool_size=0))
+        self._for_catalog = Router(replace(self._settings, pool_size=0), renewals)
         fields = Fields(config)
         self._catalog = RedisCatalog(self._for_catalog, config.text("keyprefix"))
         layout = Hashes if config.text("redis.datatype") == "hash" else Strings

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import threading
+from contextvars import copy_context
 from typing import TYPE_CHECKING
 
 from hiredis import ReplyError
@@ -36,6 +37,7 @@ class RedisPath(ServerPath):
 
     def __init__(self, config: Config, settings: RedisSettings, router: Router) -> None:
         self.place = router.masters()[0].connector.place
+        self.renewals = router.renewals
         self.seconds, self.connect_seconds = settings.call_seconds, settings.dial_seconds
         self._config, self._settings, self._router = config, settings, router
         self._is_hash = config.text("redis.datatype") == "hash"
@@ -60,11 +62,11 @@ class RedisPath(ServerPath):
             return dict.fromkeys(self._used, size)
 
     async def prepare(self) -> None:
-        self._loop = asyncio.get_running_loop()
+        self._loop, self._context = asyncio.get_running_loop(), copy_context()
 
     async def log_in(self, wire: Wire, pool: int, number: int) -> Words:
         (host, port), tls = self._addresses[pool], self._settings.tls
-        connector = RedisConnector(self._settings, (host, port))
+        connector = RedisConnector(self._settings, (host, port), self.renewals)
         if pool not in self._used:
             raise ClusterError(f"{connector.place} is no longer a master")
         try:
@@ -92,7 +94,7 @@ class RedisPath(ServerPath):
         with self._lock:
             pool = self._pool_of(address)
             self._used.add(pool)
-        self._loop.call_soon_threadsafe(self._was_redirected)
+        self._loop.call_soon_threadsafe(self._was_redirected, context=self._context)
         return [pool]
 
     def lost(self, pool: int) -> None:

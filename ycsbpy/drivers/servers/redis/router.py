@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 from hiredis import ReplyError
 
+from ycsbpy.drivers.connection_log import connection_log
 from ycsbpy.drivers.servers.calls import Calls
 from ycsbpy.drivers.servers.connections import Connections, Pool, SharedConnection, one_line
 from ycsbpy.drivers.servers.redis.connection import Connection, RedisConnector, packed
@@ -21,13 +22,17 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
 
     from ycsbpy.drivers.servers.redis.properties import Address, RedisSettings
+    from ycsbpy.drivers.servers.renewals import Renewals
 
-__all__ = ["Command", "Router", "Server", "named_address", "refusal", "slot_of"]
+__all__ = ["WRONG_SERVER", "Command", "Router", "Server", "named_address", "refusal", "slot_of"]
 
 Server = Connections[Connection]
 
 Command = tuple[bytes, bytes]
 """A key, and a packed command about it."""
+
+WRONG_SERVER = ("readonly", "masterdown")
+"""The errors of a replica."""
 
 _SLOTS = 16384
 _REFRESH_PAUSE_S = 0.5
@@ -73,7 +78,8 @@ def refusal(error: Exception) -> Result | None:
 class Router:
     """``send`` and ``send_all`` return a reply of the server, or the ``Result`` of a failure."""
 
-    def __init__(self, settings: RedisSettings) -> None:
+    def __init__(self, settings: RedisSettings, renewals: Renewals) -> None:
+        self.renewals = renewals
         self._settings = settings
         self._calls = Calls(settings.call_seconds, refusal)
         self._clients = _LEAST_CLIENTS
@@ -108,6 +114,12 @@ class Router:
         self._calls.close()
         for server in self._servers.values():
             server.close()
+
+    def retire_connections(self) -> None:
+        """Let the next call to each master connect again."""
+        for master in self.masters():
+            while (connection := master.take_idle()) is not None:
+                master.retire(connection)
 
     def masters(self) -> list[Server]:
         return list(dict.fromkeys(self._owners))
@@ -158,7 +170,7 @@ class Router:
 
     def _server(self, address: Address) -> Server:
         if address not in self._servers:
-            connector, size = RedisConnector(self._settings, address), self._settings.pool_size
+            connector, size = RedisConnector(self._settings, address, self.renewals), self._settings.pool_size
             self._servers[address] = (
                 SharedConnection(connector) if size == 0 else Pool(connector, size or self._clients)
             )
@@ -179,11 +191,14 @@ class Router:
             server = self._server(address)
             if redirect["kind"] == "MOVED":
                 self._owners[slot_of(key)] = server
+                connection_log().disturbed()
                 self.refresh_soon()
             pipeline = [_ASKING, data] if redirect["kind"] == "ASK" else [data]
             answer = await self._calls.run(server, if_lost, Connection.ask_all, pipeline)
             reply = answer if isinstance(answer, Result) else answer[-1]
         if isinstance(reply, ReplyError) and (failure := refusal(reply)):
+            if self.renewals.is_sign(failure):
+                self.renewals.note_sign(server.connector.place, failure.detail)
             return failure._replace(outcome=min(failure.outcome, if_lost))
         if isinstance(reply, Result) and self._settings.is_cluster:
             self.refresh_soon()  # a replica may have taken over
@@ -194,7 +209,10 @@ class Router:
 
         async def refresh() -> None:
             with suppress(ClusterError):  # the next failure asks again
+                owners = list(self._owners)
                 await self._read_slots()
+                if self._owners != owners:
+                    connection_log().disturbed()
                 then()
             await asyncio.sleep(_REFRESH_PAUSE_S)
 

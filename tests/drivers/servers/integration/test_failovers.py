@@ -1,0 +1,49 @@
+"""A server that no longer takes writes behind an address that stays, and a node of several that dies."""
+
+import pytest
+from balancer import balancer
+from processes import until
+from serverkit import invoke
+from servers import Redis
+
+from ycsbpy.report.document import read_document
+
+both_paths = pytest.mark.parametrize("engine", ["native", "python"])
+RECORDS = {"recordcount": 20, "keyprefix": "balanced"}
+PATIENT = {"redis.read_timeout": "2m", "redis.dial_timeout": "2m"}
+CLIENTS = 4
+
+
+def run_through(front, server, path, **properties):
+    """Run updates, and return how they ended and the texts of the problems."""
+    properties = {**RECORDS, **server.properties_at(front.port), "operationcount": 400, **properties}
+    command = f"run -P workloada -p readproportion=0 --threads {CLIENTS} --allow-errors 100% --json {path}"
+    invoke(server, command, **properties)
+    document = read_document(str(path))
+    return document.phases[-1].accounting, {problem.title: problem.text for problem in document.headlines}
+
+
+@both_paths
+@pytest.mark.parametrize("pool", [{}, {"redis.pool_size": 0}], ids=["pool", "shared"])
+def test_writes_and_notes_follow_two_redis_servers_that_swap_their_roles(table, engine, pool, tmp_path):
+    Redis.require()
+    with Redis() as old, Redis() as new, balancer(old.port) as front:
+        old.cli("config", "set", "repl-diskless-sync-delay", 0)
+        new.cli("replicaof", "127.0.0.1", old.port)
+        invoke(old, "load", table=table, **RECORDS)
+
+        def swap():
+            old.cli("set", table, "last")
+            until(lambda: new.cli("get", table) == "last")
+            new.cli("replicaof", "no", "one")
+            new.cli("config", "resetstat")
+            old.cli("replicaof", "127.0.0.1", new.port)
+            front.to = new.port
+
+        front.after_keys(50, swap)
+        ended, problems = run_through(front, old, tmp_path / "run.json", table=table, engine=engine, **PATIENT, **pool)
+        assert ended.unknown == 0
+        assert 1 <= ended.failed <= 2 * CLIENTS
+        assert f'redis at 127.0.0.1:{front.port} answered "READONLY' in problems["Connections renewed"]
+        assert "Connections lost" not in problems
+        assert "cmdstat_hdel" in new.cli("info", "commandstats"), "the run deletes the note about itself"
