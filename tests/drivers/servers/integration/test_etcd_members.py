@@ -9,7 +9,11 @@ from etcd_members import kv_calls, three_members
 from processes import until
 from serverkit import invoke, started
 from servers import PASSWORD, UP_S, Etcd
+from slow_proxy import Proxy
 
+import ycsbpy
+from ycsbpy.drivers.own_reads import reading_the_leader
+from ycsbpy.proto.etcdpb_pb2 import RangeRequest
 from ycsbpy.report.document import read_document
 
 pytestmark = [pytest.mark.long, pytest.mark.parametrize("engine", ["native", "python"])]
@@ -86,6 +90,23 @@ def test_a_run_goes_on_without_the_leader_and_names_it(members, table, engine, f
     assert summary.accounting.not_found == summary.integrity_violations == 0
     (left_out,) = (problem for problem in summary.problems if problem.title == "Member left out")
     assert f"etcd at {leader.address}" in left_out.text
+
+
+def test_our_own_reads_ask_the_leader_whatever_the_workload_does(members, table, engine):
+    """etcd's metrics do not tell the kinds of reads apart, so the test looks at the requests."""
+    invoke(members[0], "load", table=table, recordcount=1, insertorder="ordered")
+    request = RangeRequest(key=f"{table}:user0".encode(), serializable=True).SerializeToString()
+    properties = {"table": table, "operationcount": 5, "engine": engine, "etcd.serializable_reads": True}
+
+    def stale_reads():
+        with Proxy(members[0].port) as proxy:
+            endpoint = {"etcd.endpoints": f"127.0.0.1:{proxy.port}"}
+            assert ycsbpy.run("workloadc", database="etcd", properties=properties | endpoint).accounting.ok == 5
+        return sum(sent.count(request) for sent in proxy.requests.values())
+
+    assert stale_reads() >= 5
+    with reading_the_leader():
+        assert stale_reads() == 0
 
 
 def test_no_operation_fails_when_its_token_ends(table, engine, tmp_path):

@@ -6,13 +6,17 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 
 import pytest
+from mongodb_clusters import Member, primary_of, three_members
 from mongodb_messages import commands_in
 from processes import until
+from serverkit import session_on
 from servers import UP_S, MongoDB
 from slow_proxy import Proxy
 
 import ycsbpy
+from ycsbpy.drivers.own_reads import reading_the_leader
 from ycsbpy.errors import UsageError
+from ycsbpy.ops import Operation, OpKind, Outcome
 
 pymongo = pytest.importorskip("pymongo")
 
@@ -108,34 +112,36 @@ def test_a_rare_option_is_left_to_pymongo(mongodb, table, option):
     assert option.partition("=")[0] in summary.why_python
 
 
-class Member(MongoDB):
-    def commands(self):
-        return [[*command, "--replSet", "set", "--oplogSize", 10] for command in super().commands()]
-
-    def command(self, *words, **more):
-        with pymongo.MongoClient(self.address, directConnection=True) as connected:
-            return connected.admin.command(*words, **more)
-
-
 @pytest.fixture(scope="module")
 def members():
     Member.require()
-    with ExitStack() as stack:
-        three = [stack.enter_context(Member()) for _ in range(3)]
-        hosts = [{"_id": number, "host": member.address} for number, member in enumerate(three)]
-        settings = {"electionTimeoutMillis": 3000, "heartbeatIntervalMillis": 500}
-        three[0].command("replSetInitiate", {"_id": "set", "members": hosts, "settings": settings})
+    with three_members() as three:
         yield three
 
 
-def primary_of(members):
-    """Wait until all members work."""
+@pytest.mark.parametrize("option", ["readPreference=secondary", "readConcernLevel=majority"])
+def test_our_own_reads_see_writes_that_the_secondaries_lack(members, table, option):
+    primary = primary_of(members)
+    first, second = (member for member in members if member is not primary)
+    url = {"mongodb.url": f"mongodb://{primary.address}/?replicaSet=set&w=1&{option}"}
+    row = Operation(0, OpKind.READ, b"key")
+    with session_on(primary, table, **url) as session:
+        driver = session.driver
 
-    def roles():
-        return [member.command("hello") for member in members]
+        async def outcomes():
+            results = [await driver.read(table, b"key", None), *await driver.batch_read(table, [row, row])]
+            return {result.outcome for result in results}
 
-    assert until(lambda: sorted(2 * it["isWritablePrimary"] + it["secondary"] for it in roles()) == [1, 1, 2], UP_S)
-    return next(member for member, role in zip(members, roles(), strict=True) if role["isWritablePrimary"])
+        async def own_outcomes():
+            with reading_the_leader():
+                return await outcomes()
+
+        with first.lagging(), second.lagging():
+            session.insert(table, b"key", {"field0": b"value"})
+            session.finish(driver.catalog().write_note(table, "", "text"))
+            assert session.finish(own_outcomes()) == {Outcome.OK}
+            assert session.finish(driver.catalog().notes(table)) == {"": "text"}
+            assert session.finish(outcomes()) == {Outcome.NOT_FOUND}
 
 
 @pytest.mark.parametrize(

@@ -13,6 +13,7 @@ import grpc
 from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.capabilities import Capabilities
 from ycsbpy.drivers.data_limits import DataLimits
+from ycsbpy.drivers.own_reads import reads_the_leader
 from ycsbpy.drivers.rowcodec import record_key, table_prefix, table_range
 from ycsbpy.drivers.servers.calls import READS, WRITES, Calls
 from ycsbpy.drivers.servers.etcd.catalog import MOST_BYTES, MOST_REQUESTS, EtcdCatalog
@@ -60,7 +61,7 @@ class EtcdDriver(Driver):
         self.members = Members(connectors(config))
         self._calls = Calls(config.number("etcd.timeout"), refusal)
         self._fields = Fields(config)
-        self._serializable = config.boolean("etcd.serializable_reads")
+        self._allows_stale_reads = config.boolean("etcd.serializable_reads")
         self._catalog = EtcdCatalog(self.ask, force=config.boolean("force"))
         self._facts: dict[str, str] = {}
 
@@ -92,6 +93,10 @@ class EtcdDriver(Driver):
 
     def catalog(self) -> EtcdCatalog:
         return self._catalog
+
+    @property
+    def _serializable(self) -> bool:
+        return self._allows_stale_reads and not reads_the_leader()
 
     async def read(self, table: str, key: bytes, fields: Sequence[str] | None) -> Result:
         request = RangeRequest(key=record_key(table, key), serializable=self._serializable)

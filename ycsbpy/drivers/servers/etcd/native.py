@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 import grpc
 
+from ycsbpy.drivers.own_reads import reads_the_leader
 from ycsbpy.drivers.rowcodec import table_range
 from ycsbpy.drivers.servers.connections import one_line
 from ycsbpy.drivers.servers.etcd.catalog import MOST_BYTES, MOST_REQUESTS
@@ -40,6 +41,7 @@ class EtcdPath(ServerPath):
     def __init__(self, members: Members, config: Config) -> None:
         self._members = members
         self._config = config
+        self._serializable = config.boolean("etcd.serializable_reads") and not reads_the_leader()
         self.place = "etcd at " + ",".join(member.address for member in members.connectors)
         self.seconds = config.number("etcd.timeout")
         self.connect_seconds = 3 * members.connector.seconds  # to check the channel, to replace it, and for the wire
@@ -72,4 +74,4 @@ class EtcdPath(ServerPath):
 
     def answer(self, topic: str, words: Sequence[bytes]) -> Words:
         prefix, end = table_range(self.table, b"")
-        return prefix, end, self._config.boolean("etcd.serializable_reads"), MOST_REQUESTS, MOST_BYTES, NO_SUCH_KEY
+        return prefix, end, self._serializable, MOST_REQUESTS, MOST_BYTES, NO_SUCH_KEY

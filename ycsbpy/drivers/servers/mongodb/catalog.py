@@ -5,11 +5,10 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING, TypeVar
 
-from pymongo import ReadPreference
 from pymongo.errors import OperationFailure
 
 from ycsbpy.drivers.catalog import Catalog
-from ycsbpy.drivers.servers.mongodb.sessions import UNAUTHORIZED, reason_of
+from ycsbpy.drivers.servers.mongodb.sessions import UNAUTHORIZED, on_primary, reason_of
 from ycsbpy.errors import UsageError
 
 if TYPE_CHECKING:
@@ -41,7 +40,8 @@ class MongoCatalog(Catalog):
     _ycsbpy_drops_whole = True
 
     def __init__(self, database: AsyncDatabase[Document], calls: Calls, sessions: Pool[AsyncClientSession]) -> None:
-        self._database = database.with_options(read_preference=ReadPreference.PRIMARY_PREFERRED)
+        self._database = on_primary(database)
+        self._as_workload = database
         self._notes = self._database["ycsbpy.tables"]
         self._calls, self._sessions = calls, sessions
 
@@ -66,9 +66,9 @@ class MongoCatalog(Catalog):
             return False
 
     async def check_access(self, table: str) -> None:
-        """Raise ``UsageError`` unless the table can be read."""
+        """Raise ``UsageError`` unless the workload can read the table. That may need no primary."""
         try:
-            await self._ask(partial(self._database[table].find_one, {}, ["_id"]))
+            await self._ask(partial(self._as_workload[table].find_one, {}, ["_id"]))
         except _NotAllowedError as error:
             raise UsageError(f"{error}; name a user with a role in mongodb.username and mongodb.password") from None
 

@@ -15,13 +15,14 @@ from pymongo.errors import InvalidName, OperationFailure
 from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.capabilities import Capabilities
 from ycsbpy.drivers.data_limits import DataLimits
+from ycsbpy.drivers.own_reads import reading_the_leader, reads_the_leader
 from ycsbpy.drivers.servers.calls import READS, WRITES, Calls
 from ycsbpy.drivers.servers.connections import Pool, one_line
 from ycsbpy.drivers.servers.mongodb import checks
 from ycsbpy.drivers.servers.mongodb.catalog import MongoCatalog, fields_of
 from ycsbpy.drivers.servers.mongodb.counters import read_mongodb
 from ycsbpy.drivers.servers.mongodb.native import MongoPath
-from ycsbpy.drivers.servers.mongodb.sessions import PROPERTIES, MongoConnector, failure, refusal
+from ycsbpy.drivers.servers.mongodb.sessions import PROPERTIES, MongoConnector, failure, on_primary, refusal
 from ycsbpy.drivers.servers.records import DONE, MISSING, NO_RECORD, Fields
 from ycsbpy.drivers.servers.watcher import Reading, ServerWatcher
 from ycsbpy.errors import ClusterError
@@ -31,6 +32,7 @@ if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping, Sequence
 
     from pymongo.asynchronous.client_session import AsyncClientSession
+    from pymongo.asynchronous.database import AsyncDatabase
 
     from ycsbpy.config import Config
     from ycsbpy.drivers.capabilities import Intent
@@ -82,7 +84,7 @@ class MongoDriver(Driver):
         self._sessions = Pool(self.connector)
         self._calls = Calls(config.number("mongodb.timeout"), refusal)
         self._fields = Fields(config)
-        self._read_concern = _option("readConcern", self._client.read_concern.document)
+        self._on_primary = on_primary(self._database)
         self._write_concern = _option("writeConcern", self._client.write_concern.document)
         self._version = "unknown"
         self._remark = checks.other_database(config, self._client.get_default_database(self._database.name).name)
@@ -162,7 +164,9 @@ class MongoDriver(Driver):
     async def read(self, table: str, key: bytes, fields: Sequence[str] | None) -> Result:
         if (name := _name(key)) is None:
             return _BAD_NAME
-        command = {"find": table, "filter": {"_id": name}, "limit": 1, "singleBatch": True, **self._read_concern}
+        command = {"find": table, "filter": {"_id": name}, "limit": 1, "singleBatch": True}
+        if concern := self._source().read_concern.document:
+            command["readConcern"] = concern
         if fields:
             command["projection"] = dict.fromkeys(fields, 1)
         answer = await self._calls.run(self._sessions, READS, self._read_command, command)
@@ -240,7 +244,8 @@ class MongoDriver(Driver):
         if not matched:
             return results | dict.fromkeys(accepted, MISSING)
         # The server only counts the records that it has found.
-        documents = await self._find(table, {"$in": accepted}, ["_id"], len(accepted))
+        with reading_the_leader():
+            documents = await self._find(table, {"$in": accepted}, ["_id"], len(accepted))
         if isinstance(documents, Result) or len(documents) != matched:
             return results | dict.fromkeys(accepted, _AMBIGUOUS)
         return results | dict.fromkeys(set(accepted) - {document["_id"] for document in documents}, MISSING)
@@ -270,7 +275,7 @@ class MongoDriver(Driver):
         self, table: str, condition: Document, fields: Sequence[str] | None, count: int, **options: Any
     ) -> list[Document] | Result:
         def find(session: AsyncClientSession) -> Awaitable[list[Document]]:
-            collection, projection = self._database[table], list(fields) if fields else None
+            collection, projection = self._source()[table], list(fields) if fields else None
             query = {"_id": condition}
             return collection.find(
                 query, projection, limit=count, batch_size=count, session=session, **options
@@ -278,8 +283,12 @@ class MongoDriver(Driver):
 
         return await self._calls.run(self._sessions, READS, find)
 
+    def _source(self) -> AsyncDatabase[Document]:
+        """The database with the read preference and the read concern that the current read needs."""
+        return self._on_primary if reads_the_leader() else self._database
+
     def _read_command(self, session: AsyncClientSession, command: Document) -> Awaitable[Document]:
-        return self._database.command(command, read_preference=self._client.read_preference, session=session)
+        return self._database.command(command, read_preference=self._source().read_preference, session=session)
 
     def _write_command(self, session: AsyncClientSession, command: Document) -> Awaitable[Document]:
         return self._database.command(command, session=session)

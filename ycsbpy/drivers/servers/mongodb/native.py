@@ -15,8 +15,9 @@ from pymongo.uri_parser import parse_uri
 
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.native_path import NeedsPythonError
+from ycsbpy.drivers.own_reads import reads_the_leader
 from ycsbpy.drivers.servers.mongodb.login import MECHANISMS, User, greet, log_in
-from ycsbpy.drivers.servers.mongodb.sessions import NOT_PRIMARY, failure, reason_of
+from ycsbpy.drivers.servers.mongodb.sessions import LATEST, NOT_PRIMARY, failure, reason_of
 from ycsbpy.drivers.servers.native_path import ServerPath
 from ycsbpy.drivers.servers.tls import tls_context
 from ycsbpy.ops import Outcome, Result
@@ -53,6 +54,7 @@ class MongoPath(ServerPath):
     def __init__(self, config: Config, connector: MongoConnector) -> None:
         self.place, self.seconds = connector.place, config.number("mongodb.timeout")
         self._config, self._client = config, connector.client
+        self._read_concern = LATEST if reads_the_leader() else connector.client.read_concern
         self._given = {name.lower(): value for name, value in connector.options.items()}
         self._tls: TlsContext | None = None
         self._user: User | None = None
@@ -105,8 +107,8 @@ class MongoPath(ServerPath):
         if hello.get("maxWireVersion", 0) < _WIRE_VERSION_OF_4_2:
             raise NeedsPythonError("the engine needs MongoDB 4.2 or newer")
         reading: Document = {}
-        if self._client.read_concern.document:
-            reading["readConcern"] = self._client.read_concern.document
+        if self._read_concern.document:
+            reading["readConcern"] = self._read_concern.document
         if self._is_direct() and "setName" in hello:
             reading["$readPreference"] = ReadPreference.PRIMARY_PREFERRED.document
         elif not hello.get("ismaster"):

@@ -13,10 +13,11 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from bson.errors import BSONError
-from pymongo import AsyncMongoClient
+from pymongo import AsyncMongoClient, ReadPreference
 from pymongo.asynchronous.client_session import AsyncClientSession
 from pymongo.errors import NotPrimaryError, OperationFailure, PyMongoError, ServerSelectionTimeoutError
 from pymongo.monitoring import ServerHeartbeatFailedEvent, ServerHeartbeatListener
+from pymongo.read_concern import ReadConcern
 from pymongo.uri_parser import split_options
 
 from ycsbpy.config.property_class import Property
@@ -29,9 +30,22 @@ from ycsbpy.ops import Outcome, Result
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+    from pymongo.asynchronous.database import AsyncDatabase
+
     from ycsbpy.config import Config
 
-__all__ = ["NOT_PRIMARY", "PROPERTIES", "UNAUTHORIZED", "Document", "MongoConnector", "failure", "reason_of", "refusal"]
+__all__ = [
+    "LATEST",
+    "NOT_PRIMARY",
+    "PROPERTIES",
+    "UNAUTHORIZED",
+    "Document",
+    "MongoConnector",
+    "failure",
+    "on_primary",
+    "reason_of",
+    "refusal",
+]
 
 Document = dict[str, Any]
 
@@ -63,6 +77,8 @@ PROPERTIES = (
 
 _ASKS_FOR_TLS = re.compile(r"^mongodb\+srv://|[?&](tls|ssl)\w*=(?!false)", re.IGNORECASE)
 _SELECTION_S = 5.0
+LATEST = ReadConcern("local")
+"""On the primary, it shows every acknowledged write. The server's default may be ``majority``, which does not."""
 UNAUTHORIZED = 13
 _NOT_DONE = {
     2: "bad_value",
@@ -89,6 +105,11 @@ NOT_PRIMARY = {
     13436: "not_primary_or_secondary",
 }
 """The errors of a member that is no longer the primary. Those of single statements come without their names."""
+
+
+def on_primary(database: AsyncDatabase[Document]) -> AsyncDatabase[Document]:
+    """The database for reads that must see every acknowledged write, whatever the URL says."""
+    return database.with_options(read_preference=ReadPreference.PRIMARY, read_concern=LATEST)
 
 
 def failure(error: Mapping[str, Any]) -> Result:
