@@ -6,11 +6,17 @@ from dataclasses import replace
 
 import pytest
 import reportkit
+from phasekit import MS, Numbered, go, taking
 
 from ycsbpy.diagnosis.conclusion import diagnose_again, diagnose_merged
 from ycsbpy.drivers.servers.watcher import Reading, Sample, ServerWatcher
 from ycsbpy.measure.diagnosis import Diagnosis, counters_of
-from ycsbpy.measure.server_facts import Setup
+from ycsbpy.measure.server_facts import Counters, Setup
+from ycsbpy.measure.summary import ErrorCount
+from ycsbpy.ops import OpKind, Phase
+from ycsbpy.report.write_cost import write_text
+from ycsbpy.runner.plan import PhasePlan
+from ycsbpy.testing import VirtualClock
 
 RUN = replace(reportkit.summary(6), times={})
 
@@ -79,3 +85,70 @@ def test_counters_that_cannot_be_compared_cost_one_note(last, reason):
     assert diagnosis.gap.isprintable()
     assert not rules(diagnosis)
     assert diagnosis.setup.syncs
+
+
+@pytest.mark.parametrize(
+    ("first", "last", "text"),
+    [
+        (Setup(True, 2), Setup(True, 2), "after a sync, on 2 replicas"),
+        (Setup(True, 2), Setup(True, 1), "after a sync, on an unknown number of replicas"),
+        (Setup(False, 1), Setup(True, 1), "before or after a sync, on one server"),
+        (Setup(None, 1), Setup(True, 1), "after a sync, on one server"),
+        (None, Setup(True, 2, only_leader_syncs=True), "after a sync of only the leader, on 2 replicas"),
+        (
+            Setup(True, 1, write_settings={"fsync": "on"}),
+            Setup(False, 1, write_settings={"fsync": "off"}),
+            "before or after a sync, on one server (fsync=on, then off)",
+        ),
+    ],
+)
+def test_the_line_about_writes_holds_for_the_whole_phase(first, last, text):
+    assert write_text(watched(Reading(setup=first), Reading(setup=last)).setup) == f"acknowledged {text}"
+
+
+def run_of(read_ms, write_ms, target=None):
+    """One client reads and updates in turns. Without a time for reads, it only updates."""
+    clock = VirtualClock()
+    workload = Numbered(lambda number: OpKind.READ if read_ms and number % 2 else OpKind.UPDATE)
+
+    def answer(number):
+        return taking(clock, MS * (read_ms if workload.kinds(number) is OpKind.READ else write_ms))(number)
+
+    return go(clock, PhasePlan(Phase.RUN, None, target=target, seconds=4), answer, workload)
+
+
+def all_rules(summary, setup=None, servers=1, **growth):
+    recorded = Diagnosis(1.0, setup=setup, _counters=Counters(summary.seconds, servers, growth))
+    return {finding.rule for finding in diagnose_again(summary, recorded).findings} - {"client_cpu"}
+
+
+@pytest.mark.parametrize(
+    ("read_ms", "write_ms", "setup", "growth", "is_advised"),
+    [
+        (1, 20, Setup(True, 1), {}, False),
+        (0, 20, Setup(True, 1), {}, False),
+        (1, 20, Setup(None, 0), {}, False),
+        (1, 20, Setup(True, 2), {"syncs": 100, "sync_s": 0.01}, False),  # nobody times the replica
+        (1, 20, Setup(True, 1), {"syncs": 100, "sync_s": 0.01}, True),
+        (0, 20, Setup(False, 1), {}, True),
+        (20, 21, Setup(True, 1), {}, True),  # the server is far away
+    ],
+)
+def test_slow_writes_get_the_advice_of_more_clients_only_if_their_waits_were_measured(
+    read_ms, write_ms, setup, growth, is_advised
+):
+    assert all_rules(run_of(read_ms, write_ms), setup, **growth) == ({"few_clients"} if is_advised else set())
+
+
+def test_a_target_that_slow_writes_have_missed_gets_no_guess():
+    (missed,) = run_of(1, 20, target=500).problems
+    assert missed.text.endswith("mostly in writes, and it is not known what these waited for")
+
+
+def test_a_full_machine_is_no_cause_if_the_server_has_died():
+    full = {"machine_ticks": 100, "machine_busy_ticks": 100}
+    run = replace(RUN, target=None)
+    assert "other_programs" in all_rules(run, **full)
+    assert "other_programs" not in all_rules(run, servers=0, **full)
+    lost = ErrorCount("READ", "FAILED", "no_connection", 9, "")
+    assert "other_programs" not in all_rules(replace(run, errors=(lost,)), **full)

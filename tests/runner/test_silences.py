@@ -6,12 +6,14 @@ import pytest
 from phasekit import MS, OK, SECOND, go, taking
 
 from ycsbpy.measure.call_counts import CallCounts
+from ycsbpy.measure.diagnosis import Diagnosis
+from ycsbpy.measure.server_facts import Counters, Probe
 from ycsbpy.measure.silences import no_answers
 from ycsbpy.measure.summary import ClientLoad
 from ycsbpy.ops import Outcome, Phase, Result
 from ycsbpy.runner.client_estimate import too_few_clients
 from ycsbpy.runner.plan import PhasePlan
-from ycsbpy.runner.run_problems import after_early_warning, cpu_advice, problems_of
+from ycsbpy.runner.run_problems import after_early_warning, cpu_advice, problems_of, with_diagnosis
 from ycsbpy.testing import VirtualClock
 
 PLAN = PhasePlan(Phase.RUN, None, clients=4, target=50, seconds=8)
@@ -33,16 +35,16 @@ def frozen(begin_s, end_s, limit_s=10, plan=PLAN):
 @pytest.mark.parametrize(
     ("times", "text"),
     [
-        ((0, 99), "answered no operation"),
-        ((0.1, 99), "stopped answering in the first 1 s, and did not answer again"),
-        ((0.1, 99, 0.3), "stopped answering in the first 1 s, and did not answer again"),
-        ((0.05, 8.5), "stopped answering in the first 1 s, for at least 7 s"),
-        ((3.9, 99, 1), "stopped answering about 4 s after the start, and did not answer again"),
+        ((0, 99), "from the start, until the end"),
+        ((0.1, 99), "in the first 1 s, until the end"),
+        ((0.1, 99, 0.3), "in the first 1 s, until the end"),
+        ((0.05, 8.5), "in the first 1 s, for at least 7 s"),
+        ((3.9, 99, 1), "about 4 s after the start, until the end"),
     ],
 )
-def test_a_server_that_stops_answering_is_named_and_no_clients_are_advised(times, text):
+def test_a_silence_is_named_and_no_clients_are_advised(times, text):
     summary = frozen(*times)
-    assert [problem.text.endswith(f"the server {text}") for problem in summary.problems].count(True) == 1
+    assert [problem.text.endswith(f"operations got no answer {text}") for problem in summary.problems].count(True) == 1
     assert not any(advice in str(summary.problems) for advice in ("queue", "--threads"))
     assert too_few_clients(summary) is None
 
@@ -50,11 +52,38 @@ def test_a_server_that_stops_answering_is_named_and_no_clients_are_advised(times
 def test_each_silence_is_counted_without_a_target_too():
     summary = frozen(2.9, 6.1, plan=PhasePlan(Phase.RUN, None, seconds=8))
     assert list(map(str, summary.problems)) == [
-        "No answers: the server stopped answering about 3 s after the start, for at least 3 s"
+        "No answers: operations got no answer about 3 s after the start, for at least 3 s"
     ]
     assert no_answers(replace(summary, windows=[*summary.windows] * 2)).text.endswith(
         "1 more time, last after about 3 s"
     )
+
+
+STOPPED, ALIVE, UNKNOWN = "the server stopped answering", "answered other questions meanwhile", ""
+
+
+@pytest.mark.parametrize(
+    ("probes", "verdict"),
+    [
+        ([(4.0, 4.1, True)], ALIVE),
+        ([(4.0, 4.1, False)], STOPPED),  # refused
+        ([(4.0, 7.0, False)], STOPPED),
+        ([(4.0, 6.1, True)], STOPPED),  # answered together with the operations
+        ([(4.0, 4.1, True), (5.0, 5.1, False)], STOPPED),
+        ([(5.9, 6.1, True)], UNKNOWN),
+        ([(1.0, 1.1, True)], UNKNOWN),
+        ([], UNKNOWN),
+    ],
+)
+@pytest.mark.parametrize("target", [None, 50])
+def test_only_a_probe_within_the_silence_tells_whether_the_server_had_stopped(probes, verdict, target):
+    summary = frozen(2.9, 6.1, plan=PhasePlan(Phase.RUN, None, target=target, seconds=8))
+    start_ns = summary.started_wall_ns
+    sent = [Probe(start_ns + round(a * SECOND), start_ns + round(b * SECOND), answered) for a, b, answered in probes]
+    diagnosed = with_diagnosis(summary, Diagnosis(1.0, _counters=Counters(probes=tuple(sent))))
+    text = str(diagnosed.problems)
+    assert text.count("about 3 s after the start") == 1
+    assert [each for each in (STOPPED, ALIVE) if each in text] == ([verdict] if verdict else [])
 
 
 def test_pauses_slow_operations_and_refusals_are_no_silence():

@@ -11,6 +11,7 @@ from ycsbpy.diagnosis.metrics import POOLS, READS, WRITES
 from ycsbpy.diagnosis.rules import findings
 from ycsbpy.diagnosis.server_rules import ServerFigures, events, server_findings
 from ycsbpy.measure.diagnosis import SHORTEST_S, Diagnosis, counters_of
+from ycsbpy.measure.server_facts import Setup
 from ycsbpy.ops import TOTAL
 from ycsbpy.wording import counted
 
@@ -62,8 +63,7 @@ def diagnose_again(summary: Summary, recorded: Diagnosis, *, is_whole: bool = Tr
     diagnosis = replace(recorded, rate=summary.throughput, breakdowns=parts, missed=missed, is_short=_is_short(run))
     if diagnosis.is_short:
         return replace(diagnosis, findings=events(counters))
-    syncs = recorded.setup.syncs if recorded.setup else None
-    return replace(diagnosis, findings=server_findings(ServerFigures(run, counters, syncs)))
+    return replace(diagnosis, findings=server_findings(ServerFigures(run, counters, recorded.setup or Setup())))
 
 
 def diagnose_merged(

@@ -15,6 +15,7 @@ from ycsbpy.diagnosis.figures import pool_size
 from ycsbpy.diagnosis.metrics import POOLS, READS, SLOW_SYNC_S
 from ycsbpy.measure.diagnosis import FEW_CLIENTS, Finding
 from ycsbpy.measure.problems import BUSY_MACHINE, TARGET_MISSED
+from ycsbpy.measure.silences import has_outage
 from ycsbpy.runner.client_estimate import too_few_clients
 from ycsbpy.runner.contention import conflicts_met, failed_by_conflicts, lost_attempts
 from ycsbpy.runner.python_delays import PYTHON_DELAYS
@@ -45,6 +46,8 @@ def findings(run: Figures) -> tuple[Finding, ...]:
 def most_important(found: Sequence[Finding], run: Figures) -> tuple[Finding, ...]:
     """At most three, ordered by the time that they explain."""
     causes = [finding for finding in found if not any(_follows_from(finding, other, run) for other in found)]
+    if has_outage(run.summary):
+        causes = [finding for finding in causes if finding.rule != "other_programs"]
     causes.sort(key=lambda finding: -finding.explains_ns)
     return tuple(causes[:3])
 
@@ -65,8 +68,9 @@ def _follows_from(finding: Finding, other: Finding, run: Figures) -> bool:
 # ---- the client
 
 
-def few_clients(run: Figures) -> Finding | None:
-    """All clients wait for answers, although these do not queue in the cluster."""
+def few_clients(run: Figures, *, knows_writes: bool = False) -> Finding | None:
+    """All clients wait for answers, although these do not queue in the cluster. ``knows_writes`` says that a server
+    has measured what its writes wait for, as the metrics of stores do."""
     summary, waited = run.summary, run.time_in("client")
     if (
         summary.phase == "load"
@@ -84,7 +88,7 @@ def few_clients(run: Figures) -> Finding | None:
     has_room = True if run.hosts else None
     if run.time_in(*_QUEUES).ns > run.service_ns / 2:
         has_room = False
-    finding = too_few_clients(summary, len(run.served), has_room=has_room)
+    finding = too_few_clients(summary, len(run.served), has_room=has_room, knows_writes=knows_writes or bool(run.hosts))
     return finding and replace(finding, explains_ns=waited.ns)
 
 

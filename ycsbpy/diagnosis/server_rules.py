@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.diagnosis.figures import Figures, Time
     from ycsbpy.measure.diagnosis import Breakdown
-    from ycsbpy.measure.server_facts import Counters
+    from ycsbpy.measure.server_facts import Counters, Setup
 
 __all__ = ["ServerFigures", "events", "server_findings"]
 
@@ -42,11 +42,16 @@ _FOR_A_GENERATOR = 50
 
 @dataclass(frozen=True)
 class ServerFigures:
-    """``syncs`` is that of the ``Setup``."""
+    """What the rules for servers work with."""
 
     run: Figures
     counters: Counters
-    syncs: bool | None
+    setup: Setup
+
+    @property
+    def knows_writes(self) -> bool:
+        """Whether the counters cover all that a write waits for. No server times its wait for replicas."""
+        return self.setup.copies == 1 and (self.setup.syncs is False or "sync_s" in self.counters.growth)
 
     @cached_property
     def records(self) -> int:
@@ -111,7 +116,7 @@ def server_findings(server: ServerFigures) -> tuple[Finding, ...]:
     if server.counters.restarted:
         return happened
     found = [rule(server) for rule in (slow_syncs, cache_misses, conflicts, other_traffic)]
-    found += [client_cpu(server.run), busy_machine(server) or few_clients(server.run)]
+    found += [client_cpu(server.run), busy_machine(server) or few_clients(server.run, knows_writes=server.knows_writes)]
     causes = [finding for finding in found if finding is not None]
     if any(finding.rule in ("conflicts", "other_traffic") for finding in causes):
         causes = [finding for finding in causes if finding.rule != FEW_CLIENTS]
@@ -124,7 +129,7 @@ def slow_syncs(server: ServerFigures) -> Finding | None:
     count = counters.of("syncs")
     if "syncs" not in counters.growth and server.run.is_whole:
         count = min(counters.of("most_syncs"), server.writes + server.others("requests"))
-    if server.syncs is False or count < _FEWEST or not server.writes:
+    if server.setup.syncs is False or count < _FEWEST or not server.writes:
         return None
     sync_ns = counters.of("sync_s") / count * NS_PER_SECOND
     busy = min(1.0, counters.of("sync_s") / (counters.seconds * counters.servers or 1))
@@ -191,6 +196,8 @@ def busy_machine(server: ServerFigures) -> Finding | None:
     """The server shares the client's machine, which has no core left. More clients would not help."""
     counters, summary = server.counters, server.run.summary
     has_its_rate = summary.target and not any(problem.title == TARGET_MISSED for problem in summary.problems)
+    if not counters.servers:  # it has not answered at the end
+        return None
     if has_its_rate or not _is_machine_full(counters) or server.run.in_flight <= 2:
         return None
     evidence = f"the server shares this machine with the client, and it is {_machine_busy(counters):.0%} busy"

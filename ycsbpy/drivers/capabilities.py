@@ -79,6 +79,13 @@ class Watcher(Protocol):
     async def begin(self, *, reads: bool) -> None:
         """Without ``reads``, the user wants no diagnosis, and the servers are not asked."""
 
+    @property
+    def servers(self) -> int:
+        """How many servers ``begin`` has read."""
+
+    async def is_answered(self) -> bool:
+        """Whether all of these servers answer now."""
+
     async def end(self, summary: Summary) -> Summary:
         """Return the summary with what the servers have shown. Their settings and counters go into a ``diagnosis``
         that has no findings yet."""

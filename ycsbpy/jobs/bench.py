@@ -95,7 +95,7 @@ async def _performed(running: RunningJob, *, has_client: bool) -> Document:
 
 async def _write(running: RunningJob, database: Database, ready: Ready, *, has_client: bool) -> None:
     """A worker ``has_client``, which shows the progress."""
-    job = running.job = with_watcher(running.job, database.capabilities, ready.driver)
+    job = running.job = with_watcher(running.job, database, ready.driver)
     with (
         recording(job.outputs, job.settings.shown_latency, job.workload.kind_names) as files,
         nullcontext(running.observer) if has_client else database.shown(running.observer) as running.observer,

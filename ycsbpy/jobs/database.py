@@ -74,6 +74,10 @@ class Database:
             self._made = self._new_driver(replace(self.config, settings=self._asked))
         return self._made
 
+    def second_driver(self) -> Driver | SyncDriver:
+        """A new driver like that of the job, which shares no connection with it."""
+        return self._new_driver(self.config)
+
     def _new_driver(self, config: Config) -> Driver | SyncDriver:
         driver = self.choice.driver_class.from_config(config)
         assert isinstance(driver, Driver | SyncDriver)  # the registry has checked the class

@@ -12,8 +12,9 @@ from inspect import signature
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.jobs.probes import Prober
 from ycsbpy.measure.diagnosis import counters_of
-from ycsbpy.measure.progress import Observer, Observers
+from ycsbpy.measure.progress import Observer, Observers, Silent
 from ycsbpy.runner.run_problems import with_diagnosis
 from ycsbpy.workload.base import Workload
 
@@ -21,9 +22,11 @@ if TYPE_CHECKING:
     from collections.abc import AsyncIterator
 
     from ycsbpy.drivers.base import DriverBase
-    from ycsbpy.drivers.capabilities import Capabilities, Watcher
+    from ycsbpy.drivers.capabilities import Watcher
+    from ycsbpy.jobs.database import Database
     from ycsbpy.jobs.job import Job, Say
     from ycsbpy.measure.diagnosis import Diagnosis
+    from ycsbpy.measure.server_facts import Probe
     from ycsbpy.measure.summary import Summary
 
 __all__ = ["around_phases", "with_metrics", "with_watcher"]
@@ -49,18 +52,25 @@ async def with_metrics(observer: Observer, job: Job, say: Say) -> AsyncIterator[
         yield Observers(observer, metrics)
 
 
-def with_watcher(job: Job, capabilities: Capabilities, driver: DriverBase) -> Job:
+def with_watcher(job: Job, database: Database, driver: DriverBase) -> Job:
     """The job with the database's watcher around each measured phase. Of several shards, only one asks the servers."""
-    new_watcher = capabilities.watcher
+    new_watcher = database.capabilities.watcher
     if new_watcher is None or job.settings.shard.index:
         return job
 
     async def watched(run: Run, *arguments: Any, **options: Any) -> Summary:
         watcher = new_watcher(driver)
-        summary = await watcher.end(await _after_begin(watcher, job, partial(run, *arguments, **options)))
+        prober = Prober(watcher, database.second_driver if database.given is None else None)
+        if job.config.boolean("diagnosis"):
+            options["observer"] = Observers(options.get("observer") or Silent(), prober)
+        try:
+            summary = await _after_begin(watcher, job, partial(run, *arguments, **options))
+        finally:
+            probes = await prober.finish()
+        summary = await watcher.end(summary)
         if summary.diagnosis is None:
             return summary
-        return _diagnosed(summary, summary.diagnosis, job)
+        return _diagnosed(summary, summary.diagnosis, job, probes)
 
     return around_phases(job, lambda run: partial(watched, run))
 
@@ -85,13 +95,14 @@ async def _after_begin(watcher: Watcher, job: Job, run: Run) -> Summary:
         await asyncio.wait([later])
 
 
-def _diagnosed(summary: Summary, recorded: Diagnosis, job: Job) -> Summary:
+def _diagnosed(summary: Summary, recorded: Diagnosis, job: Job, probes: tuple[Probe, ...]) -> Summary:
     from ycsbpy.diagnosis.conclusion import diagnose_again
 
     counters = counters_of(recorded)
-    if counters is not None and type(job.workload).own_calls is not Workload.own_calls:
-        # Nobody knows how many requests its operations send.
-        recorded = replace(recorded, _counters=replace(counters, requests_per_record={}))
+    if counters is not None:
+        if type(job.workload).own_calls is not Workload.own_calls:
+            counters = replace(counters, requests_per_record={})  # nobody knows how many requests its operations send
+        recorded = replace(recorded, _counters=replace(counters, probes=probes))
     diagnosis = diagnose_again(summary, recorded, is_whole=job.settings.shard.is_whole)
     return with_diagnosis(replace(summary, diagnosis=None), diagnosis)
 

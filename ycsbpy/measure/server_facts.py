@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping  # noqa: TC003  reports are read by their annotations
 from dataclasses import dataclass, field
 
-__all__ = ["Counters", "Setup"]
+__all__ = ["Counters", "Probe", "Setup"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,12 +29,22 @@ class Setup:
 
 
 @dataclass(frozen=True, slots=True)
+class Probe:
+    """A question that tells whether the servers were alive while operations waited. Times are since 1970."""
+
+    asked_wall_ns: int
+    ended_wall_ns: int
+    is_answered: bool
+
+
+@dataclass(frozen=True, slots=True)
 class Counters:
     """By how much the counters of ``servers`` servers grew in ``seconds`` around a phase, for all their clients.
 
     ``growth`` has the names of ``drivers/servers/watcher.py``, and lacks those that the database does not count. It may
     include up to ``lag_s`` seconds of our earlier work. ``requests_per_record`` has the most requests that the driver
     sends for a read, an update and so on. ``cache_setting`` names the setting of the cache's size.
+    ``probes`` were sent only while no operation was answered.
     """
 
     seconds: float = 0.0
@@ -44,6 +54,7 @@ class Counters:
     lag_s: float = 0.0
     requests_per_record: Mapping[str, int] = field(default_factory=dict)
     cache_setting: str = ""
+    probes: tuple[Probe, ...] = ()
 
     def of(self, name: str) -> float:
         """The growth of a counter; 0 if there is none."""

@@ -1,10 +1,12 @@
-"""Finds the times in which operations waited and the server answered none. More clients would only have waited too."""
+"""Finds the times in which operations waited and none was answered. More clients would only have waited too."""
 
 from __future__ import annotations
 
+from enum import Enum, auto
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.measure.diagnosis import counters_of
 from ycsbpy.measure.problems import Problem
 from ycsbpy.ops import TOTAL
 from ycsbpy.wording import counted, seconds
@@ -15,7 +17,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
     from ycsbpy.measure.windows import Window
 
-__all__ = ["NO_ANSWERS", "no_answers", "silent_ns"]
+__all__ = ["NO_ANSWERS", "has_answers", "has_outage", "no_answers", "silent_ns"]
 
 NO_ANSWERS = "No answers"
 """The title of the problem."""
@@ -26,7 +28,17 @@ _PAUSED_NS = 1.5 * NS_PER_SECOND
 _USUAL_TIMES = 10
 """A shorter silence, as a multiple of the fastest operation of its kind, is just the time that these take."""
 _UNANSWERED = ("timeout", "no_connection")
+_PATIENCE_NS = 0.9 * NS_PER_SECOND
+"""A probe that was asked later than this before the end of a silence may just have been slow."""
 _FAILURES = ("-FAILED", "-UNKNOWN")
+
+
+class _State(Enum):
+    """What is known about the server during a silence."""
+
+    UNKNOWN = auto()
+    ALIVE = auto()
+    STOPPED = auto()
 
 
 class _Silence(NamedTuple):
@@ -42,29 +54,65 @@ class _Silence(NamedTuple):
 
 
 def no_answers(summary: Summary) -> Problem | None:
-    """The warning that the server stopped answering, and from when."""
+    """The warning that operations got no answer, from when, and what the probes have shown about the server."""
     found = _silences(summary)
     if not found:
         return None
+    states = {_state_of_server(summary, silence) for silence in found} - {_State.UNKNOWN}
+    if states == {_State.STOPPED}:
+        return Problem(NO_ANSWERS, f"the server stopped answering {_when(found)}")
+    text = f"operations got no answer {_when(found)}"
+    if states == {_State.ALIVE}:
+        text += "; the server answered other questions meanwhile, so they waited for something like a lock, a replica "
+        text += "or a pooler's connection"
+    return Problem(NO_ANSWERS, text)
+
+
+def _when(found: Sequence[_Silence]) -> str:
     first, last = found[0], found[-1]
-    if not first.start_ns and not first.has_ended:
-        return Problem(NO_ANSWERS, "the server answered no operation")
-    text = f"the server stopped answering in the first {_time(first.start_ns)}"
-    if first.start_ns > 2 * NS_PER_SECOND:
-        text = f"the server stopped answering about {_time(first.start_ns)} after the start"
-    elif not first.start_ns:
-        text = "the server did not answer from the start"
+    if not first.start_ns:
+        text = "from the start"
+    elif first.start_ns > 2 * NS_PER_SECOND:
+        text = f"about {_time(first.start_ns)} after the start"
+    else:
+        text = f"in the first {_time(first.start_ns)}"
     if first.has_ended:
         text += f", for at least {_time(first.ns)}"
     if len(found) > 1:
         text += f", and {counted(len(found) - 1, 'more time')}, last after about {_time(last.start_ns)}"
     if not last.has_ended:
-        text += ", and did not answer again"
-    return Problem(NO_ANSWERS, text)
+        text += ", until the end"
+    return text
+
+
+def _state_of_server(summary: Summary, silence: _Silence) -> _State:
+    """What the probes within a silence have shown. An answer after its end may come from a server that is back."""
+    counters = counters_of(summary.diagnosis) if summary.diagnosis else None
+    start_ns, end_ns = summary.started_wall_ns + silence.start_ns, summary.started_wall_ns + silence.end_ns
+    state = _State.UNKNOWN
+    for probe in counters.probes if counters else ():
+        if not start_ns <= probe.asked_wall_ns <= end_ns:
+            continue
+        is_within = probe.ended_wall_ns <= end_ns
+        if probe.is_answered and is_within:
+            state = _State.ALIVE
+        elif is_within or end_ns - probe.asked_wall_ns >= _PATIENCE_NS:
+            return _State.STOPPED
+    return state
+
+
+def has_outage(summary: Summary) -> bool:
+    """Whether calls waited in vain, or lost their server. A full machine or the clients are then not the cause."""
+    return any(error.error in (*_UNANSWERED, "connection_lost") for error in summary.errors) or silent_ns(summary) > 0
+
+
+def has_answers(window: Window) -> bool:
+    """Whether an operation ended in a window without failing."""
+    return any(part.count and not name.endswith(_FAILURES) for name, part in window.series.items())
 
 
 def silent_ns(summary: Summary) -> int:
-    """How long the server did not answer, in all."""
+    """How long no operation was answered, in all."""
     return sum(silence.ns for silence in _silences(summary))
 
 
@@ -104,8 +152,7 @@ def _gaps(windows: Sequence[Window]) -> Iterator[tuple[_Silence, int, int]]:
     right after it. These tell it from a pause between operations, and from errors that come at once."""
     start_ns, end_ns, waited_ns, longest_ns = None, 0, 0, 0
     for window in windows:
-        is_answered = any(part.count and not name.endswith(_FAILURES) for name, part in window.series.items())
-        is_silent = not is_answered and window.end_ns - window.start_ns < _PAUSED_NS
+        is_silent = not has_answers(window) and window.end_ns - window.start_ns < _PAUSED_NS
         if start_ns is None and not is_silent:
             continue
         if start_ns is None:

@@ -35,7 +35,7 @@ def setup_of(summary: Summary) -> Setup | None:
 def has_writes(summary: Summary) -> bool:
     if summary.calls:
         return any(counts.bytes_written for counts in summary.calls.values())
-    return any(ended.done for kind, ended in summary.by_kind.items() if kind not in _READS)
+    return any(ended.ok for kind, ended in summary.by_kind.items() if kind not in _READS)
 
 
 def write_text(setup: Setup | None) -> str:

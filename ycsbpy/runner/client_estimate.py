@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.windows import Window
     from ycsbpy.runner.plan import PhasePlan
 
-__all__ = ["ClientEstimate", "is_unsteady", "needed", "too_few_clients"]
+__all__ = ["ClientEstimate", "has_slow_writes", "is_unsteady", "needed", "too_few_clients"]
 
 _ENOUGH = 20
 """Operations in a window from which its mean service time is used."""
@@ -46,6 +46,10 @@ _NOTABLE_SILENCE = 0.1
 """If the server did not answer for this share of the time, the mean says nothing about the clients."""
 _MOSTLY_OWN = 0.75
 """If a scenario's own code or sleep has this share of the time, its clients hardly load the cluster."""
+_SLOW_WRITE_NS = 4_000_000
+"""A write that takes this much longer than a read may wait for a slow sync."""
+_NOTABLE_WRITES = 0.4
+"""If writes wait for this share of the time, their cause comes before the number of clients."""
 _BEHIND_NS = 100_000_000
 _SPREAD, _SPREAD_WITH_ROOM = 2, 6
 """Operations queue if the usual one takes this multiple of the fastest. The second is for stores that show no queue."""
@@ -59,10 +63,13 @@ def needed(rate: float, service_ns: float) -> int:
     return math.ceil(busy + 3 * math.sqrt(busy) + 2)
 
 
-def too_few_clients(summary: Summary, stores: int = 1, *, has_room: bool | None = None) -> Finding | None:
+def too_few_clients(
+    summary: Summary, stores: int = 1, *, has_room: bool | None = None, knows_writes: bool = False
+) -> Finding | None:
     """The advice of more clients, if there is evidence that they would help. ``has_room`` says whether the metrics of
-    the ``stores`` show that requests do not queue there; ``None`` if there are none. The caller has ruled out the
-    client's CPU, and that the phase kept its target."""
+    the ``stores`` show that requests do not queue there; ``None`` if there are none. ``knows_writes`` says
+    that the server has measured what its writes wait for. The caller has ruled out the client's CPU, and that the phase
+    kept its target."""
     mean_ns, rate = _mean_ns(summary), _highest_rate(summary)
     if not mean_ns or contention(summary):
         return None
@@ -71,11 +78,31 @@ def too_few_clients(summary: Summary, stores: int = 1, *, has_room: bool | None 
         return None
     if not _is_mostly_own(summary) and (is_unsteady(summary) or _may_queue(summary, stores, has_room=has_room)):
         return None
+    if has_slow_writes(summary) and not knows_writes:
+        return None
     if silent_ns(summary) >= _NOTABLE_SILENCE * summary.elapsed_ns > 0:
         return None
     enough = max(needed(rate, mean_ns), summary.clients + 1) if rate else _WITHOUT_TARGET * summary.clients
     evidence = _reach(summary.clients, mean_ns, summary.batch)
     return Finding(FEW_CLIENTS, TOO_FEW_CLIENTS, evidence, f"Try --threads {enough}")
+
+
+def has_slow_writes(summary: Summary) -> bool:
+    """Whether much of the time went into writes that may have waited for a slow disk or replica. Reads show how much of
+    a write's time is the network's."""
+    answered = {kind: summary.series[kind].service for kind in summary.by_kind if kind in summary.series}
+    usual_ns = {kind: counts.value_at_percentile(50) for kind, counts in answered.items() if counts.total}
+    writes = [kind for kind in usual_ns if _is_write(summary, kind)]
+    read_ns = min((ns for kind, ns in usual_ns.items() if kind not in writes), default=0)
+    slow = [kind for kind in writes if usual_ns[kind] - read_ns >= _SLOW_WRITE_NS]
+    waited_ns = sum((usual_ns[kind] - read_ns) * answered[kind].total for kind in slow)
+    return not _is_mostly_own(summary) and waited_ns > _NOTABLE_WRITES * _service_ns(summary)
+
+
+def _is_write(summary: Summary, kind: str) -> bool:
+    if kind in summary.calls:
+        return summary.calls[kind].bytes_written > 0
+    return kind not in ("READ", "SCAN", "BATCH_READ")
 
 
 def is_unsteady(summary: Summary) -> bool:

@@ -19,7 +19,7 @@ from ycsbpy.measure.silences import NO_ANSWERS, no_answers, silent_ns
 from ycsbpy.measure.summary import TOTAL, Accounting
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.runner.calls import INTERRUPTED
-from ycsbpy.runner.client_estimate import is_unsteady, too_few_clients
+from ycsbpy.runner.client_estimate import has_slow_writes, is_unsteady, too_few_clients
 from ycsbpy.runner.contention import contention
 from ycsbpy.runner.python_delays import PYTHON_DELAYS
 from ycsbpy.runner.stop import INTERRUPT, NO_PROGRESS
@@ -241,14 +241,16 @@ def _stopped(plan: PhasePlan, summary: Summary, seen: Sequence[Problem]) -> Prob
 
 
 def with_diagnosis(summary: Summary, diagnosis: Diagnosis) -> Summary:
-    """Add the diagnosis to a phase. It knows the stores, so it can change the reason of a missed target."""
+    """Add the diagnosis to a phase. It knows the servers, so it can tell the reason of a silence or a missed target."""
     diagnosed = replace(summary, diagnosis=diagnosis)
     if events := _events(diagnosed):
         diagnosed = replace(diagnosed, problems=worst_first([*events, *summary.problems]))
-    before, now = _target_missed(summary), _target_missed(diagnosed)
-    if now is None:
-        return diagnosed
-    return replace(diagnosed, problems=tuple(now if one == before else one for one in diagnosed.problems))
+    problems = diagnosed.problems
+    for find in (no_answers, _target_missed):
+        before, now = find(summary), find(diagnosed)
+        if now is not None:
+            problems = tuple(now if one == before else one for one in problems)
+    return replace(diagnosed, problems=problems)
 
 
 def without_more_clients(summary: Summary, reason: str) -> Summary:
@@ -351,6 +353,8 @@ def _clients_or_cluster(summary: Summary, latencies: Sequence[LatencyCounts]) ->
     if summary.findings or is_unsteady(summary):
         slowest = duration(max(counts.max_ns for counts in latencies))
         return f"the cluster was the limit: operations took {mean} on average and up to {slowest}"
+    if has_slow_writes(summary):
+        return f"operations took {mean} on average, mostly in writes, and it is not known what these waited for"
     fastest = duration(min(counts.min_ns for counts in latencies if counts.total))
     return (
         f"operations took {mean} on average with {counted(summary.clients, 'client')}, and the fastest {fastest}, so "

@@ -118,12 +118,19 @@ class ServerWatcher:
         if reads:
             self._first = await self._timed()
 
+    @property
+    def servers(self) -> int:
+        return len(self._first.reading.samples) if self._first else 0
+
+    async def is_answered(self) -> bool:
+        return 0 < self.servers <= len((await self._timed()).reading.samples)
+
     async def end(self, summary: Summary) -> Summary:
         if self._first is None:
             return summary
         first, last = self._first, await self._timed()
         counters, gap = _compared(first, last)
-        setup = last.reading.setup or first.reading.setup
+        setup = _common_setup(first.reading.setup, last.reading.setup)
         gap = last.reading.gap or first.reading.gap or gap
         return replace(summary, diagnosis=Diagnosis(summary.throughput, gap=gap, setup=setup, _counters=counters))
 
@@ -137,6 +144,27 @@ class ServerWatcher:
         except Exception as error:  # noqa: BLE001  whatever a server has sent, the figures of the run must not be lost
             reading = Reading(gap=f"{EVERYTHING} ({printable(one_line(error), 200)})")
         return _Timed(reading, asked_s, monotonic(), machine_ticks())
+
+
+def _common_setup(first: Setup | None, last: Setup | None) -> Setup | None:
+    """The setup of a whole phase. What was otherwise at its beginning than at its end is unknown."""
+    if first is None or last is None:
+        return last or first
+    common = last
+    if first.syncs is None:  # some servers show it only by their counters, so after the first writes
+        first = replace(first, syncs=last.syncs)
+    if first.syncs != last.syncs:
+        common = replace(common, syncs=None)
+    if (first.copies, first.only_leader_syncs) != (last.copies, last.only_leader_syncs):
+        common = replace(
+            common, copies=0, replicas=0, only_leader_syncs=first.only_leader_syncs or last.only_leader_syncs
+        )
+    changed = {
+        name: f"{before}, then {last.write_settings[name]}"
+        for name, before in first.write_settings.items()
+        if last.write_settings.get(name, before) != before
+    }
+    return replace(common, write_settings={**first.write_settings, **last.write_settings, **changed})
 
 
 def _compared(first: _Timed, last: _Timed) -> tuple[Counters, str]:

@@ -4,12 +4,16 @@ import asyncio
 import contextlib
 import re
 import signal
+import subprocess
 
 import pytest
+from pgbouncer import SessionPgBouncer
 from serverkit import invoke, session_on, started
-from servers import MariaDB
+from servers import MariaDB, PostgreSQL
+from shared_servers import on
 
 from ycsbpy.drivers.connection_log import ConnectionLog, logging_to
+from ycsbpy.drivers.servers.sql.settings import NOTES
 from ycsbpy.ops import Outcome
 from ycsbpy.report.document import read_document
 
@@ -59,11 +63,53 @@ def test_a_healthy_run_has_lost_no_connection(server, table, engine):
 @both_paths
 def test_a_frozen_server_is_no_queue(server, table, engine, tmp_path):
     path = tmp_path / "run.json"
-    with reading(server, table, engine, path, giveupafter=3, **server.impatient) as run, server.frozen():
+    with reading(server, table, engine, path, giveupafter=5, **server.impatient) as run, server.frozen():
         output = run.stdout.read()
     (text,) = (each.text for each in read_document(str(path)).headlines if "the server stopped answering" in each.text)
-    assert text.endswith("did not answer again")
+    assert text.endswith("until the end")
     assert not any(advice in output for advice in ("may queue", "--threads", "Too few clients", "No cause stands out"))
+    assert "Busy machine" not in output
+
+
+@contextlib.contextmanager
+def locked(server, table):
+    """Another session locks the table and our notes about it, so that the watcher's connection may be stuck too."""
+    address = ["--host=127.0.0.1", f"--port={server.port}", "--user=root"]
+    client = ["mariadb", "--no-defaults", *address, "--skip-ssl", "--unbuffered", "--skip-column-names", "test"]
+    lock = f"LOCK TABLES {table} WRITE, {NOTES} WRITE"
+    if server.database == "pg":
+        client = ["psql", *address, "--no-psqlrc", "--quiet", "--no-align", "--tuples-only", "postgres"]
+        lock = f"BEGIN; LOCK TABLE {table}, {NOTES}"
+    with subprocess.Popen(client, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as session:
+        print(f"{lock}; SELECT 'locked';", file=session.stdin, flush=True)
+        assert session.stdout.readline() == "locked\n"
+        yield
+
+
+def assert_is_alive(path):
+    text = " ".join(each.text for each in read_document(str(path)).headlines)
+    assert "the server answered other questions meanwhile" in text
+    assert "stopped answering" not in text
+
+
+@both_paths
+@on(MariaDB, PostgreSQL)
+def test_a_server_with_a_locked_table_has_not_stopped(server, table, engine, tmp_path):
+    path = tmp_path / "run.json"
+    with reading(server, table, engine, path, giveupafter=5, **server.impatient) as run, locked(server, table):
+        run.stdout.read()
+    assert_is_alive(path)
+
+
+@both_paths
+def test_a_pooler_without_free_connections_has_not_stopped(table, engine, tmp_path):
+    SessionPgBouncer.require()
+    path, properties = tmp_path / "run.json", {"table": table, **RECORDS}
+    with SessionPgBouncer() as pooler:
+        invoke(pooler, "load", **properties, threadcount=1)
+        properties |= READS | {"threadcount": 8, "target": 0, "operationcount": 100, "pg.timeout": "4s"}
+        invoke(pooler, f"run --json {path}", 1, **properties, engine=engine)
+    assert_is_alive(path)
 
 
 def test_a_server_that_stays_dead_has_lost_its_connections(server, table, tmp_path):

@@ -1,0 +1,91 @@
+"""Asks whether a server is alive while no operation is answered. Calls may also wait for a lock, or for a pooler."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from contextlib import suppress
+from contextvars import copy_context
+from typing import TYPE_CHECKING
+
+from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.drivers.connection_log import ConnectionLog, logging_to
+from ycsbpy.errors import YcsbpyError
+from ycsbpy.jobs.opening import opened
+from ycsbpy.measure.progress import Silent
+from ycsbpy.measure.server_facts import Probe
+from ycsbpy.measure.silences import has_answers
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from ycsbpy.drivers.base import Driver, SyncDriver
+    from ycsbpy.drivers.capabilities import Watcher
+    from ycsbpy.measure.progress import Progress
+
+__all__ = ["Prober"]
+
+_ANSWER_S = 3.0
+_PAUSE_NS = 5 * NS_PER_SECOND
+"""The least time from one probe to the next within a silence."""
+_MOST_PROBES = 20
+
+
+class Prober(Silent):
+    """The observer of a phase that probes the server after a window in which operations waited in vain.
+
+    A probe asks in two ways, and one answer is enough. The watcher's own connection may be stuck behind the same lock
+    as the operations, and the connection of a new driver may wait for the same pooler. ``new_driver`` is ``None`` if
+    the user has given the driver.
+    """
+
+    def __init__(self, watcher: Watcher, new_driver: Callable[[], Driver | SyncDriver] | None) -> None:
+        self._watcher = watcher
+        self._new_driver = new_driver
+        self._context = copy_context()
+        self._probes: list[Probe] = []
+        self._tasks: list[asyncio.Task[None]] = []
+        self._next_ns = 0
+
+    def progress(self, progress: Progress) -> None:
+        if progress.window is None or progress.begun <= progress.ended or has_answers(progress.window):
+            self._next_ns = 0
+        elif progress.elapsed_ns >= self._next_ns and len(self._tasks) < _MOST_PROBES:
+            self._next_ns = progress.elapsed_ns + _PAUSE_NS
+            self._tasks.append(asyncio.create_task(self._probe(), context=self._context.copy()))
+
+    async def finish(self) -> tuple[Probe, ...]:
+        """End the probes that still wait, and return all."""
+        await _cancel(self._tasks)
+        return tuple(self._probes)
+
+    async def _probe(self) -> None:
+        asked_wall_ns, is_answered = time.time_ns(), False
+        with logging_to(ConnectionLog()):  # these are no connections of the phase
+            questions = [asyncio.create_task(self._watcher.is_answered())]
+            if self._new_driver is not None and self._watcher.servers <= 1:
+                questions.append(asyncio.create_task(_can_open(self._new_driver)))
+        try:
+            with suppress(TimeoutError):
+                for question in asyncio.as_completed(questions, timeout=_ANSWER_S):
+                    if is_answered := await question:
+                        break
+        finally:
+            if is_answered or self._new_driver is not None:
+                self._probes.append(Probe(asked_wall_ns, time.time_ns(), is_answered))
+            await _cancel(questions)
+
+
+async def _can_open(new_driver: Callable[[], Driver | SyncDriver]) -> bool:
+    """Whether a new driver gets a connection, and an answer to its first question."""
+    try:
+        async with opened(new_driver(), say=lambda _: None):
+            return True
+    except (YcsbpyError, OSError):
+        return False
+
+
+async def _cancel(tasks: list[asyncio.Task[None]] | list[asyncio.Task[bool]]) -> None:
+    for task in tasks:
+        task.cancel()
+    await asyncio.gather(*tasks, return_exceptions=True)
