@@ -14,7 +14,14 @@ from ycsbpy.config.values import printable
 from ycsbpy.drivers.access import CONFLICTS
 from ycsbpy.errors import DataIntegrityError, Interrupted, RunError
 from ycsbpy.measure.diagnosis import EVICTIONS, FEW_CLIENTS, RESTART
-from ycsbpy.measure.problems import CONNECTIONS_LOST, SERVER_LEFT_OUT, TARGET_MISSED, Problem, worst_first
+from ycsbpy.measure.problems import (
+    CONNECTIONS_LOST,
+    CONNECTIONS_RENEWED,
+    SERVER_LEFT_OUT,
+    TARGET_MISSED,
+    Problem,
+    worst_first,
+)
 from ycsbpy.measure.silences import NO_ANSWERS, no_answers, silent_ns
 from ycsbpy.measure.summary import TOTAL, Accounting
 from ycsbpy.ops import OpKind, Phase
@@ -225,7 +232,8 @@ def _stopped(plan: PhasePlan, summary: Summary, seen: Sequence[Problem]) -> Prob
     if summary.stopped_by == INTERRUPT:
         return Problem("Interrupted", "the figures cover only the time before the interruption", Interrupted.exit_code)
     if summary.stopped_by == NO_PROGRESS:
-        causes = [problem for problem in seen if problem.title not in (CONNECTIONS_LOST, SERVER_LEFT_OUT)]
+        symptoms = (CONNECTIONS_LOST, CONNECTIONS_RENEWED, SERVER_LEFT_OUT)
+        causes = [problem for problem in seen if problem.title not in symptoms]
         why = f"; {causes[0].text}" if causes else most_frequent(summary.errors)
         text = f"nothing succeeded for {plan.give_up_after:g} s{why}"
         return Problem("Gave up", text, RunError.exit_code)

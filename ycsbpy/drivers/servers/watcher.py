@@ -51,10 +51,12 @@ _ONE_EACH = {"READ": 1, "SCAN": 1, "INSERT": 1, "UPDATE": 1, "DELETE": 1}
 
 
 class Sample(NamedTuple):
-    """The counters of one server. ``identity`` tells it from others that can answer at the same address."""
+    """The counters of one server. ``identity`` tells it from others that can answer at the same address.
+    ``processes`` are the ids of helpers that it starts anew if it recovers from a crash without a new uptime."""
 
     counters: Mapping[str, float]
     identity: str = ""
+    processes: frozenset[int] = frozenset()
 
 
 @dataclass(frozen=True, slots=True)
@@ -167,6 +169,20 @@ def _common_setup(first: Setup | None, last: Setup | None) -> Setup | None:
     return replace(common, write_settings={**first.write_settings, **last.write_settings, **changed})
 
 
+def _has_new_processes(before: Sample, after: Sample) -> bool:
+    return bool(before.processes and after.processes) and before.processes.isdisjoint(after.processes)
+
+
+def _has_restarted(before: Sample, after: Sample, shortest_s: float, longest_s: float) -> bool:
+    """Whether the server of ``after`` has started since ``before``, which was between these two times ago."""
+    uptime_s = after.counters.get("uptime_s", math.inf)
+    expected_s = before.counters.get("uptime_s", 0.0) + shortest_s
+    if uptime_s <= longest_s + _CLOCK_S and uptime_s < expected_s - _CLOCK_S:
+        return True
+    is_same = after.identity == before.identity and abs(uptime_s - expected_s) <= longest_s - shortest_s + _CLOCK_S
+    return is_same and _has_new_processes(before, after)
+
+
 def _compared(first: _Timed, last: _Timed) -> tuple[Counters, str]:
     """The growth, and which server is left out of it."""
     shortest_s, longest_s = last.asked_s - first.answered_s, last.answered_s - first.asked_s
@@ -174,13 +190,11 @@ def _compared(first: _Timed, last: _Timed) -> tuple[Counters, str]:
     restarted, servers, gap = [], 0, ""
     for address, before in first.reading.samples.items():
         after = last.reading.samples.get(address)
-        if after is None or after.identity != before.identity:
-            gap = f"the counters of {address} (at the end, another server or none answered)"
-            continue
-        uptime_s = after.counters.get("uptime_s", math.inf)
-        expected_s = before.counters.get("uptime_s", 0.0) + shortest_s
-        if uptime_s <= longest_s + _CLOCK_S and uptime_s < expected_s - _CLOCK_S:
+        if after is not None and _has_restarted(before, after, shortest_s, longest_s):
             restarted.append(address)
+            continue
+        if after is None or after.identity != before.identity or _has_new_processes(before, after):
+            gap = f"the counters of {address} (at the end, another server or none answered)"
             continue
         grown = {
             name: value - before.counters[name] for name, value in after.counters.items() if name in before.counters
