@@ -164,6 +164,9 @@ def test_what_is_not_replayed_is_named(job_of, text, warning):
         ('{"kind": "read", "key": 5}', ':1: "key" is 5; expected a text'),
         ('{"kind": "scan", "key": "", "scan_length": -1}', "is -1; expected a whole number from 0"),
         ('{"kind": "read", "key": "", "at": 1e999}', ":1: 1e999 is not a finite number"),
+        ('{"kind": "read", "key": "", "number": NaN}', ":1: NaN is not a finite number"),
+        ('{"kind": "read", "key": "", "at": 1%s}' % ("0" * 400), "is too long; the limit is 40 digits"),
+        ('{"kind": "read", "key": ""} {}', ":1: not JSON: extra data at column 29"),
         ('{"kind": "read", "key": "", "version": 3}', ":1: this trace has version 3"),
         ('{"key": ' + "[" * 100_000, ":1: arrays and objects are nested too deeply"),
         ("[" * 100_000, ":1: not a trace; expected lines like"),
@@ -172,7 +175,7 @@ def test_what_is_not_replayed_is_named(job_of, text, warning):
         (CACHELIB + "7,a,1,SET,1,9999999999,1,1", ':4: size is "9999999999"; expected a whole number from 0 to'),
         (BASIC + "SCAN usertable u1 [ ]", ":11: expected SCAN TABLE KEY COUNT [ FIELD … ]"),
     ],
-    ids=range(11),
+    ids=range(14),
 )
 def test_errors_name_the_line_and_the_form(read, text, message):
     with pytest.raises(UsageError) as raised:
@@ -248,6 +251,39 @@ def test_a_long_file_is_read_during_the_run(job_of, monkeypatch):
         [phase] = perform(job).phases
     assert (phase.accounting.ok, phase.problems[0].exit_code) == (6, 2)
     assert "trace:5: expected 3 columns" in phase.problems[0].text
+
+
+def test_a_wrong_line_that_was_only_read_ahead_is_a_warning(job_of, monkeypatch):
+    monkeypatch.setattr("ycsbpy.commands.replay._SAMPLE", 2)
+    with job_of("a,set,1\n" * 6 + "cut sh", {"operationcount": 6}) as job:
+        job.workload.draw(Phase.RUN, 6)
+        [problem] = perform(job).phases[0].problems
+    assert (problem.title, problem.exit_code) == ("Trace damaged", 0)
+    assert problem.text.endswith("; the run ended before that line")
+
+
+@pytest.mark.parametrize(("lines", "is_named"), [(3, False), (30, True)])
+def test_a_run_says_if_it_repeats_only_a_part_of_the_trace(job_of, monkeypatch, lines, is_named):
+    monkeypatch.setattr("ycsbpy.commands.replay._SPARE", 0)
+    monkeypatch.setattr("ycsbpy.commands.replay._most_operations", lambda _: 5)
+    with job_of("a,set,1\n" * lines, {"operationcount": 6}, preload=True) as job:
+        problems = perform(job).phases[0].problems
+    assert any("only the first 5 operations were read" in problem.text for problem in problems) == is_named
+
+
+def test_blocks_of_the_store_change_nothing(job_of):
+    sizes = [200_000 if number % 290 == 7 else number % 9 for number in range(700)]  # a large value ends its block
+    lines = [
+        {"at": -number, "kind": "update", "key": str(number), "values": {"a": "x" * size}}
+        for number, size in enumerate(sizes)
+    ]
+    with job_of("\n".join(map(json.dumps, lines)), preload=True) as job:
+        times = job.measure.args[0]
+        for place in (*range(700), 0, 699, 256, 255):
+            operation = job.workload.draw(Phase.RUN, place)
+            assert (operation.key, len(operation.values["a"])) == (b"%d" % (699 - place), sizes[699 - place])
+            assert (times.due_ns(place), times.due_before(place * 10**9)) == (place * 10**9, place)
+            assert job.workload.draw(Phase.LOAD, place).key == operation.key
 
 
 def test_the_operations_of_a_trace_are_known_before_the_run(job_of):

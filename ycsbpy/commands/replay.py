@@ -43,7 +43,7 @@ if TYPE_CHECKING:
 __all__ = ["replay_job"]
 
 _FASTEST = 300_000
-"""More operations per second than a replay reaches on a cluster."""
+"""Operations that are read for each second of a run without a rate. A faster run repeats them, and says so."""
 _SLOWEST = 0.001
 _SPARE = 10_000
 """Operations that are read beyond those that a run needs, because times may be out of order."""
@@ -109,7 +109,8 @@ def replay_job(
         workload.warnings = tuple(f"{reader.name}: {line}" for line in warnings)
         records = workload.plan_preload(keep_misses=keep_misses) if preload else 0
         job = Job.of("run", database, config, driver=driver, workload=workload)
-        measure = partial(_measure, times, stream, _why_missing(store, preload=preload))
+        part = None if streams or reader.is_at_end else store.count
+        measure = partial(_measure, times, stream, part, _why_missing(store, preload=preload))
         yield replace(job, preload=records, measure=measure, inputs=tuple(named("the trace", *files)))
 
 
@@ -222,12 +223,15 @@ def _why_missing(store: TraceStore, *, preload: bool) -> str:
 async def _measure(
     times: RecordedTimes | None,
     stream: TraceStream,
+    part: int | None,
     why_missing: str,
     plan: PhasePlan,
     workload: ReplayWorkload,
     *rest: Any,
     **watchers: Any,
 ) -> Summary:
+    """Run the phase, and add what only a replay can say. ``part`` is the number of operations that were read, if the
+    trace has more."""
     workload.key_order.waits = 0
     summary = await run_phase(replace(plan, recorded=times), workload, *rest, **watchers)
     ended, problems = summary.accounting, list(summary.problems)
@@ -240,9 +244,16 @@ async def _measure(
             problems[problems.index(missed)] = replace(missed, text=f"{missed.text.partition(';')[0]}; {waited}")
         elif waits >= _FEW_WAITS:
             problems.append(Problem("Popular keys", f"{waited}, so fewer were in flight than there are clients"))
-    if stream.error:
+    reached = plan.shard.numbers(0, ended.done + ended.dropped)
+    last = reached[-1] if reached else 0
+    if stream.error and last >= stream.before_error:
         text = f"{stream.error}; the replay went back to the first line there"
         problems.append(Problem("Trace damaged", text, UsageError.exit_code))
+    elif stream.error:  # the engine reads ahead
+        problems.append(Problem("Trace damaged", f"{stream.error}; the run ended before that line"))
+    if part is not None and last >= part:
+        text = f"only the first {part:,} operations were read, and the run used more"
+        problems.append(Problem("Trace repeated", f"{text}; set operationcount instead of --duration"))
     if ended.not_found:
         problems.append(
             Problem("Records not found", f"{ended.not_found:,} of {ended.done:,} operations; {why_missing}")

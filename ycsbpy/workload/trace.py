@@ -34,6 +34,7 @@ _MOST_SKIPPED = 100_000_000
 _MOST_SKIPPED_BYTES = 10**12
 _SAY_TIMES = 20
 _WRITES = frozenset((OpKind.UPDATE, OpKind.INSERT, OpKind.READ_MODIFY_WRITE))
+_LOAD = Phase.LOAD  # Python 3.11 needs long to find a member of an enumeration
 _NOISE_BYTES = 2**22
 _PRINTABLE = bytes(0x20 + byte % 64 for byte in range(256))
 _STRIDE = 2_592_223  # odd, and near the golden section of the noise, so that neighbours share no bytes
@@ -117,7 +118,7 @@ class ReplayWorkload(Workload):
         return self.kind_names if self._stream else [OpKind(kind).name for kind in sorted(self._store.kinds)]
 
     def draw(self, phase: Phase, number: int) -> Operation:
-        if phase is Phase.LOAD:
+        if phase is _LOAD:
             key, size = self._needed[number]
             return Operation(number, OpKind.INSERT, key, values=self._values(number, size))
         row = self._stream.request(number)[1:] if self._stream else self._operations[number % self._count]

@@ -2,139 +2,238 @@
 
 A trace is read before its replay begins. So a wrong line is found before anything is sent, parsing delays no operation,
 and a trace from a pipe can be sorted, preloaded and repeated. The file has no name, and is gone when the process ends.
+
+A row of SQLite costs more than parsing a line, so each row holds a block of operations. Only sorting and planning a
+preload need a row for each operation, and make those rows for themselves.
 """
 
 from __future__ import annotations
 
+import marshal
 import sqlite3
 import threading
-from functools import lru_cache
+from contextlib import contextmanager
+from itertools import compress, groupby, islice
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.errors import RunError
 from ycsbpy.ops import OpKind
+from ycsbpy.workload.trace_formats.request import Request
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
-
-    from ycsbpy.workload.trace_formats.request import Request
+    from collections.abc import Iterable, Iterator, Sequence
 
 __all__ = ["Rows", "TraceStore"]
 
-_BLOCK_ROWS = 64
-_BLOCK_BYTES = 2**16
+_BLOCK_ROWS = 256
+_BLOCK_BYTES = 2**17
 
 
 class TraceStore:
     """Operations in order. Call ``close`` at the end. Raises ``RunError`` if there is no room for them."""
 
     def __init__(self) -> None:
-        self._database = sqlite3.connect("", check_same_thread=False)
-        self._lock = threading.Lock()
-        self.query("PRAGMA journal_mode = OFF")
-        self.query("CREATE TABLE trace (at REAL, kind, key, size, ttl, details)")
-        self.count = self.size = self.largest = self.misses = 0
-        """The operations, the bytes of all values and of the largest, and the reads recorded as misses."""
+        self._file = _TemporaryFile()
+        self._times, self._operations = Rows(self._file), Rows(self._file)
+        self.size = self.largest = self.misses = 0
+        """The bytes of all values and of the largest, and the reads recorded as misses."""
         self.kinds: set[int] = set()
         self.kinds_with_ttl: set[int] = set()
+        self._longest_key = self._largest_size = 0
+
+    @property
+    def count(self) -> int:
+        """The number of operations."""
+        return len(self._operations)
 
     def fill(self, requests: Iterable[Request]) -> None:
         """Append operations."""
-        try:
-            self._database.executemany("INSERT INTO trace VALUES (?, ?, ?, ?, ?, ?)", requests)
-        except sqlite3.OperationalError as error:
-            raise _no_room(error) from None
-        [(*figures, kinds, with_ttl)] = self.query(
-            "SELECT count(), sum(bytes), max(bytes), sum(size = 0 AND kind = ?), "
-            "group_concat(DISTINCT kind), group_concat(DISTINCT CASE WHEN ttl > 0 THEN kind END) "
-            "FROM (SELECT *, ifnull(size, 0) + ifnull(length(details), 0) AS bytes FROM trace)",
-            OpKind.READ,
-        )
-        self.count, self.size, self.largest, self.misses = (figure or 0 for figure in figures)
-        self.kinds, self.kinds_with_ttl = ({*map(int, one.split(","))} if one else set() for one in (kinds, with_ttl))
+        for block in _blocks(requests):
+            times, kinds, keys, sizes, ttls, details = zip(*block, strict=True)
+            self._times.append_block(times)
+            self._operations.append_block(list(zip(kinds, keys, sizes, ttls, details, strict=True)))
+            value_bytes = [(size or 0) + len(packed or b"") for size, packed in zip(sizes, details, strict=True)]
+            self.size += sum(value_bytes)
+            self.largest = max(self.largest, *value_bytes)
+            self.misses += [kind for kind, size in zip(kinds, sizes, strict=True) if size == 0].count(OpKind.READ)
+            self.kinds.update(kinds)
+            self.kinds_with_ttl.update(compress(kinds, ttls))
+            self._longest_key = max(self._longest_key, *map(len, keys))
+            self._largest_size = max([self._largest_size, *filter(None, sizes)])
 
     def longest(self) -> tuple[int, int]:
         """The bytes of the longest key, and of the longest value of which the trace has only the size."""
-        [(key, size)] = self.query("SELECT max(length(key)), max(size) FROM trace")
-        return key or 0, size or 0
+        return self._longest_key, self._largest_size
 
     def sort(self) -> None:
         """Sort by time. An operation is never due before one on its key that stands above it."""
-        self.query("ALTER TABLE trace RENAME TO unsorted")
-        self.query(
-            "CREATE TABLE trace AS SELECT max(at) OVER (PARTITION BY key ORDER BY rowid) AS at, kind, key, size, ttl, "
-            "details FROM unsorted ORDER BY 1, rowid"
-        )
-        self.query("DROP TABLE unsorted")
+        with self._table_of_operations():
+            self._times.clear()
+            self._operations.clear()
+            self.size = self.misses = 0  # they are counted again
+            in_order = self._file.rows(
+                "SELECT max(at) OVER (PARTITION BY key ORDER BY rowid), kind, key, size, ttl, details "
+                "FROM trace ORDER BY 1, rowid"
+            )
+            self.fill(map(Request._make, in_order))
 
     def spread(self) -> None:
         """Spread the operations of each second evenly over it. They must be sorted."""
-        first = 1
-        while first <= self.count:
-            later = "SELECT rowid FROM trace WHERE rowid > ? AND at > (SELECT at FROM trace WHERE rowid = ?) LIMIT 1"
-            [(end,)] = self.query(later, first, first) or [(self.count + 1,)]
-            spread = "UPDATE trace SET at = at + 1.0 * (rowid - ?) / ? WHERE rowid > ? AND rowid < ?"
-            self.query(spread, first, end - first, first, end)
-            first = end
+        recorded, self._times = self._times, Rows(self._file)
+        seconds = ((second, sum(1 for _ in operations)) for second, operations in groupby(recorded))
+        self._times.extend(second + place / count for second, count in seconds for place in range(count))
+        recorded.clear()
 
     def operations(self) -> Rows:
         """The members of each ``Request`` after its time."""
-        block = max(1, min(_BLOCK_ROWS, _BLOCK_BYTES // (self.largest + 1)))
-        return Rows(self, "SELECT kind, key, size, ttl, details FROM trace", self.count, block)
+        return self._operations
 
     def times(self) -> Rows:
         """The time of each operation."""
-        return Rows(self, "SELECT at FROM trace", self.count)
+        return self._times
 
     def needed_keys(self, *, keep_misses: bool) -> tuple[Rows, int, int]:
         """The keys that are used before an insert of them, in the order of their first use, each with the size of its
         value or None. Also the sum of those sizes and of the keys' lengths, and the number of keys without a size.
         ``keep_misses`` leaves out keys whose first read found nothing."""
-        self.query(
-            "CREATE TABLE needed AS SELECT key, CASE WHEN size > 0 THEN size WHEN largest > 0 THEN largest "
-            "WHEN largest = 0 THEN (SELECT CAST(avg(size) AS INT) FROM trace WHERE size > 0) END AS size "
-            "FROM (SELECT min(rowid) AS first, max(size) AS largest FROM trace GROUP BY key) "
-            "JOIN trace ON trace.rowid = first WHERE kind != ? AND NOT (? AND kind = ? AND size IS 0) ORDER BY first",
-            *(OpKind.INSERT, keep_misses, OpKind.READ),
-        )
-        [(count, size, sized)] = self.query("SELECT count(), total(size) + total(length(key)), count(size) FROM needed")
-        return Rows(self, "SELECT key, size FROM needed", count), int(size), count - sized
+        with self._table_of_operations(with_details=False):
+            self._file.query(
+                "CREATE TABLE needed AS SELECT key, CASE WHEN size > 0 THEN size WHEN largest > 0 THEN largest "
+                "WHEN largest = 0 THEN (SELECT CAST(avg(size) AS INT) FROM trace WHERE size > 0) END AS size "
+                "FROM (SELECT min(rowid) AS first, max(size) AS largest FROM trace GROUP BY key) "
+                "JOIN trace ON trace.rowid = first WHERE kind != ? AND NOT (? AND kind = ? AND size IS 0) "
+                "ORDER BY first",
+                *(OpKind.INSERT, keep_misses, OpKind.READ),
+            )
+        [(size, sized)] = self._file.query("SELECT total(size) + total(length(key)), count(size) FROM needed")
+        needed = Rows(self._file)
+        needed.extend(self._file.rows("SELECT key, size FROM needed ORDER BY rowid"))
+        self._file.query("DROP TABLE needed")
+        return needed, int(size), len(needed) - sized
 
-    def query(self, statement: str, *values: int) -> list[Any]:
-        """Run a statement, from any thread. Write ``?`` for each value: early releases of CPython 3.12 warn about
-        ``?1``."""
-        try:
-            with self._lock:
-                return self._database.execute(statement, values).fetchall()
-        except sqlite3.OperationalError as error:
-            raise _no_room(error) from None
+    def close(self) -> None:
+        """Remove the file."""
+        self._file.close()
+
+    @contextmanager
+    def _table_of_operations(self, *, with_details: bool = True) -> Iterator[None]:
+        """Provide the table ``trace``, with a row for each operation."""
+        self._file.query("CREATE TABLE trace (at REAL, kind, key, size, ttl, details)")
+        rows = (
+            (at, kind, key, size, ttl, details if with_details else None)
+            for at, (kind, key, size, ttl, details) in zip(self._times, self._operations, strict=True)
+        )
+        self._file.insert("INSERT INTO trace VALUES (?, ?, ?, ?, ?, ?)", rows)
+        yield
+        self._file.query("DROP TABLE trace")
+
+
+def _blocks(requests: Iterable[Request]) -> Iterator[list[Request]]:
+    """The requests in blocks that are small in memory, also if their values are large."""
+    block: list[Request] = []
+    size = 0
+    for request in requests:
+        block.append(request)
+        if request.details is not None:
+            size += len(request.details)
+        if len(block) == _BLOCK_ROWS or size > _BLOCK_BYTES:
+            yield block
+            block, size = [], 0
+    if block:
+        yield block
+
+
+class Rows:
+    """A list in the temporary file, of anything that ``marshal`` can write. One block of it is in memory, so reading is
+    quick if the places rise. Any thread may read."""
+
+    def __init__(self, file: _TemporaryFile) -> None:
+        self._file, self._table = file, file.new_table("first INTEGER PRIMARY KEY, block BLOB")
+        self._count = 0
+        self._in_memory: tuple[int, Sequence[Any]] = (0, ())
+        """The place at which the last block that was read begins, and that block. They change together."""
+
+    def append_block(self, block: Sequence[Any]) -> None:
+        """Append some rows, which are later read together."""
+        data = marshal.dumps(block, 2)  # later versions look for objects that occur twice, which takes time
+        self._file.query(f"INSERT INTO {self._table} VALUES (?, ?)", self._count, data)  # noqa: S608
+        self._count += len(block)
+
+    def extend(self, rows: Iterable[Any]) -> None:
+        """Append any number of small rows."""
+        rest = iter(rows)
+        while block := list(islice(rest, _BLOCK_ROWS)):
+            self.append_block(block)
+
+    def clear(self) -> None:
+        """Remove all rows, so that their room can be used again."""
+        self._file.query(f"DELETE FROM {self._table}")  # noqa: S608
+        self._count, self._in_memory = 0, (0, ())
+
+    def __len__(self) -> int:
+        return self._count
+
+    def __getitem__(self, place: int) -> Any:
+        first, block = self._in_memory
+        if not 0 <= place - first < len(block):
+            first, block = self._in_memory = self._block_with(place)
+        return block[place - first]
+
+    def __iter__(self) -> Iterator[Any]:
+        place = 0
+        while place < self._count:
+            _, block = self._block_with(place)
+            yield from block
+            place += len(block)
+
+    def _block_with(self, place: int) -> tuple[int, Sequence[Any]]:
+        selection = f"SELECT first, block FROM {self._table} WHERE first <= ? ORDER BY first DESC LIMIT 1"  # noqa: S608
+        [(first, data)] = self._file.query(selection, place)
+        return first, marshal.loads(data)  # noqa: S302  this process has written them
+
+
+class _TemporaryFile:
+    """An SQLite database for any thread. Write ``?`` for each value: early CPython 3.12 warns about ``?1``."""
+
+    def __init__(self) -> None:
+        self._database = sqlite3.connect("", check_same_thread=False)
+        self._lock = threading.RLock()
+        self._tables = 0
+        self.query("PRAGMA journal_mode = OFF")
+
+    def new_table(self, columns: str) -> str:
+        """Create a table, and return its name."""
+        self._tables += 1
+        self.query(f"CREATE TABLE list{self._tables} ({columns})")
+        return f"list{self._tables}"
+
+    def query(self, statement: str, *values: int | bytes) -> list[Any]:
+        """Run a statement, and return all of its rows."""
+        with self._access():
+            return self._database.execute(statement, values).fetchall()
+
+    def rows(self, selection: str) -> Iterator[Any]:
+        """The rows of a long result, one after the other."""
+        with self._access():
+            yield from self._database.execute(selection)
+
+    def insert(self, statement: str, rows: Iterable[Sequence[Any]]) -> None:
+        """Run a statement for each row."""
+        with self._access():
+            self._database.executemany(statement, rows)
 
     def close(self) -> None:
         """Remove the file."""
         with self._lock:
             self._database.close()
 
-
-class Rows:
-    """Rows of a store by their place from 0, or values if there is one column. They are read in small blocks."""
-
-    def __init__(self, store: TraceStore, selection: str, count: int, block: int = _BLOCK_ROWS) -> None:
-        @lru_cache(maxsize=2)
-        def read(number: int) -> list[Any]:
-            rows = store.query(f"{selection} WHERE rowid > ? ORDER BY rowid LIMIT ?", number * block, block)
-            return [value for (value,) in rows] if rows and len(rows[0]) == 1 else rows
-
-        self._read, self._count, self._block = read, count, block
-
-    def __len__(self) -> int:
-        return self._count
-
-    def __getitem__(self, place: int) -> Any:
-        return self._read(place // self._block)[place % self._block]
-
-
-def _no_room(error: sqlite3.Error) -> RunError:
-    return RunError(
-        f"the trace cannot be kept in a temporary file: {error}; set TMPDIR to a folder with more room, or replay a "
-        "part with --duration or operationcount"
-    )
+    @contextmanager
+    def _access(self) -> Iterator[None]:
+        try:
+            with self._lock:
+                yield
+        except sqlite3.OperationalError as error:
+            raise RunError(
+                f"the trace cannot be kept in a temporary file: {error}; set TMPDIR to a folder with more room, or "
+                "replay a part with --duration or operationcount"
+            ) from None

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from functools import lru_cache
 
 from ycsbpy.config.values import printable
 from ycsbpy.ops import OpKind
@@ -19,16 +20,20 @@ from ycsbpy.workload.trace_formats.request import (
 __all__ = ["BasicDb", "is_basic_db"]
 
 _BEGINNING = re.compile(r"\s*(READ|SCAN|INSERT|UPDATE|DELETE)\s++(?!- Takes)", re.IGNORECASE | re.ASCII)
-_REST = re.compile(r"(\S+)\s+(\S+)(?:\s+([0-9]{1,10}))?(?:\s+\[ ?(.*)\])?", re.ASCII)
+_OPERATION = re.compile(
+    _BEGINNING.pattern + r"(\S++)\s++(\S++)(?:\s++([0-9]{1,10}))?(?:\s++\[ ?(.*)\])?", _BEGINNING.flags
+)
+_KINDS = {kind.name: int(kind) for kind in OpKind}
 _FORMS = {
-    OpKind.READ: " [ FIELD … ]",
-    OpKind.SCAN: " COUNT [ FIELD … ]",
-    OpKind.INSERT: " [ FIELD=VALUE … ]",
-    OpKind.UPDATE: " [ FIELD=VALUE … ]",
-    OpKind.DELETE: "",
+    "READ": " [ FIELD … ]",
+    "SCAN": " COUNT [ FIELD … ]",
+    "INSERT": " [ FIELD=VALUE … ]",
+    "UPDATE": " [ FIELD=VALUE … ]",
+    "DELETE": "",
 }
 _OTHER_OUTPUT = re.compile(r'[*"\[#]|\S+ +- Takes|Run finished|Using request')
-_FIRST_FIELD = re.compile(r"([\w.-]{0,1024}?)([0-9]{0,9})=")
+_FIELD = re.compile(r"([\w.-]{0,1024}?)([0-9]{0,9})")
+_LONGEST_FIELD = 1024 + 9
 
 
 def is_basic_db(line: str) -> bool:
@@ -47,23 +52,25 @@ class BasicDb(LineFormat):
         self._skipped = self._first_skipped = 0
 
     def requests(self, line: str, number: int) -> list[Request]:
-        if (beginning := _BEGINNING.match(line)) is None:
+        if (operation := _OPERATION.fullmatch(line.rstrip())) is None:
+            if beginning := _BEGINNING.match(line):
+                raise _unexpected(beginning[1].upper())
             if not _OTHER_OUTPUT.match(line):
                 self._skipped, self._first_skipped = self._skipped + 1, self._first_skipped or number
             return []
-        kind, rest = OpKind[beginning[1].upper()], _REST.fullmatch(line.rstrip(), beginning.end())
-        if rest is None or (rest[3] is None) == (kind is OpKind.SCAN) or int(rest[3] or 0) > MAX_SCAN:
+        word, table, key, count, inside = operation.groups("")
+        kind, scan_length = word.upper(), int(count) if count else 1
+        if bool(count) != (kind == "SCAN") or scan_length > MAX_SCAN:
             raise _unexpected(kind)
-        table, key, count, inside = rest.groups("")
         if len(self._tables) <= MOST_LISTED:
             self._tables.add(table)
         fields, values = None, None
-        if kind in (OpKind.INSERT, OpKind.UPDATE):
+        if kind in ("INSERT", "UPDATE"):
             values = _values(kind, inside.removesuffix(" "))
         elif inside.strip().lower() != "<all fields>":
             fields = inside.split() or None
-        details = packed((fields, values, int(count or 1))) if fields or values or count else None
-        return [Request(None, int(kind), checked_key(key.encode(errors="surrogateescape")), details=details)]
+        details = packed((fields, values, scan_length)) if fields or values or count else None
+        return [Request(None, _KINDS[kind], checked_key(key.encode("utf-8", "surrogateescape")), None, 0, details)]
 
     def warnings(self) -> list[str]:
         tables = f"operations on {listed(sorted(self._tables))} go to the table {printable(self._table)} (--table)"
@@ -71,15 +78,24 @@ class BasicDb(LineFormat):
         return [tables] * (self._tables != {self._table}) + [skipped] * bool(self._skipped)
 
 
-def _values(kind: OpKind, text: str) -> dict[str, bytes]:
-    """YCSB's values contain spaces, brackets and equals signs. So if the first field has a number, only the same name
-    with a number begins another one."""
-    if (first := _FIRST_FIELD.match(text)) is None or first[0] == "=":
+def _values(kind: str, text: str) -> dict[str, bytes]:
+    first_field, equals, _ = text[: _LONGEST_FIELD + 1].partition("=")
+    if not equals or (beginning_of_field := _beginning_of_fields(first_field)) is None:
         raise _unexpected(kind)
+    parts = iter(beginning_of_field.split(f" {text}"))
+    next(parts)  # nothing is before the first field
+    return {name: next(parts).encode("utf-8", "surrogateescape") for name in parts}
+
+
+@lru_cache(maxsize=256)
+def _beginning_of_fields(first_field: str) -> re.Pattern[str] | None:
+    """What begins each field of a line; None if ``first_field`` is no name. YCSB's values contain spaces, brackets and
+    equals signs. So if the first field has a number, only the same name with a number begins another one."""
+    if not first_field or (first := _FIELD.fullmatch(first_field)) is None:
+        return None
     name = f"{re.escape(first[1])}[0-9]+" if first[2] else r"[\w.-]+"
-    parts = re.split(f" ({name})=", f" {text}")
-    return {name: value.encode(errors="surrogateescape") for name, value in zip(parts[1::2], parts[2::2], strict=True)}
+    return re.compile(f" ({name})=")
 
 
-def _unexpected(kind: OpKind) -> ValueError:
-    return ValueError(f"expected {kind.name} TABLE KEY{_FORMS[kind]}")
+def _unexpected(kind: str) -> ValueError:
+    return ValueError(f"expected {kind} TABLE KEY{_FORMS[kind]}")

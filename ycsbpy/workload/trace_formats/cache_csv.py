@@ -9,7 +9,8 @@ import csv
 import math
 import re
 from contextlib import suppress
-from typing import TYPE_CHECKING
+from functools import partial
+from typing import TYPE_CHECKING, TypeVar
 
 from ycsbpy.config.settings import MAX_KEY_BYTES, MAX_ROW_BYTES
 from ycsbpy.config.values import printable
@@ -17,21 +18,36 @@ from ycsbpy.ops import OpKind
 from ycsbpy.workload.trace_formats.request import MAX_TIME, MAX_TTL, LineFormat, Request, checked_key, listed
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Callable, Sequence
 
 __all__ = ["CacheCsv", "csv_format"]
 
 _TWITTER = ("timestamp", "key", "key_size", "value_size", "client_id", "operation", "ttl")
 _CACHELIB = ("key", "op", "size", "op_count", "key_size", "ttl")
 _SAME = {"timestamp": "optime", "time": "optime", "anonymizedkey": "key", "valuesize": "size", "operation": "op"}
-_NUMBERS = {"size": MAX_ROW_BYTES, "keysize": MAX_KEY_BYTES, "ttl": MAX_TTL, "opcount": 1_000_000}
-_KNOWN = {"key", "op", "optime", *_NUMBERS, "clientid", "cachehits", "usecase", "subusecase", ""}
+_KNOWN = {
+    "key",
+    "op",
+    "optime",
+    "size",
+    "keysize",
+    "ttl",
+    "opcount",
+    "clientid",
+    "cachehits",
+    "usecase",
+    "subusecase",
+    "",
+}
 _KINDS = {
     **dict.fromkeys(("get", "gets", "get_lease"), int(OpKind.READ)),
     **dict.fromkeys(("set", "set_lease", "add", "replace", "cas"), int(OpKind.INSERT)),
     **dict.fromkeys(("append", "prepend", "incr", "decr"), int(OpKind.UPDATE)),
     "delete": int(OpKind.DELETE),
 }
+_MOST_REPEATS = 1_000_000
+_MOST_REMEMBERED, _LONGEST_REMEMBERED = 4096, 32
+_Number = TypeVar("_Number")
 _PADDING = b"."
 """Fills a key to its recorded size. With CacheLib's zeros, the keys 1 and 10 would become the same."""
 
@@ -61,10 +77,13 @@ class CacheCsv(LineFormat):
         self.name, self.has_header = name, has_header
         self._columns, self._separator = [column.strip() for column in columns], separator
         places = {_meaning(column): place for place, column in enumerate(columns)}
-        self._key, self._op, self._time = places["key"], places["op"], places.get("optime")
-        self._size, self._key_size, self._ttl, self._count = (
-            (places.get(name), most) for name, most in _NUMBERS.items()
-        )
+        self._key, self._op = places["key"], places["op"]
+        self._time = self._column(places.get("optime"), self._seconds)
+        self._size = self._column(places.get("size"), partial(_whole, most=MAX_ROW_BYTES))
+        self._key_size = self._column(places.get("keysize"), partial(_whole, most=MAX_KEY_BYTES))
+        self._ttl = self._column(places.get("ttl"), partial(_whole, most=MAX_TTL))
+        self._count = self._column(places.get("opcount"), partial(_whole, most=_MOST_REPEATS, default=1))
+        self._has_times = "optime" in places
 
     def requests(self, line: str, number: int) -> list[Request]:
         cells = _cells(line, self._separator)
@@ -79,47 +98,69 @@ class CacheCsv(LineFormat):
             if extra:
                 expected = printable(", ".join(self._columns))
                 raise ValueError(f"expected {len(self._columns)} columns, not {len(self._columns) + extra}: {expected}")
-            raise self._unexpected(cells, self._op, f"one of {', '.join(_KINDS)}")
+            raise _unexpected(self._columns[self._op], cells[self._op], f"one of {', '.join(_KINDS)}")
         if not (text := cells[self._key].strip()):
-            raise self._unexpected(cells, self._key, "a text")
-        whole = self._whole
-        key = text.encode(errors="surrogateescape").ljust(whole(cells, self._key_size), _PADDING)
-        request = Request(self._at(cells), kind, checked_key(key), whole(cells, self._size), whole(cells, self._ttl))
-        return [request] * whole(cells, self._count, 1)
+            raise _unexpected(self._columns[self._key], cells[self._key], "a text")
+        cells.append("")  # the cell of each column that this trace does not have
+        time, size, key_size, ttl, count = self._time, self._size, self._key_size, self._ttl, self._count
+        key = text.encode("utf-8", "surrogateescape").ljust(key_size[cells[key_size.place]], _PADDING)
+        request = Request(
+            time[cells[time.place]], kind, checked_key(key), size[cells[size.place]], ttl[cells[ttl.place]]
+        )
+        return [request] * count[cells[count.place]]
 
     def warnings(self) -> list[str]:
         unknown = [column for column in self._columns if _meaning(column) not in _KNOWN]
         return [f"unknown columns are ignored: {listed(unknown)}"] if unknown else []
 
-    def _whole(self, cells: list[str], column: tuple[int | None, int], default: int = 0) -> int:
-        place, most = column
+    def _column(self, place: int | None, parse: Callable[[str, str], _Number]) -> _Column[_Number]:
         if place is None:
-            return default
-        try:
-            number = int(cells[place].removesuffix(".0"))
-        except ValueError:
-            number = _spelled_otherwise(cells[place]) if cells[place].strip() else default
-        if not 0 <= number <= most:
-            raise self._unexpected(cells, place, f"a whole number from 0 to {most}")
-        return number
+            return _Column(-1, partial(parse, ""))
+        return _Column(place, partial(parse, self._columns[place]))
 
-    def _at(self, cells: list[str]) -> float | None:
-        if self._time is None:
+    def _seconds(self, column: str, cell: str) -> float | None:
+        if not self._has_times:
             return None
         try:
-            at = float(cells[self._time])
+            at = float(cell)
         except ValueError:
             at = math.nan
         if not abs(at) <= MAX_TIME:
-            raise self._unexpected(cells, self._time, "a number of seconds")
+            raise _unexpected(column, cell, "a number of seconds")
         if not at.is_integer():
             self.has_whole_seconds = False
         return at
 
-    def _unexpected(self, cells: list[str], place: int, expected: str) -> ValueError:
-        return ValueError(
-            f'{printable(self._columns[place], 40)} is "{printable(cells[place], 40)}"; expected {expected}'
-        )
+
+class _Column(dict[str, _Number]):
+    """Gives the number that a cell of one column means. Traces repeat their numbers, so recent ones are remembered."""
+
+    __slots__ = ("_parse", "place")
+
+    def __init__(self, place: int, parse: Callable[[str], _Number]) -> None:
+        self.place, self._parse = place, parse
+
+    def __missing__(self, cell: str) -> _Number:
+        number = self._parse(cell)
+        if len(self) == _MOST_REMEMBERED:
+            self.clear()
+        if len(cell) <= _LONGEST_REMEMBERED:
+            self[cell] = number
+        return number
+
+
+def _whole(column: str, cell: str, most: int, default: int = 0) -> int:
+    try:
+        number = int(cell.removesuffix(".0"))
+    except ValueError:
+        number = _spelled_otherwise(cell) if cell.strip() else default
+    if not 0 <= number <= most:
+        raise _unexpected(column, cell, f"a whole number from 0 to {most}")
+    return number
+
+
+def _unexpected(column: str, cell: str, expected: str) -> ValueError:
+    return ValueError(f'{printable(column, 40)} is "{printable(cell, 40)}"; expected {expected}')
 
 
 def _spelled_otherwise(text: str) -> int:

@@ -35,9 +35,10 @@ __all__ = ["OwnFormat", "line_of"]
 
 _FORMAT = Format("trace", 2)
 _KINDS = {kind.name.lower(): int(kind) for kind in list(OpKind)[:6]}
-_WRITES = (OpKind.UPDATE, OpKind.INSERT, OpKind.READ_MODIFY_WRITE)
+_WRITES = frozenset(map(int, (OpKind.UPDATE, OpKind.INSERT, OpKind.READ_MODIFY_WRITE)))
 _MEMBERS = ("at", "kind", "key", "fields", "scan_length", "values", "size", "ttl")
 _KNOWN = frozenset((*_MEMBERS, "number", _FORMAT.key))
+_DECODER = json.JSONDecoder()
 _VALUES = 'an object with texts, such as {"field0": "x"}'
 
 
@@ -66,24 +67,42 @@ class OwnFormat(LineFormat):
         self._unknown: dict[str, int] = {}
 
     def requests(self, line: str, number: int) -> list[Request]:
+        # The limits of ``json_object`` cost more than parsing. Only unknown members need them: each known one has
+        # stricter limits of its own. A wrong line is parsed again, for the message.
+        try:
+            members, end = _DECODER.raw_decode(line)
+            is_usual = line[end:] in ("\n", "") and type(members) is dict and _KNOWN.issuperset(members)
+            if is_usual and type(members.get("number", 0)) is int:
+                return [self._request(members, line, number)]
+        except (ValueError, OverflowError, RecursionError):
+            pass
         members = json_object(line)
-        version = _FORMAT.version_of(members, f"{self._file}:{number}") if _FORMAT.key in members else 1
-        if not _KNOWN.issuperset(members) and len(self._unknown) <= MOST_LISTED:
+        if len(self._unknown) <= MOST_LISTED:
             self._unknown |= {name: self._unknown.get(name, number) for name in members if name not in _KNOWN}
+        return [self._request(members, line, number)]
+
+    def _request(self, members: dict[str, Any], line: str, number: int) -> Request:
+        version = members.get(_FORMAT.key, 1)
+        if type(version) is not int or not 1 <= version <= _FORMAT.version:
+            version = _FORMAT.version_of(members, f"{self._file}:{number}")
         as_bytes = version == 1 and "number" in members and line.isascii()
         kind = word(members, "kind", _KINDS)
-        key = checked_key(_encoded(member(members, "key", (str,), "a text"), as_bytes=as_bytes))
-        size, ttl = _whole(members, "size", MAX_ROW_BYTES), _whole(members, "ttl", MAX_TTL)
-        fields, values = _fields(members), _values(members, as_bytes=as_bytes)
+        key = checked_key(_encoded(member(members, "key", (str,), "a text"), as_bytes))
+        size = _whole(members, "size", MAX_ROW_BYTES) if "size" in members else None
+        ttl = _whole(members, "ttl", MAX_TTL) if "ttl" in members else None
+        fields = _fields(members) if "fields" in members else None
+        values = _values(members, as_bytes) if "values" in members else None
         if kind in _WRITES and values is None and size is None:
             raise ValueError(f'{_named(kind)} needs "values", {_VALUES}, or a "size" in bytes')
         if kind not in _WRITES and values is not None:
             raise ValueError(f'{_named(kind)} has no "values"; they are only for writes')
-        length = _whole(members, "scan_length", MAX_SCAN)
+        length = _whole(members, "scan_length", MAX_SCAN) if "scan_length" in members else None
         is_plain = fields is None and values is None and length is None
         details = None if is_plain else packed((fields, values, 1 if length is None else length))
-        at = _number(members, "at", -MAX_TIME, MAX_TIME, "a number of seconds")
-        return [Request(at, kind, key, size, ttl or 0, details)]
+        at = members.get("at")
+        if at is not None and not (type(at) is float and -MAX_TIME <= at <= MAX_TIME):
+            at = _number(members, "at", -MAX_TIME, MAX_TIME, "a number of seconds")
+        return Request(at, kind, key, size, ttl or 0, details)
 
     def warnings(self) -> list[str]:
         if not self._unknown:
@@ -96,7 +115,7 @@ def _named(kind: int) -> str:
     return f"{'an' if kind in (OpKind.INSERT, OpKind.UPDATE) else 'a'} {OpKind(kind).name.lower()}"
 
 
-def _encoded(text: str, *, as_bytes: bool) -> bytes:
+def _encoded(text: str, as_bytes: bool) -> bytes:
     if text.isascii() or (as_bytes and max(text) <= "\xff"):
         return text.encode("latin-1")
     try:
@@ -118,8 +137,8 @@ def _number(members: dict[str, Any], name: str, least: float, most: float, expec
 
 
 def _whole(members: dict[str, Any], name: str, most: int) -> int | None:
-    if name not in members:
-        return None
+    if type(value := members[name]) is int and 0 <= value <= most:
+        return value
     expected = f"a whole number from 0 to {most}"
     number = _number(members, name, 0, most, expected)
     if number is not None and not number.is_integer():
@@ -134,9 +153,15 @@ def _fields(members: dict[str, Any]) -> list[str] | None:
     raise unexpected(members, "fields", 'a list of names, such as ["field0"]')
 
 
-def _values(members: dict[str, Any], *, as_bytes: bool) -> dict[str, bytes] | None:
-    if (values := members.get("values")) is None:
+def _values(members: dict[str, Any], as_bytes: bool) -> dict[str, bytes] | None:
+    if (values := members["values"]) is None:
         return None
-    if type(values) is not dict or not all(type(text) is str and name.isprintable() for name, text in values.items()):
+    try:
+        names, texts = "".join(values), "".join(values.values())
+    except (TypeError, AttributeError):  # no object, or something in it is no text
+        raise unexpected(members, "values", _VALUES) from None
+    if not names.isprintable():
         raise unexpected(members, "values", _VALUES)
-    return {name: _encoded(text, as_bytes=as_bytes) for name, text in values.items()}
+    if texts.isascii():
+        return {name: text.encode() for name, text in values.items()}
+    return {name: _encoded(text, as_bytes) for name, text in values.items()}

@@ -52,25 +52,28 @@ class TraceReader:
             self.name += f" and {counted(len(paths) - 1, 'more file')}"
         self.first_unordered = ""
         """The first line whose time is before that of the line above it; empty if there is none so far."""
+        self.is_at_end = False
         self._files: list[_TraceFile] = []
         for path in paths[1:]:  # a run with a limit may reach them late, or never
             if str(path) != "-" and (os.path.isfile(path) or not os.path.exists(path)):  # noqa: PTH110, PTH113
                 _TraceFile(path, table).close()
 
     def __iter__(self) -> Iterator[Request]:
-        last = None
+        is_first, last_at = True, None
         for path in self._paths:
             self._files.append(file := _TraceFile(path, self._table))
             for number, requests in file:
-                if last is not None and (at := requests[0].at) != last.at:
-                    if at is None or last.at is None:
+                at = requests[0].at
+                if at != last_at and not is_first:
+                    if at is None or last_at is None:
                         raise UsageError(f'{file.name}:{number}: expected a time ("at") on all lines or on none')
-                    if at < last.at and not self.first_unordered:
+                    if at < last_at and not self.first_unordered:
                         self.first_unordered = f"line {number}{self._of(file)}"
-                last = requests[0]
+                is_first, last_at = False, at
                 yield from requests
-        if last is None:
+        if is_first:
             raise UsageError(f"{self.name}: contains no operations")
+        self.is_at_end = True
 
     @property
     def format_name(self) -> str:
@@ -164,6 +167,8 @@ class TraceStream:
         self._paths, self._table = paths, table
         self._requests, self._next = self._repeated(), 0
         self.error = ""
+        self.before_error = 0
+        """The number of operations above the wrong line."""
 
     def request(self, number: int) -> Request:
         """The operation at a place. This is quick if the places rise."""
@@ -182,7 +187,10 @@ class TraceStream:
             with closing(TraceReader(self._paths, self._table)) as reader:
                 requests = iter(reader)
                 yield next(requests)  # without one, there is nothing to repeat
+                count = 1
                 try:
-                    yield from requests
+                    for request in requests:
+                        count += 1
+                        yield request
                 except UsageError as error:
-                    self.error = str(error)
+                    self.error, self.before_error = str(error), count

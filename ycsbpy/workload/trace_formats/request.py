@@ -65,7 +65,7 @@ class LineFormat(ABC):
 
 def packed(details: Details) -> bytes:
     """The details of a request as one value for the store."""
-    return marshal.dumps(details)
+    return marshal.dumps(details, 2)  # later versions look for objects that occur twice, which takes time
 
 
 def unpacked(data: bytes) -> Details:
