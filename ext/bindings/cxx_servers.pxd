@@ -38,6 +38,7 @@ cdef extern from "servers/server_engine.hpp" namespace "ycsbpy::servers" nogil:
         string read(size_t) except +
         size_t write(const string&) except +
         bool has_unsent()
+        string peer_certificate() except +
 
     cdef cppclass CxxServerEngine "ycsbpy::servers::ServerEngine"(CxxPhaseEngine):
         CxxServerEngine(const ServerPlan&, const CxxOperationSource&, Ask) except +

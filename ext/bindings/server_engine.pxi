@@ -83,6 +83,9 @@ cdef class Link:
     def has_unsent(self):
         return self.checked().has_unsent()
 
+    def peer_certificate(self):
+        return <bytes> self.checked().peer_certificate()
+
     def close(self):
         self._wire.reset()
 

@@ -45,6 +45,9 @@ class Link {
     /// Whether data accepted by `write` still waits for the socket.
     [[nodiscard]] bool has_unsent() const noexcept { return !is_plain() && _tls->has_unsent(); }
 
+    /// The server's certificate in DER; empty without TLS.
+    [[nodiscard]] std::string peer_certificate() const { return is_plain() ? std::string() : _tls->peer_certificate(); }
+
     /// Why the connection failed; `otherwise` if the reason is unknown.
     [[nodiscard]] std::string problem(const char* otherwise) const {
         return is_plain() || _tls->problem().empty() ? std::string(otherwise) : _tls->problem();

@@ -259,6 +259,20 @@ class TlsSession {
     /// Whether encrypted data waits for the socket.
     [[nodiscard]] bool has_unsent() const noexcept { return BIO_ctrl_pending(SSL_get_wbio(_ssl.get())) != 0; }
 
+    /// The server's certificate in DER, after the handshake; empty if it has sent none.
+    [[nodiscard]] std::string peer_certificate() const {
+        const STACK_OF(X509)* const chain = SSL_get_peer_cert_chain(_ssl.get());
+        X509* const certificate = chain == nullptr ? nullptr : sk_X509_value(chain, 0);
+        const int size = certificate == nullptr ? 0 : i2d_X509(certificate, nullptr);
+        if (size <= 0) {
+            return {};
+        }
+        std::string bytes(static_cast<std::size_t>(size), '\0');
+        auto* out = reinterpret_cast<unsigned char*>(bytes.data());
+        i2d_X509(certificate, &out);
+        return bytes;
+    }
+
     /// The last error; empty if there was none.
     [[nodiscard]] const std::string& problem() const noexcept { return _problem; }
 
@@ -351,6 +365,7 @@ class TlsSession {
     [[nodiscard]] std::ptrdiff_t read(int, std::span<std::byte>) { return -2; }
     [[nodiscard]] std::ptrdiff_t write(int, std::span<const iovec>) { return -2; }
     [[nodiscard]] bool has_unsent() const noexcept { return false; }
+    [[nodiscard]] std::string peer_certificate() const { return {}; }
     [[nodiscard]] const std::string& problem() const noexcept { return _problem; }
 
   private:

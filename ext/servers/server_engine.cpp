@@ -52,6 +52,10 @@ bool Wire::has_unsent() const noexcept {
     return _link->has_unsent();
 }
 
+std::string Wire::peer_certificate() const {
+    return _link->peer_certificate();
+}
+
 struct ServerEngine::Parts {
     explicit Parts(const ServerPlan& plan) : shared(plan) {}
 

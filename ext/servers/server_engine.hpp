@@ -45,6 +45,8 @@ class Wire {
     /// Returns how many bytes were taken.
     [[nodiscard]] std::size_t write(const std::string& bytes);
     [[nodiscard]] bool has_unsent() const noexcept;
+    /// The server's certificate in DER; empty without TLS.
+    [[nodiscard]] std::string peer_certificate() const;
 
   private:
     friend class ServerEngine;

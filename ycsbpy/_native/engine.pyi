@@ -215,6 +215,9 @@ class Link:
         """Returns how many bytes were taken."""
 
     def has_unsent(self) -> bool: ...
+    def peer_certificate(self) -> bytes:
+        """The server's certificate in DER; empty without TLS."""
+
     def close(self) -> None: ...
 
 @final
