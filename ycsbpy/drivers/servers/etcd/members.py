@@ -11,6 +11,7 @@ import grpc
 
 from ycsbpy.config.tls import connection_problem
 from ycsbpy.drivers.servers.connections import Connections, Connector, SharedConnection, one_line
+from ycsbpy.drivers.servers.renewals import Renewals
 from ycsbpy.drivers.servers.settings import address_text, go_seconds
 from ycsbpy.errors import ClusterError
 from ycsbpy.ops import Outcome, Result
@@ -47,7 +48,10 @@ _NOT_DONE = {
     grpc.StatusCode.UNAUTHENTICATED,
     grpc.StatusCode.UNIMPLEMENTED,
 }
-_ALSO_NOT_DONE = ("etcdserver: no leader", "etcdserver: too many requests", "grpc: received message larger than max")
+_CANNOT_SERVE = ("etcdserver: no leader", "etcdserver: rpc not supported for learner")
+_WRONG_SERVER = (*_CANNOT_SERVE, "etcdserver: request timed out")
+"""The last is how a member that has lost the others answers most calls."""
+_ALSO_NOT_DONE = (*_CANNOT_SERVE, "etcdserver: too many requests", "grpc: received message larger than max")
 """Not "database space exceeded": the write that crosses the quota is applied, and gets that error."""
 OLD_TOKEN = (
     "etcdserver: invalid auth token",
@@ -177,6 +181,9 @@ class EtcdConnector(Connector[Channel]):
         self.closing.add(task)
         task.add_done_callback(self.closing.discard)
 
+    def place_of(self, connection: Channel) -> str:
+        return connection.member.place
+
     def is_open(self, connection: Channel) -> bool:
         return connection.channel.get_state() is grpc.ChannelConnectivity.READY
 
@@ -195,6 +202,9 @@ class Members(Connections[Channel]):
     def __init__(self, connectors: Sequence[EtcdConnector]) -> None:
         super().__init__(connectors[0])
         self.connectors = connectors
+        self.renewals = Renewals(_WRONG_SERVER)
+        for connector in connectors:
+            connector.renewals = self.renewals
         self._members = {connector: SharedConnection(connector) for connector in connectors}
         self._turns = cycle(self._members.values())
         self._attempts: dict[SharedConnection[Channel], asyncio.Task[None]] = {}
