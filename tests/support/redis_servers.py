@@ -28,6 +28,24 @@ class Twemproxy(Redis):
         return super().is_ready() and port_is_open(self.address)
 
 
+class Sentinel(Redis):
+    """A Sentinel that watches the master ``main`` at the port ``master``."""
+
+    name = "sentinel"
+
+    def prepare(self) -> None:
+        self.master = self.reserve_port()
+        self.ports = [self.master]
+        lines = ["bind 127.0.0.1", f"port {self.port}", f"sentinel monitor main 127.0.0.1 {self.master} 1"]
+        (self.folder / "sentinel.conf").write_text("\n".join(lines) + "\n")
+
+    def commands(self) -> list[list[object]]:
+        return [*super().commands(), ["redis-server", self.folder / "sentinel.conf", "--sentinel"]]
+
+    def is_ready(self) -> bool:
+        return super().is_ready() and port_is_open(self.address)
+
+
 class RedisWithReplica(RedisCluster):
     """The first master has a replica at the port ``replica``."""
 

@@ -1,10 +1,13 @@
 """A server that no longer takes writes behind an address that stays, and a node of several that dies."""
 
+import signal
+
 import pytest
 from balancer import balancer
 from processes import until
-from serverkit import invoke
-from servers import Redis
+from serverkit import invoke, started
+from servers import Redis, RedisCluster
+from shared_servers import on
 
 from ycsbpy.report.document import read_document
 
@@ -47,3 +50,20 @@ def test_writes_and_notes_follow_two_redis_servers_that_swap_their_roles(table, 
         assert f'redis at 127.0.0.1:{front.port} answered "READONLY' in problems["Connections renewed"]
         assert "Connections lost" not in problems
         assert "cmdstat_hdel" in new.cli("info", "commandstats"), "the run deletes the note about itself"
+
+
+@both_paths
+@on(RedisCluster)
+def test_the_node_of_a_cluster_that_drops_its_connections_is_named(server, table, engine, tmp_path):
+    port, path = server.ports[1], tmp_path / "run.json"
+    invoke(server, "load", table=table, **RECORDS)
+    command = f"run -P workloadc --target 100 --duration 2m --allow-errors 100% --json {path}"
+    with started(server, command, table=table, engine=engine, **RECORDS) as run:
+        assert any(line.startswith("TOTAL") for line in run.stdout)
+        server.cli("client", "kill", "type", "normal", port=port)
+        server.cli("config", "resetstat", port=port)
+        assert until(lambda: "cmdstat_hgetall" in server.cli("info", "commandstats", port=port))
+        run.send_signal(signal.SIGINT)
+        run.communicate()
+    problems = {problem.title: problem.text for problem in read_document(str(path)).headlines}
+    assert f" to redis at 127.0.0.1:{port} broke" in problems["Connections lost"]

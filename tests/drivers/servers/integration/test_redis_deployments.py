@@ -5,7 +5,7 @@ import signal
 
 import pytest
 from processes import until
-from redis_servers import Twemproxy
+from redis_servers import Sentinel, Twemproxy
 from serverkit import invoke, started
 from servers import Redis
 
@@ -84,7 +84,51 @@ def test_a_drop_without_its_rights_leaves_the_table_usable(redis, table, right):
 def test_a_replica_is_refused_writes(redis, table):
     with Redis() as replica:
         replica.cli("replicaof", "127.0.0.1", redis.port)
-        assert "is a replica" in refusal(replica, "load", table=table, recordcount=5)
+        assert f"set redis.addr to its master, {redis.address}" in refusal(replica, "load", table=table, recordcount=5)
+
+
+def test_a_replica_that_takes_writes_or_no_calls_names_its_master(table):
+    with Redis() as replica:
+        master = f"127.0.0.1:{replica.reserve_port()}"
+        replica.cli("replicaof", *master.split(":"))
+        replica.cli("config", "set", "replica-read-only", "no")
+        told = " ".join(invoke(replica, "load", table=table, recordcount=5).output.split())
+        assert f"is a replica of {master}: what it accepts" in told
+        replica.cli("config", "set", "replica-serve-stale-data", "no")
+        assert f"(it is a replica of {master})" in " ".join(
+            invoke(replica, "run", 4, table=table, recordcount=5, operationcount=5).stderr.split()
+        )
+
+
+def test_a_sentinel_names_its_master(table):
+    Sentinel.require()
+    with Sentinel() as sentinel:
+        expected = f"is a Sentinel, which stores no records; set redis.addr to its master, 127.0.0.1:{sentinel.master}"
+        for command, properties in (
+            ("load", {}),
+            ("run -P workloada", {"redis.db": 1}),
+            ("verify data", {"redis.password": "of the master"}),
+            ("drop --yes", {"redis.mode": "cluster"}),
+        ):
+            assert expected in refusal(sentinel, command, table=table, recordcount=5, **properties)
+
+
+@pytest.mark.parametrize(
+    ("properties", "warning"),
+    [
+        (
+            {"redis.write_timeout": "1s"},
+            "redis.write_timeout has no effect: a call has one time limit, which is the 3 s",
+        ),
+        ({"redis.read_timeout": "1s", "redis.pool_timeout": "9s"}, "redis.read_timeout has no effect"),
+        ({"redis.max_redirects": 5}, "redis.max_redirects has no effect"),
+        ({"redis.tls": "false", "redis.tls_insecure_skip_verify": "true"}, "redis.tls=false has no effect"),
+        ({"redis.pool_size": 1, "native.threads": 2}, "redis.pool_size is exceeded"),
+    ],
+    ids=str,
+)
+def test_a_setting_that_another_one_overrules_is_named(redis, properties, warning):
+    assert warning in " ".join(invoke(redis, "load --dry-run", recordcount=5, **properties).output.split())
 
 
 @pytest.mark.parametrize(

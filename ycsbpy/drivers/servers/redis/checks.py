@@ -10,11 +10,15 @@ from hiredis import ReplyError
 
 from ycsbpy.drivers.servers.calls import READS
 from ycsbpy.drivers.servers.redis.connection import packed
+from ycsbpy.drivers.servers.redis.counters import info_of
 from ycsbpy.drivers.servers.redis.layouts import notes_key, record_key
+from ycsbpy.drivers.servers.redis.roles import master_of
 from ycsbpy.errors import ClusterError, NotSupportedError
 from ycsbpy.ops import Result
 
 if TYPE_CHECKING:
+    from collections.abc import Mapping
+
     from ycsbpy.drivers.capabilities import Intent
     from ycsbpy.drivers.servers.redis.router import Router
 
@@ -34,14 +38,19 @@ _JSON_OF_FIELD = 10
 """Quotes, colon, comma and the padding of base64."""
 
 
-async def check_intent(router: Router, intent: Intent) -> None:
-    """Raises ``NotSupportedError``."""
+async def check_intent(router: Router, intent: Intent, info: Mapping[str, str]) -> None:
+    """``info`` is the server's ``INFO``. Raises ``NotSupportedError``."""
     config = intent.config
     await _check_size(router, intent)
     for command in _commands(intent):
         await _check_allowed(router, command, intent.table, config.text("keyprefix"))
     if intent.drops:
         await check_can_drop(router, intent.table, config.text("keyprefix"))
+    if intent.writes and (master := master_of(info)):
+        intent.warn(
+            f"{router.masters()[0].connector.place} is a replica of {master}: what it accepts reaches no other server, "
+            "and is gone when it next copies its master"
+        )
     if not config.boolean("ignoremanifest"):
         key = notes_key(intent.table)
         reply = await router.send(READS, key, packed(("HGETALL", key)))
@@ -103,11 +112,14 @@ async def _check_allowed(router: Router, command: str, table: str, keyprefix: st
     reply = await router.send(READS, key, packed((command, key, *_HARMLESS[command])))
     if not isinstance(reply, Result):
         return
-    place = router.masters()[0].connector.place
+    server = router.owner(key)
+    place = server.connector.place
     if reply.error == "noperm":
         raise NotSupportedError(f"{place}: the user needs +{command.lower()} on the keys of the table ({reply.detail})")
     if reply.error == "readonly":
-        raise NotSupportedError(f"{place} is a replica, and takes no writes; set redis.addr to its master")
+        master = master_of(await info_of(router, server))
+        advice = f"set redis.addr to its master, {master}" if master else "set redis.addr to its master"
+        raise NotSupportedError(f"{place} is a replica, and takes no writes; {advice}")
 
 
 async def _check_size(router: Router, intent: Intent) -> None:

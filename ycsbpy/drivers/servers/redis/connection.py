@@ -107,12 +107,17 @@ class RedisConnector(Connector[Connection]):
         self.place = f"redis at {self.address}"
         self.seconds = settings.dial_seconds
 
-    async def connect(self) -> Connection:
+    async def dial(self) -> Connection:
+        """Connect without a login."""
         loop, settings = asyncio.get_running_loop(), self._settings
         if self._port:
             _, connection = await loop.create_connection(Connection, self.host, self._port, ssl=settings.tls)
         else:
             _, connection = await loop.create_unix_connection(Connection, self.host)
+        return connection
+
+    async def connect(self) -> Connection:
+        connection = await self.dial()
         try:
             for command in self.login():
                 check_login(command, await connection.ask(command))

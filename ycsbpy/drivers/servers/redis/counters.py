@@ -4,14 +4,15 @@ from __future__ import annotations
 
 import asyncio
 import re
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
+from ycsbpy.drivers.servers.redis.roles import info_fields, master_of
 from ycsbpy.drivers.servers.watcher import EVERYTHING, Reading, Sample, Table, chosen, size_text, translated
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.server_facts import Setup
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Iterable, Mapping, Sequence
 
     from ycsbpy.drivers.servers.redis.router import Router, Server
 
@@ -27,15 +28,23 @@ _COUNTERS: Table = {
 _NOT_COUNTED = ("hlen", "hkeys", "hdel", "exists", "asking", "ping", "info", "replconf", "cluster", "config")
 """Commands for the upkeep of servers, and those of which an operation needs a varying number."""
 _SETTINGS = ("maxmemory", "maxmemory-policy", "io-threads", "save")
+_PAUSES_SYNCS = "no-appendfsync-on-rewrite"
+
+
+class _Syncs(NamedTuple):
+    """Whether a write waits for a sync, and the settings that decide this. If it is not known, ``gap`` says why."""
+
+    waits: bool | None
+    settings: Mapping[str, str]
+    gap: str = ""
 
 
 async def info_of(router: Router, server: Server, *sections: str) -> dict[str, str]:
     """The fields of ``INFO``; none if the server fails, or if a proxy or an ACL refuses it."""
     try:
-        text = await router.demand(server, "INFO", *sections)
+        return info_fields(await router.demand(server, "INFO", *sections))
     except ClusterError:
         return {}
-    return dict(re.findall(r"^([\w|]+):(\S+)", text.decode(errors="replace"), re.MULTILINE))
 
 
 async def read_redis(router: Router, *, has_info: bool, has_hashes: bool) -> Reading:
@@ -43,20 +52,26 @@ async def read_redis(router: Router, *, has_info: bool, has_hashes: bool) -> Rea
         return Reading(gap=f"{EVERYTHING} (a proxy or an ACL refuses INFO)")
     masters = router.masters()
     answers = await asyncio.gather(*(_read_one(router, master) for master in masters))
-    samples, setups, gap = {}, [], ""
-    for master, (info, settings) in zip(masters, answers, strict=True):
+    samples, gap = {}, ""
+    for master, (info, _) in zip(masters, answers, strict=True):
         address = master.connector.place.removeprefix("redis at ")
-        if not info:
+        if info:
+            samples[address] = Sample(_counters(info), identity=info.get("run_id", ""))
+        else:
             gap = f"the counters of {address} (no answer to INFO)"
-            continue
-        samples[address] = Sample(_counters(info))
-        setups.append(_setup(info, settings))
-    if not setups:
-        return Reading(gap=gap)
-    setup = min(setups, key=lambda each: bool(each.syncs))  # a cluster promises what its weakest master does
-    if setup.syncs is None:
-        gap = gap or "whether Redis syncs its writes (it refuses CONFIG GET)"
-    return Reading(samples, setup, gap, requests_per_record={"UPDATE": 1 if has_hashes else 2})
+    requests = {"UPDATE": 1 if has_hashes else 2}
+    if gap:  # the settings of the other masters say nothing about this one
+        return Reading(samples, gap=gap, requests_per_record=requests)
+    syncs = _syncs_of_all([_syncs(*answer) for answer in answers])
+    first_info, _ = answers[0]
+    setup = Setup(
+        syncs.waits,
+        copies=1,  # Redis waits for replicas only after WAIT, which we do not send; min-replicas-to-write only refuses
+        write_settings=syncs.settings,
+        settings=_merged(_other_settings(*answer) for answer in answers),
+        layout=_layout(router, first_info, has_hashes=has_hashes),
+    )
+    return Reading(samples, setup, syncs.gap, requests_per_record=requests)
 
 
 async def _read_one(router: Router, server: Server) -> tuple[dict[str, str], dict[str, str]]:
@@ -64,7 +79,7 @@ async def _read_one(router: Router, server: Server) -> tuple[dict[str, str], dic
     if not info:
         return {}, {}
     info |= await info_of(router, server, "debug")
-    for name in ("appendfsync", "io-threads", "save"):  # before Redis 7, it takes only one
+    for name in ("appendfsync", _PAUSES_SYNCS, "io-threads", "save"):  # before Redis 7, it takes only one
         try:
             answer = await router.demand(server, "CONFIG", "GET", name)
         except ClusterError:
@@ -83,16 +98,45 @@ def _counters(info: Mapping[str, str]) -> dict[str, float]:
     return counters
 
 
-def _setup(info: Mapping[str, str], settings: Mapping[str, str]) -> Setup:
-    """Redis never waits for a replica, unless a client sends ``WAIT``."""
-    syncs, deciding = None, {}
+def _syncs(info: Mapping[str, str], settings: Mapping[str, str]) -> _Syncs:
     if info.get("aof_enabled") == "0":
-        syncs, deciding = False, {"appendonly": "no"}
-    elif "aof_enabled" in info and "appendfsync" in settings:
-        syncs, deciding = settings["appendfsync"] == "always", chosen(["appendfsync"], settings)
-    values = {
-        **settings,
-        "maxmemory": size_text(info.get("maxmemory")),
-        "maxmemory-policy": info.get("maxmemory_policy"),
-    }
-    return Setup(syncs, 1, 0, deciding, chosen(_SETTINGS, values))
+        return _Syncs(waits=False, settings={"appendonly": "no"})
+    if "aof_enabled" not in info or "appendfsync" not in settings:
+        return _Syncs(waits=None, settings={}, gap="whether Redis syncs its writes (it refuses CONFIG GET)")
+    if settings["appendfsync"] == "always" and settings.get(_PAUSES_SYNCS) == "yes":
+        gap = "which writes Redis syncs (none while it saves, or rewrites its log)"
+        return _Syncs(waits=None, settings=chosen(["appendfsync", _PAUSES_SYNCS], settings), gap=gap)
+    return _Syncs(waits=settings["appendfsync"] == "always", settings=chosen(["appendfsync"], settings))
+
+
+def _syncs_of_all(masters: Sequence[_Syncs]) -> _Syncs:
+    settings = _merged(master.settings for master in masters)
+    if len({master.waits for master in masters} - {None}) > 1:
+        return _Syncs(waits=None, settings=settings, gap="which writes Redis syncs (its masters differ)")
+    if unknown := [master for master in masters if master.waits is None]:
+        return unknown[0]._replace(settings=settings)
+    return masters[0]._replace(settings=settings)
+
+
+def _other_settings(info: Mapping[str, str], settings: Mapping[str, str]) -> dict[str, str]:
+    memory = {"maxmemory": size_text(info.get("maxmemory")), "maxmemory-policy": info.get("maxmemory_policy")}
+    return chosen(_SETTINGS, {**settings, **memory})
+
+
+def _merged(masters: Iterable[Mapping[str, str]]) -> dict[str, str]:
+    """The settings of all masters. One in which they differ has a value such as ``always or no``."""
+    values: dict[str, set[str]] = {}
+    for settings in masters:
+        for name, value in settings.items():
+            values.setdefault(name, set()).add(value)
+    return {name: " or ".join(sorted(found)) for name, found in values.items()}
+
+
+def _layout(router: Router, info: Mapping[str, str], *, has_hashes: bool) -> str:
+    records = "hashes" if has_hashes else "strings with JSON"
+    if router.is_cluster:
+        count = len(router.masters())
+        return f"{records} in a cluster with {count:,} {'master' if count == 1 else 'masters'}"
+    if master := master_of(info):
+        return f"{records} on a replica of {master}"
+    return "" if has_hashes else records

@@ -12,19 +12,21 @@ from ycsbpy.drivers.capabilities import Capabilities
 from ycsbpy.drivers.data_limits import DataLimits
 from ycsbpy.drivers.rowcodec import field_names
 from ycsbpy.drivers.servers.calls import READS, WRITES
-from ycsbpy.drivers.servers.records import MISSING, Fields
+from ycsbpy.drivers.servers.records import DONE, MISSING, Fields
 from ycsbpy.drivers.servers.redis.catalog import RedisCatalog
 from ycsbpy.drivers.servers.redis.checks import check_intent
-from ycsbpy.drivers.servers.redis.connection import packed
+from ycsbpy.drivers.servers.redis.connection import RedisConnector, packed
 from ycsbpy.drivers.servers.redis.counters import info_of
 from ycsbpy.drivers.servers.redis.hashes import Hashes
-from ycsbpy.drivers.servers.redis.layouts import record_key, written
+from ycsbpy.drivers.servers.redis.layouts import count_or_failure, record_key
 from ycsbpy.drivers.servers.redis.native import RedisPath
-from ycsbpy.drivers.servers.redis.properties import PROPERTIES, RedisSettings
+from ycsbpy.drivers.servers.redis.properties import PROPERTIES, RedisSettings, settings_without_effect
+from ycsbpy.drivers.servers.redis.roles import info_without_login, master_of, refuse_sentinel
 from ycsbpy.drivers.servers.redis.router import WRONG_SERVER, Router
 from ycsbpy.drivers.servers.redis.strings import Strings
 from ycsbpy.drivers.servers.redis.watcher import RedisWatcher
 from ycsbpy.drivers.servers.renewals import Renewals
+from ycsbpy.errors import ClusterError
 from ycsbpy.ops import Outcome, Result
 
 if TYPE_CHECKING:
@@ -56,18 +58,35 @@ class RedisDriver(Driver):
         layout = Hashes if config.text("redis.datatype") == "hash" else Strings
         self._layout = layout(self._router, fields, field_names(config))
         self._server = "unknown"
+        self._info: Mapping[str, str] = {}
 
     @classmethod
     def from_config(cls, config: Config) -> Self:
         return cls(config)
 
     async def open(self) -> None:
-        await self._router.open()
+        try:
+            await self._router.open()
+        except ClusterError as error:
+            if isinstance(error.__cause__, hiredis.ReplyError):
+                await self._explain_refused_login(error)
+            raise
         await self._for_catalog.open()
-        info = await info_of(self._for_catalog, self._for_catalog.masters()[0])
+        master = self._for_catalog.masters()[0]
+        info = await info_of(self._for_catalog, master)
+        refuse_sentinel(master.connector.place, info)
+        self._info = info
         for product in ("redis", "valkey", "dragonfly"):  # the others also claim a version of Redis
             if version := info.get(f"{product}_version"):
                 self._server = f"{product.title()} {version}"
+
+    async def _explain_refused_login(self, error: ClusterError) -> None:
+        """Raise a better error if the address is not a master's."""
+        connector = RedisConnector(self._settings, self._settings.addresses[0], self._router.renewals)
+        info = await info_without_login(connector)
+        refuse_sentinel(connector.place, info)
+        if master := master_of(info):
+            raise ClusterError(f"{error} (it is a replica of {master})") from error
 
     async def expect_clients(self, count: int) -> None:
         await self._router.expect_clients(count)
@@ -116,7 +135,7 @@ class RedisDriver(Driver):
 
     async def delete(self, table: str, key: bytes) -> Result:
         key = record_key(table, key)
-        return written(await self._router.send(WRITES, key, packed((b"DEL", key))))
+        return _deleted(await self._router.send(WRITES, key, packed((b"DEL", key))))
 
     async def batch_read(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
         keys = [record_key(table, row.key) for row in rows]
@@ -137,7 +156,7 @@ class RedisDriver(Driver):
 
     async def batch_delete(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
         commands = [(key, packed((b"DEL", key))) for key, _ in _writes(table, rows)]
-        return [written(reply) for reply in await self._router.send_all(WRITES, commands)]
+        return [_deleted(reply) for reply in await self._router.send_all(WRITES, commands)]
 
     async def _without_fields(self, key: bytes) -> Result:
         """The result of a read that has found none of its fields."""
@@ -149,8 +168,12 @@ class RedisDriver(Driver):
     def _address(self) -> str:
         return ",".join(master.connector.place.removeprefix("redis at ") for master in self._router.masters())
 
+    def _check_job(self, intent: Intent) -> None:
+        for warning in settings_without_effect(self._config):
+            intent.warn(warning)
+
     async def _check_server(self, intent: Intent) -> None:
-        await check_intent(self._for_catalog, intent)
+        await check_intent(self._for_catalog, intent, self._info)
 
     def _watcher(self) -> RedisWatcher:
         has_hashes = isinstance(self._layout, Hashes)
@@ -164,10 +187,18 @@ class RedisDriver(Driver):
         batches=True,
         data_limits=DataLimits(scans=False),
         address=_address,
+        check_job=_check_job,
         check_server=_check_server,
         watcher=_watcher,
         native=_native_path,
     )
+
+
+def _deleted(reply: object) -> Result:
+    count = count_or_failure(reply)
+    if isinstance(count, Result):
+        return count
+    return DONE if count else MISSING
 
 
 def _writes(table: str, rows: Sequence[Operation]) -> list[Write]:

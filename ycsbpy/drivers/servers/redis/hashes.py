@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.drivers.servers.calls import READS, WRITES
 from ycsbpy.drivers.servers.records import DONE, MISSING
 from ycsbpy.drivers.servers.redis.connection import packed
-from ycsbpy.drivers.servers.redis.layouts import Layout
+from ycsbpy.drivers.servers.redis.layouts import Layout, count_or_failure
 from ycsbpy.ops import Outcome, Result
 
 if TYPE_CHECKING:
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.drivers.servers.records import Fields
     from ycsbpy.drivers.servers.redis.layouts import Write
-    from ycsbpy.drivers.servers.redis.router import Router
+    from ycsbpy.drivers.servers.redis.router import Command, Router
 
 __all__ = ["Hashes", "from_pairs"]
 
@@ -71,7 +71,7 @@ class Hashes(Layout):
         commands = [*map(_hset, writes), *((key, packed((b"HKEYS", key))) for key in asked)]
         replies = await self._router.send_all(WRITES, commands)
         stored_names = dict(zip(asked, replies[len(writes) :], strict=True))
-        results = [reply if type(reply) is Result else DONE for reply in replies[: len(writes)]]
+        results = [count if type(count) is Result else DONE for count in map(count_or_failure, replies[: len(writes)])]
         for key, place in last.items():
             if results[place] is not DONE:
                 continue
@@ -89,7 +89,7 @@ class Hashes(Layout):
         if type(names) is Result:
             return _half_done(names)
         if others := [name for name in names if name.decode(errors="replace") not in values]:
-            reply = await self._router.send(WRITES, key, packed((b"HDEL", key, *others)))
+            (reply,) = await self._write([(key, packed((b"HDEL", key, *others)))])
             if type(reply) is Result:
                 return _half_done(reply)
         return DONE
@@ -100,7 +100,7 @@ class Hashes(Layout):
             self._careful_updates -= len(writes)
             ended = await self._absent(list({key: None for key, _ in writes}))
         sent = [write for write in writes if write[0] not in ended]
-        replies = await self._router.send_all(WRITES, list(map(_hset, sent)))
+        replies = await self._write(list(map(_hset, sent)))
         if not ended and not any(replies):
             return [DONE] * len(writes)
         left = iter(replies)
@@ -109,6 +109,9 @@ class Hashes(Layout):
             ended |= await self._undo_if_missing(added)
         pairs = zip(writes, answers, strict=True)
         return [answer if type(answer) is Result else ended.get(key, DONE) for (key, _), answer in pairs]
+
+    async def _write(self, commands: Sequence[Command]) -> list[int | Result]:
+        return list(map(count_or_failure, await self._router.send_all(WRITES, commands)))
 
     async def _undo_if_missing(self, added: dict[bytes, dict[str, bytes]]) -> dict[bytes, Result]:
         """Each client deletes only the fields that it has added, so the last one leaves nothing. If the record is still
@@ -120,12 +123,12 @@ class Hashes(Layout):
                 self._doubted_until.clear()
             self._doubted_until |= dict.fromkeys(added, monotonic() + _UNDO_S)
             commands = [(key, packed((b"HDEL", key, *values))) for key, values in added.items()]
-            for key, reply in zip(added, await self._router.send_all(WRITES, commands), strict=True):
+            for key, reply in zip(added, await self._write(commands), strict=True):
                 if type(reply) is Result:
                     ended[key] = _half_done(reply)
             ended |= await self._absent([key for key in added if key not in ended])
             again = [write for write in added.items() if write[0] not in ended]
-            replies = await self._router.send_all(WRITES, list(map(_hset, again)))
+            replies = await self._write(list(map(_hset, again)))
             ended |= {key: reply for (key, _), reply in zip(again, replies, strict=True) if type(reply) is Result}
             added = _added(again, replies)
             if not added or self._has_partial_records:

@@ -5,8 +5,7 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.drivers.servers.records import DONE, MISSING
-from ycsbpy.ops import Result
+from ycsbpy.ops import Outcome, Result
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -14,10 +13,12 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.servers.records import Fields
     from ycsbpy.drivers.servers.redis.router import Router
 
-__all__ = ["Layout", "Write", "notes_key", "record_key", "written"]
+__all__ = ["UNCONFIRMED", "Layout", "Write", "count_or_failure", "notes_key", "record_key"]
 
 Write = tuple[bytes, "Mapping[str, bytes]"]
 """A stored key, and the values for it."""
+
+UNCONFIRMED = Result(Outcome.UNKNOWN, error="bad_reply", detail="the reply does not confirm the write")
 
 
 def record_key(table: str, key: bytes) -> bytes:
@@ -28,11 +29,9 @@ def notes_key(table: str) -> bytes:
     return record_key("ycsbpy.tables", table.encode(errors="surrogateescape"))
 
 
-def written(reply: Any) -> Result:
-    """The result of a command that answers 0 or nil if its key is missing."""
-    if type(reply) is Result:
-        return reply
-    return DONE if reply else MISSING
+def count_or_failure(reply: Any) -> int | Result:
+    """Check the reply to a write that Redis confirms with a number. Others, such as ``QUEUED``, prove nothing."""
+    return reply if type(reply) in (int, Result) else UNCONFIRMED
 
 
 class Layout(ABC):

@@ -13,10 +13,12 @@ from ycsbpy.drivers.servers.settings import go_seconds, go_time_property, host_a
 from ycsbpy.drivers.servers.tls import tls_context
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator
+
     from ycsbpy.config import Config
     from ycsbpy.drivers.servers.tls import TlsContext
 
-__all__ = ["PROPERTIES", "Address", "RedisSettings"]
+__all__ = ["PROPERTIES", "Address", "RedisSettings", "settings_without_effect"]
 
 Address = tuple[str, int]
 """A host and a port, or the path of a socket and 0."""
@@ -155,6 +157,22 @@ class RedisSettings:
         if self.pool_size is None:
             return min(clients, _SPARE_CONNECTIONS + math.ceil(3 * clients / masters))
         return max(1, min(clients, self.pool_size))
+
+
+def settings_without_effect(config: Config) -> Iterator[str]:
+    """A warning for each property that the user has set, and that another one overrules."""
+    longest = max(_LIMITS, key=lambda name: go_seconds(config, name))
+    limit_s = go_seconds(config, longest)
+    for name in _LIMITS:
+        if config.was_set(name) and 0 < go_seconds(config, name) < limit_s:
+            yield f"{name} has no effect: a call has one time limit, which is the {limit_s:g} s of {longest}"
+    if config.integer("redis.max_redirects") > 0 and config.text("redis.mode") != "cluster":
+        yield "redis.max_redirects has no effect without redis.mode=cluster"
+    needs_tls = [name for name in (*_TLS_FILES.values(), _SKIP_VERIFY) if config.value(name)]
+    if needs_tls and config.was_set("redis.tls") and not config.boolean("redis.tls"):
+        yield f"redis.tls=false has no effect, because {needs_tls[0]} turns on TLS"
+    if 0 < (config.optional_integer("redis.pool_size") or 0) < config.integer("native.threads"):
+        yield "redis.pool_size is exceeded, because each of the native.threads needs a connection"
 
 
 def _tls(config: Config) -> TlsContext | None:

@@ -121,6 +121,10 @@ class Router:
             while (connection := master.take_idle()) is not None:
                 master.retire(connection)
 
+    @property
+    def is_cluster(self) -> bool:
+        return self._settings.is_cluster
+
     def masters(self) -> list[Server]:
         return list(dict.fromkeys(self._owners))
 
@@ -136,7 +140,7 @@ class Router:
         return await self._calls.ask(server, Connection.demand, *words)
 
     async def send(self, if_lost: Outcome, key: bytes, command: bytes) -> Any:
-        server = self._owner(key)
+        server = self.owner(key)
         reply = await self._calls.run(server, if_lost, Connection.ask, command)
         if type(reply) in _FAILURES:
             return await self._redirected(if_lost, (key, command), server, reply)
@@ -149,7 +153,7 @@ class Router:
         replies: list[Any] = [None] * len(commands)
         places: dict[Server, list[int]] = {}
         for place, (key, _) in enumerate(commands):
-            places.setdefault(self._owner(key), []).append(place)
+            places.setdefault(self.owner(key), []).append(place)
 
         async def send_to(server: Server) -> None:
             pipeline = [commands[place][1] for place in places[server]]
@@ -165,7 +169,7 @@ class Router:
             await asyncio.gather(*map(send_to, places))
         return replies
 
-    def _owner(self, key: bytes) -> Server:
+    def owner(self, key: bytes) -> Server:
         return self._owners[slot_of(key) if self._settings.is_cluster else 0]
 
     def _server(self, address: Address) -> Server:

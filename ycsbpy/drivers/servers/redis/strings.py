@@ -5,9 +5,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.drivers.servers.calls import READS, WRITES
-from ycsbpy.drivers.servers.records import MISSING, NO_RECORD, changed_json, from_json, to_json
+from ycsbpy.drivers.servers.records import DONE, MISSING, NO_RECORD, changed_json, from_json, to_json
 from ycsbpy.drivers.servers.redis.connection import packed
-from ycsbpy.drivers.servers.redis.layouts import Layout, written
+from ycsbpy.drivers.servers.redis.layouts import UNCONFIRMED, Layout
 from ycsbpy.ops import Result
 
 if TYPE_CHECKING:
@@ -27,7 +27,7 @@ class Strings(Layout):
 
     async def insert(self, writes: Sequence[Write]) -> list[Result]:
         commands = [(key, packed((b"SET", key, to_json(values)))) for key, values in writes]
-        return [written(reply) for reply in await self._router.send_all(WRITES, commands)]
+        return [_stored(reply, UNCONFIRMED) for reply in await self._router.send_all(WRITES, commands)]
 
     async def update(self, writes: Sequence[Write]) -> list[Result]:
         keys = list({key: None for key, values in writes if not self._is_whole(values)})
@@ -40,8 +40,17 @@ class Strings(Layout):
                 stored[key] = text  # a later write of the batch keeps this one
             texts.append((key, text))
         commands = [(key, packed((b"SET", key, text, b"XX"))) for key, text in texts if isinstance(text, bytes)]
-        results = map(written, await self._router.send_all(WRITES, commands))
+        results = (_stored(reply, MISSING) for reply in await self._router.send_all(WRITES, commands))
         return [next(results) if isinstance(text, bytes) else text for _, text in texts]
+
+
+def _stored(reply: object, if_nil: Result) -> Result:
+    """The result of a ``SET``."""
+    if reply == b"OK":
+        return DONE
+    if reply is None:
+        return if_nil
+    return reply if isinstance(reply, Result) else UNCONFIRMED
 
 
 def _changed(stored: bytes | Result | None, values: Mapping[str, bytes]) -> bytes | Result:
