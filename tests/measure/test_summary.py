@@ -114,14 +114,6 @@ def test_errors_are_added_by_name(one: list[ErrorCount], other: list[ErrorCount]
     assert [error.count for error in merged] == sorted((error.count for error in merged), reverse=True)
 
 
-@given(st.lists(st.integers(1, 10**10), min_size=1, max_size=50))
-def test_quick_figures_are_those_of_the_package(values: list[int]) -> None:
-    counts = LatencyCounts()
-    for value in values:
-        counts.record(value)
-    assert LatencyStats.quick(counts) == LatencyStats.of(counts)
-
-
 def test_nothing_recorded_is_all_zero() -> None:
     stats = LatencyStats.of(LatencyCounts())
     assert (stats.count, stats.mean_ns, stats.min_ns, stats.max_ns) == (0, 0, 0, 0)

@@ -92,7 +92,7 @@ def counted(*values: int) -> LatencyCounts:
 
 
 def test_json_keeps_nanoseconds() -> None:
-    [text] = styled("json", rows({"READ": Series(counted(1234))}, 2.0, Latency.OP, LatencyStats.of, (50.0,)), (50.0,))
+    [text] = styled("json", rows({"READ": Series(counted(1234))}, 2.0, Latency.OP, (50.0,)), (50.0,))
     assert json.loads(text) == [
         {
             "Operation": "READ", "Takes(s)": 2.0, "Count": 1, "OPS": 0.5, "Avg(us)": 1.234, "Min(us)": 1.234,
@@ -118,7 +118,7 @@ def test_what_went_wrong_is_one_series_to_go_ycsb() -> None:
 @pytest.mark.parametrize("style", ["plain", "table", "json"])
 def test_each_percentile_that_is_asked_for_is_shown(style: str) -> None:
     ranks = (1.0, 99.999, 100.0)
-    found = rows({"READ": Series(counted(*range(1000, 9000)))}, 1.0, Latency.OP, LatencyStats.of, ranks)
+    found = rows({"READ": Series(counted(*range(1000, 9000)))}, 1.0, Latency.OP, ranks)
     text = "\n".join(styled(style, found, ranks))
     assert re.findall(r"[\d.]+th(?=\(us\))", text, re.IGNORECASE)[0].lower() == "1th"
     for title in ("99.999th(us)", "100th(us)"):
@@ -133,7 +133,7 @@ def test_a_table_without_rows() -> None:
 
 
 def test_a_table_that_is_wider_than_the_terminal_is_turned() -> None:
-    found = rows({"READ": Series(counted(1000, 2000))}, 1.0, Latency.OP, LatencyStats.of, RANKS)
+    found = rows({"READ": Series(counted(1000, 2000))}, 1.0, Latency.OP, RANKS)
     wide, turned = styled("table", found, RANKS, width=200), styled("table", found, RANKS, width=80)
     assert styled("table", found, RANKS) == wide
     assert max(map(len, turned)) <= 80

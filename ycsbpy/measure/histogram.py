@@ -41,11 +41,7 @@ def to_hdr(counts: LatencyCounts) -> HdrHistogram:
 def percentiles(counts: LatencyCounts, wanted: Iterable[float]) -> dict[float, int]:
     """Percentile (0 to 100) → nanoseconds, as HdrHistogram defines them: the highest value equivalent to the
     sample's."""
-    ranks = tuple(wanted)
-    if not counts.total:
-        return dict.fromkeys(ranks, 0)
-    values = to_hdr(counts).get_percentile_to_value_dict(ranks)
-    return {rank: min(int(values[rank]), counts.max_ns) for rank in ranks}
+    return {rank: min(counts.value_at_percentile(rank), counts.max_ns) for rank in wanted}
 
 
 def encode(counts: LatencyCounts) -> str:

@@ -188,15 +188,13 @@ class LatencyStats:
 
     @classmethod
     def of(cls, counts: LatencyCounts, ranks: Iterable[float] = PERCENTILES) -> LatencyStats:
-        """Compute the figures for results, with percentiles from the ``hdrhistogram`` package."""
+        """Compute the figures. This takes microseconds, so it can be done while a run continues."""
         return cls(counts.total, _mean(counts), counts.min_ns, counts.max_ns, percentiles(counts, ranks))
 
     @classmethod
     def quick(cls, counts: LatencyCounts, ranks: Iterable[float] = PERCENTILES) -> LatencyStats:
-        """Compute the same figures for windows while a run continues. This takes microseconds instead of milliseconds,
-        so it does not block the event loop, which would increase the measured latencies."""
-        percentiles_ns = {rank: min(counts.value_at_percentile(rank), counts.max_ns) for rank in ranks}
-        return cls(counts.total, _mean(counts), counts.min_ns, counts.max_ns, percentiles_ns)
+        """Another name for ``of``."""
+        return cls.of(counts, ranks)
 
 
 _NOTHING = LatencyStats(0, 0.0, 0, 0, {})
@@ -289,7 +287,7 @@ class Interval:
     def glance(self, *, service: bool = False) -> Glance:
         """Return the figures of all operations that ended in this time."""
         series = self.window.get(TOTAL)
-        stats = LatencyStats.quick(series.latencies(service=service)) if series else _NOTHING
+        stats = LatencyStats.of(series.latencies(service=service)) if series else _NOTHING
         return _glance(TOTAL, self.seconds, stats, self.window)
 
 

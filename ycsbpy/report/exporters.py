@@ -11,7 +11,7 @@ import json
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import Latency
-from ycsbpy.measure.summary import INTENDED, TOTAL, LatencyStats, with_inner
+from ycsbpy.measure.summary import INTENDED, TOTAL, with_inner
 from ycsbpy.ops import OpKind, Outcome
 from ycsbpy.report.styles import java_name, rows
 
@@ -52,7 +52,7 @@ def _figures(summary: Summary, show: Latency, ranks: Sequence[float]) -> Iterato
     yield "OVERALL", "Throughput(ops/sec)", float(summary.throughput)
     series = {name: entry for name, entry in with_inner(summary.series, summary.inner).items() if name != TOTAL}
     returns = _returns(series)
-    for row in rows(series, summary.seconds, show, LatencyStats.of, ranks):
+    for row in rows(series, summary.seconds, show, ranks):
         # Java marks intended latencies only if it shows both.
         own_name = row.name.removeprefix(INTENDED) if show is Latency.INTENDED else row.name
         stats, name = row.stats, java_name(own_name)

@@ -16,9 +16,8 @@ from ycsbpy.measure.windows import added
 from ycsbpy.ops import OpKind, Outcome
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping, Sequence
+    from collections.abc import Mapping, Sequence
 
-    from ycsbpy._native.recording import LatencyCounts
     from ycsbpy.measure.summary import Series
 
 __all__ = ["Row", "as_go_ycsb_names", "cells", "columns", "go_ycsb_name", "java_name", "rows", "styled"]
@@ -40,25 +39,18 @@ class Row(NamedTuple):
         return self.stats.count / self.seconds if self.seconds > 0 else 0.0
 
 
-def rows(
-    series: Mapping[str, Series],
-    seconds: float,
-    show: Latency,
-    summarize: Callable[[LatencyCounts, Sequence[float]], LatencyStats],
-    ranks: Sequence[float],
-) -> list[Row]:
+def rows(series: Mapping[str, Series], seconds: float, show: Latency, ranks: Sequence[float]) -> list[Row]:
     """Return the rows of a table, sorted by name.
 
-    ``show`` selects the latencies of a run with a target. ``summarize`` is ``LatencyStats.of``, or
-    ``LatencyStats.quick`` while a run continues. Response times include dropped operations; the count and the rate do
-    not.
+    ``show`` selects the latencies of a run with a target. Response times include dropped operations; the count and
+    the rate do not.
     """
     shown: dict[str, LatencyStats] = {}
     for name, entry in series.items():
         if entry.response is None or show is not Latency.INTENDED:
-            shown[name] = summarize(entry.service, ranks)
+            shown[name] = LatencyStats.of(entry.service, ranks)
         if entry.response is not None and show is not Latency.OP:
-            shown[INTENDED + name] = replace(summarize(entry.response, ranks), count=entry.count)
+            shown[INTENDED + name] = replace(LatencyStats.of(entry.response, ranks), count=entry.count)
     return [Row(name, seconds, stats) for name, stats in sorted(shown.items())]
 
 

@@ -93,7 +93,7 @@ def _windows(data: list[Any]) -> Sequence[Window]:
 
 def _series_to_json(series: Series) -> dict[str, Any]:
     return {
-        name: {**plain(LatencyStats.quick(counts)), "sum_ns": counts.sum_ns, "histogram": encode(counts)}
+        name: {**plain(LatencyStats.of(counts)), "sum_ns": counts.sum_ns, "histogram": encode(counts)}
         for name, counts in (("service", series.service), ("response", series.response))
         if counts is not None
     }

@@ -11,14 +11,13 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.masking import without_controls
 from ycsbpy.config.outputs import OutputSettings
 from ycsbpy.config.values import Latency
-from ycsbpy.measure.summary import LatencyStats, with_inner
+from ycsbpy.measure.summary import with_inner
 from ycsbpy.report.styles import as_go_ycsb_names, rows, styled
 from ycsbpy.wording import go_duration
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping, Sequence
+    from collections.abc import Mapping
 
-    from ycsbpy._native.recording import LatencyCounts
     from ycsbpy.measure.summary import Interval, Series, Summary
 
 __all__ = ["RULE", "headlines", "interval_lines", "properties_lines", "summary_table"]
@@ -41,7 +40,7 @@ def interval_lines(interval: Interval, show: Latency = Latency.BOTH, settings: O
         series, seconds = with_inner(interval.total, interval.total_inner), interval.end_ns / NS_PER_SECOND
     else:
         series, seconds = with_inner(interval.window, interval.window_inner), interval.seconds
-    return _table(series, seconds, show, LatencyStats.quick, settings)
+    return _table(series, seconds, show, settings)
 
 
 def headlines(summary: Summary) -> list[str]:
@@ -52,20 +51,14 @@ def headlines(summary: Summary) -> list[str]:
 
 def summary_table(summary: Summary, show: Latency, settings: OutputSettings = _PLAIN) -> list[str]:
     """Return the table of a phase in the style of ``settings``."""
-    return _table(with_inner(summary.series, summary.inner), summary.seconds, show, LatencyStats.of, settings)
+    return _table(with_inner(summary.series, summary.inner), summary.seconds, show, settings)
 
 
-def _table(
-    series: Mapping[str, Series],
-    seconds: float,
-    show: Latency,
-    summarize: Callable[[LatencyCounts, Sequence[float]], LatencyStats],
-    settings: OutputSettings,
-) -> list[str]:
+def _table(series: Mapping[str, Series], seconds: float, show: Latency, settings: OutputSettings) -> list[str]:
     if settings.as_go_ycsb:
         series = as_go_ycsb_names(series)
         if show is Latency.BOTH:  # go-ycsb has one row for each operation, and scripts add them up
             show = Latency.OP
     ranks = settings.percentiles
-    figures = rows(series, seconds, show, summarize, ranks)
+    figures = rows(series, seconds, show, ranks)
     return styled(settings.style, figures, ranks, as_go_ycsb=settings.as_go_ycsb, width=settings.width)
