@@ -54,6 +54,7 @@ def declared(monkeypatch: pytest.MonkeyPatch) -> dict[str, Any]:
         return entries
 
     monkeypatch.setattr(importlib.metadata, "entry_points", entry_points)
+    monkeypatch.setattr(registry, "_entry_points_in", registry._entry_points_in.__wrapped__)
     return found
 
 

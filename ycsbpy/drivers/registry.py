@@ -11,6 +11,9 @@ from __future__ import annotations
 import dataclasses
 import importlib
 import importlib.metadata
+import sys
+from functools import lru_cache
+from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy.config import PROPERTY_TABLE, TikvSettings
@@ -173,6 +176,19 @@ def _choose_tikv_driver(tikv: TikvSettings) -> DriverChoice:
 
 def _entry_points() -> dict[str, list[importlib.metadata.EntryPoint]]:
     """Third-party entry points by name. Several packages may declare the same name."""
+    return _entry_points_in(tuple((folder, _changed_ns(folder)) for folder in sys.path))
+
+
+def _changed_ns(folder: str) -> int:
+    try:
+        return Path(folder).stat().st_mtime_ns
+    except OSError:
+        return 0
+
+
+@lru_cache(maxsize=1)
+def _entry_points_in(_folders: object) -> dict[str, list[importlib.metadata.EntryPoint]]:
+    """The search reads a file of each package, so it is repeated only if a folder of packages has changed."""
     entries: dict[str, list[importlib.metadata.EntryPoint]] = {}
     for entry in importlib.metadata.entry_points(group=ENTRY_POINT_GROUP):
         if entry.name not in (*_BUILT_IN, *OLD_DRIVERS, DATABASE_TIKV):

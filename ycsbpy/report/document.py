@@ -13,6 +13,7 @@ import platform
 import sys
 import time
 from dataclasses import dataclass, field, replace
+from functools import cache
 from importlib.metadata import PackageNotFoundError, version
 from typing import TYPE_CHECKING, Any
 
@@ -150,12 +151,6 @@ def _safe_phase(phase: Summary) -> Summary:
 def environment(secret: Collection[str] = ()) -> dict[str, Any]:
     """Describe the machine, the versions and the command line, as far as they are relevant for a measurement. Secrets
     in the command line are masked; ``secret`` has the names of further properties that contain secrets."""
-    versions = {"ycsbpy": __version__}
-    for name in _PACKAGES:
-        try:
-            versions[name] = version(name)
-        except PackageNotFoundError:
-            continue
     return {
         "python": platform.python_version(),
         "implementation": platform.python_implementation(),
@@ -166,8 +161,20 @@ def environment(secret: Collection[str] = ()) -> dict[str, Any]:
         "clock": time.get_clock_info("monotonic").implementation,
         "clock_resolution_ns": round(time.get_clock_info("monotonic").resolution * 1e9),
         "arguments": masked_arguments(sys.argv[1:], secret),
-        "versions": versions,
+        "versions": dict(_versions()),
     }
+
+
+@cache
+def _versions() -> dict[str, str]:
+    """The versions of ycsbpy and of its installed libraries. Reading them takes as long as a small load."""
+    versions = {"ycsbpy": __version__}
+    for name in _PACKAGES:
+        try:
+            versions[name] = version(name)
+        except PackageNotFoundError:
+            continue
+    return versions
 
 
 def write_document(document: Document, path: str) -> None:

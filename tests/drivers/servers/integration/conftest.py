@@ -1,8 +1,6 @@
 """Fixtures that run a test once on each server of ``SERVERS``."""
 
-import functools
 import gc
-import importlib.metadata
 import uuid
 from types import SimpleNamespace
 
@@ -22,15 +20,6 @@ def _garbage():
     yield
     gc.collect()
     gc.freeze()  # the next collection need not visit the libraries again
-
-
-_entry_points = functools.cache(importlib.metadata.entry_points)
-
-
-@pytest.fixture(autouse=True)
-def _no_new_plugins(monkeypatch):
-    """Search the packages for plugins only once. Otherwise each command does so, which is slow."""
-    monkeypatch.setattr(importlib.metadata, "entry_points", _entry_points)
 
 
 @pytest.fixture(params=SERVERS, ids=lambda kind: kind.name)
