@@ -49,7 +49,7 @@ class Session final : public sql::SqlSession {
     static constexpr std::uint8_t kQuit = 0x01, kPrepare = 0x16, kExecute = 0x17, kClose = 0x19;
     static constexpr std::uint8_t kOk = 0x00, kEof = 0xFE, kError = 0xFF;
     static constexpr std::uint8_t kNull = 6, kLongLong = 8, kVarchar = 15, kFirstText = 245, kVarString = 253;
-    static constexpr std::uint64_t kMoreResults = 8;
+    static constexpr std::uint64_t kInTransaction = 1, kMoreResults = 8;
 
     // ---- requests
 
@@ -159,9 +159,7 @@ class Session final : public sql::SqlSession {
                 if (first != kEof) {
                     return row(reader);
                 }
-                eof(reader);
-                _next = Next::nothing;
-                return finished(0);
+                return result_ended(eof(reader), 0);
         }
     }
 
@@ -196,7 +194,14 @@ class Session final : public sql::SqlSession {
         expect(reader.byte() == kOk, "a write has a result");
         const std::uint64_t matched = length(reader);
         length(reader);  // the last inserted id
-        expect((reader.little_endian(2) & kMoreResults) == 0, "a statement has several results");
+        result_ended(reader.little_endian(2), matched);
+    }
+
+    void result_ended(std::uint64_t status, std::uint64_t matched) {
+        expect((status & kMoreResults) == 0, "a statement has several results");
+        if ((status & kInTransaction) != 0) [[unlikely]] {
+            not_committed();
+        }
         _next = Next::nothing;
         finished(matched);
     }
@@ -237,10 +242,11 @@ class Session final : public sql::SqlSession {
         row_arrived();
     }
 
-    static void eof(Reader reader) {
+    /// Returns the server's status.
+    static std::uint64_t eof(Reader reader) {
         expect(reader.rest().size() == 5 && reader.byte() == kEof, "a list does not end");
         reader.bytes(2);  // warnings
-        expect((reader.little_endian(2) & kMoreResults) == 0, "a statement has several results");
+        return reader.little_endian(2);
     }
 
     static std::uint64_t length(Reader& reader) {

@@ -138,8 +138,7 @@ class Session final : public sql::SqlSession {
                 return completed(reader.text());
             case 'Z':
                 go_on(Next::ready, Next::nothing);
-                expect(reader.rest() == "I", "the statement is not committed");
-                return ready();
+                return reader.rest() == "I" ? ready() : not_committed();
             default:  // a notice, a changed setting and a notification can come at any time
                 return;
         }

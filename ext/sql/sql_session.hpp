@@ -139,6 +139,9 @@ class SqlSession : public servers::Session {
     void finished(std::uint64_t matched) {
         std::uint64_t found = matched;
         if (_call->verb == Verb::insert) {
+            if (matched < _inserts.size()) [[unlikely]] {
+                return refused("fewer_rows", "");
+            }
             found = _part.size();
         } else if (!_call->writes()) {
             found = is_scan() ? _rows : 0;  // the others are settled
@@ -157,14 +160,23 @@ class SqlSession : public servers::Session {
         next_part();
     }
 
-    /// `code` is the error's number, a slash, and its SQLSTATE.
+    /// The reply has ended inside a transaction. Nobody would commit a write there, and a read may see old data.
+    [[noreturn]] void not_committed() {
+        static constexpr char kReason[] = "the server answered inside an open transaction, so nothing is committed";
+        if (_call != nullptr) {
+            _call->give_up("not_committed", kReason);
+        }
+        throw servers::Lost(kReason);
+    }
+
+    /// `code` is the error's number, a slash, and its SQLSTATE; or `fewer_rows` for an insert that has not stored all.
     void refused(std::string_view code, std::string_view message) {
         if (_call == nullptr) {
             _statement = nullptr;  // the first call that needs it gets the error
             return;
         }
         _call->refused(_part, code, message);
-        if (_call->after() != servers::After::keep) {
+        if (_call->after() == servers::After::close) {
             _call->fail_unsettled("not_sent", "an earlier part of the batch got no answer");
             _part = _call->rows;
         }

@@ -30,11 +30,13 @@ void mysql_batches() {
     CHECK(result(setup, OpKind::update, 1, update.substr(0, 9)) == "failed: connection_lost");
     CHECK(result(setup, OpKind::update, 1, update) == "unknown: connection_lost");
     CHECK(result(setup, OpKind::update, 1, update + my::ok(1, 10)) == "unknown: bad_reply");
+    CHECK(result(setup, OpKind::update, 1, update + my::ok(1, 3)) == "unknown: not_committed");
     CHECK(result(setup, OpKind::update, 1, update + my::rows(1, {})) == "unknown: bad_reply");
     CHECK(result(setup, OpKind::update, 1, my::prepared(0, 3)) == "failed: bad_reply");
 
     const std::string two = my::prepared(0, 6) + my::ok(2);
-    CHECK(result(setup, OpKind::insert, 3, two + my::prepared(0, 3) + my::ok(0)) == "ok ok ok");
+    CHECK(result(setup, OpKind::insert, 3, two + my::prepared(0, 3) + my::ok(2)) == "ok ok ok");
+    CHECK(result(setup, OpKind::insert, 2, my::prepared(0, 6) + my::ok(1)) == "failed failed: fewer_rows");
     CHECK(result(setup, OpKind::insert, 3, my::prepared(0, 6)) == "unknown unknown failed: connection_lost");
     CHECK(result(setup, OpKind::remove, 2, my::prepared(0, 2) + my::ok(1)) == "not_found ok");
 
@@ -63,6 +65,7 @@ void mysql_reads() {
     CHECK(read(my::rows(2, {{"user0:field0", {}}})) == "failed: wrong_data");
     CHECK(read(my::rows(2, {kRight}, my::error(1317))) == "failed: 1317/HY000");
     CHECK(read(my::rows(2, {kRight}, "\xfe")) == "failed: bad_reply");
+    CHECK(read(my::rows(2, {kRight}, "\xfe" + little(0, 2) + little(3, 2))) == "failed: not_committed");
     CHECK(read(my::rows(2, {{"user0:field0"}})) == "failed: bad_reply");
     CHECK(read(my::rows(2, {kRight}, my::kEof, 3)) == "failed: bad_reply");  // integers
     CHECK(read(my::rows(3, {})) == "failed: bad_reply");
@@ -117,7 +120,7 @@ void postgres_results() {
     CHECK(update(updated) == "unknown: connection_lost");
     CHECK(update(updated + pg::error("40001") + pg::kReady) == "failed: 0/40001");
     CHECK(update(updated + pg::error("57P01", "FATAL")) == "unknown: connection_lost");
-    CHECK(update(updated + pg::message('Z', "T")) == "unknown: bad_reply");
+    CHECK(update(updated + pg::message('Z', "T")) == "unknown: not_committed");
     CHECK(update(pg::error("42P01") + pg::kReady) == "failed: 0/42P01");
     CHECK(update(pg::kBound + pg::kReady) == "unknown: bad_reply");
     CHECK(update(pg::kBound + pg::complete("DELETE 1") + pg::kReady) == "unknown: bad_reply");

@@ -70,6 +70,8 @@ class Intent:
     """In bytes; 0 if that is not known."""
     verifies: bool = False
     """Whether the job counts what is missing, so that a missing table is no reason to refuse it."""
+    database: str = ""
+    """The name that the user gave it, such as ``cockroach``."""
 
 
 class Watcher(Protocol):

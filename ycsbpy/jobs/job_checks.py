@@ -91,6 +91,7 @@ def intent_of(job: Job, warn: Say, *, is_new: bool) -> Intent:
         warn=warn,
         longest_key=_longest_key(settings) if settings else 0,
         verifies=job.existing_data,
+        database=job.database,
     )
 
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 import asyncio
 import json
 import time
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
@@ -50,16 +50,19 @@ class Dropped:
     was_described: bool = False
     is_whole: bool = False
     remarks: Sequence[str] = ()
+    _is_emptied: bool = field(default=False, repr=False)
 
     def __str__(self) -> str:
         table = printable(self.table)
         line = f"there is no table {table}; nothing was deleted"
-        if self.is_whole:
+        if self._is_emptied:
+            line = f"emptied the table {table}"
+        elif self.is_whole:
             line = f"dropped the table {table}"
         elif self.deleted or self.was_described:
             line = f"dropped the table {table}: {counted(self.deleted, 'key')}"
         if self.was_described:
-            line += " and its description"
+            line += " and dropped its description" if self._is_emptied else " and its description"
         if self.kept:
             line += f"\nkept {counted(self.kept, 'key')} of another table or application (--all-keys deletes them)"
             line += f"\nthe first: {repr(self.example[:60])[1:]}"
@@ -76,12 +79,20 @@ class _FirstKeys(Exception):  # noqa: N818  not an error
 class Deletion:
     """Tells the keys of a table from others with its prefix, and counts both. The table's notes must have been read."""
 
-    def __init__(self, table: Table, config: Config, say: Callable[[str], None], *, all_keys: bool = False) -> None:
+    def __init__(
+        self,
+        table: Table,
+        config: Config,
+        say: Callable[[str], None],
+        *,
+        all_keys: bool = False,
+        keeps_layout: bool = False,
+    ) -> None:
         keyprefix, stored = config.text("keyprefix"), table.description
         inner = keyprefix[: keyprefix.rfind(":") + 1]  # table=a with keyprefix=b:user names the table a:b
         if stored is not None and not stored.properties["keyprefix"].startswith(inner):
             table.keeps_notes, table.notes, stored = False, {}, None  # they are about the table a
-        self.all_keys = all_keys
+        self.all_keys, self.keeps_layout = all_keys, keeps_layout
         self.start = _bytes(inner)
         self.result = Dropped(f"{table.name}:{inner}"[:-1], was_described=stored is not None)
         named = Description.of(config)
@@ -168,6 +179,9 @@ class Deletion:
 
     def dropped_whole(self) -> None:
         self.result.is_whole = True
+
+    def emptied_whole(self) -> None:
+        self.result.is_whole = self.result._is_emptied = True  # noqa: SLF001  of this module
 
     def check_fields(self, names: Iterable[str]) -> None:
         for name in names:

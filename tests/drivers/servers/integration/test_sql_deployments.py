@@ -171,8 +171,9 @@ def test_a_user_who_may_not_create_is_told_so(server, table):
     server.sql(
         f"ALTER TABLE {table} OWNER TO {table}" if server.database == "pg" else f"GRANT DROP ON {table} TO {table}"
     )
-    assert "grant CREATE" in refusal(server, "load -p dropdata=true", table=table, **SMALL, **user)
+    assert "grant CREATE" in refusal(server, "load -p dropdata=true -p fieldlength=101", table=table, **SMALL, **user)
     assert server.sql(f"SELECT count(*) FROM {table}") == "12"
+    invoke(server, "load -p dropdata=true", table=table, **SMALL, **user)
 
 
 def test_a_server_that_only_reads_is_refused_for_writes(server, table, request):

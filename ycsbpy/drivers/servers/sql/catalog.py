@@ -9,9 +9,11 @@ from typing import TYPE_CHECKING, TypeVar
 
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.catalog import Catalog
+from ycsbpy.drivers.own_reads import reading_the_leader
 from ycsbpy.drivers.servers.sql.dialect import NO_TABLE, NOT_ALLOWED
-from ycsbpy.drivers.servers.sql.layout import KeyIndex, Layout, TableName
-from ycsbpy.drivers.servers.sql.settings import KEY, NAME_BYTES, NOTES, schema_and_table
+from ycsbpy.drivers.servers.sql.layout import Design, KeyIndex, Layout, TableName
+from ycsbpy.drivers.servers.sql.optional import OptionalQuestions
+from ycsbpy.drivers.servers.sql.settings import KEY, KEY_LENGTH, NAME_BYTES, NOTES, schema_and_table
 from ycsbpy.errors import UsageError
 from ycsbpy.ops import Result
 
@@ -32,7 +34,7 @@ _WHOLE_TABLE_S = 3600.0
 """The time limit of statements that work on all rows."""
 _CREATED_MEANWHILE = ("unique_violation", "duplicate_table", "duplicate_object")
 """PostgreSQL's IF NOT EXISTS fails like this if two commands create a table at the same moment."""
-_ANY_ERROR = "*"
+_UNKNOWN_DESIGN = Design(belongings=("any partitions, indexes or options (they could not be read)",))
 
 
 class SqlCatalog(Catalog):
@@ -56,6 +58,9 @@ class SqlCatalog(Catalog):
         self._statements = statements
         self._length = length
         self._names: dict[str, TableName] = {}
+        self._why_replaced: dict[str, str] = {}
+        """For the tables of ``plan_reload``; empty for one that stays."""
+        self.optional = OptionalQuestions(dialect, calls, spare)
 
     async def notes(self, table: str) -> dict[str, str]:
         notes, about = await self._place_of_notes(table)
@@ -120,11 +125,56 @@ class SqlCatalog(Catalog):
         if KEY.lower() not in columns or len(columns) == 1:
             selection.refuse(f"it lacks the column {KEY} or fields")
         selection.check_fields(name for name in columns if name != KEY.lower())
+        if table in self._why_replaced:
+            return await self._drop_for_load(table, selection, self._why_replaced[table])
         await self._on_whole("DROP TABLE IF EXISTS", table)
         selection.dropped_whole()
         return []
 
+    async def _drop_for_load(self, table: str, selection: Selection, why_replaced: str) -> list[str]:
+        """Empty the table or drop it, and say what stays of its layout and what is lost."""
+        layout, lost_with_rows = self._statements.layout(table), self._dialect.lost_with_rows
+        parts = printable(", ".join((*layout.traits, *layout.design.belongings)), 400)
+        remarks = []
+        if why_replaced:
+            await self._on_whole("DROP TABLE IF EXISTS", table)
+            selection.dropped_whole()
+            if parts:
+                remarks += [f"warning: lost with the table: {parts}", f"it could not stay, because {why_replaced}"]
+        elif lost_with_rows and await self.is_empty(table):
+            selection.emptied_whole()
+            return []
+        else:
+            await self._on_whole("TRUNCATE TABLE", table)
+            selection.emptied_whole()
+            if parts:
+                remarks.append(f"it keeps {parts}")
+        if lost_with_rows:
+            remarks.append(f"if it had {lost_with_rows}, they are lost")
+        return remarks
+
+    async def _ycsbpy_layout(self, table: str) -> str:
+        return ", ".join((await self.look_at(table)).traits)
+
     # -- for the driver and its checks
+
+    def plan_reload(self, table: str, longest_key: int) -> bool:
+        """Decide whether ``dropdata`` only empties the table, as it was last seen.
+
+        The table stays if a new one would have the same columns, because the user may not see all that its owner has
+        set. With other columns, it stays if it has anything to lose and can hold the records."""
+        layout = self._statements.layout(table)
+        misfit = self._misfit(layout, writes=True) or self.misfit_for_inserts(layout, longest_key)
+        why_replaced = f"it {misfit}" if misfit else layout.design.why_not_emptied
+        if not (why_replaced or layout.traits or layout.design.belongings or self._has_own_columns(layout)):
+            why_replaced = "it has other columns"
+        self._why_replaced[table] = why_replaced
+        return not why_replaced
+
+    def _has_own_columns(self, layout: Layout) -> bool:
+        lengths = {KEY: KEY_LENGTH} | dict.fromkeys(self._statements.fields, self._length)
+        wanted = {self._dialect.column_name(name): length for name, length in lengths.items()}
+        return wanted == {name: column.length for name, column in layout.columns.items()}
 
     async def look_at(self, table: str) -> Layout:
         """Ask the server how the table is now, and adapt the statements to it."""
@@ -134,43 +184,61 @@ class SqlCatalog(Catalog):
 
     def check_columns(self, table: str, *, writes: bool) -> None:
         """Raise ``UsageError`` if the table, as it was last seen, cannot hold the records."""
-        if problem := self._misfit(self._statements.layout(table), writes=writes):
-            raise UsageError(f"the table {printable(table)} {problem}")
+        layout = self._statements.layout(table)
+        if problem := self._misfit(layout, writes=writes):
+            advice = "take another with --table"
+            if KEY.lower() in layout.columns:
+                advice += ", or load it anew with -p dropdata=true"
+            raise UsageError(f"the table {printable(table)} {problem}; {advice}")
+
+    def misfit_for_inserts(self, layout: Layout, longest_key: int) -> str:
+        """Why no record can be inserted into a table that has all columns; empty if one can."""
+        written = {self._dialect.column_name(name) for name in (KEY, *self._statements.fields)}
+        for name, column in layout.columns.items():
+            if column.is_required and name not in written:
+                return f"needs a value for {printable(name)}, which records lack"
+        key = layout.columns.get(KEY.lower())
+        if key is not None and key.length is not None and key.length < longest_key:
+            return f"holds {key.length:,} bytes in {KEY}, but keys have up to {longest_key:,}"
+        return ""
 
     async def choose_insert(self, table: str) -> None:
         """An insert that replaces a record needs the right to update. Without that, inserts are plain."""
         statements = self._statements
-        parameters = [""] * (1 + len(statements.fields))
-        refusal = await self.refusal_of(statements.insert(table, statements.fields, 1), parameters)
+        refusal = await self.refusal_of(statements.insert(table, statements.fields, 1), 1 + len(statements.fields))
         if refusal is not None and refusal.error == NOT_ALLOWED:
             statements.use(table, replace(statements.layout(table), replaces=False))
 
     async def may_create(self, table: str) -> bool:
         """Raises ``NotSupportedError`` if the user may create only narrower tables."""
-        await self._ask(partial(self._dialect.check_width, count=len(self._statements.fields), length=self._length))
+        width = partial(self._dialect.check_width, count=len(self._statements.fields), length=self._length)
+        await self.optional.ask("the width of a row", width)
         asking = partial(self._dialect.may_create, table=await self._name(table))
-        return await self._ask(asking, _ANY_ERROR) is not False
+        return await self.optional.ask("the right to create a table", asking) is not False
 
-    async def refusal_of(self, sql: str, parameters: Sequence[object]) -> Result | None:
-        """What the server has against a statement, which is not run."""
-        answer = await self._ask(lambda connection: connection.rows(f"EXPLAIN {sql}", parameters), _ANY_ERROR)
-        return answer if isinstance(answer, Result) else None
+    async def refusal_of(self, sql: str, parameters: int) -> Result | None:
+        """What the server has against a statement with that many parameters, which is not run."""
+        explain = partial(self._dialect.explain, sql=sql, parameters=parameters)
+        return await self.optional.ask("the user's rights", explain)
 
     def _misfit(self, layout: Layout, *, writes: bool) -> str:
         if not layout.columns:
             return ""
         if KEY.lower() not in layout.columns:
-            return f"has no column {KEY}, so it is not one of a benchmark; take another with --table"
-        advice = "take another with --table, or load it anew with -p dropdata=true"
+            return f"has no column {KEY}, so it is not one of a benchmark"
+        if writes and layout.design.engine == "BLACKHOLE":
+            return "has the engine BLACKHOLE, which stores nothing"
+        return self._misfit_of_columns(layout, writes=writes)
+
+    def _misfit_of_columns(self, layout: Layout, *, writes: bool) -> str:
         for name in (KEY, *self._statements.fields):
             column = layout.columns.get(self._dialect.column_name(name))
             if column is None:
-                return f"has no column {printable(name)}; {advice}"
+                return f"has no column {printable(name)}"
             if not column.holds_text or (name == KEY and column.type.startswith("binary")):
-                return f"has the type {printable(column.type)} for {printable(name)}, which needs VARCHAR; {advice}"
+                return f"has the type {printable(column.type)} for {printable(name)}, which needs VARCHAR"
             if writes and name != KEY and column.length is not None and column.length < self._length:
-                lengths = f"{column.length:,} bytes in {printable(name)}, but values have up to {self._length:,}"
-                return f"holds {lengths}; {advice}"
+                return f"holds {column.length:,} bytes in {printable(name)}, but values have up to {self._length:,}"
         return ""
 
     async def _name(self, table: str) -> TableName:
@@ -195,13 +263,25 @@ class SqlCatalog(Catalog):
         return in_schema if await self._ask(lambda connection: connection.rows(sql, [schema])) else whole
 
     async def _layout(self, name: TableName) -> Layout:
-        columns = await self._ask(partial(self._dialect.columns, table=name), NO_TABLE, NOT_ALLOWED)
+        dialect, ask = self._dialect, self.optional.ask
+        columns = await ask("the table's columns", partial(dialect.columns, table=name))
         if isinstance(columns, Result):
-            return Layout(name, exists=columns.error == NOT_ALLOWED)
-        key = await self._ask(partial(self._dialect.key_index, table=name), _ANY_ERROR)
-        if isinstance(key, Result):  # a server that only speaks the protocol
+            return Layout(name, exists=columns.error == NOT_ALLOWED or await self._exists(name, columns))
+        key = await ask("the table's key", partial(dialect.key_index, table=name))
+        if isinstance(key, Result):
             key = KeyIndex()
-        return Layout(name, exists=True, columns=columns, key=key, replaces=key.is_unique)
+        design = await ask("the table's layout", partial(dialect.design, table=name))
+        if isinstance(design, Result):
+            design = _UNKNOWN_DESIGN
+        return Layout(name, exists=True, columns=columns, key=key, replaces=key.is_unique, design=design)
+
+    async def _exists(self, name: TableName, failure: Result) -> bool:
+        """Whether a table exists, after the question about its columns has ended with this ``failure``."""
+        if failure.error == NO_TABLE:
+            return False
+        sql = f"SELECT 1 FROM {self._dialect.qualified(name)} LIMIT 1"
+        rows = await self._ask(lambda connection: connection.rows(sql, []), NO_TABLE, NOT_ALLOWED)
+        return not isinstance(rows, Result) or rows.error == NOT_ALLOWED
 
     async def _place_of_notes(self, table: str) -> tuple[str, str]:
         """The table with the notes, and the name that this table has in it."""
@@ -220,8 +300,9 @@ class SqlCatalog(Catalog):
                 return await work(connection)
             except Exception as error:
                 refusal = self._dialect.refusal(error)
-                if refusal is None or not (refusal.error in expected or _ANY_ERROR in expected):
+                if refusal is None or refusal.error not in expected:
                     raise
                 return refusal
 
-        return await self._calls.ask(self._spare, attempt)
+        with reading_the_leader():
+            return await self._calls.ask(self._spare, attempt)

@@ -25,7 +25,9 @@ _READING = frozenset({"READ", "SCAN", "READ_MODIFY_WRITE"})
 _UPDATING = frozenset({"UPDATE", "READ_MODIFY_WRITE"})
 _UNDECLARED = _READING | _UPDATING | {"INSERT", "DELETE"}
 """The operations of a workload that does not say which it has. It is not refused for what it may never do."""
-_ONLY_READS = ("option_prevents_statement", "mysql_1836")
+_ANY_WIDTH = ("cockroach", "cdb")
+"""The databases that lack the limits of their family."""
+_ONLY_READS = ("option_prevents_statement", "mysql_1792", "mysql_1836")
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,17 +36,34 @@ class Checks:
     catalog: SqlCatalog
     statements: Statements
     intent: Intent
+    is_open: bool
+    """Whether the driver has asked the server for its limits."""
+
+    def check_records(self) -> None:
+        """Refuse records that are too large. Unless the driver ``is_open``, the limits are those that no setting of
+        the server raises; these include the width of a table."""
+        operations, config = self._operations(), self.intent.config
+        if "INSERT" in operations or (operations & _UPDATING and config.boolean("writeallfields")):
+            self._check_size()
+        if self.intent.loads and not self.is_open and self.intent.database not in _ANY_WIDTH:
+            self._check_width()
+
+    def _operations(self) -> set[str]:
+        operations = set() if self.intent.operations >= _UNDECLARED else set(self.intent.operations)
+        return operations | {"INSERT"} if self.intent.loads else operations
 
     async def perform(self) -> None:
-        operations = set() if self.intent.operations >= _UNDECLARED else set(self.intent.operations)
-        if self.intent.loads:
-            operations.add("INSERT")
+        await self._check()
+        for topic, reason in self.catalog.optional.unanswered.items():
+            self.intent.warn(f"going on without a check of {topic}: {reason}")
+
+    async def _check(self) -> None:
+        operations = self._operations()
         if self.dialect.only_reads and operations - {"READ", "SCAN"}:
             raise UsageError(f"{self.dialect.place} only reads, and this workload writes; connect to the primary")
-        if "INSERT" in operations or (operations & _UPDATING and self.intent.config.boolean("writeallfields")):
-            self._check_size()
         layout = await self.catalog.look_at(self.intent.table)
-        if self.intent.drops or not layout.exists:
+        is_replaced = self.intent.drops and not self.catalog.plan_reload(self.intent.table, self.intent.longest_key)
+        if is_replaced or not layout.exists:
             await self._check_new_table(layout, operations)
             return
         if operations or self.intent.writes:
@@ -57,6 +76,11 @@ class Checks:
         if reason := self.dialect.too_large(self.statements.insert_bytes(self.intent.largest_record)):
             raise NotSupportedError(f"records have up to {self.intent.largest_record:,} bytes, and {reason}")
 
+    def _check_width(self) -> None:
+        count, length = len(self.statements.fields), value_length(self.intent.config)
+        if reason := self.dialect.too_wide(count, length):
+            raise NotSupportedError(f"{count:,} fields of {length:,} bytes are too many: {reason}; lower fieldcount")
+
     async def _check_new_table(self, layout: Layout, operations: set[str]) -> None:
         table, parts = printable(self.intent.table), schema_and_table(self.intent.table)
         no_schema = ""
@@ -68,15 +92,13 @@ class Checks:
             raise RunError(f"no such table: {table}; {advice}")
         if not self.intent.writes:
             return
-        count, length = len(self.statements.fields), value_length(self.intent.config)
-        if reason := self.dialect.too_wide(count, length):
-            raise NotSupportedError(f"{count:,} fields of {length:,} bytes are too many: {reason}; lower fieldcount")
+        self._check_width()
         if not await self.catalog.may_create(self.intent.table):
             user = printable(self.dialect.login.user)
             raise UsageError(
                 f"the user {user} may not create the table {table}; grant CREATE, or let another user load it"
             )
-        if cost := self.dialect.cost_of_width(count, length):
+        if cost := self.dialect.cost_of_width(len(self.statements.fields), value_length(self.intent.config)):
             self.intent.warn(cost)
         if no_schema:
             self.intent.warn(f"{no_schema}, so the new table has the name {table}, with the dot")
@@ -84,7 +106,7 @@ class Checks:
     async def _check_rights(self, operations: set[str]) -> None:
         table, lacking = printable(self.intent.table), []
         for right, sql, parameters in self._needed(operations):
-            refusal = await self.catalog.refusal_of(sql, [""] * parameters)
+            refusal = await self.catalog.refusal_of(sql, parameters)
             if refusal is not None and refusal.error == NOT_ALLOWED:
                 lacking.append(right)
             elif refusal is not None and refusal.error in _ONLY_READS:
@@ -109,18 +131,13 @@ class Checks:
 
     async def _check_inserts(self, layout: Layout) -> None:
         table, catalog = f"the table {printable(self.intent.table)}", self.catalog
-        written = {self.dialect.column_name(name) for name in (KEY, *self.statements.fields)}
-        for name, column in layout.columns.items():
-            if column.is_required and name not in written:
-                raise UsageError(f"{table} needs a value for {printable(name)}, which records lack; give it a default")
-        key = layout.columns.get(KEY.lower())
-        if key is not None and key.length is not None and key.length < self.intent.longest_key:
-            lengths = f"{key.length:,} bytes in {KEY}, but keys have up to {self.intent.longest_key:,}"
-            raise UsageError(f"{table} holds {lengths}; widen it, or load it anew with -p dropdata=true")
+        if misfit := catalog.misfit_for_inserts(layout, self.intent.longest_key):
+            raise UsageError(f"{table} {misfit}; change that column, or take another table with --table")
         if not layout.key.is_unique:
             problem = f"{table} has no primary key {KEY}, so a record that is inserted again is there twice"
             if (
                 self.intent.loads
+                and not self.intent.drops
                 and not self.intent.config.value("shard")
                 and not await catalog.is_empty(self.intent.table)
             ):

@@ -22,11 +22,20 @@ from ycsbpy.errors import ClusterError
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from ycsbpy.drivers.servers.sql.layout import Column, KeyIndex, TableName
+    from ycsbpy.drivers.servers.sql.layout import Column, Design, KeyIndex, TableName
     from ycsbpy.drivers.servers.sql.settings import Login
     from ycsbpy.ops import Result
 
-__all__ = ["NOT_ALLOWED", "NO_TABLE", "STATEMENTS", "Dialect", "NoTlsError", "SqlConnection", "proves_failure"]
+__all__ = [
+    "NOT_ALLOWED",
+    "NO_TABLE",
+    "STATEMENTS",
+    "Dialect",
+    "NoTlsError",
+    "NotCommittedError",
+    "SqlConnection",
+    "proves_failure",
+]
 
 NO_TABLE, NOT_ALLOWED = "no_such_table", "not_allowed"
 """Names of errors that the shared code looks for."""
@@ -47,11 +56,38 @@ class NoTlsError(Exception):
         super().__init__("it does not use TLS")
 
 
+class NotCommittedError(Exception):
+    def __init__(self) -> None:
+        super().__init__("the server answered inside an open transaction, so nothing is committed")
+
+
 class SqlConnection(ABC):
-    """Each statement commits by itself, unless a transaction was begun."""
+    """Each statement commits by itself, unless it is between ``begin`` and ``end``. ``rows`` and ``change`` confirm
+    that with ``check_committed``."""
 
     place: str
     """Its server, for messages."""
+    _has_begun = False
+
+    async def begin(self) -> None:
+        await self.command("START TRANSACTION")
+        self._has_begun = True
+
+    async def end(self, sql: str) -> None:
+        """End the transaction with ``COMMIT`` or ``ROLLBACK``."""
+        self._has_begun = False
+        await self.command(sql)
+
+    def check_committed(self) -> None:
+        """Close the connection and raise ``NotCommittedError`` if the last reply came in a transaction that is not
+        ours. Nobody would commit a write there, and a read may see old data."""
+        if self.is_in_transaction() and not self._has_begun:
+            self.abort()
+            raise NotCommittedError
+
+    @abstractmethod
+    def is_in_transaction(self) -> bool:
+        """What the status of the last reply says."""
 
     @abstractmethod
     async def rows(self, sql: str, parameters: Sequence[object]) -> Sequence[Sequence[Any]]:
@@ -87,8 +123,10 @@ class Dialect(Connector[SqlConnection]):
     """The type of a column for long texts."""
     find_schema: ClassVar[str]
     """The query that has a row if its parameter is the name of a schema."""
-    session_setup: ClassVar[Sequence[str]] = ()
+    session_setup: Sequence[str] = ()
     """The statements that follow each login."""
+    lost_with_rows = ""
+    """What a table loses even if it is only emptied."""
     index_hint = ""
     """The words after a table's name that make a read use the primary key."""
     names_statements = True
@@ -224,6 +262,13 @@ class Dialect(Connector[SqlConnection]):
 
     @abstractmethod
     async def key_index(self, connection: SqlConnection, table: TableName) -> KeyIndex: ...
+
+    @abstractmethod
+    async def design(self, connection: SqlConnection, table: TableName) -> Design: ...
+
+    async def explain(self, connection: SqlConnection, sql: str, parameters: int) -> None:
+        """Let the server plan a statement with that many parameters, which checks the user's rights. It is not run."""
+        await connection.rows(f"EXPLAIN {sql}", [""] * parameters)
 
     @abstractmethod
     def too_wide(self, count: int, length: int) -> str:

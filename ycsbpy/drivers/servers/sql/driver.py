@@ -7,27 +7,32 @@ import asyncio
 import importlib.metadata
 from abc import abstractmethod
 from contextlib import suppress
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
+from ycsbpy.config.values import printable
 from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.capabilities import Capabilities
 from ycsbpy.drivers.data_limits import DataLimits
+from ycsbpy.drivers.own_reads import reading_the_leader
 from ycsbpy.drivers.rowcodec import field_names
 from ycsbpy.drivers.servers.calls import READS, WRITES, Calls
 from ycsbpy.drivers.servers.connections import Pool
 from ycsbpy.drivers.servers.sql.catalog import SqlCatalog
 from ycsbpy.drivers.servers.sql.checks import Checks
-from ycsbpy.drivers.servers.sql.dialect import NO_TABLE
+from ycsbpy.drivers.servers.sql.dialect import NO_TABLE, NotCommittedError
 from ycsbpy.drivers.servers.sql.settings import KEY_LENGTH, check_names, value_length
 from ycsbpy.drivers.servers.sql.statements import Statements
 from ycsbpy.drivers.servers.watcher import Reading, ServerWatcher
 from ycsbpy.errors import ClusterError
+from ycsbpy.measure.server_facts import Setup
 from ycsbpy.ops import Outcome, Result
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Coroutine, Mapping, Sequence
 
     from ycsbpy.config import Config
+    from ycsbpy.drivers.capabilities import Intent
     from ycsbpy.drivers.servers.sql.dialect import Dialect, SqlConnection
     from ycsbpy.drivers.servers.sql.statements import Names
     from ycsbpy.ops import Operation, Row
@@ -39,6 +44,11 @@ _DONE, _MISSING = Result(_OK), Result(Outcome.NOT_FOUND)
 _NOT_TEXT = Result(Outcome.FAILED, error="not_text", detail="keys and values in SQL must be UTF-8")
 _NO_TABLE = Result(Outcome.FAILED, error=NO_TABLE, detail="the table does not exist")
 _NOT_SENT = Result(Outcome.FAILED, error="not_sent", detail="an earlier part of the batch got no answer")
+_NOT_STORED = Result(
+    Outcome.UNKNOWN,
+    error="not_stored",
+    detail="the server has inserted fewer rows than were sent; look at the table's triggers and rules",
+)
 _NO_ANSWER = ("timeout", "no_connection")
 _GOODBYE_S = 1.0
 
@@ -49,10 +59,9 @@ class SqlDriver(Driver):
         has_server=True,
         data_limits=DataLimits(any_bytes=False, key_bytes=KEY_LENGTH),
         address=lambda driver: driver.dialect.address,
-        check_server=lambda driver, intent: Checks(
-            driver.dialect, driver.catalog(), driver.statements, intent
-        ).perform(),
-        watcher=lambda driver: ServerWatcher(driver.reading),
+        check_job=lambda driver, intent: driver.checks(intent).check_records(),
+        check_server=lambda driver, intent: driver.checks(intent).perform(),
+        watcher=lambda driver: ServerWatcher(driver.reading_with_layout),
     )
 
     def __init__(self, dialect: Dialect, config: Config) -> None:
@@ -70,8 +79,12 @@ class SqlDriver(Driver):
         self._has_clients = False
 
     async def open(self) -> None:
-        self._server = await self._calls.ask(self._spare, self.dialect.identify)
+        self._server = await self._identify()
         await self._catalog.look_at(self._table)
+
+    async def _identify(self) -> str:
+        with reading_the_leader():
+            return await self._calls.ask(self._spare, self.dialect.identify)
 
     async def expect_clients(self, count: int) -> None:
         """The connections of the first clients are made in one go, so that a balancer spreads them evenly."""
@@ -118,22 +131,34 @@ class SqlDriver(Driver):
     def catalog(self) -> SqlCatalog:
         return self._catalog
 
+    def checks(self, intent: Intent) -> Checks:
+        return Checks(self.dialect, self._catalog, self.statements, intent, is_open=bool(self._server))
+
     @abstractmethod
     async def reading(self) -> Reading:
         """The server's settings and counters. Raises ``ClusterError``."""
+
+    async def reading_with_layout(self) -> Reading:
+        reading = await self.reading()
+        if traits := self.statements.layout(self._table).traits:
+            return replace(reading, setup=replace(reading.setup or Setup(), layout=printable(", ".join(traits), 400)))
+        return reading
 
     async def _rows_if_allowed(
         self, pool: Pool[SqlConnection], query: Callable[[SqlConnection], Awaitable[Sequence[Sequence[Any]]]]
     ) -> Sequence[Sequence[Any]]:
         """No rows if the server refuses the query. Raises ``ClusterError`` if it does not answer."""
         try:
-            return await self._calls.ask(pool, query)
+            with reading_the_leader():
+                return await self._calls.ask(pool, query)
         except ClusterError as error:
             if isinstance(error.__cause__, Exception) and self.dialect.refusal(error.__cause__):
                 return ()
             raise
 
     def _refusal(self, error: Exception) -> Result | None:
+        if isinstance(error, NotCommittedError):
+            return Result(Outcome.UNKNOWN, error="not_committed", detail=str(error))
         refusal = _NOT_TEXT if isinstance(error, UnicodeError) else self.dialect.refusal(error)
         return _MISSING if refusal is not None and refusal.error == NO_TABLE else refusal
 
@@ -168,8 +193,12 @@ class SqlDriver(Driver):
             row = records[key]
             parameters.append(key.decode())
             parameters += [row[name].decode() if name in row else None for name in names]
-        await connection.change(self.statements.insert(table, names, len(records)), parameters)
-        return _DONE
+        inserted = await connection.change(self.statements.insert(table, names, len(records)), parameters)
+        return _DONE if inserted >= len(records) else self.result_of_fewer_rows(table)
+
+    def result_of_fewer_rows(self, table: str) -> Result:
+        """The result of an insert for which the server counts fewer rows than were sent. It does not say which."""
+        return _NOT_STORED if self.statements.layout(table).design.counts_inserts else _DONE
 
     async def _update(self, connection: SqlConnection, table: str, key: bytes, values: Row) -> Result:
         parameters = [*map(bytes.decode, values.values()), key.decode()]
@@ -235,21 +264,21 @@ class SqlDriver(Driver):
         change: Callable[[Sequence[Row]], Sequence[Row]],
     ) -> Result | ValueError:
         sql, names = self.statements.read(table, None)
-        await connection.command("BEGIN")
+        await connection.begin()
         try:
             reads = {key: await _read(connection, f"{sql} FOR UPDATE", names, key) for key in sorted(keys)}
             if _MISSING in reads.values():
-                await connection.command("ROLLBACK")
+                await connection.end("ROLLBACK")
                 return _MISSING
             for key, row in zip(keys, change([reads[key].row or {} for key in keys]), strict=True):
                 await self._update(connection, table, key, row)
         except Exception as error:
             if connection.is_open():
-                await connection.command("ROLLBACK")
+                await connection.end("ROLLBACK")
             if type(error) is ValueError:  # of ``change``, so it is for the caller
                 return error
             raise
-        await connection.command("COMMIT")
+        await connection.end("COMMIT")
         return _DONE
 
 

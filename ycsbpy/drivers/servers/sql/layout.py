@@ -8,7 +8,9 @@ from typing import TYPE_CHECKING, NamedTuple
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-__all__ = ["Column", "KeyIndex", "Layout", "TableName"]
+__all__ = ["Column", "Design", "KeyIndex", "Layout", "TableName"]
+
+_OWN_TYPES = frozenset({"varchar", "character varying", "longtext"})
 
 
 class TableName(NamedTuple):
@@ -35,6 +37,22 @@ class KeyIndex(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
+class Design:
+    """What the owner has given a table. The defaults are those of a table that ycsbpy creates."""
+
+    traits: tuple[str, ...] = ()
+    """What can change the figures, such as ``4 partitions by key``. A report names these."""
+    belongings: tuple[str, ...] = ()
+    """What else would be lost with the table, such as ``grants``."""
+    engine: str = ""
+    """MySQL's storage engine; empty if it is not known."""
+    why_not_emptied: str = ""
+    """Why ``dropdata`` cannot keep the table, whatever its columns are."""
+    counts_inserts: bool = True
+    """False if triggers may pass rows on to child tables. The server does not count those rows as inserted."""
+
+
+@dataclass(frozen=True, slots=True)
 class Layout:
     """The defaults are those of a table that ycsbpy creates."""
 
@@ -45,3 +63,15 @@ class Layout:
     key: KeyIndex = field(default_factory=KeyIndex)
     replaces: bool = True
     """Whether an insert can replace a record. That needs a unique key, and the right to update."""
+    design: Design = field(default_factory=Design)
+
+    @property
+    def traits(self) -> tuple[str, ...]:
+        """In what the table differs from one that ycsbpy creates, as far as that can change the figures."""
+        types = {column.type.partition("(")[0] for column in self.columns.values()} - _OWN_TYPES
+        traits = list(self.design.traits)
+        if not self.key.is_primary:
+            traits.append("another primary key, or none")
+        if types:
+            traits.append(f"columns of the type {' and '.join(sorted(types))}")
+        return tuple(traits)

@@ -16,6 +16,7 @@ from asyncmy.errors import MySQLError
 from ycsbpy.config.masking import safe_text
 from ycsbpy.config.property_class import Property, Tool
 from ycsbpy.config.values import Kind
+from ycsbpy.drivers.servers.renewals import Renewals
 from ycsbpy.drivers.servers.settings import host_and_port
 from ycsbpy.drivers.servers.sql.dialect import (
     NO_TABLE,
@@ -27,8 +28,10 @@ from ycsbpy.drivers.servers.sql.dialect import (
     proves_failure,
 )
 from ycsbpy.drivers.servers.sql.driver import SqlDriver
-from ycsbpy.drivers.servers.sql.layout import Column, KeyIndex
+from ycsbpy.drivers.servers.sql.layout import Column, Design, KeyIndex
 from ycsbpy.drivers.servers.sql.mysql_counters import read_mysql
+from ycsbpy.drivers.servers.sql.mysql_design import NONCLUSTERED, design_of
+from ycsbpy.drivers.servers.sql.mysql_session import IN_TRANSACTION, STATE, USUAL_SETUP, corrections, set_up
 from ycsbpy.drivers.servers.sql.native import MysqlPath
 from ycsbpy.drivers.servers.sql.settings import KEY, Login, login_properties
 from ycsbpy.errors import NotSupportedError
@@ -44,14 +47,13 @@ if TYPE_CHECKING:
 __all__ = ["MysqlDriver"]
 
 _PORT = 3306
-_STRICT = "SET SESSION sql_mode = CONCAT(@@sql_mode, ',STRICT_ALL_TABLES')"
-"""Otherwise a server may cut a value and report success."""
 _ERROR_NAMES = {number: name.lower() for name, number in vars(ER).items() if isinstance(number, int)}
 _ERROR_NAMES |= {ER.NO_SUCH_TABLE: NO_TABLE, 9007: "write_conflict"}
-_ERROR_NAMES |= dict.fromkeys((ER.TABLEACCESS_DENIED_ERROR, ER.COLUMNACCESS_DENIED_ERROR), NOT_ALLOWED)
-_NOT_APPLIED = frozenset({1114, 1205, 1290, 1364, 1366, 1836, 8002, 8004, 8005, 8022, 8025, 8028, 9007})
-"""Errors with the general SQLSTATE that prove a failure: a full table, a lock that was not free, a server that only
-reads, values that a column cannot hold or needs, and TiDB's write conflicts, size limits and changed schema."""
+_TIDB_DENIED = 8121
+_ERROR_NAMES |= dict.fromkeys((ER.TABLEACCESS_DENIED_ERROR, ER.COLUMNACCESS_DENIED_ERROR, _TIDB_DENIED), NOT_ALLOWED)
+_NOT_APPLIED = frozenset({1114, 1205, 1364, 1366, 8002, 8004, 8005, 8022, 8025, 8028, 8121, 9007})
+"""Errors with the general SQLSTATE that prove a failure: a full table, a lock that was not free, values that a
+column cannot hold or needs, and TiDB's write conflicts, size limits, changed schema and missing rights."""
 _TIDB_FAILURES = {
     8027: "schema_out_of_date",
     8113: "schema_changed",
@@ -65,6 +67,8 @@ _TIDB_FAILURES = {
 has some of the numbers for errors that prove nothing."""
 _TIDB_LOST_TABLE = "Schema change caused error: [schema:1146]"
 """How error 8113 begins if the table was dropped after the statement was prepared."""
+_WRONG_SERVER = {1047: "unknown_com_error", 1290: "option_prevents_statement", 1792: "mysql_1792", 1836: "mysql_1836"}
+"""The errors of a server that only reads, and of a node of Galera that is not ready. They prove a failure."""
 _CLOSING = frozenset({1927, 4031})
 """The server ends the connection after these, and after SQLSTATE 08."""
 _TEXT_TYPE = re.compile(
@@ -76,6 +80,11 @@ _VARIABLES = (
     "'innodb_page_size', 'innodb_strict_mode', 'character_set_database', "
     "'tidb_txn_entry_size_limit', 'tidb_config')"
 )
+_HAS_TRIGGER = (
+    "SELECT 1 FROM information_schema.triggers "
+    "WHERE event_object_schema = COALESCE(?, DATABASE()) AND event_object_table = ? LIMIT 1"
+)
+_MARK_OR_NAME = re.compile(r"\?|(`[^`]*`)")
 _CHARACTER_BYTES = {"utf8mb4": 4, "utf8mb3": 3, "utf8": 3}
 _MOST_COLUMNS = 1017
 _TIDB_ROW_BYTES = 6 * 2**20
@@ -105,11 +114,18 @@ class _Connection(SqlConnection):
 
     async def rows(self, sql: str, parameters: Sequence[object]) -> Sequence[Sequence[Any]]:
         statement = self._statements.get(sql) or await self._prepare(sql)
-        return (await statement.execute(parameters)).rows  # type: ignore[no-any-return]
+        result = await statement.execute(parameters)
+        self.check_committed()
+        return result.rows  # type: ignore[no-any-return]
 
     async def change(self, sql: str, parameters: Sequence[object]) -> int:
         statement = self._statements.get(sql) or await self._prepare(sql)
-        return (await statement.execute(parameters)).affected_rows  # type: ignore[no-any-return]
+        result = await statement.execute(parameters)
+        self.check_committed()
+        return result.affected_rows  # type: ignore[no-any-return]
+
+    def is_in_transaction(self) -> bool:
+        return bool(self.library.server_status & IN_TRANSACTION)
 
     async def command(self, sql: str) -> None:
         await self.library.query(sql)  # a cursor would print the server's notes, which TiDB has for each ANALYZE
@@ -143,7 +159,7 @@ class _Mysql(Dialect):
     analyze = "ANALYZE TABLE"
     note_type = "MEDIUMTEXT CHARACTER SET utf8mb4"
     find_schema = "SELECT 1 FROM information_schema.schemata WHERE schema_name = ?"
-    session_setup = (_STRICT,)
+    session_setup = USUAL_SETUP
 
     def __init__(self, config: Config) -> None:
         socket = str(Path(config.text("mysql.socket")).expanduser()) if config.value("mysql.socket") else ""
@@ -152,6 +168,10 @@ class _Mysql(Dialect):
             raise config.error("mysql.socket", "names another server than tidb.instances; set only one")
         super().__init__("mysql", Login.from_config(config, "mysql", socket), instances)
         self._key_option = " /*T![clustered_index] CLUSTERED */" if config.boolean("tidb.cluster_index") else ""
+        self.renewals = Renewals(_WRONG_SERVER.values())
+        self._chooses_key = config.was_set("tidb.cluster_index")
+        self._version = ""
+        self._usual_engine = "InnoDB"
         self._ignores_case = self._is_tidb = False
         self._most_columns = 4096
         self._page_bytes = 0
@@ -172,10 +192,9 @@ class _Mysql(Dialect):
             password=login.password.encode(),
             database=login.database,
             ssl=self.tls,
-            autocommit=True,
+            autocommit=None,  # the library would trust the answer to the login
             use_unicode=False,
             client_flag=CLIENT.FOUND_ROWS,  # an update that changes nothing has still found its record
-            init_command=_STRICT,
             allow_public_key_retrieval=True,  # as Go's library does, for MySQL's passwords without TLS
         )
         try:
@@ -184,7 +203,33 @@ class _Mysql(Dialect):
             if self.tls is not None and not getattr(library, "server_capabilities", CLIENT.SSL) & CLIENT.SSL:
                 raise NoTlsError from error
             raise
-        return _Connection(library)
+        connection = _Connection(library)
+        try:
+            await self._set_up(connection, self.session_setup)
+        except BaseException:
+            connection.abort()
+            raise
+        return connection
+
+    async def _set_up(self, connection: _Connection, statements: Sequence[str]) -> None:
+        async def status_after(sql: str) -> int:
+            try:
+                await connection.command(sql)
+            except MySQLError as error:
+                if self.refusal(error) is None:
+                    raise
+                return 0
+            return connection.library.server_status  # type: ignore[no-any-return]
+
+        await set_up(status_after, statements)
+
+    async def correct_sessions(self, connection: SqlConnection) -> None:
+        """Find out what else this session and all later ones need."""
+        assert isinstance(connection, _Connection)
+        for state in await _texts(connection, STATE):
+            needed = corrections(*state)
+            await self._set_up(connection, needed)
+            self.session_setup = (*USUAL_SETUP, *needed)
 
     def message(self, error: Exception) -> str:
         cause = error.__cause__
@@ -199,9 +244,11 @@ class _Mysql(Dialect):
         return self.error_result(error.args[0], sqlstate, str(error.args[-1]))
 
     def error_result(self, number: int, sqlstate: str, message: str) -> Result | None:
+        detail = safe_text(" ".join(message.split()))
+        if number in _WRONG_SERVER:
+            return Result(Outcome.FAILED, error=_WRONG_SERVER[number], detail=detail)
         if sqlstate.startswith("08") or number in _CLOSING:
             return None
-        detail = safe_text(" ".join(message.split()))
         if self._is_tidb and number in _TIDB_FAILURES:
             name = NO_TABLE if message.startswith(_TIDB_LOST_TABLE) else _TIDB_FAILURES[number]
             return Result(Outcome.FAILED, error=name, detail=detail)
@@ -209,16 +256,22 @@ class _Mysql(Dialect):
         return Result(outcome, error=_ERROR_NAMES.get(number, f"mysql_{number}"), detail=detail)
 
     async def identify(self, connection: SqlConnection) -> str:
-        ((version,),) = await _texts(connection, "SELECT VERSION()")
-        self.learn(version, {name: value for name, value, *_ in await _texts(connection, _VARIABLES)})
-        return server_name(safe_text(version))
+        ((self._version,),) = await _texts(connection, "SELECT VERSION()")
+        self.learn(self._version, {})
+        return server_name(safe_text(self._version))
+
+    async def read_limits(self, connection: SqlConnection) -> None:
+        self.learn(self._version, {name: value for name, value, *_ in await _texts(connection, _VARIABLES)})
 
     def learn(self, version: str, variables: Mapping[str, str]) -> None:
         """Take the server's limits from those of its variables that it has."""
         self._is_tidb = "-TiDB-" in version
         self._ignores_case = _number(variables.get("lower_case_table_names")) != 0
         self.statement_bytes = _number(variables.get("max_allowed_packet")) or self.statement_bytes
+        self._usual_engine = variables.get("default_storage_engine", "InnoDB")
         if self._is_tidb:
+            self.lost_with_rows = "Regions from SPLIT TABLE"
+        if self._is_tidb and variables:
             settings = {}
             with suppress(ValueError, KeyError, TypeError):  # TiDB can hide them
                 everything = json.loads(variables["tidb_config"])
@@ -270,6 +323,21 @@ class _Mysql(Dialect):
                 unique.setdefault(index, []).append(str(column).upper())
         return KeyIndex(is_unique=[KEY] in unique.values(), is_primary=unique.get("PRIMARY", [])[:1] == [KEY])
 
+    async def design(self, connection: SqlConnection, table: TableName) -> Design:
+        ((_, definition, *_),) = await _texts(connection, f"SHOW CREATE TABLE {self.qualified(table)}")
+        design = design_of(definition, self._usual_engine)
+        if not self._is_tidb:  # which has no triggers
+            has_trigger = await connection.rows(_HAS_TRIGGER, [table.schema or None, table.name])
+            return replace(design, traits=(*design.traits, "triggers")) if has_trigger else design
+        may_differ = NONCLUSTERED in design.traits if self._key_option else not design.traits
+        if self._chooses_key and may_differ:
+            return replace(design, why_not_emptied="tidb.cluster_index asks for another primary key")
+        return design
+
+    async def explain(self, connection: SqlConnection, sql: str, parameters: int) -> None:
+        """The statement is sent as text. TiDB 6.0 to 6.4 close the connection if an EXPLAIN is prepared."""
+        await _texts(connection, "EXPLAIN " + _MARK_OR_NAME.sub(lambda found: found[1] or "''", sql))
+
     def too_wide(self, count: int, length: int) -> str:
         if count >= self._most_columns:
             return f"a table has at most {self._most_columns - 1:,} fields"
@@ -303,8 +371,10 @@ class _Mysql(Dialect):
             await _set_strict_mode(connection, "ON", count)  # it changes nothing, but needs the same right
 
     async def may_create(self, connection: SqlConnection, table: TableName) -> bool:
-        """The server checks rights when it prepares a statement."""
+        """The server checks rights when it prepares a statement. TiDB does so only when it runs one."""
         assert isinstance(connection, _Connection)
+        if self._is_tidb:
+            return True
         try:
             await (await connection.library.prepare(self.definition(table, (), ""))).close()
         except MySQLError as error:
@@ -408,6 +478,14 @@ class MysqlDriver(SqlDriver):
     @classmethod
     def from_config(cls, config: Config) -> Self:
         return cls(_Mysql(config), config)
+
+    async def _identify(self) -> str:
+        dialect, ask = self.dialect, self._catalog.optional.ask
+        assert isinstance(dialect, _Mysql)
+        await ask("the session's state", dialect.correct_sessions)
+        server = await super()._identify()
+        await ask("the server's limits", dialect.read_limits)
+        return server
 
     async def reading(self) -> Reading:
         def query(sql: str) -> Awaitable[Sequence[Sequence[Any]]]:

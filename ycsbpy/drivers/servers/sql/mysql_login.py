@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import struct
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from asyncmy import auth
 from asyncmy.constants import CLIENT, COMMAND
 
 from ycsbpy.drivers.native_path import NeedsPythonError
+from ycsbpy.drivers.servers.sql.mysql_session import set_up
 
 if TYPE_CHECKING:
     from ycsbpy.drivers.servers.sql.dialect import Dialect
@@ -19,12 +21,20 @@ __all__ = ["log_in"]
 _NEEDED = CLIENT.PROTOCOL_41 | CLIENT.SECURE_CONNECTION | CLIENT.PLUGIN_AUTH | CLIENT.CONNECT_WITH_DB
 _WANTED = CLIENT.LONG_PASSWORD | CLIENT.LONG_FLAG | CLIENT.TRANSACTIONS | CLIENT.FOUND_ROWS
 """With ``FOUND_ROWS``, an update that changes nothing has still found its record."""
-_UTF8MB4, _LONGEST_PACKET, _AUTOCOMMIT = 45, 1 << 30, 2
+_UTF8MB4, _LONGEST_PACKET = 45, 1 << 30
 _OK, _MORE, _SWITCH, _ERROR = b"\x00", b"\x01", b"\xfe", b"\xff"
 _IS_CACHED, _NOT_CACHED, _ASK_FOR_KEY = b"\x01\x03", b"\x01\x04", b"\x02"
 _NATIVE, _SHA2 = b"mysql_native_password", b"caching_sha2_password"
 _hashes: Any = auth
 _SCRAMBLES = {_NATIVE: _hashes.scramble_native_password, _SHA2: _hashes.scramble_caching_sha2}
+
+
+class _ServerError(ConnectionError):
+    def __init__(self, packet: bytes) -> None:
+        has_sqlstate = packet[3:4] == b"#"
+        super().__init__(packet[9 if has_sqlstate else 3 :].decode(errors="replace"))
+        self.number = int.from_bytes(packet[1:3], "little")
+        self.sqlstate = packet[4:9].decode(errors="replace") if has_sqlstate else ""
 
 
 class _Packets:
@@ -38,7 +48,7 @@ class _Packets:
         self._sequence = (header[3] + 1) % 256
         packet = await self._wire.receive(int.from_bytes(header[:3], "little"))
         if packet.startswith(_ERROR):
-            raise ConnectionError(packet[9 if packet[3:4] == b"#" else 3 :].decode(errors="replace"))
+            raise _ServerError(packet)
         return packet
 
     async def send(self, packet: bytes) -> None:
@@ -49,9 +59,9 @@ class _Packets:
         await self.send(packet)
         return await self.receive()
 
-    async def command(self, sql: str) -> None:
+    async def command(self, sql: str) -> bytes:
         self._sequence = 0
-        _status(await self.ask(bytes([COMMAND.COM_QUERY]) + sql.encode()))
+        return await self.ask(bytes([COMMAND.COM_QUERY]) + sql.encode())
 
 
 async def log_in(wire: Wire, dialect: Dialect, host: str) -> None:
@@ -83,10 +93,17 @@ async def log_in(wire: Wire, dialect: Dialect, host: str) -> None:
     elif plugin == _SHA2 and reply == _NOT_CACHED:
         reply = await _send_password(packets, password, salt, is_secure=dialect.tls is not None or bool(dialect.socket))
 
-    if not _status(reply) & _AUTOCOMMIT:
-        await packets.command("SET autocommit = 1")
-    for sql in dialect.session_setup:
-        await packets.command(sql)
+    _status(reply)  # it must be an OK
+    await set_up(partial(_status_after, packets, dialect), dialect.session_setup)
+
+
+async def _status_after(packets: _Packets, dialect: Dialect, sql: str) -> int:
+    try:
+        return _status(await packets.command(sql))
+    except _ServerError as error:
+        if dialect.error_result(error.number, error.sqlstate, str(error)) is None:
+            raise
+        return 0
 
 
 async def _send_password(packets: _Packets, password: bytes, salt: bytes, *, is_secure: bool) -> bytes:

@@ -27,6 +27,7 @@ class _SqlPath(ServerPath):
         self._driver, self._dialect = driver, driver.dialect
         self.place, self.seconds = self._dialect.place, self._dialect.login.seconds
         self.connect_seconds = self._dialect.seconds
+        self.renewals = self._dialect.renewals
         self._failures: Counter[int] = Counter()
 
     def pool_sizes(self, clients: int, threads: int) -> Mapping[int, int]:
@@ -43,9 +44,6 @@ class _SqlPath(ServerPath):
         addresses = self._dialect.addresses
         return addresses[(number + self._failures[number]) % len(addresses)]
 
-    def place_of(self, pool: int, number: int) -> str:
-        return self._dialect.place_at(*self._address_of(number))
-
     async def log_in(self, wire: Wire, pool: int, number: int) -> Words:
         address = self._address_of(number)
         self._failures[number] += 1
@@ -59,6 +57,8 @@ class _SqlPath(ServerPath):
     async def _log_in(self, wire: Wire, address: tuple[str, int]) -> Words: ...
 
     def meaning(self, code: str, message: str) -> Result | None:
+        if code == "fewer_rows":  # from ``ext/sql/sql_session.hpp``
+            return self._driver.result_of_fewer_rows(self.table)
         number, _, sqlstate = code.partition("/")
         result = self._dialect.error_result(int(number), sqlstate, message)
         if result is not None and result.error == NO_TABLE:

@@ -16,6 +16,7 @@ import asyncpg
 from ycsbpy.config.masking import safe_text
 from ycsbpy.config.property_class import Property
 from ycsbpy.config.values import Kind
+from ycsbpy.drivers.servers.renewals import Renewals
 from ycsbpy.drivers.servers.sql.dialect import (
     NO_TABLE,
     NOT_ALLOWED,
@@ -26,9 +27,10 @@ from ycsbpy.drivers.servers.sql.dialect import (
     proves_failure,
 )
 from ycsbpy.drivers.servers.sql.driver import SqlDriver
-from ycsbpy.drivers.servers.sql.layout import Column, KeyIndex
+from ycsbpy.drivers.servers.sql.layout import Column, Design, KeyIndex
 from ycsbpy.drivers.servers.sql.native import PostgresPath
 from ycsbpy.drivers.servers.sql.postgres_counters import PUBLISH, read_postgres
+from ycsbpy.drivers.servers.sql.postgres_design import read_design
 from ycsbpy.drivers.servers.sql.settings import KEY, Login, login_properties
 from ycsbpy.ops import Outcome, Result
 
@@ -80,10 +82,12 @@ class _Connection(SqlConnection):
     async def rows(self, sql: str, parameters: Sequence[object]) -> Sequence[Sequence[Any]]:
         statement = self._statements.get(sql) or await self._prepare(sql)
         try:
-            return await statement.fetch(*parameters)  # type: ignore[no-any-return]
+            rows: Sequence[Sequence[Any]] = await statement.fetch(*parameters)
         except asyncpg.InvalidCachedStatementError:  # the table was made anew, with other columns
             del self._statements[sql]
             raise
+        self.check_committed()
+        return rows
 
     async def change(self, sql: str, parameters: Sequence[object]) -> int:
         await self.rows(sql, parameters)
@@ -98,6 +102,9 @@ class _Connection(SqlConnection):
         name = f"ycsbpy_{secrets.token_hex(12)}" if self._names_statements else ""
         statement = self._statements[sql] = await self._library.prepare(sql, name=name)
         return statement
+
+    def is_in_transaction(self) -> bool:
+        return self._library.is_in_transaction()  # type: ignore[no-any-return]
 
     def announced_process(self) -> int:
         """The number of the server's process, according to the login. A pooler invents one."""
@@ -125,6 +132,7 @@ class _Postgres(Dialect):
         if host.startswith("/"):
             socket = str(Path(host, f".s.PGSQL.{config.integer('pg.port')}"))
         super().__init__("pg", Login.from_config(_with_usual_files(config), "pg", socket))
+        self.renewals = Renewals(["read_only_sqltransaction"])  # the name that error_result gives 25006
         self._prepare = config.text("pg.prepare")
         self._is_cockroach, self._has_pages = False, True
         self.names_statements = False
@@ -207,6 +215,9 @@ class _Postgres(Dialect):
     async def key_index(self, connection: SqlConnection, table: TableName) -> KeyIndex:
         rows = await connection.rows(_UNIQUE_KEYS, [self.qualified(table), KEY.lower()])
         return KeyIndex(is_unique=bool(rows), is_primary=any(is_primary for (is_primary,) in rows))
+
+    async def design(self, connection: SqlConnection, table: TableName) -> Design:
+        return await read_design(connection, self.qualified(table))
 
     def too_wide(self, count: int, length: int) -> str:
         if self._is_cockroach:
