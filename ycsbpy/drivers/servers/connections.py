@@ -57,6 +57,10 @@ class Connector(ABC, Generic[C]):
         """The server of this connection, for messages. ``place`` may name several."""
         return self.place
 
+    def lost_server(self, connection: C) -> str:
+        """The server to name if this connection is lost. Only a library that chooses servers itself needs this."""
+        return self.place_of(connection)
+
     def why_not(self, error: Exception) -> str:
         """What the user is told if ``connect`` has raised this."""
         return one_line(error)
@@ -217,14 +221,15 @@ class Pool(Connections[C]):
         if self._all.pop(id(connection), None) is not None:
             del self._rounds_before[id(connection)]
             if is_lost:
-                self._log_loss(self.connector.place_of(connection))
+                self._log_loss(connection)
             self._offer_place()
 
-    def _log_loss(self, server: str) -> None:
+    def _log_loss(self, connection: C) -> None:
         """Count the loss, and name a server that has no connection left. At a low rate, no call may try it again."""
-        log = connection_log()
-        log.lost(server)
-        self._not_replaced.append(server)
+        log, lost_server = connection_log(), self.connector.lost_server(connection)
+        log.lost(lost_server)
+        self._not_replaced.append(lost_server)
+        server = self.connector.place_of(connection)
         if self._all and all(self.connector.place_of(other) != server for other in self._all.values()):
             log.left_out(server, "its last connection broke or timed out")
 

@@ -6,7 +6,7 @@ import pytest
 from balancer import balancer
 from processes import until
 from serverkit import invoke, started
-from servers import Redis, RedisCluster
+from servers import MariaDB, PostgreSQL, Redis, RedisCluster
 from shared_servers import on
 
 from ycsbpy.report.document import read_document
@@ -50,6 +50,42 @@ def test_writes_and_notes_follow_two_redis_servers_that_swap_their_roles(table, 
         assert f'redis at 127.0.0.1:{front.port} answered "READONLY' in problems["Connections renewed"]
         assert "Connections lost" not in problems
         assert "cmdstat_hdel" in new.cli("info", "commandstats"), "the run deletes the note about itself"
+
+
+def set_read_only(server, is_on):
+    if server.database == "redis":
+        server.cli("replicaof", *(("127.0.0.1", server.reserve_port()) if is_on else ("no", "one")))
+    elif server.database == "mysql":
+        server.sql(f"SET GLOBAL read_only = {is_on}")
+    else:
+        value = "on" if is_on else "off"
+        server.sql(f"ALTER SYSTEM SET default_transaction_read_only = {value}")
+        server.sql("SELECT pg_reload_conf()")
+        assert until(lambda: server.sql("SHOW default_transaction_read_only") == value)
+
+
+@both_paths
+@on(MariaDB, PostgreSQL, Redis)
+def test_a_server_that_stays_read_only_gets_few_new_connections(server, table, engine, tmp_path, request):
+    """The number of rounds is bounded by the time, so a slow machine has more of them, but never one for each write."""
+    login = {}
+    if server.database == "mysql":  # root may always write
+        server.sql(f"CREATE USER {table}; GRANT ALL ON test.* TO {table}")
+        login = {"mysql.user": table}
+    invoke(server, "load", table=table, **RECORDS)
+    request.addfinalizer(lambda: set_read_only(server, is_on=False))
+    with balancer(server.port) as front:
+        front.after_keys(50, lambda: set_read_only(server, is_on=True))
+        front.after_keys(350, lambda: set_read_only(server, is_on=False))
+        patient = PATIENT if server.database == "redis" else {}
+        ended, problems = run_through(
+            front, server, tmp_path / "run.json", table=table, engine=engine, **login, **patient
+        )
+    assert (ended.unknown, ended.ok + ended.failed) == (0, 400)
+    assert ended.failed > 250
+    assert f"at 127.0.0.1:{front.port} answered" in problems["Connections renewed"]
+    assert "Connections lost" not in problems
+    assert 2 * CLIENTS < front.connections < ended.failed / 3
 
 
 @both_paths

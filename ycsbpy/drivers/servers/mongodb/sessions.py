@@ -23,7 +23,8 @@ from pymongo.uri_parser import split_options
 from ycsbpy.config.property_class import Property
 from ycsbpy.config.values import Kind, printable
 from ycsbpy.drivers.servers.connections import Connector, one_line
-from ycsbpy.drivers.servers.settings import of_go_ycsb, timeout_property
+from ycsbpy.drivers.servers.renewals import Renewals
+from ycsbpy.drivers.servers.settings import address_text, of_go_ycsb, timeout_property
 from ycsbpy.drivers.servers.tls import tls_context
 from ycsbpy.ops import Outcome, Result
 
@@ -154,6 +155,8 @@ class MongoConnector(Connector[AsyncClientSession]):
         url = config.text(_URL)
         _check_options(config)
         self.options = _options(config)
+        self.renewals = Renewals(NOT_PRIMARY.values())
+        self._rounds_of_sockets = 0
         self._open: set[AsyncClientSession] = set()
         try:
             with warnings.catch_warnings(action="ignore", category=UserWarning):  # about other makers' servers
@@ -166,10 +169,24 @@ class MongoConnector(Connector[AsyncClientSession]):
         self.place = f"mongodb at {self.address}"
 
     async def connect(self) -> AsyncClientSession:
+        await self._renew_sockets()
         await self.client.admin.command("ping", read_preference=self.client.read_preference)
         session = self.client.start_session(causal_consistency=False)
         self._open.add(session)
         return session
+
+    async def _renew_sockets(self) -> None:
+        """PyMongo keeps its sockets to a former primary, although its address may lead to the new one by now."""
+        if self._rounds_of_sockets != self.renewals.rounds:
+            self._rounds_of_sockets = self.renewals.rounds
+            for address in self.client.topology_description.server_descriptions():
+                if server := self.client._topology.get_server_by_address(address):  # noqa: SLF001  no public way
+                    await server.pool.reset_without_pause()  # sockets that are in use are closed after their calls
+
+    def lost_server(self, connection: AsyncClientSession) -> str:
+        known = self.client.topology_description.server_descriptions()
+        failed = [address_text(host, port) if port else host for (host, port), server in known.items() if server.error]
+        return f"mongodb at {','.join(sorted(failed))}" if failed else self.place
 
     def abort(self, connection: AsyncClientSession) -> None:
         """PyMongo has closed the socket of a failed call. The server forgets a session that is not used."""
