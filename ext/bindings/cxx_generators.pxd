@@ -4,6 +4,7 @@ from libc.stdint cimport int32_t, int64_t, uint8_t, uint32_t, uint64_t
 from libcpp cimport bool
 from libcpp.memory cimport shared_ptr
 from libcpp.string cimport string
+from libcpp.utility cimport pair
 from libcpp.vector cimport vector
 
 
@@ -97,6 +98,7 @@ cdef extern from "generators/workload_spec.hpp" namespace "ycsbpy" nogil:
         WorkloadSpec() except +
         uint64_t seed
         uint64_t firstinsert
+        vector[pair[uint64_t, uint64_t]] gaps
         uint64_t shard
         uint64_t shards
         uint64_t batchsize
@@ -152,12 +154,18 @@ cdef extern from "generators/live_keys.hpp" namespace "ycsbpy" nogil:
         uint64_t oldest() except +
         uint64_t limit()
         uint64_t inserted()
+        uint64_t settled()
+        uint64_t chosen_holes()
+        vector[pair[uint64_t, uint64_t]] failed(uint64_t, uint64_t) except +
+        vector[pair[uint64_t, uint64_t]] records_of(uint64_t, uint64_t) except +
         void acknowledge(uint64_t, bool) except +
 
 
 cdef extern from "generators/loaded_records.hpp" namespace "ycsbpy" nogil:
     cdef cppclass LoadedRecords:
         uint64_t count()
+        uint64_t settled()
+        vector[pair[uint64_t, uint64_t]] failed(uint64_t, uint64_t) except +
         void acknowledge(uint64_t, bool) except +
 
 

@@ -160,6 +160,7 @@ cdef class OperationSource:
         str keyprefix not None,
         str insertorder not None,
         uint64_t firstinsert=0,
+        gaps=(),
         uint64_t shard=0,
         uint64_t shards=1,
         uint64_t batchsize=1,
@@ -176,6 +177,7 @@ cdef class OperationSource:
         _set_numbers(spec, numbers)
         spec.seed = seed
         spec.firstinsert = firstinsert
+        spec.gaps = [(gap.start, gap.stop) for gap in gaps]
         spec.shard, spec.shards, spec.batchsize = shard, shards, batchsize
         if len(proportions) != 6:
             raise ValueError("proportions: there must be one for each kind of operation")
@@ -289,6 +291,27 @@ cdef class OperationSource:
         return self.checked().loaded().count()
 
     @property
+    def settled_loads(self):
+        return self.checked().loaded().settled()
+
+    def failed_loads(self, uint64_t start, uint64_t stop):
+        return _ranges(self.checked().loaded().failed(start, stop))
+
+    @property
+    def settled_inserts(self):
+        return self.checked().keys().settled()
+
+    def failed_inserts(self, uint64_t start, uint64_t stop):
+        return _ranges(self.checked().keys().failed(start, stop))
+
+    def records_of_inserts(self, uint64_t start, uint64_t stop):
+        return _ranges(self.checked().keys().records_of(start, stop))
+
+    @property
+    def chosen_holes(self):
+        return self.checked().keys().chosen_holes()
+
+    @property
     def oldest(self):
         return self.checked().keys().oldest()
 
@@ -326,6 +349,10 @@ cdef class OperationSource:
         with nogil:  # safe, because the digester has its own copy of the source
             digest = dereference(digester).run(which, first, count, row)
         return digest
+
+
+cdef list _ranges(list runs):
+    return [range(start, stop) for start, stop in runs]
 
 
 include "draws.pxi"

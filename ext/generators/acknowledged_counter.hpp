@@ -17,6 +17,7 @@
 // them sees the other's change. The same holds for `_spilled_words`.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <atomic>
 #include <bit>
@@ -25,7 +26,8 @@
 #include <map>
 #include <mutex>
 #include <shared_mutex>
-#include <unordered_map>
+
+#include "generators/runs.hpp"
 
 namespace ycsbpy {
 
@@ -72,6 +74,19 @@ class AcknowledgedCounterOf {
         const std::shared_lock lock(_failed_mutex);
         const auto found = _failed.find(offset / 64);
         return found != _failed.end() && (found->second & bit_of(offset)) != 0;
+    }
+
+    /// The offsets start ≤ offset < stop whose inserts have failed. Below `prefix()`, the result is final.
+    [[nodiscard]] Runs failed_runs(std::uint64_t start, std::uint64_t stop) const {
+        Runs runs;
+        const std::shared_lock lock(_failed_mutex);
+        for (auto word = _failed.lower_bound(start / 64); word != _failed.end() && word->first <= stop / 64; ++word) {
+            for (std::uint64_t bits = word->second; bits != 0; bits &= bits - 1) {
+                const std::uint64_t offset = word->first * 64 + static_cast<std::uint64_t>(std::countr_zero(bits));
+                append_run(runs, std::max(offset, start), std::min(offset + 1, stop));
+            }
+        }
+        return runs;
     }
 
   private:
@@ -152,7 +167,7 @@ class AcknowledgedCounterOf {
     std::mutex _spill_mutex;
     std::map<std::uint64_t, std::uint64_t> _spill;  // word → its bits
     mutable std::shared_mutex _failed_mutex;
-    std::unordered_map<std::uint64_t, std::uint64_t> _failed;  // word → its bits
+    std::map<std::uint64_t, std::uint64_t> _failed;  // word → its bits
 };
 
 /// Up to 65,536 inserts in flight need no mutex.

@@ -31,7 +31,8 @@ class KeyChooser {
           _exponential(exponential_of(spec)) {}
 
     /// The position for operation `number`. Positions of failed inserts (holes) are drawn again, up to `kTries` times.
-    [[nodiscard]] std::uint64_t position(SplitMix64& rng, std::uint64_t number, const LiveKeys& keys) {
+    /// Then a loaded position is used, if one is left.
+    [[nodiscard]] std::uint64_t position(SplitMix64& rng, std::uint64_t number, LiveKeys& keys) {
         const LiveKeys::Range live = keys.range();
         if (live.size() == 0) {
             return live.front;
@@ -40,6 +41,12 @@ class KeyChooser {
         if (keys.any_holes()) [[unlikely]] {
             for (int tries = 0; tries < kTries && keys.is_hole(position); ++tries) {
                 position = once(rng, ++number, live);  // only `sequential` uses the number
+            }
+            if (keys.is_hole(position)) {
+                if (live.front < _loaded) {
+                    return uniform(rng, loaded(live));
+                }
+                keys.count_chosen_hole();
             }
         }
         return position;

@@ -7,8 +7,11 @@
 #include <algorithm>
 #include <atomic>
 #include <cstdint>
+#include <iterator>
+#include <vector>
 
 #include "generators/acknowledged_counter.hpp"
+#include "generators/runs.hpp"
 #include "generators/shard_inserts.hpp"
 #include "generators/workload_spec.hpp"
 
@@ -27,7 +30,13 @@ class LiveKeys {
         : _insertstart(spec.insertstart),
           _loaded(spec.insertcount),
           _firstinsert(std::max(spec.recordcount, spec.firstinsert)),
-          _numbers(spec) {}
+          _numbers(spec) {
+        std::uint64_t skipped = 0;
+        for (const auto& [start, stop] : spec.gaps) {
+            _after_gaps.push_back({start - _insertstart - skipped, stop});
+            skipped += stop - start;
+        }
+    }
 
     [[nodiscard]] Range range() const noexcept {
         const std::uint64_t front = _front.load(std::memory_order_acquire);  // first: never exceeds a later limit
@@ -40,7 +49,7 @@ class LiveKeys {
     [[nodiscard]] std::uint64_t loaded() const noexcept { return _loaded; }
 
     [[nodiscard]] std::uint64_t record_at(std::uint64_t position) {
-        return position < _loaded ? _insertstart + position : _firstinsert + _numbers.overall(position - _loaded);
+        return position < _loaded ? loaded_record_at(position) : _firstinsert + _numbers.overall(position - _loaded);
     }
 
     /// The record that the next delete gets.
@@ -50,6 +59,10 @@ class LiveKeys {
     [[nodiscard]] bool is_hole(std::uint64_t position) const {
         return position >= _loaded && _inserts.failed(position - _loaded);
     }
+
+    /// Count an operation that asks for a hole, because no other position was found.
+    void count_chosen_hole() noexcept { _chosen_holes.fetch_add(1, std::memory_order_relaxed); }
+    [[nodiscard]] std::uint64_t chosen_holes() const noexcept { return _chosen_holes.load(std::memory_order_relaxed); }
 
     /// The record for the next insert.
     [[nodiscard]] std::uint64_t take_insert() { return _firstinsert + _numbers.overall(_inserts.issue()); }
@@ -75,11 +88,49 @@ class LiveKeys {
 
     [[nodiscard]] std::uint64_t inserted() const noexcept { return _inserts.issued(); }
 
+    // The inserts of this load generator are counted from 0, in the order in which they are issued.
+
+    /// The number of inserts before the first one that has not ended.
+    [[nodiscard]] std::uint64_t settled() const noexcept { return _inserts.prefix(); }
+
+    /// The inserts from `start` to before `stop` that were not acknowledged.
+    [[nodiscard]] Runs failed(std::uint64_t start, std::uint64_t stop) const {
+        return _inserts.failed_runs(start, stop);
+    }
+
+    /// The records of the inserts from `start` to before `stop`, also of those that are not issued yet.
+    [[nodiscard]] Runs records_of(std::uint64_t start, std::uint64_t stop) {
+        Runs records;
+        while (start < stop) {
+            const std::uint64_t record = _firstinsert + _numbers.overall(start);
+            const std::uint64_t count = std::min(stop - start, _numbers.consecutive_from(start));
+            append_run(records, record, record + count);
+            start += count;
+        }
+        return records;
+    }
+
   private:
+    /// The first loaded record after a gap.
+    struct AfterGap {
+        std::uint64_t position;
+        std::uint64_t record;
+    };
+
+    [[nodiscard]] std::uint64_t loaded_record_at(std::uint64_t position) const noexcept {
+        if (_after_gaps.empty() || position < _after_gaps.front().position) [[likely]] {
+            return _insertstart + position;
+        }
+        const AfterGap& last = *std::prev(std::ranges::upper_bound(_after_gaps, position, {}, &AfterGap::position));
+        return last.record + (position - last.position);
+    }
+
     std::uint64_t _insertstart;
     std::uint64_t _loaded;
     std::uint64_t _firstinsert;
+    std::vector<AfterGap> _after_gaps;
     alignas(64) std::atomic<std::uint64_t> _front{0};
+    std::atomic<std::uint64_t> _chosen_holes{0};
     AcknowledgedCounter _inserts;
     ShardInserts _numbers;
 };

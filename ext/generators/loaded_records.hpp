@@ -34,6 +34,14 @@ class LoadedRecords {
         return std::min(written, _first_failed.load());
     }
 
+    /// The number of records, in the order of the load, whose inserts have all ended, also if they have failed.
+    [[nodiscard]] std::uint64_t settled() const noexcept { return _written.prefix(); }
+
+    /// The failed inserts among those from `start` to before `stop`, counted as in `count`.
+    [[nodiscard]] Runs failed(std::uint64_t start, std::uint64_t stop) const {
+        return _written.failed_runs(start, stop);
+    }
+
   private:
     const std::uint64_t _shard;
     const std::uint64_t _shards;

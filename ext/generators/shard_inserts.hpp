@@ -47,6 +47,16 @@ class ShardInserts {
         return block.overall + (own - block.own);
     }
 
+    /// How many of this shard's inserts from `own` on are known to have consecutive numbers. Call `overall(own)` first.
+    [[nodiscard]] std::uint64_t consecutive_from(std::uint64_t own) {
+        if (_shards == 1) {
+            return ~std::uint64_t{0};
+        }
+        const std::lock_guard lock(_mutex);
+        const std::size_t next = last_block([own](const Block& each) { return each.own <= own; }) + 1;
+        return (next == _blocks.load() ? _counted.load() : at(next).own) - own;
+    }
+
     /// The reverse of `overall`; `kOther` if another shard inserts this record, or if it was not counted yet.
     [[nodiscard]] std::uint64_t own(std::uint64_t overall) const noexcept {
         if (_shards == 1) [[likely]] {

@@ -12,6 +12,7 @@
 
 #include "generators/key_names.hpp"
 #include "generators/operation.hpp"
+#include "generators/runs.hpp"
 #include "generators/zipfian.hpp"
 
 namespace ycsbpy {
@@ -54,6 +55,8 @@ struct WorkloadSpec : WorkloadNumbers {
     std::uint64_t seed = 0;
     /// The first record that the run inserts. Greater than recordcount if earlier runs have inserted records.
     std::uint64_t firstinsert = 0;
+    /// Records from `insertstart` on that a run leaves out. They do not count in `insertcount`.
+    Runs gaps;
     /// The part of the run that this load generator does: operations `shard`, `shard + shards`, …
     std::uint64_t shard = 0;
     std::uint64_t shards = 1;
@@ -102,6 +105,11 @@ inline void check_counts(const WorkloadSpec& s) {
     require(s.firstinsert <= kMaxRecords, "firstinsert: above 2^60");
     require(s.insertstart <= s.recordcount && s.insertcount <= s.recordcount - s.insertstart,
             "recordcount: less than insertstart + insertcount");
+    std::uint64_t next = s.insertstart;
+    for (const auto& [start, stop] : s.gaps) {
+        require(next <= start && start < stop && stop <= s.recordcount, "gaps: not in order, or outside the records");
+        next = stop;
+    }
 }
 
 inline void check_shard(const WorkloadSpec& s) {

@@ -335,6 +335,8 @@ class Oracle:
                 position = self.position_law(stream, m, i + again)
             else:
                 position = self.position_law(stream, m, i)
+        if self._is_hole(position) and self.front < self.n0:
+            return self.front + stream.below(self.n0 - self.front)
         return position
 
     def _loaded(self, m: int) -> int:

@@ -71,6 +71,7 @@ class OperationSource:
         keyprefix: str,
         insertorder: str,
         firstinsert: int = 0,
+        gaps: Sequence[range] = (),
         shard: int = 0,
         shards: int = 1,
         batchsize: int = 1,
@@ -89,6 +90,7 @@ class OperationSource:
         - `fieldlengthhistogram` has the counts of the buckets. It is empty unless the distribution is ``histogram``.
         - `insertorder` may also be ``hashed-big-endian``, which is the same as ``hashed`` in go-ycsb.
         - `firstinsert` is the first record that the run inserts. If it is less than `recordcount`, that is used.
+        - `gaps` are records from `insertstart` on that a run leaves out, in order. They do not count in `insertcount`.
         - `shard` of `shards` is the part of the run for which operations are drawn. It determines the keys of inserts.
         - `go_ycsb_values` selects go-ycsb's values for `dataintegrity`, which are not those of Java YCSB.
         - `numbers` has all fields of `WorkloadNumbers` (`ext/generators/workload_spec.hpp`).
@@ -117,6 +119,28 @@ class OperationSource:
     @property
     def loaded(self) -> int:
         """The number of records of the load that were all written. It stops before the first failed one."""
+
+    @property
+    def settled_loads(self) -> int:
+        """Like `loaded`, but it also passes failed inserts: it stops before the first one that has not ended."""
+
+    def failed_loads(self, start: int, stop: int) -> list[range]:
+        """The inserts of the load from `start` to before `stop` that were not acknowledged. They are counted as in
+        `loaded`: from 0, and only those of this shard. Below `settled_loads`, the result is final."""
+
+    @property
+    def settled_inserts(self) -> int:
+        """The number of this shard's inserts in the run and the warm-up before the first one that has not ended."""
+
+    def failed_inserts(self, start: int, stop: int) -> list[range]:
+        """Like `failed_loads`, for the inserts that `settled_inserts` counts."""
+
+    def records_of_inserts(self, start: int, stop: int) -> list[range]:
+        """The records of these inserts, also of those that are not drawn yet."""
+
+    @property
+    def chosen_holes(self) -> int:
+        """How many operations have asked for a record whose insert had failed, because no other one was found."""
 
     @property
     def oldest(self) -> int:

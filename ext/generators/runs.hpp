@@ -1,0 +1,25 @@
+// Sets of numbers, as sorted runs of consecutive ones.
+#pragma once
+
+#include <cstdint>
+#include <utility>
+#include <vector>
+
+namespace ycsbpy {
+
+/// Each run is its first number and the number after its last one. They are pairs so that Cython converts them.
+using Runs = std::vector<std::pair<std::uint64_t, std::uint64_t>>;
+
+/// Add the numbers start ≤ n < stop, which come after all numbers in `runs`.
+inline void append_run(Runs& runs, std::uint64_t start, std::uint64_t stop) {
+    if (start >= stop) {
+        return;
+    }
+    if (!runs.empty() && runs.back().second == start) {
+        runs.back().second = stop;
+    } else {
+        runs.emplace_back(start, stop);
+    }
+}
+
+}  // namespace ycsbpy
