@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.settings import WorkloadSettings
+from ycsbpy.drivers.own_reads import reading_the_leader
 from ycsbpy.errors import ClusterError, DataIntegrityError, DriverError, Interrupted, RunError, UsageError, YcsbpyError
 from ycsbpy.jobs.connection import connected
 from ycsbpy.jobs.event_loop import run_blocking
@@ -17,6 +18,7 @@ from ycsbpy.report.distinct_files import named
 from ycsbpy.tables.extent import Undeleted
 from ycsbpy.tables.loaded_records import OTHER_KEYS, UNFINISHED, check_finished
 from ycsbpy.wording import counted
+from ycsbpy.workload.gaps import Gaps
 from ycsbpy.workload.registry import CLOSED_ECONOMY, CORE_NAMES, ConfigWithWorkload, make_workload
 
 if TYPE_CHECKING:
@@ -81,14 +83,15 @@ def verify_data(
         if isinstance(config, ConfigWithWorkload):
             raise UsageError(f"the {config.text('workload')} has no checks; add one with its decorator check")
     rest = Undeleted([config])
-    if not logs:  # which have the deletes too
-        with suppress(ClusterError, DriverError):  # perhaps only workers reach the database; else the job reports it
-            rest = undeleted(database, config, driver=driver)
+    with suppress(ClusterError, DriverError):  # perhaps only workers reach the database; else the job reports it
+        rest = undeleted(database, config, say, driver=driver)
+    if logs:  # they say which records must exist
+        rest = Undeleted([config], gaps=rest.gaps)
     for warning in rest.parts[0].warnings:
         say(f"warning: {warning}")
     results = []
     for part in rest.parts:
-        results.append(_verified(database, part, do, logs, driver))
+        results.append(_verified(database, part, rest.gaps, do, logs, driver))
         if results[-1].error is not None:  # its report must not be replaced by that of the next part
             break
     return _together(results, rest)
@@ -108,13 +111,20 @@ def _together(results: Sequence[Verification], rest: Undeleted) -> Verification:
 
 
 def _verified(
-    database: str, config: Config, do: Callable[[Job], Document], logs: Sequence[str], driver: DriverBase | None
+    database: str,
+    config: Config,
+    gaps: Gaps,
+    do: Callable[[Job], Document],
+    logs: Sequence[str],
+    driver: DriverBase | None,
 ) -> Verification:
-    workload, config = expecting(logs, _reading_all(config)) if logs else (None, _reading_all(config))
-    count = WorkloadSettings.from_config(config).insertcount
+    workload, config = expecting(logs, _reading_all(config), gaps) if logs else (None, _reading_all(config))
+    settings = WorkloadSettings.from_config(config)
+    left_out = Gaps() if logs else gaps.within(range(settings.insertstart, settings.insertstart + settings.insertcount))
+    count = settings.insertcount - left_out.size
     config = config.with_value("operationcount", str(count), "verify data")
     job = Job.of("run", database, config, driver=driver, workload=workload)
-    job = replace(job, existing_data=True, inputs=tuple(named("the log of writes", *logs)))
+    job = replace(job, existing_data=True, left_out=left_out, inputs=tuple(named("the log of writes", *logs)))
     document, count = do(job), job.settings.shard.share(count)
     if workload is None or workload.strict_data is None:
         text = _data_line(document, count) if document.phases and not document.phases[-1].stopped_by else ""
@@ -138,7 +148,8 @@ def check_table(database: str, config: Config, say: Say = lambda _: None, driver
                 await check_finished(opened, config)
             return await workload.check_table(opened, say)
 
-    return run_blocking(check())
+    with reading_the_leader():
+        return run_blocking(check())
 
 
 def _reading_all(config: Config) -> Config:

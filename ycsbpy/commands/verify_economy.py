@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config import Rank
 from ycsbpy.drivers.base import Driver
+from ycsbpy.drivers.own_reads import reading_the_leader
 from ycsbpy.errors import ClusterError, DataIntegrityError, NotSupportedError, UsageError
 from ycsbpy.jobs.connection import connected
 from ycsbpy.ops import Outcome
@@ -39,7 +40,8 @@ async def count_money(database: str, config: Config, say: Callable[[str], None] 
             raise ClusterError(f"{driver.name} keeps no data between commands, so there is nothing to verify")
         await check_finished(driver, config)
         try:
-            balances = await _balances(driver, config.text("table"))
+            with reading_the_leader():
+                balances = await _balances(driver, config.text("table"))
         except ValueError as error:
             raise DataIntegrityError(str(error)) from None
     if len(balances) != accounts:

@@ -15,7 +15,7 @@ import json
 import platform
 import zlib
 from contextlib import suppress
-from dataclasses import asdict, dataclass, replace
+from dataclasses import asdict, dataclass, field, replace
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.errors import YcsbpyError
@@ -31,6 +31,7 @@ from ycsbpy.runner.common_start import CommonStart
 from ycsbpy.runner.phases import run_phase
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.version import __version__
+from ycsbpy.workload.gaps import Gaps
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -62,6 +63,7 @@ class Order:
     database: str
     config: Config
     existing_data: bool
+    left_out: Gaps = field(default_factory=Gaps)
 
 
 def facts() -> dict[str, str]:
@@ -121,7 +123,7 @@ class _Shard:
         helpers = [asyncio.create_task(self._beat()), asyncio.create_task(self._end_if_unwanted())]
         try:
             job = Job.of(order.command, order.database, order.config)
-            job = replace(job, existing_data=order.existing_data, measure=self._measure)
+            job = replace(job, existing_data=order.existing_data, left_out=order.left_out, measure=self._measure)
             document = await perform_async(job, observer=self, say=self._say, stop=self._stop, start=self._common_start)
             return zlib.compress(json.dumps(to_json(document)).encode())
         finally:

@@ -373,7 +373,8 @@ class _Run:
 
     def _submit(self, member: Member) -> None:
         job = self._job
-        order = Order(member.key, job.command, job.database, _config_for(job, member.shard), job.existing_data)
+        config = _config_for(job, member.shard)
+        order = Order(member.key, job.command, job.database, config, job.existing_data, job.left_out)
         member.future = self._client.submit(
             run_shard,
             order,

@@ -11,6 +11,7 @@ from contextlib import AsyncExitStack, nullcontext
 from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.connection_log import ConnectionLog, logging_to
+from ycsbpy.drivers.own_reads import reading_the_leader
 from ycsbpy.jobs.event_loop import JobLoop, run_and_close, stopped_by_signals
 from ycsbpy.jobs.job_checks import check_job
 from ycsbpy.jobs.job_phases import run_phases
@@ -70,7 +71,8 @@ async def perform_async(
     progress."""
     observers = Observers(observer or Silent(), job.journal)
     running = RunningJob(job, observers, say, stop or StopSignal(), start or _own_start(job))
-    with memory_errors_in_one_line(), logging_to(ConnectionLog()):
+    reads = reading_the_leader() if job.existing_data else nullcontext()  # a verification must see every write
+    with memory_errors_in_one_line(), logging_to(ConnectionLog()), reads:
         return await _performed(running, has_client=start is not None)
 
 

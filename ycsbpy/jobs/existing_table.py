@@ -19,6 +19,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver
+    from ycsbpy.jobs.job import Say
     from ycsbpy.tables.description import Description
 
 __all__ = ["ask", "described", "is_described", "is_empty", "stored_description", "undeleted", "unread"]
@@ -49,13 +50,15 @@ def unread(config: Config, error: Exception) -> Config:
     return config.with_warning(f"{reason}, so set recordcount as for the load")
 
 
-def undeleted(database: str, config: Config, *, driver: DriverBase | None = None) -> Undeleted:
-    """The records of a described configuration, without those that runs have deleted. Raises the errors of
-    ``described``, and ``RunError`` if no record is left."""
+def undeleted(database: str, config: Config, say: Say, *, driver: DriverBase | None = None) -> Undeleted:
+    """The records of a described configuration, without those that runs have deleted or left in doubt. Raises the
+    errors of ``described``, and ``RunError`` if no record is left."""
     everything = Undeleted([config])
     if not is_described(database, config, driver):
         return everything
-    return ask(database, config, driver, lambda opened, table: undeleted_records(opened, table, config), everything)
+    return ask(
+        database, config, driver, lambda opened, table: undeleted_records(opened, table, config, say), everything
+    )
 
 
 def stored_description(database: str, config: Config) -> Description | None:

@@ -18,6 +18,7 @@ from ycsbpy.measure.objectives import Objective, for_operations, objectives_of
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.report.document import Document, environment
 from ycsbpy.runner.phases import run_phase
+from ycsbpy.workload.gaps import Gaps
 from ycsbpy.workload.namesakes import settings_of, without_namesakes
 from ycsbpy.workload.registry import make_workload
 
@@ -98,6 +99,8 @@ class Job:
     inputs: tuple[NamedFile, ...] = ()
     """Files that it reads beside those of its configuration, such as a trace."""
     completion: Completion | None = None
+    left_out: Gaps = field(default_factory=Gaps)
+    """The records in doubt, which a verification does not read."""
 
     @classmethod
     def of(

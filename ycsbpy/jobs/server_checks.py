@@ -27,7 +27,7 @@ from ycsbpy.tables.load_parts import Part
 from ycsbpy.tables.loaded_records import check_records
 from ycsbpy.tables.table import Table
 from ycsbpy.tables.users import User, check_not_dropped, check_not_used
-from ycsbpy.workload.core import CoreWorkload, records_of
+from ycsbpy.workload.core import CoreWorkload, on_records, records_of
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
@@ -162,6 +162,8 @@ async def _on_existing_records(running: RunningJob, driver: Driver | SyncDriver,
         if line:
             running.warnings.append(line)
             running.say(line)
+    elif job.left_out and isinstance(workload, CoreWorkload):
+        workload = on_records(workload, records_of(workload), job.left_out)
     if job.follows_properties and job.config.integer("recordcount") and job.config.value("insertcount") != 0:
         wanted = Part.of(job.config)
         records = records_of(workload) if isinstance(workload, CoreWorkload) else range(wanted.first, wanted.end)

@@ -18,11 +18,12 @@ from ycsbpy.wording import counted
 from ycsbpy.workload.core import CoreWorkload
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Iterable, Sequence
 
     from ycsbpy.config import Config
     from ycsbpy.report.document import Document
     from ycsbpy.workload.base import Workload
+    from ycsbpy.workload.gaps import Gap
 
 __all__ = ["Finding", "StrictResult", "expecting", "save_log", "strict_result"]
 
@@ -46,8 +47,9 @@ def save_log(workload: Workload, path: str, began_ns: int) -> list[str]:
     return []
 
 
-def expecting(logs: Sequence[str], config: Config) -> tuple[CoreWorkload, Config]:
+def expecting(logs: Sequence[str], config: Config, gaps: Iterable[Gap] = ()) -> tuple[CoreWorkload, Config]:
     """Return a workload that checks the table against the logs, and the configuration for reading all their records.
+    From the first of the ``gaps`` on, runs have inserted the records, so only the logs say which of them must exist.
 
     Raises ``UsageError`` if the table has no stamps, or if a file is not a complete log.
     """
@@ -63,7 +65,7 @@ def expecting(logs: Sequence[str], config: Config) -> tuple[CoreWorkload, Config
             if os.path.isfile(log):  # noqa: PTH113  it raises nothing
                 _check_version(log)
             raise UsageError(f"{log}: {error}") from None
-    data.set_loaded_end(loaded_end)
+    data.set_loaded_end(min((gap.start for gap in gaps), default=loaded_end))
     if data.expected_end > loaded_end:  # runs have inserted records
         config = config.with_value("recordcount", str(max(loaded.recordcount, data.expected_end)), "--log")
         config = config.with_value("insertcount", str(data.expected_end - loaded.insertstart), "--log")

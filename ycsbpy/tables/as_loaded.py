@@ -10,6 +10,7 @@ from ycsbpy.errors import PropertyError
 from ycsbpy.tables.description import DELETES, DESCRIPTION, Description, completed, is_explicit
 from ycsbpy.tables.extent import end_of_records
 from ycsbpy.tables.insert_position import exist
+from ycsbpy.tables.inserted_records import end_of_inserts
 from ycsbpy.workload.registry import CORE_NAMES, make_workload
 
 if TYPE_CHECKING:
@@ -50,7 +51,9 @@ async def _as_it_is(driver: Driver | SyncDriver, table: Table, config: Config) -
     has_count = is_explicit(config, "recordcount")
     if has_count and config.integer("recordcount") <= stored.all_records:
         return completed(config, text)
-    records = await end_of_records(driver, _keys_of(stored, table.name), stored.all_records)
+    keys = _keys_of(stored, table.name)
+    known = max(stored.all_records, await end_of_inserts(driver, table, keys, stored.all_records))
+    records = await end_of_records(driver, keys, known)
     config = completed(config, text, records)
     if records > stored.all_records and not has_count and DELETES not in table.notes:
         used = f"the first {config.integer('recordcount'):,} are used, and all with -p recordcount={records}"

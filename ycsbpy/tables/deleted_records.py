@@ -20,7 +20,7 @@ from ycsbpy.tables.description import DELETES
 from ycsbpy.tables.insert_position import GAP, exist, first_existing, first_free, missing_share
 from ycsbpy.tables.users import each_second, users_of
 from ycsbpy.wording import counted
-from ycsbpy.workload.core import CoreWorkload, next_to_delete, records_of
+from ycsbpy.workload.core import CoreWorkload, known_gaps, next_to_delete, records_of
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Iterable
@@ -105,12 +105,13 @@ async def deleted_records(driver: Driver | SyncDriver, table: Table | None, work
         noted, unfinished = _parsed(stored, table)
     except (KeyError, TypeError, ValueError):
         return Deleted()
-    done = tuple([part for part in noted.done if await missing_share(driver, workload, part)])
-    doubtful = tuple([part for part in noted.doubtful if await missing_share(driver, workload, part)])
+    done = tuple([part for part in noted.done if await missing_share(driver, workload, part, reads_gaps=True)])
+    doubtful = tuple([part for part in noted.doubtful if await missing_share(driver, workload, part, reads_gaps=True)])
     is_suspect = noted.is_suspect and bool(doubtful)
     if unfinished is not None:
         more = range(unfinished.next, await _end_of_doubt(driver, workload, unfinished))
-        doubtful, is_suspect = _joined((*doubtful, more)), is_suspect or len(more) > unfinished.likely
+        is_unlikely = known_gaps(workload).only_exact().count_outside(more) > unfinished.likely
+        doubtful, is_suspect = _joined((*doubtful, more)), is_suspect or is_unlikely
     return Deleted(done, doubtful, is_suspect)
 
 
@@ -136,7 +137,9 @@ async def _end_of_doubt(driver: Driver | SyncDriver, workload: CoreWorkload, run
     if first is None:
         return records.stop
     end = await first_free(driver, workload, max(first, records.stop))
-    near = range(first, min(end, first + min(2 * run.in_flight, _MOST_IN_FLIGHT)))
+    gaps = known_gaps(workload)
+    following = (gaps.record_after(first, offset) for offset in range(min(2 * run.in_flight, _MOST_IN_FLIGHT)))
+    near = [number for number in following if number < end]
     existing = await exist(driver, workload, near)
     return max((number + 1 for number, is_there in zip(near, existing, strict=True) if not is_there), default=first)
 

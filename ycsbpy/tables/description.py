@@ -28,6 +28,7 @@ __all__ = [
     "DELETES",
     "DESCRIPTION",
     "DROPPING",
+    "INSERTS",
     "Description",
     "as_in_releases",
     "completed",
@@ -38,6 +39,8 @@ __all__ = [
 
 DESCRIPTION, DROPPING, DELETES = "", "drop", "deletes"
 """The names of the notes that a table has only once."""
+INSERTS = "inserts"
+"""The name of the note about the inserts of runs. Further shards add their number."""
 
 FORMAT = Format("table description", key="format")
 

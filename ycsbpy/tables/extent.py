@@ -1,24 +1,26 @@
 """Finds the records that a table holds now. Runs and other tools add records after the loaded ones, and runs delete
-the oldest ones, so the numbers of the records are a range that moves."""
+the oldest ones, so the numbers of the records are a range that moves. Inserts that were not acknowledged leave gaps."""
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.properties import MAX_COUNT
 from ycsbpy.errors import RunError
 from ycsbpy.measure.problems import Problem
 from ycsbpy.tables.deleted_records import Deleted, deleted_records, deletes
-from ycsbpy.tables.description import DELETES, DROPPING, is_explicit
+from ycsbpy.tables.description import DROPPING, is_explicit
 from ycsbpy.tables.insert_position import exist, first_existing, first_free
+from ycsbpy.tables.inserted_records import narrow_gaps, read_gaps
 from ycsbpy.tables.loaded_records import NOT_FOUND, may_miss
 from ycsbpy.wording import counted
-from ycsbpy.workload.core import CoreWorkload, on_records, records_of
+from ycsbpy.workload.core import CoreWorkload, known_gaps, on_records, records_of
+from ycsbpy.workload.gaps import Gaps
 from ycsbpy.workload.registry import make_workload
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Callable, Sequence
 
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import Driver, SyncDriver
@@ -29,6 +31,8 @@ if TYPE_CHECKING:
 __all__ = ["Undeleted", "after_deletes", "end_of_records", "on_remaining", "undeleted_records"]
 
 _NEXT = 8
+_MOST_READS_OF_A_RUN = 20_000
+"""A run reads so many records to find those in doubt. It leaves further gaps out with all their records."""
 
 
 async def end_of_records(driver: Driver | SyncDriver, workload: Workload, known: int) -> int:
@@ -42,8 +46,10 @@ def _has_range(config: Config) -> bool:
     return is_explicit(config, "insertstart") or is_explicit(config, "insertcount")
 
 
-def _none_left(table: Table | None, deleted: Deleted, wanted: range) -> RunError:
-    if not deleted:
+def _none_left(table: Table | None, deleted: Deleted, wanted: range, gaps: Gaps) -> RunError:
+    if gaps:
+        reason = _gaps_line(gaps)
+    elif not deleted:
         reason = "it was not loaded, or with other keys"
     elif deleted.kept(wanted):
         reason = "more are missing than runs have deleted"
@@ -52,79 +58,106 @@ def _none_left(table: Table | None, deleted: Deleted, wanted: range) -> RunError
     return RunError(f"{table or 'the table'} has none of the records to work on: {reason}; load it first")
 
 
+def _gaps_line(gaps: Gaps) -> str:
+    """A line about the records that are left out because of their inserts; empty if there are none."""
+    if not gaps:
+        return ""
+    if all(gap.is_exact for gap in gaps):
+        subject = f"{counted(gaps.size, 'record')} {'is' if gaps.size == 1 else 'are'}"
+        return f"{subject} in doubt and left out: no insert was acknowledged"
+    return f"{gaps.size:,} records are left out: inserts among them were not acknowledged"
+
+
 async def _moved(driver: Driver | SyncDriver, workload: CoreWorkload, deleted: Deleted) -> range:
     """As many records as the workload asks for, from the first one that no run has deleted. It may be lost."""
     wanted = records_of(workload)
     start = deleted.first_kept(wanted.start)
-    return range(start, min(start + len(wanted), await first_free(driver, workload, max(start, wanted.stop))))
+    last = known_gaps(workload).only_exact().record_after(start, len(wanted) - 1)
+    return range(start, min(last + 1, await first_free(driver, workload, max(start, wanted.stop))))
 
 
 async def _to_delete(driver: Driver | SyncDriver, workload: CoreWorkload, deleted: Deleted, config: Config) -> range:
-    """All records, from the oldest one that exists."""
+    """All records, from the oldest one that exists, or from a gap before that one. So the gap counts as deleted too."""
     wanted, has_range = records_of(workload), _has_range(config)
-    oldest = await first_existing(driver, workload, deleted.first_kept(wanted.start), len(wanted), is_far=not has_range)
+    start = deleted.first_kept(wanted.start)
+    oldest = await first_existing(driver, workload, start, len(wanted), is_far=not has_range)
     if oldest is None:
         return range(0)
-    return range(oldest, wanted.stop if has_range else await first_free(driver, workload, max(oldest, wanted.stop)))
+    end = wanted.stop if has_range else await first_free(driver, workload, max(oldest, wanted.stop))
+    if sum(gap.most_missing for gap in known_gaps(workload).within(range(start, oldest))) >= oldest - start:
+        return range(start, end)
+    return range(oldest, end)
 
 
 async def on_remaining(
     job: Work, report: Report, driver: Driver | SyncDriver, table: Table | None
 ) -> tuple[Workload, str]:
-    """Return the workload of a run without the records that earlier runs have deleted, and a line that says so if
-    there are such. Raises ``RunError`` if no record is left."""
+    """Return the workload of a run without the records that earlier runs have deleted or left in doubt, and a line
+    that says so if they have deleted some. Raises ``RunError`` if no record is left."""
     workload = job.workload
-    if not isinstance(workload, CoreWorkload) or workload.native_source is None or not records_of(workload):
+    if not isinstance(workload, CoreWorkload):
         return workload, ""
-    wanted, deleted = records_of(workload), await deleted_records(driver, table, workload)
-    if deletes(workload):
-        records = await _to_delete(driver, workload, deleted, job.config)
-    elif deleted and not _has_range(job.config):
-        records = await _moved(driver, workload, deleted)
-    else:
-        return workload, ""
-    if not records:
-        raise _none_left(table, deleted, wanted)
-    if doubt := deleted.doubt():
+    await read_gaps(driver, table, workload)
+    records = wanted = records_of(workload)
+    deleted = Deleted()
+    if wanted and workload.native_source is not None:
+        noted = await deleted_records(driver, table, workload)
+        if deletes(workload):
+            records, deleted = await _to_delete(driver, workload, noted, job.config), noted
+        elif noted and not _has_range(job.config):
+            records, deleted = await _moved(driver, workload, noted), noted
+    gaps = await narrow_gaps(driver, workload, records, _MOST_READS_OF_A_RUN)
+    if wanted and not gaps.count_outside(records):
+        raise _none_left(table, deleted, wanted, gaps)
+    if doubt := "; ".join(filter(None, (deleted.doubt(), _gaps_line(gaps)))):
         report(Problem("Records in doubt", doubt))
-    lost = sum(map(len, deleted.kept(range(wanted.start, records.start))))
+    lost = sum(map(known_gaps(workload).count_outside, deleted.kept(range(wanted.start, records.start))))
     if lost and table is not None and table.keeps_notes:
         text = f"the oldest {counted(lost, 'record')} of {table} cannot be found, and no run has noted such deletes"
         is_allowed = may_miss(job, lost, lost + len(records))
         report(Problem(NOT_FOUND, text, 0 if is_allowed else RunError.exit_code))
     if records == wanted:
-        return workload, ""
+        return on_records(workload, records, gaps) if gaps else workload, ""
     line = f"earlier runs have changed the table, so this one begins with the records {records[0]:,} to {records[-1]:,}"
-    return on_records(workload, records), line
+    return on_records(workload, records, gaps), line
 
 
 @dataclass(frozen=True, slots=True)
 class Undeleted:
-    """What a verification must find: a configuration for each range of records. ``doubt`` is a line about records
-    that are left out although they may be lost, and ``is_suspect`` that of ``Deleted``."""
+    """What a verification must find: a configuration for each range of records, without the ``gaps``. ``doubt`` is a
+    line about records that are left out although they may be lost, and ``is_suspect`` that of ``Deleted``."""
 
     parts: Sequence[Config]
     doubt: str = ""
     is_suspect: bool = False
+    gaps: Gaps = field(default_factory=Gaps)
 
 
-async def undeleted_records(driver: Driver | SyncDriver, table: Table, config: Config) -> Undeleted:
-    """The records of a configuration, without those that runs have deleted. Raises ``RunError`` if none is left."""
+async def undeleted_records(
+    driver: Driver | SyncDriver, table: Table, config: Config, say: Callable[[str], None]
+) -> Undeleted:
+    """The records of a configuration, without those that runs have deleted or left in doubt. Raises ``RunError`` if
+    none is left."""
     workload = make_workload(config, 0)
-    if DELETES not in table.notes or DROPPING in table.notes or not isinstance(workload, CoreWorkload):
+    if DROPPING in table.notes or not isinstance(workload, CoreWorkload) or not records_of(workload):
         return Undeleted([config])
+    await read_gaps(driver, table, workload)
     wanted, deleted = records_of(workload), await deleted_records(driver, table, workload)
-    if not wanted or not deleted:
-        return Undeleted([config])
-    if _has_range(config):
+    if _has_range(config) or not deleted:
         parts, doubt = deleted.kept(wanted), deleted.doubt(wanted)
     else:
         parts, doubt = deleted.kept(await _moved(driver, workload, deleted)), deleted.doubt()
-    if not parts:
-        raise _none_left(table, deleted, wanted)
+    gaps = Gaps()
+    for part in parts:
+        gaps |= await narrow_gaps(driver, workload, part, say=say)
+    if not (parts := [part for part in parts if gaps.count_outside(part)]):
+        raise _none_left(table, deleted, wanted, gaps)
+    if not deleted:
+        return Undeleted([config], _gaps_line(gaps), gaps=gaps)
     if wanted.start < parts[0].start and not doubt:
         config = config.with_warning(f"runs have deleted the records before {parts[0].start:,}")
-    return Undeleted([_on(config, part, table) for part in parts], doubt, deleted.is_suspect and bool(doubt))
+    line = "; ".join(filter(None, (doubt, _gaps_line(gaps))))
+    return Undeleted([_on(config, part, table) for part in parts], line, deleted.is_suspect and bool(doubt), gaps)
 
 
 def _on(config: Config, records: range, table: Table) -> Config:
@@ -139,6 +172,8 @@ async def after_deletes(driver: Driver | SyncDriver, workload: Workload, before:
     if not (isinstance(workload, CoreWorkload) and isinstance(before, CoreWorkload) and deletes(workload)):
         return workload
     oldest = before.source.oldest
-    if records := range(oldest, await first_free(driver, workload, max(oldest, records_of(before).stop))):
-        return on_records(workload, records)
+    records = range(oldest, await first_free(driver, workload, max(oldest, records_of(before).stop)))
+    gaps = await narrow_gaps(driver, workload, records, _MOST_READS_OF_A_RUN)
+    if gaps.count_outside(records):
+        return on_records(workload, records, gaps)
     raise RunError("the deletes have emptied the table; load more records, or insert as many as are deleted")

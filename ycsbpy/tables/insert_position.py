@@ -3,9 +3,8 @@
 In YCSB, the inserts of every run start at ``recordcount``. A second run therefore overwrites the records that the first
 one inserted, and the table does not grow. ycsbpy reads from the database to find the first free number. Records are
 inserted in the order of their numbers, so a binary search needs only some tens of reads, even for millions of records.
-Failed inserts leave gaps. A number counts as free only if the numbers after it are free too. If several load generators
-shared an earlier run, and some of them did less than the others, then large parts of the last numbers are free.
-Therefore, some numbers far ahead are checked too.
+Failed inserts leave gaps. Searches and samples pass those that the workload knows. Other tools note no gaps, so a
+number counts as free only if the next numbers are free too, and some far ahead.
 """
 
 from __future__ import annotations
@@ -17,12 +16,15 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.properties import MAX_COUNT
 from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.capabilities import capabilities_of
+from ycsbpy.drivers.own_reads import reading_the_leader
 from ycsbpy.errors import ClusterError, NotSupportedError
 from ycsbpy.ops import Outcome
 from ycsbpy.runner.blocking import to_its_end
+from ycsbpy.workload.core import CoreWorkload, insert_results, known_gaps
+from ycsbpy.workload.gaps import Gaps
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Awaitable, Callable, Iterable
 
     from ycsbpy.drivers.base import SyncDriver
     from ycsbpy.ops import Result
@@ -50,6 +52,10 @@ async def first_free(driver: Driver | SyncDriver, workload: Workload, start: int
     if (await exist(driver, workload, [MAX_COUNT]))[0]:  # no run inserts this record
         return start
     free = start
+    if isinstance(workload, CoreWorkload):
+        results = insert_results(workload)
+        results.update()
+        free = max(start, results.end)
     while True:
         free = await _end_of_records(driver, workload, free)
         existing = await exist(driver, workload, [free + ahead for ahead in AHEAD])
@@ -78,24 +84,29 @@ async def first_existing(
 ) -> int | None:
     """The first record from ``start`` on. It is searched closely among the next ``size`` numbers. If it ``is_far``, it
     is then searched further ahead, where a run that was killed may have left the records."""
-    if (await exist(driver, workload, [start]))[0]:
-        return start
+    gaps = known_gaps(workload).only_exact()
+
+    async def exist_at(offsets: Iterable[int]) -> list[bool]:
+        return await exist(driver, workload, [gaps.record_after(start, offset) for offset in offsets])
+
+    if (await exist_at([0]))[0]:
+        return gaps.record_after(start, 0)
     rounds = _FAR_ROUNDS if is_far else 0
-    near = sorted({start + (size - 1) * step // _PROBES for step in range(_PROBES + 1)} | {start + size})
-    far = range(start + size, min(MAX_COUNT, start + size * (1 + rounds * _PROBES // 2)), max(1, size // 2))
-    low = start
-    for numbers in (near, *(far[at : at + _PROBES] for at in range(0, len(far), _PROBES))):
-        for number, is_there in zip(numbers, await exist(driver, workload, numbers), strict=True):
+    near = sorted({(size - 1) * step // _PROBES for step in range(_PROBES + 1)} | {size})
+    far = range(size, min(MAX_COUNT - start, size * (1 + rounds * _PROBES // 2)), max(1, size // 2))
+    low = 0
+    for offsets in (near, *(far[at : at + _PROBES] for at in range(0, len(far), _PROBES))):
+        for offset, is_there in zip(offsets, await exist_at(offsets), strict=True):
             if is_there:
-                return await _first_between(driver, workload, low, number)
-            low = number
+                return gaps.record_after(start, await _first_between(exist_at, low, offset))
+            low = offset
     return None
 
 
-async def _first_between(driver: Driver | SyncDriver, workload: Workload, missing: int, existing: int) -> int:
+async def _first_between(exist_at: Callable[[list[int]], Awaitable[list[bool]]], missing: int, existing: int) -> int:
     while existing - missing > 1:
         middle = (missing + existing) // 2
-        if (await exist(driver, workload, [middle]))[0]:
+        if (await exist_at([middle]))[0]:
             existing = middle
         else:
             missing = middle
@@ -103,11 +114,15 @@ async def _first_between(driver: Driver | SyncDriver, workload: Workload, missin
 
 
 async def missing_share(
-    driver: Driver | SyncDriver, workload: Workload, numbers: range, size: int = SAMPLE
+    driver: Driver | SyncDriver, workload: Workload, numbers: range, size: int = SAMPLE, *, reads_gaps: bool = False
 ) -> float | None:
     """Read some of these records, with the first and the last one. Return the share that is missing; ``None``
-    if the workload does not number its records. Raises ``ClusterError`` if a read fails."""
-    sample = {numbers[(len(numbers) - 1) * step // (size - 1)] for step in range(size) if numbers}
+    if the workload does not number its records. Records in doubt are left out, unless it ``reads_gaps``. Raises
+    ``ClusterError`` if a read fails."""
+    gaps = Gaps() if reads_gaps or numbers.step != 1 else known_gaps(workload).within(numbers)
+    count = gaps.count_outside(numbers)
+    offsets = {(count - 1) * step // (size - 1) for step in range(size) if count}
+    sample = [gaps.record_after(numbers.start, offset * numbers.step) for offset in offsets]
     try:
         return (await exist(driver, workload, sample)).count(False) / max(1, len(sample))
     except NotSupportedError:
@@ -120,7 +135,8 @@ async def exist(driver: Driver | SyncDriver, workload: Workload, numbers: Iterab
     if isinstance(driver, Driver):
         # An SQL table may have other fields than are configured so far.
         fields = () if capabilities_of(driver).has_server else None
-        results = await asyncio.gather(*(driver.read(workload.table, key, fields) for key in keys))
+        with reading_the_leader():
+            results = await asyncio.gather(*(driver.read(workload.table, key, fields) for key in keys))
     else:
         given_up = threading.Event()
         results = await to_its_end(

@@ -13,6 +13,8 @@ from ycsbpy.config.settings import WorkloadSettings
 from ycsbpy.ops import OpKind, Outcome, Phase
 from ycsbpy.workload.base import Workload
 from ycsbpy.workload.explain import Explanation, explain
+from ycsbpy.workload.gaps import Gaps
+from ycsbpy.workload.insert_results import InsertResults, Numbering
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -69,13 +71,26 @@ class CoreWorkload(Workload):
             self.finds_all = not self._deletes
             self.appends_from = settings.recordcount if settings.proportions[OpKind.INSERT] else 0
         self._ycsbpy_value_seed = 0
-        self._ycsbpy_latest: list[OperationSource] = []
-        """The newest source of this workload and its copies, such as those for the steps of a search."""
+        self._ycsbpy_left_out = Gaps()
+        """The records that a run does not use, although the settings name them."""
+        self._ycsbpy_numbering = _numbering(settings, seed, 0)
         self._use(_source or OperationSource(seed=seed, **settings.source_arguments()))
+        self._ycsbpy_results = InsertResults(self._source, self._ycsbpy_numbering)
+
+    def _ycsbpy_copy(self, seed: int, first_insert: int) -> Self:
+        """A copy that draws its operations from the beginning, and shares the results of inserts."""
+        other, left_out = copy(self), self._ycsbpy_left_out
+        arguments = self.settings.source_arguments()
+        arguments["insertcount"] -= left_out.size
+        source = OperationSource(
+            seed=seed, firstinsert=first_insert, gaps=[gap.records for gap in left_out], **arguments
+        )
+        other.seed, other._ycsbpy_numbering = seed, _numbering(self.settings, seed, first_insert)  # noqa: SLF001
+        self._ycsbpy_results.follow(source, other._ycsbpy_numbering)  # noqa: SLF001
+        return other._use(source)  # noqa: SLF001  of this class
 
     def _use(self, source: OperationSource) -> Self:
         self._source, self._draw = source, source.draw
-        self._ycsbpy_latest[:] = [source]
         self.native_source = source if self._follows_settings else None
         if self._ycsbpy_value_seed:  # a clone has that of its original
             source.seed_values(self._ycsbpy_value_seed)
@@ -104,13 +119,10 @@ class CoreWorkload(Workload):
     def with_inserts_from(self, number: int) -> Self:
         """Return this workload with ``number`` as the first record that a run inserts. The run does not read the
         records that earlier runs inserted, so each run reads the same records."""
-        source = OperationSource(seed=self.seed, firstinsert=number, **self.settings.source_arguments())
-        return copy(self)._use(source)  # noqa: SLF001  of this class
+        return self._ycsbpy_copy(self.seed, number)
 
     def with_seed(self, seed: int) -> Self:
-        other = copy(self)
-        other.seed = seed
-        return other._use(OperationSource(seed=seed, **self.settings.source_arguments()))  # noqa: SLF001
+        return self._ycsbpy_copy(seed, 0)
 
     def operation_names(self, phase: Phase) -> Sequence[str]:
         return self._names_in_mix(phase) if self._follows_settings else self.kind_names
@@ -184,16 +196,45 @@ def records_of(workload: CoreWorkload) -> range:
 
 def next_to_delete(workload: CoreWorkload) -> int:
     """The record that the next delete gets, of the workload or of its newest copy."""
-    return workload._ycsbpy_latest[0].oldest  # noqa: SLF001
+    return insert_results(workload).source.oldest
 
 
-def on_records(workload: CoreWorkload, records: range) -> CoreWorkload:
-    """Return a workload that takes these records for the loaded ones, and inserts after them."""
+def insert_results(workload: CoreWorkload) -> InsertResults:
+    """What the workload and its copies know about inserts that were not acknowledged."""
+    return workload._ycsbpy_results  # noqa: SLF001
+
+
+def known_gaps(workload: Workload) -> Gaps:
+    """The records that are in doubt, by the table's notes and by the workload's own inserts."""
+    return insert_results(workload).all_gaps() if isinstance(workload, CoreWorkload) else Gaps()
+
+
+def begin_with_gaps(workload: CoreWorkload, gaps: Gaps, end: int) -> None:
+    """Tell a workload the gaps of its table, and the number after the last record that was acknowledged."""
+    insert_results(workload).restart(workload.source, workload._ycsbpy_numbering, gaps, end)  # noqa: SLF001
+
+
+def on_records(workload: CoreWorkload, records: range, left_out: Gaps) -> CoreWorkload:
+    """Return a workload that takes these records for the loaded ones, except those ``left_out``, and inserts after
+    them."""
     other = copy(workload)
+    other._ycsbpy_left_out = left_out.within(records)  # noqa: SLF001
     end = max(records.stop, workload.settings.recordcount)
     other.settings = replace(workload.settings, insertstart=records.start, insertcount=len(records), recordcount=end)
     other.appends_from = end if workload.appends_from else 0
     return other.with_seed(other.seed)
+
+
+def _numbering(settings: WorkloadSettings, seed: int, first_insert: int) -> Numbering:
+    return Numbering(
+        firstinsert=max(first_insert, settings.recordcount),
+        seed=seed,
+        shard=settings.shard,
+        shards=settings.shards,
+        batchsize=settings.batchsize,
+        operationcount=settings.operationcount,
+        proportions=tuple(settings.proportions),
+    )
 
 
 def _new_strict_data(settings: WorkloadSettings) -> StrictData:

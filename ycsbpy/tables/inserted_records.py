@@ -1,0 +1,259 @@
+"""Keeps a note of the inserts of runs that were not acknowledged. These gaps are in doubt, and all other records must
+exist.
+
+Each shard of a run renews a note of its own once a second. A note also says where its *rest* begins: the inserts
+whose results it does not have. So if a run is killed, or a shard does less than the others, the rest is in doubt too.
+The next run that inserts takes the notes over. A run that leaves nothing in doubt leaves no note.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+import time
+from contextlib import asynccontextmanager, suppress
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from ycsbpy._native.workload import OperationSource
+from ycsbpy.config.properties import MAX_COUNT
+from ycsbpy.errors import ClusterError
+from ycsbpy.formats import Format
+from ycsbpy.ops import OpKind
+from ycsbpy.tables.description import INSERTS
+from ycsbpy.tables.insert_position import exist, first_free, missing_share
+from ycsbpy.tables.users import each_second
+from ycsbpy.workload.core import CoreWorkload, begin_with_gaps, insert_results, records_of
+from ycsbpy.workload.gaps import Gap, Gaps
+from ycsbpy.workload.insert_results import MOST_GAPS, Numbering
+
+if TYPE_CHECKING:
+    from collections.abc import AsyncIterator, Callable, Iterable
+
+    from ycsbpy.drivers.base import Driver, SyncDriver
+    from ycsbpy.tables.table import Table
+    from ycsbpy.tables.work import Work
+    from ycsbpy.workload.base import Workload
+
+__all__ = ["end_of_inserts", "narrow_gaps", "noting_inserts", "read_gaps"]
+
+FORMAT = Format("note of inserts", key="format")
+
+_NAME = re.compile(rf"{INSERTS}(?:-([0-9]{{1,4}}))?")
+_READS_AT_ONCE = 256
+_PROGRESS_S = 5.0
+
+
+class _Rest(NamedTuple):
+    """The inserts of a load generator from ``insert`` on, which gets ``record``. Unless they ``may_be_sent``, the load
+    generator has ended before them."""
+
+    insert: int
+    record: int
+    may_be_sent: bool
+    numbering: Numbering
+
+
+class _Note(NamedTuple):
+    """``end`` is the number after the last record that was acknowledged."""
+
+    shard: int
+    gaps: Gaps
+    end: int
+    rest: _Rest | None
+
+
+def _name_of(shard: int) -> str:
+    return f"{INSERTS}-{shard}" if shard else INSERTS
+
+
+def _text_of(note: _Note) -> str:
+    """To keep the note short, a gap is its distance from the one before, its length, and unless it is exact, how many
+    of its records may be missing."""
+    gaps, previous_stop = [], 0
+    for gap in note.gaps.at_most(MOST_GAPS):
+        numbers = [gap.start - previous_stop, len(gap.records)]
+        gaps.append(numbers if gap.is_exact else [*numbers, gap.most_missing])
+        previous_stop = gap.stop
+    stored: dict[str, Any] = {**FORMAT.marker, "end": note.end, "gaps": gaps, "rest": None}
+    if note.rest is not None:
+        stored["rest"] = {**note.rest._asdict(), "numbering": note.rest.numbering._asdict()}
+    return json.dumps(stored, separators=(",", ":"))
+
+
+def _parse(shard: int, stored: dict[str, Any]) -> _Note:
+    gaps, stop = [], 0
+    for distance, length, *most_missing in stored["gaps"]:
+        start = stop + _number(distance)
+        stop = _number(start + _number(length))
+        if most_missing:
+            gaps.append(Gap(start, stop, _number(most_missing[0]), is_exact=False))
+        else:
+            gaps.append(Gap.of(range(start, stop)))
+    rest = None
+    if (members := stored["rest"]) is not None:
+        numbering = Numbering(*(members["numbering"][name] for name in Numbering._fields))
+        rest = _Rest(_number(members["insert"]), _number(members["record"]), bool(members["may_be_sent"]), numbering)
+    return _Note(shard, Gaps.of(gaps), _number(stored["end"]), rest)
+
+
+def _number(value: object) -> int:
+    if type(value) is not int or not 0 <= value <= MAX_COUNT:
+        raise ValueError(value)
+    return value
+
+
+def _notes_of(table: Table) -> list[_Note]:
+    notes = []
+    for name in table.notes:
+        if (found := _NAME.fullmatch(name)) and (stored := table.note(name, FORMAT)) is not None:
+            with suppress(KeyError, TypeError, ValueError):
+                notes.append(_parse(int(found[1] or 0), stored))
+    return notes
+
+
+def _gaps_of(notes: Iterable[_Note], workload: CoreWorkload, end: int) -> Gaps:
+    """All that the notes leave in doubt before the record ``end``."""
+    gaps: list[Gap] = []
+    for note in notes:
+        gaps += note.gaps
+        if note.rest is not None and note.rest.record < end:
+            is_exact = not note.rest.may_be_sent
+            gaps += (Gap.of(records, is_exact=is_exact) for records in _records_of_rest(note.rest, workload, end))
+    return Gaps.of(gaps).within(range(end))
+
+
+def _records_of_rest(rest: _Rest, workload: CoreWorkload, end: int) -> list[range]:
+    """Which records a shard would have inserted follows from its seed."""
+    if rest.numbering.shards == 1:
+        return [range(rest.record, end)]
+    no_records = {"recordcount": 0, "insertstart": 0, "insertcount": 0}
+    try:
+        source = OperationSource(**(workload.settings.source_arguments() | no_records | rest.numbering._asdict()))
+    except (OverflowError, TypeError, ValueError):  # the note is damaged
+        return []
+    return source.records_of_inserts(min(rest.insert, end), min(rest.insert, end) + end - rest.record)
+
+
+async def end_of_inserts(driver: Driver | SyncDriver, table: Table, workload: Workload, loaded: int) -> int:
+    """The number after the last insert that the notes call acknowledged, or 0. ``loaded`` is the first record that
+    runs have inserted. If none of their records is there, another tool has loaded the table again."""
+    end = max((note.end for note in _notes_of(table)), default=0)
+    if end > loaded and await missing_share(driver, workload, range(loaded, end)) != 1:
+        return end
+    return 0
+
+
+async def read_gaps(driver: Driver | SyncDriver, table: Table | None, workload: CoreWorkload) -> None:
+    """Let the workload know what the table's notes leave in doubt. Searches and samples then pass these gaps."""
+    begin_with_gaps(workload, Gaps(), 0)
+    if table is None or not (notes := _notes_of(table)):
+        return
+    loaded = 0 if table.description is None else table.description.all_records  # a load has filled the gaps below
+    acknowledged_end = await end_of_inserts(driver, table, workload, loaded or records_of(workload).stop)
+    end = MAX_COUNT
+    if rests := [note.rest.record for note in notes if note.rest is not None and note.rest.numbering.shards > 1]:
+        end = await first_free(driver, workload, max(acknowledged_end, min(rests)))
+    begin_with_gaps(workload, _gaps_of(notes, workload, end).without(range(loaded)), acknowledged_end)
+
+
+async def narrow_gaps(
+    driver: Driver | SyncDriver,
+    workload: CoreWorkload,
+    records: range,
+    most_reads: int = MAX_COUNT,
+    say: Callable[[str], None] = lambda _: None,
+) -> Gaps:
+    """The gaps among these records. Those that are not exact are read, so that only their missing records stay in
+    doubt. If more are missing than a gap explains, the others count as records, and whoever reads them finds the loss.
+    """
+    known = insert_results(workload).all_gaps().within(records)
+    all_reads = min(most_reads, known.size - known.only_exact().size)
+    gaps: list[Gap] = []
+    reads, told_s = 0, time.monotonic()
+    for gap in known:
+        if gap.is_exact:
+            gaps.append(gap)
+            continue
+        to_read, excused = gap.records[: most_reads - reads], 0
+        for offset in range(0, len(to_read), _READS_AT_ONCE):
+            numbers = to_read[offset : offset + _READS_AT_ONCE]
+            for number, is_there in zip(numbers, await exist(driver, workload, numbers), strict=True):
+                if not is_there and excused < gap.most_missing:
+                    _append_record(gaps, number)
+                    excused += 1
+            reads += len(numbers)
+            if time.monotonic() > told_s + _PROGRESS_S:
+                say(f"looking for the records in doubt: {reads:,} of {all_reads:,} read")
+                told_s = time.monotonic()
+        gaps.append(Gap.of(range(gap.start + len(to_read), gap.stop), is_exact=False))
+    return Gaps.of(gaps)
+
+
+def _append_record(gaps: list[Gap], number: int) -> None:
+    gap = Gap.of(range(number, number + 1))
+    if gaps and gaps[-1].is_exact and gaps[-1].stop == number:
+        gap = gaps.pop().join(gap)
+    gaps.append(gap)
+
+
+class _NoteWriter:
+    """Writes the note of one load generator, with the gaps of the notes that it has taken over."""
+
+    def __init__(self, table: Table, workload: CoreWorkload, taken: Gaps, end: int) -> None:
+        self._table, self._results = table, insert_results(workload)
+        self._taken, self._end = taken, end
+        self._name = _name_of(workload.settings.shard)
+
+    def _note(self, *, has_ended: bool) -> _Note:
+        results = self._results
+        results.update()
+        self._taken = results.without_rewritten(self._taken)
+        may_be_sent = not has_ended or results.settled < results.source.inserted
+        rest = None
+        if may_be_sent or results.numbering.shards > 1:
+            rest = _Rest(results.settled, results.record_of(results.settled), may_be_sent, results.numbering)
+        return _Note(results.numbering.shard, self._taken | results.own_gaps(), max(self._end, results.end), rest)
+
+    async def renew(self) -> bool:
+        """Return whether the note was stored."""
+        return not await self._table.write(self._name, _text_of(self._note(has_ended=False)))
+
+    async def end(self) -> None:
+        note = self._note(has_ended=True)
+        if note.gaps or note.rest is not None:
+            await self._table.write(self._name, _text_of(note))
+        else:
+            await self._table.delete(self._name)
+
+
+def _inserts(workload: CoreWorkload) -> bool:
+    return workload.native_source is not None and workload.settings.proportions[OpKind.INSERT] > 0
+
+
+@asynccontextmanager
+async def noting_inserts(
+    job: Work, driver: Driver | SyncDriver, table: Table, workload: Workload
+) -> AsyncIterator[None]:
+    """Keep the note while the block runs, if the job is a run that inserts records."""
+    if (
+        job.command != "run"
+        or not isinstance(workload, CoreWorkload)
+        or not _inserts(workload)
+        or not table.keeps_notes
+    ):
+        yield
+        return
+    numbering = insert_results(workload).numbering
+    taken = [note for note in _notes_of(table) if note.shard % numbering.shards == numbering.shard]
+    end = numbering.firstinsert
+    if taken and not job.settings.insert_from_found:
+        with suppress(ClusterError):  # the run itself reports what is wrong with the database
+            end = await first_free(driver, workload, end)
+    writer = _NoteWriter(table, workload, _gaps_of(taken, workload, end), end)
+    if await writer.renew():
+        await table.delete(*(_name_of(note.shard) for note in taken if note.shard != numbering.shard))
+    try:
+        async with each_second(writer.renew):
+            yield
+    finally:
+        await writer.end()
