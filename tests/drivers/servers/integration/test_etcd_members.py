@@ -128,6 +128,8 @@ def test_no_operation_fails_when_its_token_ends(table, engine, tmp_path):
     assert not summaries[0].errors
 
 
-def test_a_write_needs_a_majority_also_if_only_one_member_is_named(members, table, engine):
+def test_a_write_needs_a_majority_whose_syncs_are_known_only_if_all_members_are_named(members, table, engine):
     told = invoke(members[0], "load", table=table, recordcount=10, engine=engine).output
+    assert "acknowledged before or after a sync, on 2 of 3 replicas" in told
+    told = invoke(members[0], "load", **on_all(members, table), engine=engine).output
     assert "acknowledged after a sync, on 2 of 3 replicas" in told

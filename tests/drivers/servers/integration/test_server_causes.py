@@ -38,7 +38,9 @@ def test_a_run_has_the_counters_and_says_when_writes_are_acknowledged(loaded):
     diagnosis = a_few_updates(loaded)
     assert not diagnosis.gap
     assert counters_of(diagnosis).of("requests") > 0
-    assert write_text(diagnosis.setup).startswith("acknowledged after a sync, on one server")
+    is_old_etcd = "version" in diagnosis.setup.write_settings
+    when = "before or after a sync" if is_old_etcd else "after a sync"
+    assert write_text(diagnosis.setup).startswith(f"acknowledged {when}, on one server")
 
 
 @pytest.mark.parametrize(
@@ -136,6 +138,9 @@ def test_etcd_without_syncs():
     Unsafe.require()
     with Unsafe() as server:
         assert Table(server, "usertable").load(recordcount=20).diagnosis.setup.syncs is False
+        large = Table(server, "large").load(recordcount=70, fieldcount=1, fieldlength=750_000, engine="native")
+        assert counters_of(large.diagnosis).of("syncs") == 1  # of a new segment of the log
+        assert large.diagnosis.setup.syncs is False
 
 
 @on(SlowMongoDB)
