@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import os
+import ssl
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -21,6 +23,7 @@ __all__ = ["PROPERTIES", "connectors"]
 _ENDPOINTS = "etcd.endpoints"
 _CA, _CERT, _KEY = "etcd.cacert_file", "etcd.cert_file", "etcd.key_file"
 _USER, _PASSWORD = "etcd.username", "etcd.password"
+_ROOTS_OF_GRPC = "GRPC_DEFAULT_SSL_ROOTS_FILE_PATH"
 
 _OF_GO_YCSB = of_go_ycsb(
     Property(
@@ -58,12 +61,23 @@ def connectors(config: Config) -> list[EtcdConnector]:
             raise config.error(given, f"needs {missing} too")
     tls, credentials = None, None
     if "https" in schemes:
+        config = _with_authorities(config)
         tls = tls_context(config, ca=_CA, cert=_CERT, key=_KEY)  # first: gRPC would not say what is wrong with a file
         credentials = grpc.ssl_channel_credentials(*(_content(config, name) for name in (_CA, _KEY, _CERT)))
     else:
         for name in filter(config.text, (_CA, _CERT, _KEY)):
             raise config.error(name, f"has no effect unless {_ENDPOINTS} begins with https://")
     return [EtcdConnector(host, port, tls, credentials, config) for host, port in addresses]
+
+
+def _with_authorities(config: Config) -> Config:
+    """Without a file, gRPC would trust authorities of its own, and the engine those of the system."""
+    if config.text(_CA):
+        return config
+    if of_grpc := os.environ.get(_ROOTS_OF_GRPC):
+        return config.with_value(_CA, of_grpc, _ROOTS_OF_GRPC)
+    of_system = ssl.get_default_verify_paths().cafile
+    return config.with_value(_CA, of_system, "the system's authorities") if of_system else config
 
 
 def _content(config: Config, name: str) -> bytes | None:
