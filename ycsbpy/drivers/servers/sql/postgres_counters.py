@@ -39,7 +39,7 @@ _COUNTERS: Table = {
 _CACHE = "shared_buffers"
 _SETTINGS = (_CACHE, "max_wal_size", "wal_level", "full_page_writes", "autovacuum")
 _OTHERS = (
-    *("fsync", "synchronous_commit", "synchronous_standby_names", "server_version_num"),
+    *("fsync", "synchronous_commit", "synchronous_standby_names", "max_wal_senders", "server_version_num"),
     *("track_io_timing", "track_wal_io_timing"),
 )
 _OF_SESSION = (
@@ -51,13 +51,22 @@ concat(inet_server_addr(), ':', inet_server_port()) AS place,
 CASE WHEN NOT pg_is_in_recovery() THEN txid_snapshot_xmax(txid_current_snapshot()) END AS next_xid,
 blks_hit + blks_read AS pages, blks_read, blk_read_time, deadlocks
 FROM pg_catalog.pg_stat_database WHERE datname = current_database()"""
-_OF_TABLE = """SELECT relpersistence, pg_total_relation_size(oid) / current_setting('block_size')::int AS new_pages
-FROM pg_catalog.pg_class WHERE oid = to_regclass($1)"""
+_HELPERS = """SELECT array_agg(pid) AS helpers FROM pg_catalog.pg_stat_activity
+WHERE usesysid IS NULL AND datid IS NULL"""
+"""The checkpointer and its like, whose ids any user may see. A recovery from a crash replaces them all."""
+_PARTS = """WITH RECURSIVE tree AS (SELECT to_regclass($1)::oid AS oid
+UNION SELECT inhrelid FROM pg_catalog.pg_inherits JOIN tree ON inhparent = tree.oid)"""
+"""The table and its partitions. Finding them waits for no lock."""
+_STORAGE = f"""{_PARTS} SELECT array_agg(DISTINCT concat(relkind, relpersistence)) AS storage
+FROM pg_catalog.pg_class JOIN tree USING (oid) WHERE relkind <> 'p'"""  # noqa: S608  constants
+_LOGGED, _UNLOGGED = "rp", "ru"
+"""The storage of ordinary tables. Views and foreign tables pass their writes on."""
+_SIZE = f"""{_PARTS} SELECT sum(pg_total_relation_size(oid)) / current_setting('block_size')::int AS new_pages FROM tree
+WHERE NOT EXISTS (SELECT FROM pg_catalog.pg_locks JOIN tree ON relation = oid AND mode = 'AccessExclusiveLock')"""  # noqa: S608
 _OF_LOG = "SELECT wal_sync, wal_sync_time FROM pg_catalog.pg_stat_wal"
 _OF_LOG_SINCE_18 = (
     "SELECT sum(fsyncs) AS wal_sync, sum(fsync_time) AS wal_sync_time FROM pg_catalog.pg_stat_io WHERE object = 'wal'"
 )
-_NO_LONG_WAIT = "NOT EXISTS (SELECT FROM pg_locks WHERE relation = to_regclass($1) AND mode = 'AccessExclusiveLock')"
 _LAG_S = 1.0
 
 
@@ -72,14 +81,14 @@ async def read_postgres(query: Query, address: str, table: str, *, is_postgres: 
     version = int(settings["server_version_num"]) // 10_000
     values = await _row(query, _OF_DATABASE)
     gap = "" if values else "the server's counters (the user may not read pg_stat_database)"
-    values |= await _row(query, f"{_OF_TABLE} AND {_NO_LONG_WAIT}", table)
-    setup = _setup(settings, is_logged=values.get("relpersistence", "p") == "p")
+    storage = (await _row(query, _STORAGE, table)).get("storage") or ()
+    setup = _setup(settings, set(storage))
     if settings.get("track_wal_io_timing") == "on":
         values |= await _row(query, _OF_LOG if version < 18 else _OF_LOG_SINCE_18)
     elif setup.syncs and "track_wal_io_timing" in settings:
         gap = gap or "the time of syncs (track_wal_io_timing is off)"
-    if version >= 16:  # earlier versions count a page that is added to a table as read
-        values.pop("new_pages", None)
+    if version < 16:  # they count a page that is added to a table as read
+        values |= await _row(query, _SIZE, table)
     counters = translated(_COUNTERS, values)
     if settings.get("track_io_timing") != "on":
         counters.pop("miss_s", None)
@@ -87,24 +96,39 @@ async def read_postgres(query: Query, address: str, table: str, *, is_postgres: 
         counters.pop("requests", None)
         if "miss_s" not in counters:
             counters.pop("misses", None)
-    sample = Sample(counters, str(values.get("place")))
+    helpers = (await _row(query, _HELPERS)).get("helpers") or ()
+    sample = Sample(counters, str(values.get("place")), processes=frozenset(helpers))
     return Reading({address: sample}, setup, gap, lag_s=_LAG_S, cache_setting=_CACHE)
 
 
-async def _row(query: Query, sql: str, *parameters: str) -> dict[str, object]:
+async def _row(query: Query, sql: str, *parameters: str) -> dict[str, Any]:
     rows = await query(f"SELECT row_to_json(found)::text FROM ({sql}) AS found", *parameters)  # noqa: S608  constants
     return dict(json.loads(rows[0][0])) if rows else {}
 
 
-def _setup(settings: Mapping[str, str], *, is_logged: bool) -> Setup:
+def _setup(settings: Mapping[str, str], storage: set[str]) -> Setup:
+    """When a write is acknowledged. ``settings`` are those of a session like the clients', so they include what the
+    role, the database and ``pg.options`` have set."""
     others = chosen(_SETTINGS, settings)
-    if not is_logged:
+    if storage == {_UNLOGGED}:
         return Setup(syncs=False, copies=1, write_settings={"table": "UNLOGGED"}, settings=others)
+    if storage != {_LOGGED}:
+        return Setup(settings=others)
     deciding = chosen(["fsync", "synchronous_commit"], settings)
-    level, standbys = settings["synchronous_commit"], settings.get("synchronous_standby_names", "").strip()
-    copies = 1
-    if standbys and level not in ("off", "local"):
-        number = re.match(r"(?:(?:any|first)\s+)?(\d+)\s*\(", standbys, re.IGNORECASE)
-        copies += int(number[1]) if number else 1
-        deciding |= chosen(["synchronous_standby_names"], settings)
-    return Setup(settings["fsync"] == "on" and level != "off", copies, 0, deciding, others)
+    level = settings["synchronous_commit"]
+    syncs = settings["fsync"] == "on" and level != "off"
+    if not (standbys := _awaited_standbys(settings)):
+        return Setup(syncs, 1, 0, deciding, others)
+    deciding |= chosen(["synchronous_standby_names"], settings)
+    if level == "remote_write":
+        return Setup(syncs, 1 + standbys, 0, deciding, others, only_leader_syncs=syncs)
+    return Setup(syncs or None, 1 + standbys, 0, deciding, others)  # the standbys may sync although this one does not
+
+
+def _awaited_standbys(settings: Mapping[str, str]) -> int:
+    """For how many standbys a commit waits."""
+    names = settings.get("synchronous_standby_names", "").strip()
+    if not names or settings["synchronous_commit"] in ("off", "local") or settings.get("max_wal_senders") == "0":
+        return 0
+    number = re.match(r"(?:(?:any|first)\s+)?(\d+)\s*\(", names, re.IGNORECASE)
+    return int(number[1]) if number else 1
