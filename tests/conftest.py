@@ -59,7 +59,7 @@ FOREIGN = (
     "https_proxy",
     "all_proxy",
 )
-"""Variables of other programs that would change the results of tests."""
+"""Variables of other programs that would change the results of tests. So would all that begin with ``PG``."""
 
 PD_PORT = 2379
 
@@ -72,7 +72,7 @@ def _isolate() -> None:
         os.environ.pop("TIUP_HOME", None)
     for name in list(os.environ):
         ours = name.removeprefix("YCSBPY_") if name.startswith("YCSBPY_") else None
-        if (ours is not None and ours not in OURS) or name in FOREIGN or name.lower() in FOREIGN:
+        if (ours is not None and ours not in OURS) or name in FOREIGN or name.lower() in FOREIGN or name[:2] == "PG":
             del os.environ[name]
 
     # Otherwise each of the many programs that tests start would compile the whole package again.

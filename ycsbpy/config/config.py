@@ -15,7 +15,7 @@ import stat
 from pathlib import Path
 from typing import TYPE_CHECKING, Self
 
-from ycsbpy.config import go_ycsb
+from ycsbpy.config import go_ycsb, libpq
 from ycsbpy.config.expansion import expanded, references
 from ycsbpy.config.input_files import file_name
 from ycsbpy.config.masking import MASK, is_secret, masked, masked_unless_name, remember, safe_text
@@ -252,6 +252,9 @@ def load_config(
     paths = [user_file, *(path for path, _ in _found_files(files))]
     config = _build(written, notes, lenient=lenient, extra=extra)
     config = dataclasses.replace(config, as_go_ycsb=as_go_ycsb, files=tuple(str(path) for path in paths if path))
+    if libpq.is_used_by(config):
+        is_url = any(_place(text, "") == IN_URL for text in (flags or {}).values())
+        config = libpq.with_service_and_variables(config, is_url=is_url)
     return _with_note_on_shipped(_with_implied_records(config))
 
 
@@ -380,6 +383,8 @@ def _written_as_arguments(arguments: Mapping[str, object], extra: Sequence[Prope
 
 def _written_as_flags(flags: Mapping[str, str]) -> Iterator[_Written]:
     for name, text in flags.items():
+        if name == "pg.host" and not text and _place(text, "") == IN_URL:
+            continue  # the URL leaves the host to the properties and to libpq's variables
         entry = find_property(name)
         flag = entry.flag if entry is not None and entry.flag else f"--{name}"
         yield _Written(name, text, _place(text, flag), Rank.FLAG)
@@ -406,7 +411,8 @@ def _expanded(item: _Written, last: Mapping[str, _Written]) -> tuple[_Written, d
             item.text, {spelling: one.text for name, one in last.items() for spelling in (name, one.name)}
         )
     except ValueError as error:
-        raise PropertyError(item.name, str(error), item.where) from None
+        reason = "a ${…} in it cannot be replaced" if _has_secret(item, None) else str(error)
+        raise PropertyError(item.name, reason, item.where) from None
     return dataclasses.replace(item, text=text), used
 
 
@@ -437,13 +443,25 @@ def _build(written: Sequence[_Written], notes: list[str], *, lenient: bool, extr
             if any(one.lower() in secrets or is_secret(one, _value_of(one, last)) for one in used):
                 entry = table[entry.name] = dataclasses.replace(entry, secret=True)
             remember(item.name, final.text, secret=entry.secret)
-            unset = [printable(one) for one, is_set in used.items() if not is_set]
-            notes += [f"{item.where}: {item.name}: ${{{one}}} is not set, so it is empty" for one in unset]
+            unset = [one for one, is_set in used.items() if not is_set]
+            notes += _notes_on_unset(item, unset, has_secret=_has_secret(item, entry))
             settings[item.name if entry.name.endswith(".*") else entry.name] = _setting(entry, final, notes)
     if len(notes) > _MOST_WARNINGS:
         notes[_MOST_WARNINGS:] = [f"further warnings about properties: {len(notes) - _MOST_WARNINGS:,}"]
     unused = frozenset(name for name in unknown if name.lower() not in variables)
     return Config(table, settings, tuple(notes), unknown, _unused=unused)
+
+
+def _has_secret(item: _Written, entry: Property | None) -> bool:
+    """Whether a ``${name}`` in the text can be a part of a secret. A text that is nothing else only names one."""
+    if [item.text] == [f"${{{name}}}" for name in references(item.text)]:
+        return False
+    return bool(entry and entry.secret) or masked(item.name, item.text) != item.text
+
+
+def _notes_on_unset(item: _Written, unset: Sequence[str], *, has_secret: bool) -> list[str]:
+    names = dict.fromkeys(MASK if has_secret else printable(name) for name in unset)
+    return [f"{item.where}: {item.name}: ${{{name}}} is not set, so it is empty" for name in names]
 
 
 def _value_of(name: str, last: Mapping[str, _Written]) -> str:

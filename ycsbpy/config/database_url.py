@@ -11,6 +11,7 @@ from __future__ import annotations
 import re
 from urllib.parse import unquote
 
+from ycsbpy.config import libpq
 from ycsbpy.config.config import IN_URL, Placed
 from ycsbpy.config.masking import remember
 from ycsbpy.config.unknown_names import database_hint
@@ -73,9 +74,13 @@ def split_database(text: str) -> tuple[str, dict[str, str]]:
     options = _options(scheme, parts["query"] or "")
     if database == "mongodb":  # its library reads the rest
         values, options = {"url": f"{scheme}://{rest}", "db": _decoded(parts["db"])}, {}
+        if values["db"] == "admin":  # it only serves the login
+            del values["db"]
     else:
         values = _login(scheme, parts)
     values = {name: value for name, value in values.items() if value} | options
+    if database == "pg":
+        values = _as_libpq_reads(values)
     return database, {f"{database}.{name}": Placed(value, IN_URL) for name, value in values.items()}
 
 
@@ -87,11 +92,28 @@ def _login(scheme: str, parts: re.Match[str]) -> dict[str, str]:
         if scheme == "rediss":
             values["tls"] = "true"
         return values
-    address = _HOST_AND_PORT.fullmatch(parts["address"])
-    if address is None:
-        raise _invalid(scheme)
-    host = _decoded(address["ipv6"] or address["host"])
-    return {"host": host, "port": address["port"] or "", "user": user, "password": password, "db": db}
+    hosts, ports = [], []
+    for written in parts["address"].split(",") if _DATABASES[scheme] == "pg" else [parts["address"]]:
+        address = _HOST_AND_PORT.fullmatch(written)
+        if address is None:
+            raise _invalid(scheme)
+        hosts.append(_decoded(address["ipv6"] or address["host"]))
+        ports.append(address["port"] or "")
+    port = ",".join(ports) if any(ports) else ""
+    return {"host": ",".join(hosts), "port": port, "user": user, "password": password, "db": db}
+
+
+def _as_libpq_reads(values: dict[str, str]) -> dict[str, str]:
+    """PostgreSQL's URLs can have several hosts, empty options and old spellings. The result always has a host, which
+    is empty if the URL has none."""
+    values = {name: value for name, value in values.items() if value or name in ("options", "password")}
+    if values.get("ssl") == "true":
+        del values["ssl"]
+        values.setdefault("sslmode", "require")
+    if "requiressl" in values:
+        values.setdefault("sslmode", "require" if values["requiressl"].startswith("1") else "prefer")
+        del values["requiressl"]
+    return {"host": ""} | libpq.with_ports_in_hosts(values, IN_URL)
 
 
 def _options(scheme: str, query: str) -> dict[str, str]:

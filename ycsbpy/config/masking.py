@@ -49,7 +49,8 @@ _SECRET = re.compile(
     re.IGNORECASE,
 )
 _ABOUT_SECRET = re.compile(
-    r"([._-](file|path|dir|type|kind|mode|method)|distribution)$|^(.*[._-])?(tokeni[sz]er?|secretary)$", re.IGNORECASE
+    r"([._-](file|path|dir|type|kind|mode|method)|distribution)$|^(.*[._-])?(tokeni[sz]er?|secretary|require_auth)$",
+    re.IGNORECASE,
 )
 _AMOUNT = re.compile(
     r"token[._-]?[a-z]|(password|secret|credential|key)s|(^|[._-])(per|max|min|num|n)[._-]"

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import os
 import re
 from typing import TYPE_CHECKING
 from urllib.parse import unquote
 
 from ycsbpy.cluster.marker import MARKER
+from ycsbpy.config import libpq
 from ycsbpy.config.property_class import Section
 from ycsbpy.config.values import Kind
 from ycsbpy.measure.summary import INTENDED
@@ -25,11 +27,21 @@ __all__ = ["inputs_of", "measurement_files", "playground_files"]
 
 _NAME_OF_FILE = re.compile(r"(file|path|cert|key|[._-]ca)$", re.IGNORECASE)
 _OPTION_IN_URL = re.compile(r"[?&;]([\w.-]+)=([^&;]+)")
+_VARIABLES_OF_FILES = (
+    *("PGPASSFILE", "PGSERVICEFILE", "PGSSLROOTCERT", "PGSSLCERT", "PGSSLKEY", "PGSSLCRL"),
+    *("SSL_CERT_FILE", "OPENSSL_CONF", "GRPC_DEFAULT_SSL_ROOTS_FILE_PATH"),
+    *("KRB5_CONFIG", "KRB5CCNAME", "KRB5_CLIENT_KTNAME"),
+    *("AWS_CONFIG_FILE", "AWS_SHARED_CREDENTIALS_FILE", "AWS_WEB_IDENTITY_TOKEN_FILE", "AZURE_FEDERATED_TOKEN_FILE"),
+)
+"""These name files that drivers or their libraries read for a login."""
 
 
 def inputs_of(config: Config) -> list[NamedFile]:
-    """The files that a configuration was made of, and those that its properties name, also those of a driver."""
+    """The files that a configuration was made of, and those that its properties or variables name."""
     files = named("the file of the settings", *config.files)
+    files += named("a file of PostgreSQL's clients", *libpq.usual_files())
+    for variable in _VARIABLES_OF_FILES:
+        files += named(f"the file of {variable}", os.environ.get(variable, "").removeprefix("FILE:"))
     for name, entry in config.properties.items():
         if entry.kind is Kind.PATH and entry.section is not Section.MEASUREMENT and _is_used(config, name):
             files += named(f"the file of {name}", config.text(name))

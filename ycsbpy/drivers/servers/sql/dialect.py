@@ -194,9 +194,9 @@ class Dialect(Connector[SqlConnection]):
         self._is_tls_settled = True
         return connection
 
-    @abstractmethod
     async def connect_to(self, host: str, port: int) -> SqlConnection:
         """Like ``connect``, with ``socket`` and ``tls``. Raises ``NoTlsError``, and the library's errors."""
+        raise NotImplementedError
 
     def abort(self, connection: SqlConnection) -> None:
         connection.abort()

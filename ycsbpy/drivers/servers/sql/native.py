@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import secrets
-from abc import abstractmethod
 from collections import Counter
 from typing import TYPE_CHECKING, ClassVar
 
+from ycsbpy.drivers.native_path import NeedsPythonError
 from ycsbpy.drivers.servers.native_path import ServerPath
 from ycsbpy.drivers.servers.sql.dialect import NO_TABLE, STATEMENTS
 from ycsbpy.ops import Outcome
@@ -16,6 +16,8 @@ if TYPE_CHECKING:
 
     from ycsbpy.drivers.servers.native_path import Words
     from ycsbpy.drivers.servers.sql.driver import SqlDriver
+    from ycsbpy.drivers.servers.sql.postgres import Postgres
+    from ycsbpy.drivers.servers.sql.postgres_login import Attempt
     from ycsbpy.drivers.servers.wire import Wire
     from ycsbpy.ops import Result
 
@@ -28,7 +30,6 @@ class _SqlPath(ServerPath):
         self.place, self.seconds = self._dialect.place, self._dialect.login.seconds
         self.connect_seconds = self._dialect.seconds
         self.renewals = self._dialect.renewals
-        self._failures: Counter[int] = Counter()
 
     def pool_sizes(self, clients: int, threads: int) -> Mapping[int, int]:
         """Each thread has the same number of connections to each server."""
@@ -38,23 +39,6 @@ class _SqlPath(ServerPath):
 
     async def prepare(self) -> None:
         await self._driver.release_connections()
-
-    def _address_of(self, number: int) -> tuple[str, int]:
-        """After a failure, the connection tries the next server."""
-        addresses = self._dialect.addresses
-        return addresses[(number + self._failures[number]) % len(addresses)]
-
-    async def log_in(self, wire: Wire, pool: int, number: int) -> Words:
-        address = self._address_of(number)
-        self._failures[number] += 1
-        with self._dialect.trying(*address):
-            await wire.connect(self._dialect.socket or address)
-            words = await self._log_in(wire, address)
-        del self._failures[number]
-        return words
-
-    @abstractmethod
-    async def _log_in(self, wire: Wire, address: tuple[str, int]) -> Words: ...
 
     def meaning(self, code: str, message: str) -> Result | None:
         if code == "fewer_rows":  # from ``ext/sql/sql_session.hpp``
@@ -92,18 +76,40 @@ class _SqlPath(ServerPath):
 class MysqlPath(_SqlPath):
     codec: ClassVar[str] = "mysql"
 
-    async def _log_in(self, wire: Wire, address: tuple[str, int]) -> Words:
+    def __init__(self, driver: SqlDriver) -> None:
+        super().__init__(driver)
+        self._failures: Counter[int] = Counter()
+
+    async def log_in(self, wire: Wire, pool: int, number: int) -> Words:
+        """After a failure, the connection tries the next server."""
         from ycsbpy.drivers.servers.sql.mysql_login import log_in
 
-        await log_in(wire, self._dialect, address[0])
+        addresses = self._dialect.addresses
+        host, port = addresses[(number + self._failures[number]) % len(addresses)]
+        self._failures[number] += 1
+        with self._dialect.trying(host, port):
+            await wire.connect(self._dialect.socket or (host, port))
+            await log_in(wire, self._dialect, host)
+        del self._failures[number]
         return ()
 
 
 class PostgresPath(_SqlPath):
     codec: ClassVar[str] = "postgres"
+    _dialect: Postgres
 
-    async def _log_in(self, wire: Wire, address: tuple[str, int]) -> Words:
-        from ycsbpy.drivers.servers.sql.postgres_login import log_in
+    async def log_in(self, wire: Wire, pool: int, number: int) -> Words:
+        from ycsbpy.drivers.servers.sql.postgres_login import Handshake
 
-        await log_in(wire, self._dialect, address)
+        settings = self._dialect.settings
+
+        async def log_in_by(attempt: Attempt) -> None:
+            if attempt.tls is not None and settings.beyond_engine:
+                raise NeedsPythonError(f"the engine's TLS cannot honour {settings.beyond_engine}")
+            handshake = Handshake(wire, settings, attempt)
+            request = await handshake.begin()
+            await handshake.authenticate(request, wire.link.peer_certificate)
+            await handshake.finish()
+
+        await self._dialect.log_in(log_in_by)
         return (f"ycsbpy_{secrets.token_hex(12)}_",)

@@ -3,26 +3,22 @@
 from __future__ import annotations
 
 import asyncio
-import os
 import re
 import secrets
 import string
 from dataclasses import replace
-from pathlib import Path
-from typing import TYPE_CHECKING, Any, ClassVar, Self
+from typing import TYPE_CHECKING, Any, ClassVar, Self, TypeVar
 
 import asyncpg
 
 from ycsbpy.config.masking import safe_text
-from ycsbpy.config.property_class import Property
-from ycsbpy.config.values import Kind
-from ycsbpy.drivers.servers.renewals import Renewals
+from ycsbpy.drivers.native_path import NeedsPythonError
+from ycsbpy.drivers.own_reads import reads_the_leader
 from ycsbpy.drivers.servers.sql.dialect import (
     NO_TABLE,
     NOT_ALLOWED,
     STATEMENTS,
     Dialect,
-    NoTlsError,
     SqlConnection,
     proves_failure,
 )
@@ -31,17 +27,27 @@ from ycsbpy.drivers.servers.sql.layout import Column, Design, KeyIndex
 from ycsbpy.drivers.servers.sql.native import PostgresPath
 from ycsbpy.drivers.servers.sql.postgres_counters import PUBLISH, read_postgres
 from ycsbpy.drivers.servers.sql.postgres_design import read_design
-from ycsbpy.drivers.servers.sql.settings import KEY, Login, login_properties
+from ycsbpy.drivers.servers.sql.postgres_hosts import Hosts
+from ycsbpy.drivers.servers.sql.postgres_login import TO_PRIMARY
+from ycsbpy.drivers.servers.sql.postgres_properties import PROPERTIES
+from ycsbpy.drivers.servers.sql.postgres_settings import PostgresSettings
+from ycsbpy.drivers.servers.sql.postgres_stream import connect_library
+from ycsbpy.drivers.servers.sql.settings import KEY
+from ycsbpy.errors import ClusterError
 from ycsbpy.ops import Outcome, Result
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Sequence
+    from collections.abc import Awaitable, Callable, Sequence
 
     from ycsbpy.config import Config
+    from ycsbpy.config.property_class import Property
     from ycsbpy.drivers.servers.sql.layout import TableName
+    from ycsbpy.drivers.servers.sql.postgres_login import Attempt
     from ycsbpy.drivers.servers.watcher import Reading
 
-__all__ = ["PostgresDriver"]
+__all__ = ["Postgres", "PostgresDriver"]
+
+T = TypeVar("T")
 
 _LONGEST_VARCHAR = 10 * 2**20
 _MOST_COLUMNS = 1600
@@ -63,11 +69,11 @@ _UNIQUE_KEYS = (
     "AND indisunique AND indimmediate AND indisvalid AND indnkeyatts = 1 AND indpred IS NULL"
 )
 _MAY_CREATE = "SELECT has_schema_privilege(coalesce(nullif($1::text, ''), current_schema()::text), 'CREATE')"
+_NAMES_CATALOG = "WITH unused AS (SELECT 1 FROM pg_catalog.pg_attribute) "
 _ERROR_NAMES = {"42P01": NO_TABLE, "3F000": NO_TABLE, "42501": NOT_ALLOWED}
 _CLOSING = ("08", "57P")
 """The server ends the connection after these."""
 _LOWER_CASE = str.maketrans(string.ascii_uppercase, string.ascii_lowercase)
-_USUAL_FILES = {"pg.sslrootcert": "root.crt", "pg.sslcert": "postgresql.crt", "pg.sslkey": "postgresql.key"}
 
 
 class _Connection(SqlConnection):
@@ -80,6 +86,8 @@ class _Connection(SqlConnection):
         self._statements: dict[str, Any] = {}
 
     async def rows(self, sql: str, parameters: Sequence[object]) -> Sequence[Sequence[Any]]:
+        if reads_the_leader():
+            sql = _for_primary(sql)
         statement = self._statements.get(sql) or await self._prepare(sql)
         try:
             rows: Sequence[Sequence[Any]] = await statement.fetch(*parameters)
@@ -120,7 +128,7 @@ class _Connection(SqlConnection):
         return not self._library.is_closed()
 
 
-class _Postgres(Dialect):
+class Postgres(Dialect):
     library = "asyncpg"
     most_parameters = 32767
     analyze = "ANALYZE"
@@ -128,34 +136,41 @@ class _Postgres(Dialect):
     find_schema = "SELECT 1 FROM pg_catalog.pg_namespace WHERE nspname::text = $1"
 
     def __init__(self, config: Config) -> None:
-        host, socket = config.text("pg.host"), ""
-        if host.startswith("/"):
-            socket = str(Path(host, f".s.PGSQL.{config.integer('pg.port')}"))
-        super().__init__("pg", Login.from_config(_with_usual_files(config), "pg", socket))
-        self.renewals = Renewals(["read_only_sqltransaction"])  # the name that error_result gives 25006
+        self.settings = PostgresSettings.from_config(config)
+        super().__init__("pg", self.settings.login)
+        self.hosts = Hosts(self.settings, self.why_not)
+        self.seconds = self.hosts.seconds
+        self.address = ",".join(map(str, self.settings.servers))
+        self.place = f"pg at {self.address}"
         self._prepare = config.text("pg.prepare")
         self._is_cockroach, self._has_pages = False, True
         self.names_statements = False
 
-    async def connect_to(self, host: str, port: int) -> SqlConnection:
-        login = self.login
+    async def connect(self) -> SqlConnection:
+        return await self.log_in(self._connection)
+
+    async def log_in(self, attempt: Callable[[Attempt], Awaitable[T]]) -> T:
+        """Make a connection of either path to the first host that fits. Raises ``ClusterError``, and
+        ``NeedsPythonError`` for the native engine."""
         try:
-            library = await asyncpg.connect(
-                host=host,
-                port=port,
-                user=login.user,
-                password=login.password or None,  # then PGPASSWORD or ~/.pgpass, as for Go's library
-                database=login.database,
-                ssl=self.tls or False,
-                statement_cache_size=0,  # then the library names no statement, and sends such a one with each call
-            )
-        except ConnectionError as error:
-            if "rejected SSL upgrade" in str(error):
-                raise NoTlsError from error
+            connection = await self.hosts.connect(attempt)
+        except NeedsPythonError:
             raise
+        except Exception as error:
+            raise ClusterError(f"cannot connect to {self.place}: {self.why_not(error)}") from error
+        assert self.hosts.latest is not None
+        self.tls = self.hosts.latest.tls
+        if not self.settings.spreads_load:
+            self.address = str(self.hosts.latest.server)
+        return connection
+
+    async def _connection(self, attempt: Attempt) -> SqlConnection:
+        library = await connect_library(self.settings, attempt)
         for name in ("text", "varchar", "bpchar", "bytea"):  # this does not wait for the server
             await library.set_type_codec(name, schema="pg_catalog", encoder=str.encode, decoder=bytes, format="binary")
-        return _Connection(library, names_statements=self.names_statements)
+        connection = _Connection(library, names_statements=self.names_statements)
+        connection.place = f"pg at {attempt.server}"
+        return connection
 
     def refusal(self, error: Exception) -> Result | None:
         sqlstate = getattr(error, "sqlstate", None)
@@ -174,7 +189,7 @@ class _Postgres(Dialect):
     async def identify(self, connection: SqlConnection) -> str:
         assert isinstance(connection, _Connection)
         ((version, process, read_only),) = await connection.rows(_IDENTITY, [])
-        self.has_pooler = process != connection.announced_process()
+        self.has_pooler = process != connection.announced_process() and not await _is_pgpool(connection)
         self.names_statements = self._prepare == "always" or (self._prepare == "auto" and not self.has_pooler)
         self.only_reads = read_only == b"on"
         self._is_cockroach = version.startswith(b"CockroachDB")
@@ -242,6 +257,24 @@ class _Postgres(Dialect):
         await connection.command(self.definition(table, fields, value_type))
 
 
+async def _is_pgpool(connection: SqlConnection) -> bool:
+    """Pgpool-II announces the process of any of its servers. But it is no pooler in our sense, because each client
+    keeps its sessions."""
+    try:
+        await connection.command("SHOW pool_version")
+    except asyncpg.PostgresError:
+        return False
+    return True
+
+
+def _for_primary(sql: str) -> str:
+    """The form of a query that Pgpool-II does not send to a standby. With ``allow_sql_comments`` it ignores the
+    comment, but it never balances a query that names a system catalog. The server does not evaluate that part."""
+    if sql.startswith("SELECT"):
+        return TO_PRIMARY + _NAMES_CATALOG + sql
+    return TO_PRIMARY + sql if sql.startswith("EXPLAIN") else sql
+
+
 def _column(kind: str, *, is_required: bool) -> Column:
     text = _TEXT_TYPE.fullmatch(kind)
     if text is None:
@@ -255,44 +288,14 @@ def server_name(version: str) -> str:
     return re.split(r" \(| on |,", version)[0]
 
 
-def _with_usual_files(config: Config) -> Config:
-    """go-ycsb has no properties for the files of TLS. Its library finds them as PostgreSQL's own does."""
-    if config.text("pg.sslmode") == "disable":
-        return config
-    for name, file in _USUAL_FILES.items():
-        variable, usual = name.replace(".", "").upper(), Path(os.environ.get("HOME", "/"), ".postgresql", file)
-        if config.value(name):
-            continue
-        if os.environ.get(variable):
-            config = config.with_value(name, os.environ[variable], variable)
-        elif os.access(usual, os.F_OK):
-            config = config.with_value(name, str(usual), "~/.postgresql")
-    return config
-
-
 class PostgresDriver(SqlDriver):
     _ycsbpy_capabilities = replace(SqlDriver._ycsbpy_capabilities, native=PostgresPath)
     name: ClassVar[str] = "pg"
-    properties: ClassVar[Sequence[Property]] = (
-        *login_properties(
-            "pg",
-            5432,
-            go_has_tls=True,
-            host="The server's name or address, perhaps with :PORT; or the folder of its Unix socket.",
-        ),
-        Property(
-            "pg.prepare",
-            Kind.CHOICE,
-            "auto",
-            "Whether a connection prepares each statement once. Otherwise, the text is sent with each call, which any "
-            "pooler can pass on. auto prepares unless there is a pooler.",
-            choices=("auto", "always", "never"),
-        ),
-    )
+    properties: ClassVar[Sequence[Property]] = PROPERTIES
 
     @classmethod
     def from_config(cls, config: Config) -> Self:
-        return cls(_Postgres(config), config)
+        return cls(Postgres(config), config)
 
     async def reading(self) -> Reading:
         def query(sql: str, *parameters: str) -> Awaitable[Sequence[Sequence[Any]]]:

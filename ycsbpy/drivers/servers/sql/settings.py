@@ -23,8 +23,11 @@ __all__ = [
     "NOTES",
     "Login",
     "check_names",
+    "database_name",
     "login_properties",
+    "one_address",
     "schema_and_table",
+    "sslmode_check",
     "value_length",
 ]
 
@@ -85,21 +88,18 @@ class Login:
     @classmethod
     def from_config(cls, config: Config, prefix: str, socket: str) -> Login:
         """Raises ``PropertyError``."""
-        database, mode = config.text(f"{prefix}.db"), config.text(f"{prefix}.sslmode")
-        if "?" in database and "=" in database:  # go-ycsb pastes the name into an address
-            reason = f"options after the name are those of Go's library; for TLS, set {prefix}.sslmode"
-            raise config.error(f"{prefix}.db", reason)
+        database, mode = database_name(config, prefix), config.text(f"{prefix}.sslmode")
         needs_tls = mode not in ("disable", "prefer")
         if socket and needs_tls:
             raise config.error(f"{prefix}.sslmode", "a Unix socket has no TLS; write disable")
         host, port = config.text(f"{prefix}.host"), config.integer(f"{prefix}.port")
         if not socket:
-            host, port = _address(config, prefix)
+            host, port = one_address(config, prefix, f"{prefix}.host")
         names = dict(zip(("ca", "cert", "key"), (f"{prefix}.{name}" for name in _TLS_FILES), strict=True))
         files = {role: str(Path(config.text(name)).expanduser()) for role, name in names.items() if config.value(name)}
         if mode == "disable" and files:
             raise config.error(names[next(iter(files))], f"needs TLS; add -p {prefix}.sslmode=verify-full")
-        check = _check(mode, has_ca="ca" in files)
+        check = sslmode_check(mode, has_ca="ca" in files)
         return cls(
             host=host,
             port=port,
@@ -113,9 +113,16 @@ class Login:
         )
 
 
-def _address(config: Config, prefix: str) -> tuple[str, int]:
-    """The host may come with its port."""
-    name = f"{prefix}.host"
+def database_name(config: Config, prefix: str) -> str:
+    database = config.text(f"{prefix}.db")
+    if "?" in database and "=" in database:  # go-ycsb pastes the name into an address
+        reason = f"options after the name are those of Go's library; for TLS, set {prefix}.sslmode"
+        raise config.error(f"{prefix}.db", reason)
+    return database
+
+
+def one_address(config: Config, prefix: str, name: str) -> tuple[str, int]:
+    """The host in the property ``name``, which may come with its port."""
     text, usual = config.text(name).strip(), config.integer(f"{prefix}.port")
     if "://" in text or "@" in text:
         raise config.error(name, "takes only a host; write a URL in place of the database's name")
@@ -131,7 +138,8 @@ def _address(config: Config, prefix: str) -> tuple[str, int]:
     return host, port
 
 
-def _check(mode: str, *, has_ca: bool) -> Check:
+def sslmode_check(mode: str, *, has_ca: bool) -> Check:
+    """How much of the server's certificate must be right."""
     if mode == "verify-full":
         return "name"
     return "issuer" if mode == "verify-ca" or has_ca else "nothing"

@@ -1,0 +1,215 @@
+"""Completes the properties ``pg.*`` as PostgreSQL's library libpq completes a URL: from a service file, and then from
+variables such as ``PGOPTIONS``. They become properties, so reports show them, and workers on other machines get them.
+
+A variable must not send a command to another database than the one that the command names. So those for the server and
+the database count only for a URL without a host, and ``PGUSER`` only for a URL. A warning names them otherwise.
+
+``PGPASSWORD`` and the variables that name files belong to a machine. The driver reads them where it connects.
+"""
+
+from __future__ import annotations
+
+import os
+from pathlib import Path
+from typing import TYPE_CHECKING, NamedTuple
+
+from ycsbpy.config.values import printable, shown
+from ycsbpy.errors import PropertyError
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping
+
+    from ycsbpy.config.config import Config
+
+__all__ = [
+    "is_socket_folder",
+    "is_used_by",
+    "password_file",
+    "usual_files",
+    "with_ports_in_hosts",
+    "with_service_and_variables",
+]
+
+_OF_PLACE = {"PGHOST": "host", "PGHOSTADDR": "hostaddr", "PGPORT": "port", "PGDATABASE": "db", "PGSERVICE": "service"}
+_VARIABLES = _OF_PLACE | {
+    "PGUSER": "user",
+    "PGOPTIONS": "options",
+    "PGAPPNAME": "application_name",
+    "PGCONNECT_TIMEOUT": "connect_timeout",
+    "PGTARGETSESSIONATTRS": "target_session_attrs",
+    "PGLOADBALANCEHOSTS": "load_balance_hosts",
+    "PGCHANNELBINDING": "channel_binding",
+    "PGREQUIREAUTH": "require_auth",
+    "PGREQUIREPEER": "requirepeer",
+    "PGSSLMODE": "sslmode",
+    "PGSSLNEGOTIATION": "sslnegotiation",
+    "PGSSLCERTMODE": "sslcertmode",
+    "PGSSLSNI": "sslsni",
+    "PGSSLCOMPRESSION": "sslcompression",
+    "PGSSLMINPROTOCOLVERSION": "ssl_min_protocol_version",
+    "PGSSLMAXPROTOCOLVERSION": "ssl_max_protocol_version",
+    "PGGSSENCMODE": "gssencmode",
+    "PGGSSDELEGATION": "gssdelegation",
+    "PGGSSLIB": "gsslib",
+    "PGKRBSRVNAME": "krbsrvname",
+    "PGCLIENTENCODING": "client_encoding",
+    "PGMINPROTOCOLVERSION": "min_protocol_version",
+    "PGMAXPROTOCOLVERSION": "max_protocol_version",
+}
+"""The option that each variable sets."""
+_WITHOUT_EFFECT = {
+    "PGTZ": "records have no times",
+    "PGDATESTYLE": "records have no dates",
+    "PGGEQO": "workloads have no joins",
+}
+_SYSTEM_FOLDER = "/etc/postgresql-common"
+
+
+class _Value(NamedTuple):
+    text: str
+    where: str
+
+
+def is_used_by(config: Config) -> bool:
+    """Whether the properties are those of our driver for PostgreSQL."""
+    return "pg.target_session_attrs" in config.properties
+
+
+def is_socket_folder(host: str) -> bool:
+    """Whether a host stands for a Unix socket. Linux's abstract ones begin with @."""
+    return host.startswith(("/", "@"))
+
+
+def with_service_and_variables(config: Config, *, is_url: bool) -> Config:
+    """Set the properties that the user has left to libpq's conventions. Raises ``UsageError``."""
+    has_host = config.was_set("pg.host") or config.was_set("pg.hostaddr")
+    values: dict[str, _Value] = {}
+    if os.environ.get("PGREQUIRESSL", "").startswith("1"):
+        values["sslmode"] = _Value("require", "PGREQUIRESSL")
+    for variable, option in _VARIABLES.items():
+        if not (text := os.environ.get(variable)) or config.was_set(f"pg.{option}"):
+            continue
+        if not (condition := _unmet_condition(variable, is_url=is_url, has_host=has_host)):
+            values[option] = _Value(text, variable)
+        elif text != shown(config.value(f"pg.{option}") or ""):
+            config = config.with_warning(f"{variable}: has no effect: it counts only for {condition}; set pg.{option}")
+    if config.value("pg.service"):
+        values |= _service(config, _Value(config.text("pg.service"), config.origin("pg.service")))
+    elif "service" in values:
+        values |= _service(config, values["service"])
+    config = _with_values(config, values)
+    for warning in _settings_without_effect(config):
+        config = config.with_warning(warning)
+    return config
+
+
+def _unmet_condition(variable: str, *, is_url: bool, has_host: bool) -> str:
+    """For which commands a variable counts; empty if it counts for this one."""
+    if variable in _OF_PLACE and (has_host or not is_url):
+        return "a URL without a host"
+    return "a URL" if variable == "PGUSER" and not is_url else ""
+
+
+def _with_values(config: Config, values: Mapping[str, _Value]) -> Config:
+    """Set those properties that are not set yet."""
+    texts = {option: value.text for option, value in values.items() if not config.was_set(f"pg.{option}")}
+    if "," in texts.get("port", ""):
+        own_hosts = {"host": config.text("pg.host")} if config.was_set("pg.host") else {}
+        texts = with_ports_in_hosts(texts | own_hosts, values["port"].where)
+    for option, text in texts.items():
+        name, where = f"pg.{option}", (values.get(option) or values["port"]).where
+        entry = config.properties[name]
+        if not entry.ignored:
+            config = config.with_value(name, text, where)
+        elif text != entry.default:
+            config = config.with_warning(f"{where}: {name}: has no effect: {entry.ignored}")
+    return config
+
+
+def _settings_without_effect(config: Config) -> Iterator[str]:
+    for variable, reason in _WITHOUT_EFFECT.items():
+        if os.environ.get(variable):
+            yield f"{variable}: has no effect: {reason}"
+    if all(map(is_socket_folder, config.text("pg.host").split(","))):
+        if config.text("pg.sslmode") not in ("disable", "allow", "prefer"):
+            yield f"{config.origin('pg.sslmode')}: pg.sslmode: has no effect: a Unix socket has no TLS"
+    elif not any(map(config.was_set, ("pg.sslmode", "pg.sslrootcert", "pg.sslcert"))):
+        for variable in ("PGSSLROOTCERT", "PGSSLCERT"):
+            if os.environ.get(variable, "") not in ("", "system"):
+                yield f"{variable}: has no effect unless the server demands TLS; set pg.sslmode"
+
+
+def with_ports_in_hosts(options: Mapping[str, str], where: str) -> dict[str, str]:
+    """libpq has a list of hosts and a list of ports. ``pg.host`` is one list of ``HOST:PORT``.
+
+    >>> with_ports_in_hosts({"host": "a,::1,c", "port": "1,2,"}, "PGPORT")
+    {'host': 'a:1,[::1]:2,c'}
+    """
+    result = dict(options)
+    if "," not in options.get("port", ""):
+        return result
+    hosts = (options.get("host") or options.get("hostaddr", "")).split(",")
+    ports = result.pop("port").split(",")
+    if len(hosts) != len(ports):
+        raise PropertyError("pg.port", f"has {len(ports)} ports; write one, or one for each host", where)
+    return result | {"host": ",".join(map(_host_with_port, hosts, ports))}
+
+
+def _host_with_port(host: str, port: str) -> str:
+    if not port:
+        return host
+    return f"[{host}]:{port}" if ":" in host and not is_socket_folder(host) else f"{host or '127.0.0.1'}:{port}"
+
+
+# -- files
+
+
+def password_file(config: Config) -> Path:
+    given = str(config.value("pg.passfile") or os.environ.get("PGPASSFILE", ""))
+    return Path(os.path.expanduser(given or "~/.pgpass"))  # noqa: PTH111  this one raises nothing
+
+
+def _service_files() -> list[Path]:
+    """The user's file, and the system's."""
+    own = os.environ.get("PGSERVICEFILE") or os.path.expanduser("~/.pg_service.conf")  # noqa: PTH111
+    return [Path(own), Path(os.environ.get("PGSYSCONFDIR") or _SYSTEM_FOLDER, "pg_service.conf")]
+
+
+def usual_files() -> list[Path]:
+    """The files with passwords and services that libpq reads although no property names them."""
+    return [Path(os.path.expanduser("~/.pgpass")), *_service_files()]  # noqa: PTH111
+
+
+def _service(config: Config, service: _Value) -> dict[str, _Value]:
+    """The options of a service, from the first file that has it."""
+    files = _service_files()
+    for file in files:
+        try:
+            lines = file.read_text(errors="replace").splitlines() if file.is_file() else []
+        except OSError as error:
+            raise PropertyError("pg.service", f"{printable(str(file))}: {error.strerror}", service.where) from None
+        lines = [line.strip() for line in lines]
+        if (heading := f"[{service.text}]") in lines:
+            return _section(config, file, lines, lines.index(heading) + 1)
+    places = " or ".join(printable(str(file)) for file in files)
+    raise PropertyError("pg.service", f"there is no [{printable(service.text, 60)}] in {places}", service.where)
+
+
+def _section(config: Config, file: Path, lines: list[str], first: int) -> dict[str, _Value]:
+    """No message quotes a line, because it can be a part of a password."""
+    values: dict[str, _Value] = {}
+    for number, line in enumerate(lines[first:], first + 1):
+        if line.startswith("["):
+            break
+        if not line or line.startswith("#"):
+            continue
+        where = f"{printable(str(file))}:{number}"
+        if line.startswith("ldap"):
+            raise PropertyError("pg.service", "LDAP is not supported; write the options into the file", where)
+        option, equals, text = line.partition("=")
+        option = "db" if option == "dbname" else option
+        if not equals or option == "service" or f"pg.{option}" not in config.properties:
+            raise PropertyError("pg.service", "write OPTION=VALUE, with an option of libpq", where)
+        if text:
+            values.setdefault(option, _Value(text, where))
+    return values
