@@ -336,7 +336,7 @@ class _Mysql(Dialect):
 
     async def explain(self, connection: SqlConnection, sql: str, parameters: int) -> None:
         """The statement is sent as text. TiDB 6.0 to 6.4 close the connection if an EXPLAIN is prepared."""
-        await _texts(connection, "EXPLAIN " + _MARK_OR_NAME.sub(lambda found: found[1] or "''", sql))
+        await connection.command("EXPLAIN " + _MARK_OR_NAME.sub(lambda found: found[1] or "''", sql))
 
     def too_wide(self, count: int, length: int) -> str:
         if count >= self._most_columns:
