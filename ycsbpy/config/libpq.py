@@ -11,7 +11,7 @@ from __future__ import annotations
 
 import os
 from pathlib import Path
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple, Protocol, Self, TypeVar
 
 from ycsbpy.config.values import printable, shown
 from ycsbpy.errors import PropertyError
@@ -19,7 +19,8 @@ from ycsbpy.errors import PropertyError
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
-    from ycsbpy.config.config import Config
+    from ycsbpy.config.property_class import Property
+    from ycsbpy.config.values import Value
 
 __all__ = [
     "is_socket_folder",
@@ -65,12 +66,28 @@ _WITHOUT_EFFECT = {
 _SYSTEM_FOLDER = "/etc/postgresql-common"
 
 
+class _Config(Protocol):
+    """The part of ``Config`` that is needed here. Its module imports this one."""
+
+    @property
+    def properties(self) -> Mapping[str, Property]: ...
+    def was_set(self, name: str) -> bool: ...
+    def value(self, name: str) -> Value | None: ...
+    def text(self, name: str) -> str: ...
+    def origin(self, name: str) -> str: ...
+    def with_value(self, name: str, text: str, where: str) -> Self: ...
+    def with_warning(self, text: str) -> Self: ...
+
+
+_AnyConfig = TypeVar("_AnyConfig", bound=_Config)
+
+
 class _Value(NamedTuple):
     text: str
     where: str
 
 
-def is_used_by(config: Config) -> bool:
+def is_used_by(config: _Config) -> bool:
     """Whether the properties are those of our driver for PostgreSQL."""
     return "pg.target_session_attrs" in config.properties
 
@@ -80,7 +97,7 @@ def is_socket_folder(host: str) -> bool:
     return host.startswith(("/", "@"))
 
 
-def with_service_and_variables(config: Config, *, is_url: bool) -> Config:
+def with_service_and_variables(config: _AnyConfig, *, is_url: bool) -> _AnyConfig:
     """Set the properties that the user has left to libpq's conventions. Raises ``UsageError``."""
     has_host = config.was_set("pg.host") or config.was_set("pg.hostaddr")
     values: dict[str, _Value] = {}
@@ -110,7 +127,7 @@ def _unmet_condition(variable: str, *, is_url: bool, has_host: bool) -> str:
     return "a URL" if variable == "PGUSER" and not is_url else ""
 
 
-def _with_values(config: Config, values: Mapping[str, _Value]) -> Config:
+def _with_values(config: _AnyConfig, values: Mapping[str, _Value]) -> _AnyConfig:
     """Set those properties that are not set yet."""
     texts = {option: value.text for option, value in values.items() if not config.was_set(f"pg.{option}")}
     if "," in texts.get("port", ""):
@@ -126,7 +143,7 @@ def _with_values(config: Config, values: Mapping[str, _Value]) -> Config:
     return config
 
 
-def _settings_without_effect(config: Config) -> Iterator[str]:
+def _settings_without_effect(config: _Config) -> Iterator[str]:
     for variable, reason in _WITHOUT_EFFECT.items():
         if os.environ.get(variable):
             yield f"{variable}: has no effect: {reason}"
@@ -164,7 +181,7 @@ def _host_with_port(host: str, port: str) -> str:
 # -- files
 
 
-def password_file(config: Config) -> Path:
+def password_file(config: _Config) -> Path:
     given = str(config.value("pg.passfile") or os.environ.get("PGPASSFILE", ""))
     return Path(os.path.expanduser(given or "~/.pgpass"))  # noqa: PTH111  this one raises nothing
 
@@ -180,7 +197,7 @@ def usual_files() -> list[Path]:
     return [Path(os.path.expanduser("~/.pgpass")), *_service_files()]  # noqa: PTH111
 
 
-def _service(config: Config, service: _Value) -> dict[str, _Value]:
+def _service(config: _Config, service: _Value) -> dict[str, _Value]:
     """The options of a service, from the first file that has it."""
     files = _service_files()
     for file in files:
@@ -195,7 +212,7 @@ def _service(config: Config, service: _Value) -> dict[str, _Value]:
     raise PropertyError("pg.service", f"there is no [{printable(service.text, 60)}] in {places}", service.where)
 
 
-def _section(config: Config, file: Path, lines: list[str], first: int) -> dict[str, _Value]:
+def _section(config: _Config, file: Path, lines: list[str], first: int) -> dict[str, _Value]:
     """No message quotes a line, because it can be a part of a password."""
     values: dict[str, _Value] = {}
     for number, line in enumerate(lines[first:], first + 1):

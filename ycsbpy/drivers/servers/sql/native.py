@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-import secrets
 from collections import Counter
 from typing import TYPE_CHECKING, ClassVar
 
-from ycsbpy.drivers.native_path import NeedsPythonError
 from ycsbpy.drivers.servers.native_path import ServerPath
 from ycsbpy.drivers.servers.sql.dialect import NO_TABLE, STATEMENTS
 from ycsbpy.ops import Outcome
@@ -16,15 +14,15 @@ if TYPE_CHECKING:
 
     from ycsbpy.drivers.servers.native_path import Words
     from ycsbpy.drivers.servers.sql.driver import SqlDriver
-    from ycsbpy.drivers.servers.sql.postgres import Postgres
-    from ycsbpy.drivers.servers.sql.postgres_login import Attempt
     from ycsbpy.drivers.servers.wire import Wire
     from ycsbpy.ops import Result
 
-__all__ = ["MysqlPath", "PostgresPath"]
+__all__ = ["MysqlPath", "SqlPath"]
 
 
-class _SqlPath(ServerPath):
+class SqlPath(ServerPath):
+    """What the paths of MySQL and PostgreSQL share. A subclass logs in."""
+
     def __init__(self, driver: SqlDriver) -> None:
         self._driver, self._dialect = driver, driver.dialect
         self.place, self.seconds = self._dialect.place, self._dialect.login.seconds
@@ -73,7 +71,7 @@ class _SqlPath(ServerPath):
         return (text,)
 
 
-class MysqlPath(_SqlPath):
+class MysqlPath(SqlPath):
     codec: ClassVar[str] = "mysql"
 
     def __init__(self, driver: SqlDriver) -> None:
@@ -92,24 +90,3 @@ class MysqlPath(_SqlPath):
             await log_in(wire, self._dialect, host)
         del self._failures[number]
         return ()
-
-
-class PostgresPath(_SqlPath):
-    codec: ClassVar[str] = "postgres"
-    _dialect: Postgres
-
-    async def log_in(self, wire: Wire, pool: int, number: int) -> Words:
-        from ycsbpy.drivers.servers.sql.postgres_login import Handshake
-
-        settings = self._dialect.settings
-
-        async def log_in_by(attempt: Attempt) -> None:
-            if attempt.tls is not None and settings.beyond_engine:
-                raise NeedsPythonError(f"the engine's TLS cannot honour {settings.beyond_engine}")
-            handshake = Handshake(wire, settings, attempt)
-            request = await handshake.begin()
-            await handshake.authenticate(request, wire.link.peer_certificate)
-            await handshake.finish()
-
-        await self._dialect.log_in(log_in_by)
-        return (f"ycsbpy_{secrets.token_hex(12)}_",)

@@ -24,11 +24,11 @@ from ycsbpy.drivers.servers.sql.dialect import (
 )
 from ycsbpy.drivers.servers.sql.driver import SqlDriver
 from ycsbpy.drivers.servers.sql.layout import Column, Design, KeyIndex
-from ycsbpy.drivers.servers.sql.native import PostgresPath
+from ycsbpy.drivers.servers.sql.native import SqlPath
 from ycsbpy.drivers.servers.sql.postgres_counters import PUBLISH, read_postgres
 from ycsbpy.drivers.servers.sql.postgres_design import read_design
 from ycsbpy.drivers.servers.sql.postgres_hosts import Hosts
-from ycsbpy.drivers.servers.sql.postgres_login import TO_PRIMARY
+from ycsbpy.drivers.servers.sql.postgres_login import TO_PRIMARY, Handshake
 from ycsbpy.drivers.servers.sql.postgres_properties import PROPERTIES
 from ycsbpy.drivers.servers.sql.postgres_settings import PostgresSettings
 from ycsbpy.drivers.servers.sql.postgres_stream import connect_library
@@ -41,9 +41,11 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.config.property_class import Property
+    from ycsbpy.drivers.servers.native_path import Words
     from ycsbpy.drivers.servers.sql.layout import TableName
     from ycsbpy.drivers.servers.sql.postgres_login import Attempt
     from ycsbpy.drivers.servers.watcher import Reading
+    from ycsbpy.drivers.servers.wire import Wire
 
 __all__ = ["Postgres", "PostgresDriver"]
 
@@ -286,6 +288,25 @@ def _column(kind: str, *, is_required: bool) -> Column:
 def server_name(version: str) -> str:
     """The product and its version, from the answer to ``version()``."""
     return re.split(r" \(| on |,", version)[0]
+
+
+class PostgresPath(SqlPath):
+    codec: ClassVar[str] = "postgres"
+    _dialect: Postgres
+
+    async def log_in(self, wire: Wire, pool: int, number: int) -> Words:
+        settings = self._dialect.settings
+
+        async def log_in_by(attempt: Attempt) -> None:
+            if attempt.tls is not None and settings.beyond_engine:
+                raise NeedsPythonError(f"the engine's TLS cannot honour {settings.beyond_engine}")
+            handshake = Handshake(wire, settings, attempt)
+            request = await handshake.begin()
+            await handshake.authenticate(request, wire.link.peer_certificate)
+            await handshake.finish()
+
+        await self._dialect.log_in(log_in_by)
+        return (f"ycsbpy_{secrets.token_hex(12)}_",)
 
 
 class PostgresDriver(SqlDriver):
