@@ -126,7 +126,7 @@ def _records_of_rest(rest: _Rest, workload: CoreWorkload, end: int) -> list[rang
     """Which records a shard would have inserted follows from its seed."""
     if rest.numbering.shards == 1:
         return [range(rest.record, end)]
-    no_records = {"recordcount": 0, "insertstart": 0, "insertcount": 0}
+    no_records: dict[str, Any] = {"recordcount": 0, "insertstart": 0, "insertcount": 0}
     try:
         source = OperationSource(**(workload.settings.source_arguments() | no_records | rest.numbering._asdict()))
     except (OverflowError, TypeError, ValueError):  # the note is damaged

@@ -323,7 +323,7 @@ async def using(
 
 
 @asynccontextmanager
-async def each_second(work: Callable[[], Awaitable[None]]) -> AsyncIterator[None]:
+async def each_second(work: Callable[[], Awaitable[object]]) -> AsyncIterator[None]:
     """Renew a note while the block runs."""
     ended = asyncio.Event()
 

@@ -153,7 +153,7 @@ class Rows:
         self._in_memory: tuple[int, Sequence[Any]] = (0, ())
         """The place at which the last block that was read begins, and that block. They change together."""
 
-    def append_block(self, block: Sequence[Any]) -> None:
+    def append_block(self, block: list[Any] | tuple[Any, ...]) -> None:
         """Append some rows, which are later read together."""
         data = marshal.dumps(block, 2)  # later versions look for objects that occur twice, which takes time
         self._file.query(f"INSERT INTO {self._table} VALUES (?, ?)", self._count, data)  # noqa: S608

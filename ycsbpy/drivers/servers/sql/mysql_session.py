@@ -16,7 +16,7 @@ __all__ = ["IN_TRANSACTION", "STATE", "USUAL_SETUP", "corrections", "set_up"]
 IN_TRANSACTION = 1
 """The flag in the status of a reply."""
 
-USUAL_SETUP = (
+USUAL_SETUP: tuple[str, ...] = (
     "SET SESSION sql_mode = CONCAT(@@sql_mode, ',STRICT_ALL_TABLES')",  # or a value may be cut, and reported as written
     "SET autocommit = 1",
 )
