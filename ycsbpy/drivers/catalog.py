@@ -23,8 +23,6 @@ class Selection(Protocol):
     """Whether the user wants the whole table deleted, also if no benchmark wrote it (``--all-keys``)."""
     start: bytes
     """Only keys that begin with this are offered. It is empty unless ``keyprefix`` contains a colon."""
-    keeps_layout: bool
-    """Whether a load follows (``dropdata``). The table's partitions, shards and indexes should then stay."""
 
     async def choose(
         self, keys: Sequence[bytes], rows: Callable[[Sequence[bytes]], Awaitable[Mapping[bytes, Row | None]]]
@@ -92,10 +90,6 @@ class Catalog(ABC):
 
     async def analyze(self, table: str) -> None:  # noqa: B027  optional
         """Update the database's statistics after a load. The time is not measured."""
-
-    async def _ycsbpy_layout(self, table: str) -> str:
-        """The table's layout as a report names it; empty for a table as ycsbpy creates it."""
-        return ""
 
     @abstractmethod
     async def drop(self, table: str, selection: Selection) -> Sequence[str]:

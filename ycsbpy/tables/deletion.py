@@ -79,20 +79,12 @@ class _FirstKeys(Exception):  # noqa: N818  not an error
 class Deletion:
     """Tells the keys of a table from others with its prefix, and counts both. The table's notes must have been read."""
 
-    def __init__(
-        self,
-        table: Table,
-        config: Config,
-        say: Callable[[str], None],
-        *,
-        all_keys: bool = False,
-        keeps_layout: bool = False,
-    ) -> None:
+    def __init__(self, table: Table, config: Config, say: Callable[[str], None], *, all_keys: bool = False) -> None:
         keyprefix, stored = config.text("keyprefix"), table.description
         inner = keyprefix[: keyprefix.rfind(":") + 1]  # table=a with keyprefix=b:user names the table a:b
         if stored is not None and not stored.properties["keyprefix"].startswith(inner):
             table.keeps_notes, table.notes, stored = False, {}, None  # they are about the table a
-        self.all_keys, self.keeps_layout = all_keys, keeps_layout
+        self.all_keys = all_keys
         self.start = _bytes(inner)
         self.result = Dropped(f"{table.name}:{inner}"[:-1], was_described=stored is not None)
         named = Description.of(config)

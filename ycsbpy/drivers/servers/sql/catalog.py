@@ -153,9 +153,6 @@ class SqlCatalog(Catalog):
             remarks.append(f"if it had {lost_with_rows}, they are lost")
         return remarks
 
-    async def _ycsbpy_layout(self, table: str) -> str:
-        return ", ".join((await self.look_at(table)).traits)
-
     # -- for the driver and its checks
 
     def plan_reload(self, table: str, longest_key: int) -> bool:
