@@ -45,6 +45,8 @@ class OpKind(enum.IntEnum):
 
 KIND_NAMES = tuple(kind.name for kind in OpKind)
 """The name of each kind, by its number. The kinds that a workload defines itself have the numbers after these."""
+READING_KINDS = frozenset({OpKind.READ.name, OpKind.SCAN.name, OpKind.BATCH_READ.name})
+"""The names of the kinds that write nothing."""
 
 
 class Outcome(enum.IntEnum):

@@ -14,6 +14,7 @@ from ycsbpy.diagnosis.metrics import SLOW_SYNC_S
 from ycsbpy.diagnosis.rules import client_cpu, few_clients, most_important
 from ycsbpy.measure.diagnosis import EVICTIONS, FEW_CLIENTS, RESTART, Finding
 from ycsbpy.measure.problems import BUSY_MACHINE, TARGET_MISSED
+from ycsbpy.ops import READING_KINDS
 from ycsbpy.runner.contention import lost_attempts
 from ycsbpy.wording import counted
 
@@ -26,7 +27,6 @@ if TYPE_CHECKING:
 
 __all__ = ["ServerFigures", "events", "server_findings"]
 
-_READS = ("READ", "SCAN")
 _TOLERANCE = 1.25
 _FEWEST = 10
 _COLD_PAGES = 500
@@ -205,7 +205,7 @@ def busy_machine(server: ServerFigures) -> Finding | None:
 
 
 def _writes(operation: Breakdown) -> bool:
-    return operation.operation.removeprefix("BATCH_") not in _READS
+    return operation.operation not in READING_KINDS
 
 
 def _machine_busy(counters: Counters) -> float:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.masking import safe_text
+from ycsbpy.ops import READING_KINDS
 from ycsbpy.report.caveats import some_of
 
 if TYPE_CHECKING:
@@ -25,7 +26,6 @@ __all__ = [
 ]
 
 _WHEN = {True: "after a sync", False: "before a sync"}
-_READS = ("READ", "SCAN", "BATCH_READ")
 
 
 def setup_of(summary: Summary) -> Setup | None:
@@ -35,7 +35,7 @@ def setup_of(summary: Summary) -> Setup | None:
 def has_writes(summary: Summary) -> bool:
     if summary.calls:
         return any(counts.bytes_written for counts in summary.calls.values())
-    return any(ended.ok for kind, ended in summary.by_kind.items() if kind not in _READS)
+    return any(ended.ok for kind, ended in summary.by_kind.items() if kind not in READING_KINDS)
 
 
 def write_text(setup: Setup | None) -> str:

@@ -18,7 +18,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.diagnosis import FEW_CLIENTS, Finding
 from ycsbpy.measure.problems import FEW_CLIENTS_AT_TIMES, TOO_FEW_CLIENTS, Problem
 from ycsbpy.measure.silences import silent_ns
-from ycsbpy.ops import TOTAL
+from ycsbpy.ops import READING_KINDS, TOTAL
 from ycsbpy.runner.contention import contention
 from ycsbpy.wording import counted, duration, per_second
 
@@ -102,7 +102,7 @@ def has_slow_writes(summary: Summary) -> bool:
 def _is_write(summary: Summary, kind: str) -> bool:
     if kind in summary.calls:
         return summary.calls[kind].bytes_written > 0
-    return kind not in ("READ", "SCAN", "BATCH_READ")
+    return kind not in READING_KINDS
 
 
 def is_unsteady(summary: Summary) -> bool:
