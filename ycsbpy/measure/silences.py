@@ -29,7 +29,7 @@ _USUAL_TIMES = 10
 """A shorter silence, as a multiple of the fastest operation of its kind, is just the time that these take."""
 _UNANSWERED = ("timeout", "no_connection")
 _PATIENCE_NS = 0.9 * NS_PER_SECOND
-"""A probe that was asked later than this before the end of a silence may just have been slow."""
+"""A probe that is still open when a silence ends shows a stopped server only if it has waited this long."""
 _FAILURES = ("-FAILED", "-UNKNOWN")
 
 

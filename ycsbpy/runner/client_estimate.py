@@ -49,7 +49,7 @@ _MOSTLY_OWN = 0.75
 _SLOW_WRITE_NS = 4_000_000
 """A write that takes this much longer than a read may wait for a slow sync."""
 _NOTABLE_WRITES = 0.4
-"""If writes wait for this share of the time, their cause comes before the number of clients."""
+"""If slow writes take this share of all time, more clients are advised only if the cause was measured."""
 _BEHIND_NS = 100_000_000
 _SPREAD, _SPREAD_WITH_ROOM = 2, 6
 """Operations queue if the usual one takes this multiple of the fastest. The second is for stores that show no queue."""

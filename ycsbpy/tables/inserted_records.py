@@ -44,8 +44,8 @@ _PROGRESS_S = 5.0
 
 
 class _Rest(NamedTuple):
-    """The inserts of a load generator from ``insert`` on, which gets ``record``. Unless they ``may_be_sent``, the load
-    generator has ended before them."""
+    """The inserts of a load generator whose results are not known. The first has the number ``insert``, and writes
+    ``record``. ``may_be_sent`` is false if the load generator has ended before it sent any of them."""
 
     insert: int
     record: int

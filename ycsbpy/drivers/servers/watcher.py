@@ -52,7 +52,8 @@ _ONE_EACH = {"READ": 1, "SCAN": 1, "INSERT": 1, "UPDATE": 1, "DELETE": 1}
 
 class Sample(NamedTuple):
     """The counters of one server. ``identity`` tells it from others that can answer at the same address.
-    ``processes`` are the ids of helpers that it starts anew if it recovers from a crash without a new uptime."""
+    ``processes`` are the ids of its background processes. After a crash, PostgreSQL replaces them but keeps its uptime.
+    """
 
     counters: Mapping[str, float]
     identity: str = ""
@@ -149,13 +150,11 @@ class ServerWatcher:
 
 
 def _common_setup(first: Setup | None, last: Setup | None) -> Setup | None:
-    """The setup of a whole phase. What was otherwise at its beginning than at its end is unknown."""
+    """The setup of a whole phase. What differs between the first and the last reading is unknown."""
     if first is None or last is None:
         return last or first
     common = last
-    if first.syncs is None:  # some servers show it only by their counters, so after the first writes
-        first = replace(first, syncs=last.syncs)
-    if first.syncs != last.syncs:
+    if first.syncs not in (None, last.syncs):  # some servers show their syncs only after the first writes
         common = replace(common, syncs=None)
     if (first.copies, first.only_leader_syncs) != (last.copies, last.only_leader_syncs):
         common = replace(
@@ -174,7 +173,7 @@ def _has_new_processes(before: Sample, after: Sample) -> bool:
 
 
 def _has_restarted(before: Sample, after: Sample, shortest_s: float, longest_s: float) -> bool:
-    """Whether the server of ``after`` has started since ``before``, which was between these two times ago."""
+    """Whether the server has restarted between two samples. These are ``shortest_s`` to ``longest_s`` apart."""
     uptime_s = after.counters.get("uptime_s", math.inf)
     expected_s = before.counters.get("uptime_s", 0.0) + shortest_s
     if uptime_s <= longest_s + _CLOCK_S and uptime_s < expected_s - _CLOCK_S:

@@ -30,8 +30,8 @@ def info_fields(reply: object) -> dict[str, str]:
 
 
 async def info_without_login(connector: RedisConnector) -> dict[str, str]:
-    """``INFO`` of a server that has refused a part of the login, as a Sentinel does with ``SELECT``, or with the
-    password of its masters."""
+    """Ask for ``INFO`` although the login has failed. A Sentinel refuses ``SELECT`` and the password of its masters,
+    but may still answer this."""
     try:
         async with asyncio.timeout(connector.seconds):
             connection = await connector.dial()

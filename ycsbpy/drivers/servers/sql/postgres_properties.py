@@ -21,8 +21,8 @@ def _login_property(shared: Property) -> Property:
     """Add what only PostgreSQL has to a property that MySQL has too."""
     if shared.name == "pg.sslmode":
         more = (
-            " allow uses TLS only if the server demands it. Without this property, that happens too, but another "
-            "setting for TLS means require."
+            " allow uses TLS only if the server demands it. If pg.sslmode is not set, the mode is allow; with another "
+            "setting for TLS, it is require."
         )
         return replace(shared, meaning=shared.meaning + more, choices=(*shared.choices, "allow"))
     if shared.name == "pg.sslrootcert":
