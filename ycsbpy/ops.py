@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 from ycsbpy._native.workload import DOMAIN_LOAD, DOMAIN_RUN, DOMAIN_WARMUP, Operation
 
-__all__ = ["KIND_NAMES", "TOTAL", "OpKind", "Operation", "Outcome", "Phase", "Result", "Row"]
+__all__ = ["KIND_NAMES", "READING_KINDS", "TOTAL", "OpKind", "Operation", "Outcome", "Phase", "Result", "Row"]
 
 Row = Mapping[str, bytes]
 """A record: field name → value, in field order."""
