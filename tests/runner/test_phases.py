@@ -257,7 +257,7 @@ def test_a_stall_at_the_end_is_in_the_response_times() -> None:
     reads = summary.series["READ"].response
     assert reads is not None
     assert reads.total == pytest.approx(3750, abs=5)
-    [row] = [row for row in rows(summary.series, 5, Latency.INTENDED, LatencyStats.of, (50,)) if TOTAL in row.name]
+    [row] = [row for row in rows(summary.series, 5, Latency.INTENDED, (50,)) if TOTAL in row.name]
     assert row.rate == summary.accounting.ok / 5
 
 
