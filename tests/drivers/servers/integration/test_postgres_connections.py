@@ -15,6 +15,8 @@ from ycsbpy.errors import ClusterError
 
 pytestmark = pytest.mark.long
 both_paths = pytest.mark.parametrize("engine", ["native", "python"])
+WITHOUT_NOTES = {"ignoremanifest": True}
+"""For other users than ``bench`` on the shared secured server. They would own the notes, which ``bench`` needs."""
 
 
 def load(url, table, engine, **properties):
@@ -76,7 +78,7 @@ def test_a_server_that_refuses_one_choice_about_tls_gets_the_other(secured, tabl
     add_witness(secured, table, "SELECT ssl FROM pg_stat_ssl WHERE pid = pg_backend_pid()")
     secured.sql(f"CREATE USER {table} SUPERUSER")
     add_rules(secured, f"{rejected} all {table} 127.0.0.1/32 reject")
-    load(f"postgres://{table}@{secured.address}/postgres{options}", table, engine)
+    load(f"postgres://{table}@{secured.address}/postgres{options}", table, engine, **WITHOUT_NOTES)
     assert witnessed(secured, table) == uses_tls
 
 
@@ -100,7 +102,7 @@ def test_variables_demand_tls_and_a_bound_login(secured, table, engine, monkeypa
 def test_a_setting_of_tls_that_the_engine_lacks_is_honoured_in_python(secured, table):
     add_witness(secured, table, "SELECT version FROM pg_stat_ssl WHERE pid = pg_backend_pid()")
     url = f"postgres://{secured.address}/postgres?sslmode=require&ssl_max_protocol_version=TLSv1.2"
-    assert "pg.ssl_max_protocol_version" in load(url, table, "auto").why_python
+    assert "pg.ssl_max_protocol_version" in load(url, table, "auto", **WITHOUT_NOTES).why_python
     assert witnessed(secured, table) == "TLSv1.2"
 
 
