@@ -1,4 +1,4 @@
-"""Decides when to connect again after an answer such as "read only", on both paths. PostgreSQL does not use this.
+"""Decides when to connect again after an answer such as "read only", on every database and on both paths.
 
 After a failover, a balancer or the DNS leads new connections to the new primary, while the old ones stay with a server
 that refuses writes. So such an answer begins a round, in which all connections to that address are made again, each

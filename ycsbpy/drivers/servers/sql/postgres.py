@@ -14,6 +14,7 @@ import asyncpg
 from ycsbpy.config.masking import safe_text
 from ycsbpy.drivers.native_path import NeedsPythonError
 from ycsbpy.drivers.own_reads import reads_the_leader
+from ycsbpy.drivers.servers.renewals import Renewals
 from ycsbpy.drivers.servers.sql.dialect import (
     NO_TABLE,
     NOT_ALLOWED,
@@ -140,6 +141,7 @@ class Postgres(Dialect):
     def __init__(self, config: Config) -> None:
         self.settings = PostgresSettings.from_config(config)
         super().__init__("pg", self.settings.login)
+        self.renewals = Renewals(["read_only_sqltransaction"])  # the name that error_result gives 25006
         self.hosts = Hosts(self.settings, self.why_not)
         self.seconds = self.hosts.seconds
         self.address = ",".join(map(str, self.settings.servers))
