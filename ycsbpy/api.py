@@ -18,6 +18,7 @@ from __future__ import annotations
 
 import asyncio
 import time
+from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, TypeAlias
@@ -43,6 +44,7 @@ from ycsbpy.runner.stop import StopSignal
 from ycsbpy.scenario.config import configured
 from ycsbpy.scenario.definition import Scenario
 from ycsbpy.workload.base import Workload
+from ycsbpy.workload.given_table import borrowed_workload
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -91,7 +93,8 @@ def load(
     """
     call = _Call(files, database, {**(properties or {}), **more}, driver, workload, workers, save)
     try:
-        return _summary(call.do(call.resumed() if resume else call.job("load")))
+        with call.on_given_table():
+            return _summary(call.do(call.resumed() if resume else call.job("load")))
     except LoadComplete:
         return _nothing_loaded()
 
@@ -119,7 +122,8 @@ def run(
     """
     call = _Call(files, database, {**(properties or {}), **more}, driver, workload, workers, save)
     earlier = baseline_of(baseline, fail_on, fail_inconclusive=fail_inconclusive)
-    return _summary(call.do(call.job("run"), earlier, junit))
+    with call.on_given_table():
+        return _summary(call.do(call.job("run"), earlier, junit))
 
 
 async def load_async(
@@ -140,8 +144,9 @@ async def load_async(
     ``stop.request()`` ends the load, and you get the results until then. The other arguments are those of ``load``."""
     call = _Call(files, database, {**(properties or {}), **more}, driver, workload, workers, save)
     try:
-        job = await asyncio.to_thread(call.resumed) if resume else call.job("load")
-        return _summary(await call.do_async(job, stop))
+        with call.on_given_table():
+            job = await asyncio.to_thread(call.resumed) if resume else call.job("load")
+            return _summary(await call.do_async(job, stop))
     except LoadComplete:
         return _nothing_loaded()
 
@@ -166,7 +171,8 @@ async def run_async(
     ``load_async``."""
     call = _Call(files, database, {**(properties or {}), **more}, driver, workload, workers, save)
     earlier = baseline_of(baseline, fail_on, fail_inconclusive=fail_inconclusive)
-    return _summary(await call.do_async(await asyncio.to_thread(call.job, "run"), stop, earlier, junit))
+    with call.on_given_table():
+        return _summary(await call.do_async(await asyncio.to_thread(call.job, "run"), stop, earlier, junit))
 
 
 def capacity(
@@ -195,8 +201,9 @@ def capacity(
     call = _Call(files, database, {**(properties or {}), **more}, driver, workload, workers, save)
     earlier = baseline_of(baseline, fail_on, fail_inconclusive=fail_inconclusive)
     search = capacity_search(minutes, call.how(), max_rate)
-    job = capacity_job(call.name, call.config(), minutes, driver=driver, workload=call.own_workload)
-    return call.do(job, earlier, junit, search)
+    with call.on_given_table():
+        job = capacity_job(call.name, call.config(), minutes, driver=driver, workload=call.own_workload)
+        return call.do(job, earlier, junit, search)
 
 
 def replay(
@@ -322,6 +329,10 @@ class _Call:
             flags["maxexecutiontime"] = Placed(str(duration), "duration")
         names = [file if isinstance(file, Scenario) else str(file) for file in files]
         return configured(names, flags=flags, arguments=values, extra=extra)
+
+    def on_given_table(self) -> AbstractContextManager[None]:
+        workload = self.own_workload
+        return nullcontext() if workload is None else borrowed_workload(workload, self.config())
 
     def job(self, command: Command) -> Job:
         return job_for(command, self.name, self.config(), driver=self.driver, workload=self.own_workload)

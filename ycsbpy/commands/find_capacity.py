@@ -36,6 +36,7 @@ from ycsbpy.statistics.capacity_search import CapacitySearch, Ending
 from ycsbpy.tables.extent import after_deletes
 from ycsbpy.tables.insert_position import first_free
 from ycsbpy.wording import counted, duration
+from ycsbpy.workload.given_table import keep_given_table
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Coroutine, Iterable, Iterator, Mapping, Sequence
@@ -325,11 +326,14 @@ class _Steps:
         """The workload with other random choices, because caches know the keys of the step before. It inserts after all
         existing records."""
         workload = self._workload
-        fresh = workload if workload.seed is None else workload.with_seed(workload.seed + self._begun)
+        fresh = workload
+        if workload.seed is not None:
+            fresh = keep_given_table(workload, workload.with_seed(workload.seed + self._begun))
         if self._driver is not None:
             fresh = await after_deletes(self._driver, fresh, self._last)
             if fresh.appends_from:
-                fresh = fresh.with_inserts_from(await first_free(self._driver, fresh, fresh.appends_from))
+                free = await first_free(self._driver, fresh, fresh.appends_from)
+                fresh = keep_given_table(workload, fresh.with_inserts_from(free))
         self._last = fresh
         return fresh
 

@@ -18,6 +18,7 @@ from ycsbpy.runner.phase_state import NOT_STARTED, AnswerChecks, ClientsResult
 from ycsbpy.runner.python_delays import ThreadsWatch
 from ycsbpy.runner.read_modify_write import with_inner_times
 from ycsbpy.runner.stop import INTERRUPT
+from ycsbpy.workload.given_table import keep_given_table
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -43,7 +44,8 @@ async def run_threads(phase: PhaseState) -> ClientsResult:
         with suppress(RuntimeError):  # the phase was cancelled, and its event loop is closed
             loop.call_soon_threadsafe(lambda: None if done.cancelled() else done.set_result(None))
 
-    clients = [_ThreadClient(phase, phase.workload.for_thread()) for _ in range(phase.plan.busy_clients)]
+    copies = (keep_given_table(phase.workload, phase.workload.for_thread()) for _ in range(phase.plan.busy_clients))
+    clients = [_ThreadClient(phase, workload) for workload in copies]
     shared = _Shared(phase, len(clients), all_ended)
     threads = [threading.Thread(target=client.run, args=(shared,), daemon=True) for client in clients]
 

@@ -16,6 +16,7 @@ from ycsbpy.config.settings import WorkloadSettings
 from ycsbpy.ops import Phase
 from ycsbpy.plugin_members import has_method, has_value
 from ycsbpy.workload.base import Workload
+from ycsbpy.workload.given_table import keep_given_table
 from ycsbpy.workload.key_order import KeyOrder
 
 if TYPE_CHECKING:
@@ -84,6 +85,6 @@ def _is_ours(defined: object) -> bool:
 def _passed_on(workload: Workload, name: str) -> property:
     def copying(*arguments: int) -> Workload:
         method: Callable[..., Workload] = getattr(workload, name)
-        return without_namesakes(method(*arguments))
+        return without_namesakes(keep_given_table(workload, method(*arguments)))
 
     return property(lambda _: copying if name in _COPIES else getattr(workload, name))

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config import Config
 from ycsbpy.errors import UsageError, did_you_mean
 from ycsbpy.workload.base import Workload
+from ycsbpy.workload.given_table import workload_of_class
 from ycsbpy.workload.namesakes import without_namesakes
 
 if TYPE_CHECKING:
@@ -58,7 +59,7 @@ def make_workload(config: Config, seed: int) -> Workload:
         from ycsbpy.workload.closed_economy import ClosedEconomy
 
         return ClosedEconomy.from_config(config, seed)
-    return without_namesakes(_load(name, config.origin("workload")).from_config(config, seed))
+    return without_namesakes(workload_of_class(_load(name, config.origin("workload")), config, seed))
 
 
 @contextmanager

@@ -1,0 +1,150 @@
+"""A user's workload works on the table that the user names, and otherwise on its own."""
+
+import asyncio
+from dataclasses import dataclass
+
+import pytest
+from click.testing import CliRunner
+
+import ycsbpy
+from ycsbpy import Operation, OpKind, Outcome, Result
+from ycsbpy.cli.app import app
+from ycsbpy.config import make_config
+from ycsbpy.errors import UsageError
+from ycsbpy.jobs.job import Job
+from ycsbpy.jobs.job_checks import check_job
+
+FEW = {"recordcount": 2, "operationcount": 2}
+
+
+class Plain(ycsbpy.Workload):
+    batches = True
+
+    def draw(self, phase, number):
+        return Operation(number, OpKind.INSERT, b"k%d" % number, values={"field0": b"v"})
+
+    def draw_as(self, kind, phase, number):
+        return self.draw(phase, number)
+
+
+class Carts(Plain):
+    table = "carts"
+
+    def for_thread(self):
+        return type(self)()
+
+
+@dataclass(frozen=True)
+class Frozen(Plain):
+    table: str = "frozen"
+
+
+class Configured(Carts):
+    @classmethod
+    def from_config(cls, config, seed):
+        return cls()
+
+
+class WithNamesake(Carts):
+    seed = "no seed"
+
+
+class Suffixed(Plain):
+    @classmethod
+    def from_config(cls, config, seed):
+        workload = cls()
+        workload.table = config.text("table") + "_index"
+        return workload
+
+
+class Fixed(Plain):
+    table = property(lambda _: "fixed")
+
+
+class Tables(ycsbpy.SyncDriver):
+    """Notes the tables of its calls, which come from threads."""
+
+    name = "tables"
+
+    def __init__(self):
+        self.used = set()
+
+    def insert(self, table, *_):
+        self.used.add(table)
+        return Result(Outcome.OK)
+
+    read = scan = update = delete = insert
+
+
+def tables_of(workload, **properties):
+    driver = Tables()
+    ycsbpy.run(workload=workload, driver=driver, properties={**FEW, **properties})
+    return driver.used
+
+
+def on_basic(kind, *arguments):
+    named = ["-p", f"workload={__name__}:{kind}", "-p", "recordcount=2", "-p", "operationcount=2"]
+    return CliRunner().invoke(app, ["run", "basic", *named, *map(str, arguments)])
+
+
+@pytest.mark.parametrize(
+    ("kind", "own", "given"),
+    [
+        ("Plain", "usertable", "other"),
+        ("Carts", "carts", "other"),
+        ("Frozen", "frozen", "other"),
+        ("Configured", "carts", "other"),
+        ("WithNamesake", "carts", "other"),
+        ("Suffixed", "usertable_index", "other_index"),
+    ],
+)
+def test_a_named_class(kind, own, given):
+    assert f"INSERT {own} k1" in on_basic(kind).stdout
+    assert f"INSERT {given} k1" in on_basic(kind, "--table", "other").stdout
+
+
+@pytest.mark.parametrize("kind", [Plain, Carts, Frozen, WithNamesake])
+def test_an_object_gets_its_own_table_back(kind):
+    workload = kind()
+    assert tables_of(workload, table="other") == {"other"}
+    assert tables_of(workload, table="usertable") == {"usertable"}
+    assert tables_of(workload) == {kind.table} == {workload.table}
+
+
+def test_batches_on_threads():
+    class Batches(Tables):
+        def batch_insert(self, table, keys, _):
+            return [self.insert(table) for _ in keys]
+
+    ycsbpy.run(workload=Carts(), driver=(driver := Batches()), properties={**FEW, "batch.size": 2, "table": "other"})
+    assert driver.used == {"other"}
+
+
+def test_a_file_does_not_change_a_table_of_its_own(tmp_path):
+    (file := tmp_path / "common").write_text("table=common\n")
+    assert "INSERT common k1" in on_basic("Plain", "-P", file).stdout
+    done = on_basic("Carts", "-P", file)
+    assert "INSERT carts k1" in done.stdout
+    assert "common:1: table: Carts uses its own, carts; --table changes that" in " ".join(done.stderr.split())
+
+
+def test_a_table_that_cannot_be_changed_is_refused():
+    assert tables_of(Fixed()) == tables_of(Fixed(), table="fixed") == {"fixed"}
+    with pytest.raises(UsageError, match=r"Fixed\.table is fixed and cannot be set"):
+        tables_of(Fixed(), table="other")
+
+
+def test_one_object_cannot_run_on_two_tables_at_once():
+    async def both():
+        runs = (ycsbpy.run_async(workload=workload, driver=Tables(), table=name, **FEW) for name in "aab")
+        return await asyncio.gather(*runs, return_exceptions=True)
+
+    workload = Carts()
+    first, second, third = asyncio.run(both())
+    assert (first.accounting.ok, second.accounting.ok, workload.table) == (2, 2, "carts")
+    assert str(third) == "workload: this Carts runs on the table a now; make another object for b"
+
+
+def test_the_driver_is_told_the_table_of_the_workload():
+    job = Job.of("run", "memory", make_config(FEW), workload=Carts())
+    assert check_job(job, print).config.text("table") == "carts"
