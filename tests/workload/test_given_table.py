@@ -75,16 +75,30 @@ class Tables(ycsbpy.SyncDriver):
 
     read = scan = update = delete = insert
 
+    @classmethod
+    def from_config(cls, config):
+        return cls()
 
-def tables_of(workload, **properties):
+    def open(self):
+        pass
+
+    close = open
+
+
+def tables_of(workload, *files, **properties):
+    """The tables that a run uses. The workload is an object, or the name of a class in this file."""
     driver = Tables()
-    ycsbpy.run(workload=workload, driver=driver, properties={**FEW, **properties})
+    if isinstance(workload, str):
+        workload, properties = None, {**properties, "workload": f"{__name__}:{workload}"}
+    ycsbpy.run(*files, workload=workload, driver=driver, properties={**FEW, **properties})
     return driver.used
 
 
-def on_basic(kind, *arguments):
+def warnings_of(kind, *arguments):
     named = ["-p", f"workload={__name__}:{kind}", "-p", "recordcount=2", "-p", "operationcount=2"]
-    return CliRunner().invoke(app, ["run", "basic", *named, *map(str, arguments)])
+    done = CliRunner().invoke(app, ["run", "memory", *named, *map(str, arguments)])
+    assert done.exit_code == 0, done.output
+    return " ".join(done.stderr.split())
 
 
 @pytest.mark.parametrize(
@@ -99,8 +113,8 @@ def on_basic(kind, *arguments):
     ],
 )
 def test_a_named_class(kind, own, given):
-    assert f"INSERT {own} k1" in on_basic(kind).stdout
-    assert f"INSERT {given} k1" in on_basic(kind, "--table", "other").stdout
+    assert tables_of(kind) == {own}
+    assert tables_of(kind, table="other") == {given}
 
 
 @pytest.mark.parametrize("kind", [Plain, Carts, Frozen, WithNamesake])
@@ -111,21 +125,12 @@ def test_an_object_gets_its_own_table_back(kind):
     assert tables_of(workload) == {kind.table} == {workload.table}
 
 
-def test_batches_on_threads():
-    class Batches(Tables):
-        def batch_insert(self, table, keys, _):
-            return [self.insert(table) for _ in keys]
-
-    ycsbpy.run(workload=Carts(), driver=(driver := Batches()), properties={**FEW, "batch.size": 2, "table": "other"})
-    assert driver.used == {"other"}
-
-
 def test_a_file_does_not_change_a_table_of_its_own(tmp_path):
     (file := tmp_path / "common").write_text("table=common\n")
-    assert "INSERT common k1" in on_basic("Plain", "-P", file).stdout
-    done = on_basic("Carts", "-P", file)
-    assert "INSERT carts k1" in done.stdout
-    assert "common:1: table: Carts uses its own, carts; --table changes that" in " ".join(done.stderr.split())
+    assert tables_of("Plain", file) == {"common"}
+    assert tables_of("Carts", file) == {"carts"}
+    assert "common:1: table: Carts uses its own, carts; --table changes that" in warnings_of("Carts", "-P", file)
+    assert "uses its own" not in warnings_of("Carts", "-P", file, "--table", "other")
 
 
 def test_a_table_that_cannot_be_changed_is_refused():

@@ -19,6 +19,7 @@ from ycsbpy.ops import Phase
 from ycsbpy.report.sweep_state import OwnTable
 from ycsbpy.tables.description import Description, is_explicit
 from ycsbpy.workload.core import CoreWorkload
+from ycsbpy.workload.given_table import with_default_table
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
@@ -148,7 +149,7 @@ class Tables:
         return table
 
     def _at(self, config: Config, table: OwnTable) -> Config:
-        return config.with_value("table", self._state.table_name(table), _SWEEP)
+        return with_default_table(config, self._state.table_name(table), _SWEEP)
 
 
 def _place(case: Case) -> list[object]:

@@ -19,6 +19,7 @@ from ycsbpy.ops import OpKind, Phase
 from ycsbpy.report.document import Document, environment
 from ycsbpy.runner.phases import run_phase
 from ycsbpy.workload.gaps import Gaps
+from ycsbpy.workload.given_table import table_warnings
 from ycsbpy.workload.namesakes import settings_of, without_namesakes
 from ycsbpy.workload.registry import make_workload
 
@@ -131,7 +132,8 @@ class Job:
         if command == "run":  # a load may share its file with a run
             objectives = for_operations(objectives, names)
         outputs = OutputSettings.from_config(config)
-        warnings = dict.fromkeys((*config.warnings, *settings.warnings, *workload.warnings, *outputs.warnings))
+        of_workload = (*workload.warnings, *table_warnings(workload, config))
+        warnings = dict.fromkeys((*config.warnings, *settings.warnings, *of_workload, *outputs.warnings))
         job = cls(command, database, config, settings, seed, workload, driver, outputs, tuple(warnings), objectives)
         return replace(job, has_own_workload=is_own)
 
@@ -144,6 +146,14 @@ class Job:
             job = replace(job, **{name: getattr(new, name) for name in _OF_PROPERTIES})
         completion.then(job)
         return job
+
+    @property
+    def database_config(self) -> Config:
+        """The properties for the database and its driver, whose checks must look at the table that the workload
+        uses."""
+        if self.workload.table == self.config.text("table"):
+            return self.config
+        return self.config.with_value("table", self.workload.table, type(self.workload).__name__)
 
     @property
     def drops(self) -> bool:

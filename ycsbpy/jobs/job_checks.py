@@ -34,7 +34,7 @@ def check_job(job: Job, warn: Say, *, is_local: bool = True, has_client: bool = 
 
     Unless the job ``is_local``, workers do it. If it ``has_client``, it is the shard of one of them.
     """
-    database = database_of(job.database, job.config, job.driver)
+    database = database_of(job.database, job.database_config, job.driver)
     capabilities, settings = database.capabilities, job.settings
     is_new = job.driver is None and not capabilities.keeps_data
     if job.existing_data and is_new:

@@ -28,6 +28,7 @@ from ycsbpy.tables.loaded_records import check_records
 from ycsbpy.tables.table import Table
 from ycsbpy.tables.users import User, check_not_dropped, check_not_used
 from ycsbpy.workload.core import CoreWorkload, on_records, records_of
+from ycsbpy.workload.given_table import keep_given_table
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
@@ -83,7 +84,7 @@ async def connect(running: RunningJob, database: Database, stack: AsyncExitStack
         raise NotSupportedError(f"--resume: the driver {ready.driver.name} keeps no progress of loads")
     running.job = running.job.completed(config)
     check_files(running.job)
-    if database.reconfigure(running.job.config):  # a driver cannot change the form of its records
+    if database.reconfigure(running.job.database_config):  # a driver cannot change the form of its records
         await connection.aclose()
         await _open(running, database, connection)
     return await _with_table(running.job, database)
@@ -191,7 +192,7 @@ async def _insert_after_existing(running: RunningJob, driver: Driver | SyncDrive
     )
     running.warnings.append(line)
     running.say(line)
-    return workload.with_inserts_from(free)
+    return keep_given_table(workload, workload.with_inserts_from(free))
 
 
 def user_of(job: Job) -> User:
