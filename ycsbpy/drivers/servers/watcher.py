@@ -12,6 +12,8 @@ A database supplies a function that returns a ``Reading``, with those of these c
 ``conflicts``                         the writes that had to be repeated because of another one
 ``evictions``                         the records that were deleted to make room
 ====================================  =====================================================================
+
+It may add counters of its own for ``Reading.confirm``.
 """
 
 from __future__ import annotations
@@ -63,7 +65,10 @@ class Sample(NamedTuple):
 @dataclass(frozen=True, slots=True)
 class Reading:
     """``samples`` are by address. ``gap`` says what the server could tell, but does not, and why. The other fields are
-    those of ``Counters``; ``requests_per_record`` needs only the operations with more than one."""
+    those of ``Counters``; ``requests_per_record`` needs only the operations with more than one.
+
+    ``confirm`` is for settings that may not apply to our writes. It gets the setup of a phase and the growth of the
+    counters, and returns the setup that these prove."""
 
     samples: Mapping[str, Sample] = field(default_factory=dict)
     setup: Setup | None = None
@@ -71,6 +76,7 @@ class Reading:
     lag_s: float = 0.0
     requests_per_record: Mapping[str, int] = field(default_factory=dict)
     cache_setting: str = ""
+    confirm: Callable[[Setup, Mapping[str, float]], Setup] | None = None
 
 
 def translated(table: Table, values: Mapping[str, object]) -> dict[str, float]:
@@ -134,7 +140,11 @@ class ServerWatcher:
         first, last = self._first, await self._timed()
         counters, gap = _compared(first, last)
         setup = _common_setup(first.reading.setup, last.reading.setup)
-        gap = last.reading.gap or first.reading.gap or gap
+        if setup is not None and (confirm := last.reading.confirm or first.reading.confirm):
+            setup = confirm(setup, counters.growth)
+        if last.reading.gap and not last.reading.samples:
+            gap = ""  # the reading says why no server has answered
+        gap = ", and ".join(filter(None, [last.reading.gap or first.reading.gap, gap]))
         return replace(summary, diagnosis=Diagnosis(summary.throughput, gap=gap, setup=setup, _counters=counters))
 
     async def _timed(self) -> _Timed:

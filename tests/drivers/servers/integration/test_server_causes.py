@@ -33,10 +33,14 @@ def a_few_updates(loaded, **properties):
     return loaded.run(**UPDATES, target=0, operationcount=20, **properties).diagnosis
 
 
+def usual_gap(server):
+    return "the time of syncs (MariaDB does not count it)" if isinstance(server, SlowMariaDB) else ""
+
+
 @on(*SLOW_DISKS)
 def test_a_run_has_the_counters_and_says_when_writes_are_acknowledged(loaded):
     diagnosis = a_few_updates(loaded)
-    assert not diagnosis.gap
+    assert diagnosis.gap == usual_gap(loaded.server)
     assert counters_of(diagnosis).of("requests") > 0
     is_old_etcd = "version" in diagnosis.setup.write_settings
     when = "before or after a sync" if is_old_etcd else "after a sync"
@@ -170,7 +174,7 @@ def test_behind_twemproxy_there_is_one_note(loaded):
 def test_a_user_of_sql_needs_no_privilege_for_the_counters(server, loaded):
     server.sql(f"CREATE USER {loaded.name}; GRANT SELECT, UPDATE ON {loaded.name} TO {loaded.name}")
     diagnosis = a_few_updates(loaded, recordcount=200, **{f"{server.database}.user": loaded.name})
-    assert (diagnosis.gap, diagnosis.setup.syncs) == ("", True)
+    assert (diagnosis.gap, diagnosis.setup.syncs) == (usual_gap(server), True)
     assert "requests" in counters_of(diagnosis).growth
 
 
