@@ -86,6 +86,22 @@ def test_only_a_probe_within_the_silence_tells_whether_the_server_had_stopped(pr
     assert [each for each in (STOPPED, ALIVE) if each in text] == ([verdict] if verdict else [])
 
 
+@pytest.mark.parametrize(
+    ("silent", "verdict"),
+    [
+        (("b:2",), "; b:2 stopped answering, while 2 other servers answered"),
+        (("a:1", "b:2"), "; a:1, b:2 stopped answering, while 1 other server answered"),
+        (("a:1", "b:2", "c:3"), STOPPED),
+        ((), "at least one of the 3 servers stopped answering"),
+    ],
+)
+def test_of_several_servers_only_the_silent_ones_have_stopped(silent, verdict):
+    summary = frozen(2.9, 6.1, plan=PhasePlan(Phase.RUN, None, seconds=8))
+    asked_ns = summary.started_wall_ns + 4 * SECOND
+    probe = Probe(asked_ns, asked_ns + SECOND, is_answered=False, servers=3, silent=silent)
+    assert verdict in no_answers(with_diagnosis(summary, Diagnosis(1.0, _counters=Counters(probes=(probe,))))).text
+
+
 def test_pauses_slow_operations_and_refusals_are_no_silence():
     clock = VirtualClock()
 

@@ -85,8 +85,8 @@ class Watcher(Protocol):
     def servers(self) -> int:
         """How many servers ``begin`` has read."""
 
-    async def is_answered(self) -> bool:
-        """Whether all of these servers answer now."""
+    async def silent_servers(self) -> tuple[str, ...]:
+        """The addresses of those of these servers that do not answer now."""
 
     async def end(self, summary: Summary) -> Summary:
         """Return the summary with what the servers have shown. Their settings and counters go into a ``diagnosis``

@@ -61,9 +61,15 @@ class Prober(Silent):
 
     async def _probe(self) -> None:
         asked_wall_ns, is_answered = time.time_ns(), False
+        servers, silent = self._watcher.servers, list[str]()
+
+        async def all_answer() -> bool:
+            silent.extend(await self._watcher.silent_servers())
+            return servers > 0 and not silent
+
         with logging_to(ConnectionLog()):  # these are no connections of the phase
-            questions = [asyncio.create_task(self._watcher.is_answered())]
-            if self._new_driver is not None and self._watcher.servers <= 1:
+            questions = [asyncio.create_task(all_answer())]
+            if self._new_driver is not None and servers <= 1:
                 questions.append(asyncio.create_task(_can_open(self._new_driver)))
         try:
             with suppress(TimeoutError):
@@ -72,7 +78,8 @@ class Prober(Silent):
                         break
         finally:
             if is_answered or self._new_driver is not None:
-                self._probes.append(Probe(asked_wall_ns, time.time_ns(), is_answered))
+                known_silent = () if is_answered else tuple(silent)
+                self._probes.append(Probe(asked_wall_ns, time.time_ns(), is_answered, max(servers, 1), known_silent))
             await _cancel(questions)
 
 

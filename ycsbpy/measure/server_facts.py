@@ -30,11 +30,16 @@ class Setup:
 
 @dataclass(frozen=True, slots=True)
 class Probe:
-    """A question that tells whether the servers were alive while operations waited. Times are since 1970."""
+    """A question that tells whether the servers were alive while operations waited. Times are since 1970.
+
+    It ``is_answered`` if all ``servers`` have answered. ``silent`` has the addresses of those that are known not to.
+    """
 
     asked_wall_ns: int
     ended_wall_ns: int
     is_answered: bool
+    servers: int = 1
+    silent: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)

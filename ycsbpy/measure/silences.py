@@ -14,6 +14,7 @@ from ycsbpy.wording import counted, seconds
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
+    from ycsbpy.measure.server_facts import Probe
     from ycsbpy.measure.summary import Summary
     from ycsbpy.measure.windows import Window
 
@@ -60,12 +61,25 @@ def no_answers(summary: Summary) -> Problem | None:
         return None
     states = {_state_of_server(summary, silence) for silence in found} - {_State.UNKNOWN}
     if states == {_State.STOPPED}:
-        return Problem(NO_ANSWERS, f"the server stopped answering {_when(found)}")
+        probes = [probe for silence in found for probe in _probes_in(summary, silence)]
+        return Problem(NO_ANSWERS, _who_stopped(probes, _when(found)))
     text = f"operations got no answer {_when(found)}"
     if states == {_State.ALIVE}:
         text += "; the server answered other questions meanwhile, so they waited for something like a lock, a replica "
         text += "or a pooler's connection"
     return Problem(NO_ANSWERS, text)
+
+
+def _who_stopped(probes: Sequence[Probe], when: str) -> str:
+    """One dead server of several can hold up all clients, because each of them soon needs one of its keys."""
+    servers = max(probe.servers for probe in probes)
+    silent = sorted({address for probe in probes for address in probe.silent})
+    if len(silent) >= servers or servers == 1:
+        return f"the server stopped answering {when}"
+    if not silent:
+        return f"at least one of the {servers} servers stopped answering {when}"
+    others = counted(servers - len(silent), "other server")
+    return f"operations got no answer {when}; {', '.join(silent)} stopped answering, while {others} answered"
 
 
 def _when(found: Sequence[_Silence]) -> str:
@@ -87,18 +101,20 @@ def _when(found: Sequence[_Silence]) -> str:
 
 def _state_of_server(summary: Summary, silence: _Silence) -> _State:
     """What the probes within a silence have shown. An answer after its end may come from a server that is back."""
-    counters = counters_of(summary.diagnosis) if summary.diagnosis else None
-    start_ns, end_ns = summary.started_wall_ns + silence.start_ns, summary.started_wall_ns + silence.end_ns
-    state = _State.UNKNOWN
-    for probe in counters.probes if counters else ():
-        if not start_ns <= probe.asked_wall_ns <= end_ns:
-            continue
+    end_ns, state = summary.started_wall_ns + silence.end_ns, _State.UNKNOWN
+    for probe in _probes_in(summary, silence):
         is_within = probe.ended_wall_ns <= end_ns
         if probe.is_answered and is_within:
             state = _State.ALIVE
         elif is_within or end_ns - probe.asked_wall_ns >= _PATIENCE_NS:
             return _State.STOPPED
     return state
+
+
+def _probes_in(summary: Summary, silence: _Silence) -> list[Probe]:
+    counters = counters_of(summary.diagnosis) if summary.diagnosis else None
+    start_ns, end_ns = summary.started_wall_ns + silence.start_ns, summary.started_wall_ns + silence.end_ns
+    return [probe for probe in counters.probes if start_ns <= probe.asked_wall_ns <= end_ns] if counters else []
 
 
 def has_outage(summary: Summary) -> bool:

@@ -131,8 +131,12 @@ class ServerWatcher:
     def servers(self) -> int:
         return len(self._first.reading.samples) if self._first else 0
 
-    async def is_answered(self) -> bool:
-        return 0 < self.servers <= len((await self._timed()).reading.samples)
+    async def silent_servers(self) -> tuple[str, ...]:
+        expected = self._first.reading.samples if self._first else {}
+        found = (await self._timed()).reading.samples if expected else {}
+        if len(found) >= len(expected):  # after a failover, other servers may have taken their places
+            return ()
+        return tuple(address for address in expected if address not in found)
 
     async def end(self, summary: Summary) -> Summary:
         if self._first is None:

@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import itertools
 import re
 import signal
 import subprocess
@@ -9,7 +10,7 @@ import subprocess
 import pytest
 from pgbouncer import SessionPgBouncer
 from serverkit import invoke, session_on, started
-from servers import MariaDB, PostgreSQL
+from servers import MariaDB, PostgreSQL, RedisCluster
 from shared_servers import on
 
 from ycsbpy.drivers.connection_log import ConnectionLog, logging_to
@@ -65,10 +66,26 @@ def test_a_frozen_server_is_no_queue(server, table, engine, tmp_path):
     path = tmp_path / "run.json"
     with reading(server, table, engine, path, giveupafter=5, **server.impatient) as run, server.frozen():
         output = run.stdout.read()
-    (text,) = (each.text for each in read_document(str(path)).headlines if "the server stopped answering" in each.text)
+    (text,) = (each.text for each in read_document(str(path)).headlines if "stopped answering" in each.text)
     assert text.endswith("until the end")
     assert not any(advice in output for advice in ("may queue", "--threads", "Too few clients", "No cause stands out"))
     assert "Busy machine" not in output
+
+
+@both_paths
+@pytest.mark.parametrize("fault", [signal.SIGKILL, signal.SIGSTOP], ids=["killed", "frozen"])
+def test_one_master_that_stops_is_named_and_the_others_have_not_stopped(table, engine, fault, tmp_path):
+    RedisCluster.require()
+    path = tmp_path / "run.json"
+    patient = {"redis.read_timeout": "6s", "redis.dial_timeout": "6s"}
+    with RedisCluster() as cluster, reading(cluster, table, engine, path, giveupafter=6, **patient) as run:
+        cluster.processes()[1].send_signal(fault)
+        assert any(before == after for before, after in itertools.pairwise(counts(run)))
+        assert any("-FAILED" in line for line in run.stdout)
+        problems = problems_after_interrupt(run, path)
+    text = " ".join(problems.values())
+    assert f"127.0.0.1:{cluster.ports[1]} stopped answering, while 2 other servers answered" in text
+    assert "the server stopped answering" not in text
 
 
 @contextlib.contextmanager

@@ -27,6 +27,7 @@ _COUNTERS: Table = {
 }
 _NOT_COUNTED = ("hlen", "hkeys", "hdel", "exists", "asking", "ping", "info", "replconf", "cluster", "config")
 """Commands for the upkeep of servers, and those of which an operation needs a varying number."""
+_ONE_OF_SEVERAL_S = 2.0
 _SETTINGS = ("maxmemory", "maxmemory-policy", "io-threads", "save")
 _PAUSES_SYNCS = "no-appendfsync-on-rewrite"
 
@@ -51,7 +52,7 @@ async def read_redis(router: Router, *, has_info: bool, has_hashes: bool) -> Rea
     if not has_info:  # twemproxy would close the connection, which the notes need
         return Reading(gap=f"{EVERYTHING} (a proxy or an ACL refuses INFO)")
     masters = router.masters()
-    answers = await asyncio.gather(*(_read_one(router, master) for master in masters))
+    answers = await asyncio.gather(*(_read_in_time(router, master) for master in masters))
     samples, gap = {}, ""
     for master, (info, _) in zip(masters, answers, strict=True):
         address = master.connector.place.removeprefix("redis at ")
@@ -72,6 +73,15 @@ async def read_redis(router: Router, *, has_info: bool, has_hashes: bool) -> Rea
         layout=_layout(router, first_info, has_hashes=has_hashes),
     )
     return Reading(samples, setup, syncs.gap, requests_per_record=requests)
+
+
+async def _read_in_time(router: Router, server: Server) -> tuple[dict[str, str], dict[str, str]]:
+    """A master that hangs must not use up the time in which the others can be read."""
+    try:
+        async with asyncio.timeout(_ONE_OF_SEVERAL_S if len(router.masters()) > 1 else None):
+            return await _read_one(router, server)
+    except TimeoutError:
+        return {}, {}
 
 
 async def _read_one(router: Router, server: Server) -> tuple[dict[str, str], dict[str, str]]:
