@@ -61,6 +61,7 @@ nav:
       - shell.md
       - commandline.md
   - Reference:
+      - glossary.md
       - cli.md
       - properties.md
       - limits.md

@@ -19,6 +19,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import pytest
 from click.testing import CliRunner
+from servers import MariaDB, PostgreSQL
 
 from ycsbpy import load
 from ycsbpy.cli.app import app
@@ -63,6 +64,19 @@ INSTEAD = {
     "--store 4 ": """--store "$(ycsbpy playground display --json | {last_store})" """,
 }  # fmt: skip
 """What stands there → what is run."""
+
+URLS = {
+    "postgres://bench@db1/test": (PostgreSQL, "postgres://root@{address}/postgres"),
+    "mysql://bench@db2/test": (MariaDB, "mysql://root@{address}/test"),
+}
+"""The URLs in the text → the server that is started for each, and its URL."""
+SHORTER_ON_SERVERS = {
+    "recordcount=1000000": "recordcount=200",
+    "--threads 64": "--threads 4",
+    "--duration 1m --repeat 3": "-p operationcount=100",
+    "--duration 1m": "-p operationcount=100",
+    "ycsbpy capacity": "ycsbpy capacity --help",  # checks the flags; capacity.md's search is run, for half a minute
+}
 
 ELSEWHERE = {
     "docs/databases.md": "it needs database servers; tests/drivers/servers/integration starts them",
@@ -128,7 +142,9 @@ def to_run(block: Block) -> str:
     return "".join(line for line in block.text.splitlines(keepends=True) if line.strip() not in NOT_RUN)
 
 
-RUN = [block for block in COMMANDS if block.page not in ELSEWHERE and to_run(block).strip()]
+WITH_URLS = [block for block in COMMANDS if any(url in block.text for url in URLS)]
+"""The blocks that name a database server. Those of a page go on from each other."""
+RUN = [block for block in COMMANDS if block.page not in ELSEWHERE and block not in WITH_URLS and to_run(block).strip()]
 
 
 @pytest.fixture
@@ -196,6 +212,22 @@ def test_commands(block: Block, loaded: MiniCluster, folder: Path) -> None:
         assert done.stdout == block.prints
 
 
+@pytest.mark.parametrize("page", sorted({block.page for block in WITH_URLS}))
+def test_commands_on_database_servers(page, shared_servers, folder):
+    script = "".join(block.text for block in WITH_URLS if block.page == page)
+    for written, (kind, url) in URLS.items():
+        if written in script:
+            script = script.replace(written, url.format(address=shared_servers.of(kind).address))
+    for written, instead in SHORTER_ON_SERVERS.items():
+        script = script.replace(written, instead)
+    script = f"export YCSBPY_TABLE={Path(page).stem.lower()}_example\n{script}"  # other tests share the servers
+    done = subprocess.run(
+        [*SHELLS["sh"], script], cwd=folder, env=environment(folder), capture_output=True, text=True, check=False,
+        stdin=subprocess.DEVNULL,
+    )  # fmt: skip
+    assert done.returncode == 0, f"{script}\n{done.stdout}\n{done.stderr}"
+
+
 @pytest.mark.parametrize(
     "block",
     [block for block in BLOCKS if block.language == "properties"],
@@ -239,7 +271,7 @@ def test_commands_that_are_not_run_have_valid_flags() -> None:
 
 def test_most_blocks_are_run_and_nothing_is_listed_that_is_not_there() -> None:
     assert len(COMMANDS) >= 14
-    assert len(RUN) >= sum(block.page not in ELSEWHERE for block in COMMANDS) - 6
+    assert len({*RUN, *WITH_URLS}) >= sum(block.page not in ELSEWHERE for block in COMMANDS) - 6
     text = "".join(block.text for block in COMMANDS)
     lines = {line.strip() for line in text.splitlines()}
     assert [written for written in INSTEAD if written not in text] == []
