@@ -1,16 +1,22 @@
 """PostgreSQL's conventions on real servers and both paths: sessions, TLS, logins, several hosts, and Pgpool-II."""
 
+import asyncio
 from urllib.parse import quote
 
 import pytest
 from click.testing import CliRunner
-from postgres_standby import WithStandby
+from postgres_standby import Pgpool, WithStandby
 from processes import reserved_port
 from servers import PASSWORD, PostgreSQL
 from shared_servers import on
 
 import ycsbpy
 from ycsbpy.cli.app import app
+from ycsbpy.config import make_config
+from ycsbpy.drivers.registry import driver_properties
+from ycsbpy.drivers.servers.sql.postgres_hosts import Hosts
+from ycsbpy.drivers.servers.sql.postgres_login import WrongRoleError
+from ycsbpy.drivers.servers.sql.postgres_settings import PostgresSettings
 from ycsbpy.errors import ClusterError
 
 pytestmark = pytest.mark.long
@@ -130,3 +136,51 @@ def test_each_host_has_its_reason(server):
         done = CliRunner().invoke(app, ["run", url, "-P", "workloadc"])
     assert done.exit_code == 4
     assert f"{dead}: nothing listens there; {server.address}: it is not standby" in " ".join(done.stderr.split())
+
+
+def verify_on_both_paths(url, table):
+    for engine in ("native", "python"):
+        words = ["verify", "data", url, "--table", table, "--threads", "2", "-p", f"engine={engine}"]
+        done = CliRunner().invoke(app, words)
+        assert done.exit_code == 0, done.output
+
+
+@on(WithStandby)
+def test_checks_read_the_primary_among_hosts_that_share_the_load(server, table):
+    hosts = f"{server.standby.address},{server.address}"
+    with server.standby.lagging():  # it will not even have the table
+        load(f"postgres://{server.address}/postgres", table, "auto")
+        verify_on_both_paths(f"postgres://{hosts}/postgres?load_balance_hosts=random", table)
+
+
+@on(WithStandby)
+def test_checks_read_the_primary_behind_pgpool(server, table):
+    Pgpool.require()
+    with Pgpool(server) as pgpool, server.standby.lagging():
+        load(f"postgres://{pgpool.address}/postgres", table, "auto")
+        verify_on_both_paths(f"postgres://{pgpool.address}/postgres", table)
+
+
+@on(PostgreSQL, fixture="secured")
+def test_direct_tls_names_the_version_that_it_needs(secured, table):
+    url = f"postgres://{secured.address}/postgres?sslnegotiation=direct"
+    if int(secured.sql("SHOW server_version_num")) >= 170000:
+        load(url, table, "auto", **WITHOUT_NOTES)
+    else:
+        with pytest.raises(ClusterError, match=r"sslnegotiation=direct needs PostgreSQL 17"):
+            load(url, table, "auto", **WITHOUT_NOTES)
+
+
+def test_hosts_of_the_wrong_role_take_no_turn():
+    properties = {"pg.host": "primary,a,b", "pg.load_balance_hosts": "random", "pg.target_session_attrs": "standby"}
+    hosts = Hosts(PostgresSettings.from_config(make_config(properties, extra=driver_properties("pg"))), str)
+
+    async def log_in(attempt):
+        if attempt.server.host == "primary":
+            raise WrongRoleError(attempt.role)
+        return attempt.server.host
+
+    async def connect_six():
+        return [await hosts.connect(log_in) for _ in range(6)]
+
+    assert sorted(asyncio.run(connect_six())) == ["a", "a", "a", "b", "b", "b"]

@@ -6,6 +6,7 @@ import asyncio
 import re
 import secrets
 import string
+from contextlib import nullcontext
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, ClassVar, Self, TypeVar
 
@@ -13,7 +14,7 @@ import asyncpg
 
 from ycsbpy.config.masking import safe_text
 from ycsbpy.drivers.native_path import NeedsPythonError
-from ycsbpy.drivers.own_reads import reads_the_leader
+from ycsbpy.drivers.own_reads import reading_the_leader, reads_the_leader
 from ycsbpy.drivers.servers.renewals import Renewals
 from ycsbpy.drivers.servers.sql.dialect import (
     NO_TABLE,
@@ -296,6 +297,17 @@ class PostgresPath(SqlPath):
     codec: ClassVar[str] = "postgres"
     _dialect: Postgres
 
+    def __init__(self, driver: SqlDriver) -> None:
+        super().__init__(driver)
+        self._is_check = reads_the_leader()  # the engine's threads and logins run in other contexts
+
+    def answer(self, topic: str, words: Sequence[bytes]) -> Words:
+        """A check's reads name a catalog, as in ``_for_primary``. For the engine, they must begin with SELECT."""
+        answer = super().answer(topic, words)
+        if self._is_check and topic in ("read", "read_many"):
+            return (f"SELECT * FROM ({_NAMES_CATALOG}{answer[0]!s}) AS found",)  # noqa: S608  it is our own statement
+        return answer
+
     async def log_in(self, wire: Wire, pool: int, number: int) -> Words:
         settings = self._dialect.settings
 
@@ -307,7 +319,8 @@ class PostgresPath(SqlPath):
             await handshake.authenticate(request, wire.link.peer_certificate)
             await handshake.finish()
 
-        await self._dialect.log_in(log_in_by)
+        with reading_the_leader() if self._is_check else nullcontext():
+            await self._dialect.log_in(log_in_by)
         return (f"ycsbpy_{secrets.token_hex(12)}_",)
 
 

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, TypeVar
 
 from ycsbpy.drivers.connection_log import connection_log
 from ycsbpy.drivers.native_path import NeedsPythonError
+from ycsbpy.drivers.own_reads import reads_the_leader
 from ycsbpy.drivers.servers.sql.dialect import NoTlsError
 from ycsbpy.drivers.servers.sql.postgres_login import Attempt, NotAdmittedError, WrongRoleError
 
@@ -30,6 +31,8 @@ class Hosts:
         self._uses_tls: dict[Server, bool] = {}
         """The first connection to a server decides for all."""
         self._turn = 0
+        self._wrong_role: set[Server] = set()
+        """These take no turn, so that the others share the load evenly."""
         self.latest: Attempt | None = None
         """How the last connection was made."""
         attempts = len(self._roles) * len(settings.servers)
@@ -43,7 +46,7 @@ class Hosts:
             return await self._connect_to(servers[0], settings.wanted_role, log_in)
         reasons: dict[Server, str] = {}
         down: list[Server] = []
-        for role in self._roles:
+        for role in self._roles_now():
             for server in [server for server in servers if server not in down]:
                 try:
                     async with asyncio.timeout(settings.server_seconds):
@@ -52,6 +55,8 @@ class Hosts:
                     raise
                 except WrongRoleError as error:
                     reasons[server] = str(error)
+                    if role in self._roles:
+                        self._wrong_role.add(server)
                 except TimeoutError:
                     reasons[server] = f"no answer within {settings.server_seconds:.3g} s"
                     down.append(server)
@@ -59,16 +64,24 @@ class Hosts:
                     reasons[server] = self._why_not(error)
                     down.append(server)
                 else:
+                    self._wrong_role.discard(server)
                     for missing in down if settings.spreads_load else ():
                         connection_log().left_out(f"pg at {missing}", reasons[missing])
                     return connection
         raise ConnectionError("; ".join(f"{server}: {reason}" for server, reason in reasons.items()))
 
+    def _roles_now(self) -> tuple[str, ...]:
+        """Our own checks do not share the load with a standby, which may lag."""
+        if self._settings.spreads_load and self._roles == ("any",) and reads_the_leader():
+            return "primary", "any"
+        return self._roles
+
     def _in_order(self) -> list[Server]:
         servers = list(self._settings.servers)
         if self._settings.spreads_load:
-            first, self._turn = self._turn, (self._turn + 1) % len(servers)
-            return servers[first:] + servers[:first]
+            fitting = [server for server in servers if server not in self._wrong_role] or servers
+            first, self._turn = self._turn % len(fitting), self._turn + 1
+            return list(dict.fromkeys([*fitting[first:], *fitting[:first], *servers]))
         if self.latest is not None:
             servers.remove(self.latest.server)
             servers.insert(0, self.latest.server)

@@ -89,9 +89,13 @@ class Handshake:
         ``NotAdmittedError`` if the server might take the other choice about TLS."""
         server, tls = self._attempt.server, self._attempt.tls
         await self._channel.connect(server.target)
-        if tls is not None:
-            if not self._settings.starts_with_tls:
-                await self._ask_for_tls()
+        if tls is not None and self._settings.starts_with_tls:
+            try:
+                await self._channel.start_tls(tls, server.host)
+            except ConnectionResetError:
+                raise ConnectionError("it has hung up; pg.sslnegotiation=direct needs PostgreSQL 17") from None
+        elif tls is not None:
+            await self._ask_for_tls()
             await self._channel.start_tls(tls, server.host)
         parameters = "".join(f"{name}\0{text}\0" for name, text in self._settings.startup.items())
         await self._send(b"", struct.pack(">I", _VERSION_3) + parameters.encode() + b"\0")
