@@ -5,20 +5,24 @@ from __future__ import annotations
 import asyncio
 import time
 from contextlib import closing
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import SystemClock
+from ycsbpy.drivers.connection_log import connection_log
 from ycsbpy.errors import (
     ClusterError,
 )
 from ycsbpy.jobs.fresh_values import equal_values, seed_values
+from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.running_job import not_written
 from ycsbpy.jobs.strict_checks import save_log
 from ycsbpy.measure.progress import Observers
 from ycsbpy.ops import Phase
 from ycsbpy.runner.phases import run_phase
-from ycsbpy.tables.load_progress import ProgressKeeper
+from ycsbpy.tables.load_progress import RESUME, ProgressKeeper
+from ycsbpy.tables.refill import can_find_holes, plan_refill
 from ycsbpy.wording import counted
 
 if TYPE_CHECKING:
@@ -52,10 +56,14 @@ async def run_phases(
     with closing(SystemClock()) as clock:
         for plan in unmeasured:
             if not stop.reason:
+                if plan.phase == Phase.LOAD:
+                    running.say(f"loading {counted(plan.count or 0, 'record')} first, unmeasured")
                 await _run_unmeasured(running, plan, workload, driver, clock)
+        keeper = None if stop.reason else await _keeper(running, workload, table)
+        if keeper is not None and table is not None and keeper.earlier:
+            await _fill_holes(running, keeper, table, driver, clock)
         if not stop.reason:
             client = driver if files.history is None else files.history.recorded(driver)
-            keeper = await _keeper(running, workload, table)
             observer = running.observer if keeper is None else Observers(running.observer, keeper)
             sinks = job.journal.following(files.sinks, measured, running.document(), running.say)
             summary = await job.measure(
@@ -75,8 +83,6 @@ async def _run_unmeasured(
 ) -> None:
     """Run a phase that is not measured. Failures end the job after a load, and cause a warning after a warm-up."""
     is_load = plan.phase == Phase.LOAD
-    if is_load:
-        running.say(f"loading {counted(plan.count or 0, 'record')} first, unmeasured")
     start = None if is_load else running.start
     summary = await run_phase(plan, workload, driver, clock, stop=running.stop, observer=running.observer, start=start)
     if running.stop.reason:
@@ -92,11 +98,34 @@ async def _run_unmeasured(
 async def _keeper(running: RunningJob, workload: Workload, table: Table | None) -> ProgressKeeper | None:
     """If the job loads a table that stays: describe the table, and return what stores the progress there."""
     job = running.job
-    if job.command != "load" or not job.follows_properties or table is None or not table.keeps_notes:
+    if job.command != "load" or not job.follows_properties or table is None:
         return None
-    keeper = ProgressKeeper(table, job.config, workload)
-    await running.stop.unless_requested(keeper.begin(job.seed, running.say, running.warn))
+    keeper = running.keeper = ProgressKeeper(table, job.config, workload)
+    connection_log().listeners.append(keeper.disturbances.server_lost)
+    if can_find_holes(job.config, workload):
+        table.load = keeper.disturbances
+    if table.keeps_notes:
+        await running.stop.unless_requested(keeper.begin(job.seed, running.say, running.warn))
     return keeper
+
+
+async def _fill_holes(
+    running: RunningJob, keeper: ProgressKeeper, table: Table, driver: Driver | SyncDriver, clock: SystemClock
+) -> None:
+    """Before a load continues, write the earlier records again that the database has lost."""
+    job = running.job
+    refill = await running.stop.unless_requested(plan_refill(job, driver, table, keeper, running.say))
+    if refill is None:
+        return
+    running.warn(
+        f"--resume: {refill.holes}; the load writes {'it' if refill.holes.missing == 1 else 'them'} again first"
+    )
+    for config in refill.loads:
+        if not running.stop.reason:
+            load = Job.of("load", job.database, config.with_value("seed", str(job.seed), RESUME))
+            seed_values(load, load.workload)
+            plan = replace(phase_plans(load, load_first=False)[-1], seconds=None, interval=0.0, objectives=())
+            await _run_unmeasured(running, plan, load.workload, driver, clock)
 
 
 async def _finish_files(running: RunningJob, files: Recording, summary: Summary) -> None:

@@ -9,19 +9,18 @@ from ycsbpy.jobs.server_checks import user_of
 from ycsbpy.tables.analysis import analyze
 from ycsbpy.tables.deleted_records import noting_deletes
 from ycsbpy.tables.deletion import Deletion
+from ycsbpy.tables.load_check import LoadCheck
 from ycsbpy.tables.losses import loss_after
 from ycsbpy.tables.table import Table
-from ycsbpy.tables.users import using
+from ycsbpy.tables.users import Presence, using
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
 
-    from ycsbpy.drivers.base import Driver, SyncDriver
     from ycsbpy.jobs.database import Database
     from ycsbpy.jobs.job import Job, Say
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.jobs.server_checks import Ready
-    from ycsbpy.workload.base import Workload
 
 __all__ = ["drop_data", "prepared_table"]
 
@@ -31,21 +30,22 @@ async def prepared_table(running: RunningJob, database: Database, ready: Ready) 
     """Drop and create the table, and let other commands see that this job uses it while the block runs. After a stop,
     nothing may have been prepared."""
     async with AsyncExitStack() as stack:
-        await running.stop.unless_requested(_prepare(running, database, ready, stack))
+        presence = await running.stop.unless_requested(_prepare(running, database, ready, stack))
         yield
         if running.ran:
-            await _conclude(running, ready.driver, ready.workload, ready.table)
+            await _conclude(running, ready, presence)
 
 
-async def _prepare(running: RunningJob, database: Database, ready: Ready, stack: AsyncExitStack) -> None:
-    job, driver, table = running.job, ready.driver, ready.table
+async def _prepare(running: RunningJob, database: Database, ready: Ready, stack: AsyncExitStack) -> Presence | None:
+    job, driver, table, presence = running.job, ready.driver, ready.table, None
     if table is not None and job.drops:
         await drop_data(job, table, running.say)
     if table is not None and job.writes:
-        await stack.enter_async_context(using(table, user_of(job), running.report, running.stop))
+        presence = await stack.enter_async_context(using(table, user_of(job), running.report, running.stop))
         await table.catalog.create(table.name)
         await stack.enter_async_context(noting_deletes(job, driver, table, ready.workload))
     await database.prepare(running, driver)
+    return presence
 
 
 async def drop_data(job: Job, table: Table, say: Say) -> None:
@@ -58,9 +58,14 @@ async def drop_data(job: Job, table: Table, say: Say) -> None:
     await table.refresh()
 
 
-async def _conclude(running: RunningJob, driver: Driver | SyncDriver, workload: Workload, table: Table | None) -> None:
-    job = running.job
-    if problem := await running.stop.unless_requested(loss_after(job, driver, table, workload, running.phases[-1])):
+async def _conclude(running: RunningJob, ready: Ready, presence: Presence | None) -> None:
+    job, table, summary, stop = running.job, ready.table, running.phases[-1], running.stop
+    problem = await stop.unless_requested(loss_after(job, ready.driver, table, ready.workload, summary))
+    if problem is None and table is not None and presence is not None and running.keeper is not None:
+        check = LoadCheck(job, ready.driver, table, running.keeper, summary)
+        await stop.unless_requested(check.perform(presence, running.say))
+        problem = check.problem()
+    if problem is not None:
         running.problems.append(problem)
     if job.command == "load" and table is not None:
-        await running.stop.unless_requested(analyze(table, job.config, running.say, running.warn))
+        await stop.unless_requested(analyze(table, job.config, running.say, running.warn))

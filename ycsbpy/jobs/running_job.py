@@ -23,6 +23,7 @@ if TYPE_CHECKING:
     from ycsbpy.report.document import Document
     from ycsbpy.runner.common_start import CommonStart
     from ycsbpy.runner.stop import StopSignal
+    from ycsbpy.tables.load_progress import ProgressKeeper
 
 __all__ = ["RunningJob", "not_written"]
 
@@ -45,6 +46,8 @@ class RunningJob:
     phases: list[Summary] = field(default_factory=list)
     ran: bool = False
     """Whether the measured phase has run."""
+    keeper: ProgressKeeper | None = None
+    """Follows the records of a load, if its table stays."""
     cluster: dict[str, str] = field(default_factory=dict)
     driver: dict[str, str] = field(default_factory=dict)
     warnings: list[str] = field(default_factory=list)

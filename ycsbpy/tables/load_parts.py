@@ -40,6 +40,16 @@ class Part(NamedTuple):
         end = first + (settings.operations or 0)
         return cls(first, first, end, shard.index, shard.count, settings.batch, config.integer("recordcount"))
 
+    def record_at(self, offset: int) -> int:
+        """The number of a record of this shard, which counts its own records from 0. Shards take batches in turn."""
+        turn, place = divmod(offset, self.batch)
+        return self.first + (turn * self.shards + self.shard) * self.batch + place
+
+    def offset_of(self, record: int) -> int:
+        """The reverse of ``record_at``. For a record of another shard, it is the offset of the next own record."""
+        turn, place = divmod(record - self.record_at(0), self.shards * self.batch)
+        return turn * self.batch + min(place, self.batch)
+
     def name(self, config: Config, loaded_with: Mapping[str, str] | None = None) -> str:
         """The name of its note. It also depends on what the records look like, by default as in the configuration."""
         description = {**as_in_releases(loaded_with or description_of(config)), "recordcount": str(self.recordcount)}

@@ -1,7 +1,8 @@
 """Stores how far a load has come, so that ``--resume`` can continue it after Ctrl-C, ``kill -9`` or a reboot.
 
 Once a second, each load generator writes a note beside the description of its table (``description``). It
-contains the number of the first record that may be missing.
+contains the number of the first record that was not acknowledged, and the places before it at which the database may
+have lost records (``suspects``).
 """
 
 from __future__ import annotations
@@ -16,10 +17,12 @@ from ycsbpy.config.values import printable
 from ycsbpy.formats import Format
 from ycsbpy.measure.progress import Silent
 from ycsbpy.tables.description import DELETES, DESCRIPTION, DROPPING, Description, as_in_releases
+from ycsbpy.tables.disturbances import Disturbances
 from ycsbpy.tables.load_parts import PREFIX, Part, first_missing
+from ycsbpy.tables.suspects import Suspects
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
+    from collections.abc import Callable, Iterable, Mapping
 
     from ycsbpy.config import Config
     from ycsbpy.measure.progress import Progress
@@ -27,10 +30,13 @@ if TYPE_CHECKING:
     from ycsbpy.tables.table import Table
     from ycsbpy.workload.base import Workload
 
-__all__ = ["ProgressKeeper", "stored_parts"]
+__all__ = ["RESUME", "ProgressKeeper", "stored_parts", "stored_suspects", "suspects_of_resume"]
 
 FORMAT = Format("load progress", 2, key="format")
 """Version 1 is the list ``[first, next]``. Only the hash in its name tells to which load it belongs."""
+
+RESUME = "--resume"
+"""The origin of the properties that a continued load has taken from its progress."""
 
 _LAST_S = 3.0
 
@@ -57,6 +63,19 @@ def _parsed(config: Config, name: str, text: str, loaded_with: Mapping[str, str]
     return next((part for part in possible if part.name(config, loaded_with) == name), None)
 
 
+def stored_suspects(table: Table, names: Iterable[str]) -> Suspects:
+    """The places at which the loads with these notes may have lost records."""
+    return sum((Suspects.of_note(table.note(name, FORMAT) or {}) for name in names), Suspects())
+
+
+def suspects_of_resume(table: Table, config: Config, start: int) -> Suspects:
+    """Where records may be missing before the record ``start``, at which a load is continued. The end of each earlier
+    part is suspect: its process may have died with the server, and its note may have survived its last records."""
+    parts = {name: part for name, part in stored_parts(table, config).items() if part is not None}
+    ends = Suspects.at(start - 1, *(part.next - 1 for part in parts.values() if part.next > part.first))
+    return (stored_suspects(table, parts) + ends).before(start)
+
+
 class ProgressKeeper(Silent):
     """Stores the progress of a load, as an observer of its phase."""
 
@@ -64,15 +83,23 @@ class ProgressKeeper(Silent):
         self._table = table
         self._config = config
         self._workload = workload
-        self._part = Part.of(config)
-        self._name = self._part.name(config)
+        self.part = Part.of(config)
+        """The records that this command has to write."""
+        self.disturbances = Disturbances(self.part, workload)
+        self.earlier = range(self.part.first, self.part.first)
+        """With ``--resume``: the records before ``part`` that earlier commands have loaded."""
+        self._first = self._next = self.part.first
+        """The records between these two were acknowledged, to this command or to earlier ones."""
+        self._name = self.part.name(config)
         self._writing: asyncio.Task[None] | None = None
 
     async def begin(self, seed: int, say: Callable[[str], None], warn: Callable[[str], None]) -> None:
         """Describe the table, and note that the load begins."""
-        table, config, part = self._table, self._config, self._part
+        table, config, part = self._table, self._config, self.part
         old, new, parts = table.description, Description.of(config, seed), stored_parts(table, config)
-        outdated = [name for name in (DROPPING, DELETES) if name in table.notes]
+        if config.origin("insertstart") == RESUME:
+            self.earlier = range(_first_written([each for each in parts.values() if each], part.first), part.first)
+        outdated = [name for name in (DROPPING, DELETES) if name in table.notes and not self.earlier]
         if DROPPING in outdated:
             warn(f"the drop of {table} was interrupted; records that this load does not replace may remain")
         shapes = (new.shape, as_in_releases(new.shape))
@@ -91,8 +118,12 @@ class ProgressKeeper(Silent):
         firsts = [each.first for each in earlier if first_missing(earlier, each.first) >= part.first]
         if (own := parts.get(self._name)) is not None and own.next >= part.first:
             firsts.append(own.first)
-        self._part = part._replace(first=min([part.first, *firsts]))  # the records before are there
-        await self._write(part.next)
+        self._first = min([part.first, *firsts])
+        if not self.earlier:
+            self.disturbances.suspects += stored_suspects(table, parts.keys() & {self._name}).before(part.first)
+        elif table.load is not None:  # which means that the holes will be searched
+            self.disturbances.suspects += suspects_of_resume(table, config, part.first)
+        await self._write()
         if new.all_records > (loaded := config.integer("recordcount")):
             say(
                 f"the table has {new.all_records:,} records from an earlier load; later commands use the first "
@@ -109,22 +140,43 @@ class ProgressKeeper(Silent):
         return now is None or now.workload != new.workload or now.is_shared
 
     def progress(self, progress: Progress) -> None:
+        self.disturbances.window_ended(progress.window)
         if self._writing is None or self._writing.done():
-            self._writing = asyncio.create_task(self._write(self._next()))
+            self._advance()
+            self._writing = asyncio.create_task(self._write())
 
     async def end(self, summary: Summary) -> None:
-        """Store the progress for the last time. This takes a few seconds at most, also if the database is gone."""
-        is_complete = summary.accounting.ok == summary.accounting.planned
+        """Store the progress after the last operation."""
+        self.disturbances.window_ended(summary.windows[-1] if summary.windows else None)
+        self._advance()
+        if summary.accounting.ok == summary.accounting.planned:
+            self._next = self.part.end
+        await self._write_soon()
+
+    async def replace_suspects(self, holes: list[range]) -> None:
+        """The suspect places of ``earlier`` and ``part`` were searched, and only these holes were found."""
+        self.disturbances.suspects = self.disturbances.suspects.before(self.earlier.start) + Suspects(holes)
+        await self._write_soon()
+
+    def _advance(self) -> None:
+        part = self.part
+        whole_turns = self._workload.loaded_operations() // part.batch
+        self._next = min(part.end, part.first + whole_turns * part.batch * part.shards)
+
+    async def _write_soon(self) -> None:
+        """This takes a few seconds at most, also if the database is gone."""
         with suppress(TimeoutError):
             async with asyncio.timeout(_LAST_S):
-                if self._writing is not None:
+                if self._writing is not None and not self._writing.done():
                     await self._writing
-                await self._write(self._part.end if is_complete else self._next())
+                await self._write()
 
-    def _next(self) -> int:
-        part = self._part
-        return min(part.end, part.next + self._workload.loaded_operations() // part.batch * part.batch * part.shards)
+    async def _write(self) -> None:
+        part = self.part._replace(first=self._first, next=self._next)
+        suspects = self.disturbances.suspects.before(part.next)  # --resume writes the later records anyway
+        await self._table.write(self._name, json.dumps({**FORMAT.marker, **part._asdict(), **suspects.for_note()}))
 
-    async def _write(self, next_record: int) -> None:
-        text = json.dumps({**FORMAT.marker, **self._part._asdict(), "next": next_record})
-        await self._table.write(self._name, text)
+
+def _first_written(parts: list[Part], end: int) -> int:
+    """The record from which on these parts have written all records up to ``end``; of a shard, its own ones."""
+    return min([end, *(part.first for part in parts if part.next >= end or first_missing(parts, part.first) >= end)])

@@ -9,13 +9,13 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.settings import is_cache
 from ycsbpy.config.values import printable
-from ycsbpy.errors import ClusterError, DataIntegrityError, RunError
+from ycsbpy.errors import ClusterError, DataIntegrityError, NotSupportedError, RunError
 from ycsbpy.measure.problems import Problem
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.tables.deleted_records import deletes
-from ycsbpy.tables.insert_position import SAMPLE, missing_share
+from ycsbpy.tables.insert_position import SAMPLE, exist, missing_share
 from ycsbpy.tables.load_parts import Part, first_missing
-from ycsbpy.tables.load_progress import stored_parts
+from ycsbpy.tables.load_progress import stored_parts, stored_suspects
 from ycsbpy.tables.table import Table
 from ycsbpy.tables.users import check_not_dropped
 from ycsbpy.workload.registry import make_workload
@@ -32,6 +32,7 @@ UNFINISHED, OTHER_KEYS = "Load unfinished", "Other keys"
 NOT_FOUND = "Records not found"
 
 _WITHIN_S = 5.0
+_FIRST = 256
 
 
 def may_miss(job: Work, missing: float, count: int) -> bool:
@@ -49,6 +50,7 @@ async def check_records(
             if table is not None:
                 if parts := _parts(table, job.config):
                     await _check_load(job, report, driver, parts, records)
+                    await _check_holes(job, report, driver, table, records)
                 elif job.workload.needs_load and table.keeps_notes:
                     await _check_never_loaded(job, report, table)
                 else:
@@ -78,12 +80,26 @@ async def _check_load(
 ) -> None:
     rest = _unloaded(parts, records)
     share = await missing_share(driver, job.workload, rest) if rest else 0
+    if share == 0 and rest:  # the load may have gone on after a few failed inserts, which are the first of the rest
+        share = (await exist(driver, job.workload, rest[:_FIRST])).count(False) / len(rest)
     if share == 0:  # an earlier load may have written them
         return
     text = _unfinished(job.workload.table, rest)
     is_checked = job.workload.checks or job.workload.strict_data is not None
     matters = is_checked or not may_miss(job, (share or 1) * len(rest), len(records))
     _tell(job, report, Problem(UNFINISHED, text), is_fatal=matters and (job.finds_all or share is None))
+
+
+async def _check_holes(job: Work, report: Report, driver: Driver | SyncDriver, table: Table, records: range) -> None:
+    """Warn if records are still missing at the places that the load has noted. A verification counts them itself."""
+    if job.existing_data or is_cache(job.config) or deletes(job.workload):
+        return
+    names = [name for name, part in stored_parts(table, job.config).items() if part is not None]
+    noted = [place.start for place in stored_suspects(table, names).places if place.start in records]
+    with suppress(NotSupportedError):  # the workload does not number its records
+        if not all(await exist(driver, job.workload, noted)):
+            text = f"the database has lost records of {table} during its load; load --resume writes them"
+            report(Problem(UNFINISHED, text))
 
 
 async def check_finished(driver: Driver | SyncDriver, config: Config) -> None:

@@ -1,4 +1,4 @@
-"""Checks after a load or a run that the table has the records that it should have now."""
+"""Checks after a load or a run that the table is still there, and after deletes that it has the other records."""
 
 from __future__ import annotations
 
@@ -8,11 +8,10 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.errors import ClusterError, RunError
 from ycsbpy.measure.problems import Problem
-from ycsbpy.ops import OpKind, Phase
-from ycsbpy.runner.run_problems import FOR_A_CACHE, asking
+from ycsbpy.ops import OpKind
+from ycsbpy.runner.run_problems import asking
 from ycsbpy.tables.deleted_records import deletes
 from ycsbpy.tables.insert_position import first_free, missing_share
-from ycsbpy.tables.load_parts import Part
 from ycsbpy.tables.loaded_records import NOT_FOUND, may_miss
 from ycsbpy.tables.users import LOST_TABLE
 from ycsbpy.workload.core import CoreWorkload, next_to_delete, records_of
@@ -24,14 +23,9 @@ if TYPE_CHECKING:
     from ycsbpy.tables.work import Work
     from ycsbpy.workload.base import Workload
 
-__all__ = ["LOST", "loss_after"]
-
-LOST = "Records lost"
-"""The title of the problem of a load whose records are gone."""
+__all__ = ["loss_after"]
 
 _WITHIN_S = 10.0
-_LAG_S = (0.0, 0.5, 2.0)
-"""The pauses before each look at the loaded records. Reads may go to a replica that is behind."""
 _LARGE_SAMPLE = 1000
 _WITHOUT_TABLE = ("no_such_table", "wrong_data")
 """The errors that a dropped table causes."""
@@ -46,8 +40,6 @@ async def loss_after(
             if table is not None and await _was_emptied(job, table, workload, summary):
                 text = f"{table} was dropped or emptied during this {job.command}; load it again"
                 return Problem(LOST_TABLE, text, RunError.exit_code)
-            if job.command == "load" and table is not None and not table.is_lost:
-                return await _after_load(job, driver, workload, summary)
             if job.command == "run" and isinstance(workload, CoreWorkload) and deletes(workload):
                 return _vain_deletes(workload, summary) or await _beside_deletes(job, driver, workload, summary)
     return None
@@ -59,21 +51,6 @@ async def _was_emptied(job: Work, table: Table, workload: Workload, summary: Sum
         return False
     has_signs = summary.accounting.not_found or any(one.error in _WITHOUT_TABLE for one in summary.errors)
     return bool(has_signs and summary.accounting.ok and table.description) and await table.is_empty()
-
-
-async def _after_load(job: Work, driver: Driver | SyncDriver, workload: Workload, summary: Summary) -> Problem | None:
-    is_complete = summary.accounting.ok == summary.accounting.planned
-    if not is_complete or not job.follows_properties or workload.sets_ttl(Phase.LOAD):
-        return None
-    part, share = Part.of(job.config), 0.0
-    written = range(part.first + part.shard * part.batch, part.end, part.shards * part.batch)
-    for pause in _LAG_S:
-        await asyncio.sleep(pause)
-        share = await missing_share(driver, workload, written) or 0.0
-        if may_miss(job, share * len(written), len(written)):
-            return None
-    text = f"{share:.0%} of a sample of the loaded records are gone, although the database had acknowledged them"
-    return Problem(LOST, f"{text}; load the table again, or {FOR_A_CACHE}", RunError.exit_code)
 
 
 def _vain_deletes(workload: CoreWorkload, summary: Summary) -> Problem | None:

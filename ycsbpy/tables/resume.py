@@ -1,19 +1,23 @@
 """Finds the rest of an interrupted load: its properties, and the record at which it continues.
 
 A resumed load writes a few records again: those since the progress was last stored, and those that were in flight.
+Before that, it fills the holes that the database has left among the earlier records (``holes``).
 """
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from ycsbpy.config.settings import RunSettings
 from ycsbpy.config.shard import Shard
 from ycsbpy.config.values import printable
-from ycsbpy.errors import UsageError
+from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.tables.description import Description, is_explicit
+from ycsbpy.tables.holes import Acknowledged, HoleSearch, numbers_its_records, stretch_of
 from ycsbpy.tables.insert_position import missing_share
 from ycsbpy.tables.load_parts import Part, first_missing
-from ycsbpy.tables.load_progress import stored_parts
+from ycsbpy.tables.load_progress import RESUME, stored_parts, stored_suspects, suspects_of_resume
+from ycsbpy.tables.refill import can_find_holes, kept_records
 from ycsbpy.tables.users import check_not_dropped
 from ycsbpy.workload.registry import make_workload
 
@@ -48,8 +52,10 @@ async def rest_of_load(driver: Driver | SyncDriver, table: Table, config: Config
     config = _with_range(config, same, parts)
     own = Part.of(config)
     start = min(own.end, _next_record(config, own, parts))
-    if start > own.first and await _are_deleted(driver, table, config, own._replace(next=start)):
-        return config.with_warning("--resume: the records that the load had written are gone, so it begins again")
+    if start > own.first:
+        if await _are_all_gone(driver, table, config, own._replace(next=start)):
+            return config.with_warning("--resume: the records that the load had written are gone, so it begins again")
+        start = await _start_for_holes(driver, table, config, start)
     return None if start == own.end else _between(config, start, own.end)
 
 
@@ -67,7 +73,7 @@ def _as_described(config: Config, description: Description) -> Config:
     if is_explicit(config, "recordcount"):
         del values["recordcount"]
     if config.value("seed") is None and description.seed is not None:
-        config = config.with_value("seed", str(description.seed), "--resume")
+        config = config.with_value("seed", str(description.seed), RESUME)
     return description.taken(config, values, _KEEP)
 
 
@@ -84,7 +90,7 @@ def _with_range(config: Config, same: list[Part], parts: list[Part]) -> Config:
     end = Part.of(config).end
     latest = max((part for part in same if part.end == end), key=lambda part: part.next, default=None)
     if latest is not None and not is_explicit(config, "batch.size"):
-        config = config.with_value("batch.size", str(latest.batch), "--resume")
+        config = config.with_value("batch.size", str(latest.batch), RESUME)
     return config
 
 
@@ -100,20 +106,48 @@ def _next_record(config: Config, own: Part, parts: list[Part]) -> int:
     return max((part.next for part in alike if part.shard == own.shard), default=own.first)
 
 
-async def _are_deleted(driver: Driver | SyncDriver, table: Table, config: Config, part: Part) -> bool:
-    """Whether the records that the part has written were deleted or have expired. Raises ``UsageError`` if some are."""
-    written = range(part.first + part.shard * part.batch, part.next, part.shards * part.batch)
-    share = await missing_share(driver, make_workload(config, 0), written)
-    if share is None:
-        return await table.is_empty()
-    if 0 < share < 1:
-        raise _refusal(config, f"has lost about {share:.0%} of the records that its load had written; {_ANEW}")
-    return share == 1
+async def _are_all_gone(driver: Driver | SyncDriver, table: Table, config: Config, part: Part) -> bool:
+    """Whether the records that the part has written were all deleted or lost, or have expired."""
+    written = range(part.record_at(0), part.next, part.shards * part.batch)
+    try:
+        share = await missing_share(driver, make_workload(config, 0), written)
+    except ClusterError:
+        if await table.is_empty():  # an SQL table may be gone too
+            return True
+        raise
+    return await table.is_empty() if share is None else share == 1
+
+
+async def _start_for_holes(driver: Driver | SyncDriver, table: Table, config: Config, start: int) -> int:
+    """The record at which the load continues if the database may have lost some of those before ``start``.
+
+    That is usually ``start``, because the job looks for holes itself, and fills them.
+    """
+    own, workload = Part.of(config), make_workload(config, 0)
+    stretch = stretch_of(RunSettings.from_config(config, "load"))
+    if not numbers_its_records(workload):  # they cannot be looked up, so those before a lost connection are repeated
+        places = stored_suspects(table, stored_parts(table, config)).before(start).places
+        places = [place for place in places if place.stop > own.first]
+        return _turn_of(own, places[0].start - stretch) if places else start
+    if not can_find_holes(config, workload) or (start < own.end and workload.strict_data is None):
+        return start
+    records = Acknowledged(own, await kept_records(driver, table, workload, range(own.first, start)))
+    search, suspects = HoleSearch(driver, workload, records, stretch), suspects_of_resume(table, config, start)
+    if workload.strict_data is not None:  # the log of a load has one range of records
+        holes = await search.find_all(suspects)
+        return _turn_of(own, holes.ranges[0].start) if holes else start
+    has_holes = await search.finds_any(suspects)
+    return _turn_of(own, records.record(len(records) - 1)) if has_holes else start  # a job needs a record to write
+
+
+def _turn_of(part: Part, record: int) -> int:
+    """The first record of the turn with this one. In a turn, each shard writes one batch."""
+    return max(part.first, record - (record - part.first) % (part.batch * part.shards))
 
 
 def _between(config: Config, first: int, end: int) -> Config:
-    config = config.with_value("insertstart", str(first), "--resume")
-    return config.with_value("insertcount", str(end - first), "--resume")
+    config = config.with_value("insertstart", str(first), RESUME)
+    return config.with_value("insertcount", str(end - first), RESUME)
 
 
 def _refusal(config: Config, reason: str) -> UsageError:

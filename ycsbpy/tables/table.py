@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.config.settings import is_cache
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.capabilities import catalog_of
+from ycsbpy.drivers.own_reads import reading_the_leader
 from ycsbpy.errors import ClusterError
 from ycsbpy.tables.description import DELETES, DESCRIPTION, DROPPING, Description
 from ycsbpy.tables.load_parts import Part
@@ -19,6 +20,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.drivers.catalog import Catalog
     from ycsbpy.formats import Format
+    from ycsbpy.tables.disturbances import Disturbances
 
 __all__ = ["Table"]
 
@@ -43,6 +45,8 @@ class Table:
         """The notes of commands that seem to have been killed. One that changes shows that its command is alive."""
         self.is_lost = False
         """Whether it was dropped or replaced while this command used it. No further note is written then."""
+        self.load: Disturbances | None = None
+        """Set while this command loads records that it can look up. It then goes on if the database loses data."""
 
     @classmethod
     def of(cls, driver: DriverBase, config: Config, name: str = "") -> Table | None:
@@ -61,7 +65,8 @@ class Table:
         if not self.keeps_notes:
             return
         try:
-            self.notes = await self.catalog.notes(self.name)
+            with reading_the_leader():
+                self.notes = await self.catalog.notes(self.name)
             self.known |= self.notes
         except ClusterError as error:
             reason = f"what load has stored about the table cannot be read: {error} (--ignore-manifest skips it)"
@@ -111,7 +116,8 @@ class Table:
     async def is_empty(self) -> bool:
         """Raises ``ClusterError`` if the table cannot be read."""
         try:
-            return await self.catalog.is_empty(self.name)
+            with reading_the_leader():
+                return await self.catalog.is_empty(self.name)
         except ClusterError as error:
             raise ClusterError(f"{self} cannot be read: {error}") from None
 

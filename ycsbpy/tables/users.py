@@ -45,6 +45,7 @@ _READ_S = 5.0
 _FEW_NOTES = 32
 _OLD_S = 600.0
 _PREFIX = "user-"
+_WRITES_LOST = "the database has lost writes that it had acknowledged, as after a restart or a failover"
 
 
 @dataclass(frozen=True, slots=True)
@@ -208,6 +209,11 @@ class Presence:
         if self._table.is_lost:
             raise RunError(f"another command has taken {self._table} while this one stood still, so this one stops")
 
+    async def look_between_beats(self) -> None:
+        """Look now. A beat at the same time would change the note while it is read."""
+        async with self._lock:
+            await self.look(_READ_S)
+
     def _is_overdue(self) -> bool:
         return time.monotonic() > self._renewed_s + SILENT_S / 2
 
@@ -224,8 +230,25 @@ class Presence:
             return False
         if self._table.is_cached and DROPPING not in self._table.notes and self._table.description is None:
             await self._restore(expected)
-        elif self._is_listed and not self._table.is_lost:
+        elif self._is_listed and not self._table.is_lost and not await self._load_goes_on():
             self._judge()
+        return True
+
+    async def _load_goes_on(self) -> bool:
+        """Whether the database has lost notes of a load that can find its lost records afterwards. They are stored
+        again, so that ``--resume`` knows the table."""
+        table, load = self._table, self._table.load
+        if load is None or DROPPING in table.notes or (table.description is not None and not self._is_described()):
+            return False
+        are_gone = self.name not in table.notes or table.description is None
+        if not (load.explain_missing_notes() if are_gone else self._is_outdated()):
+            return False
+        load.notes_went_back()
+        self._tell_once(Problem("Writes lost", _WRITES_LOST))
+        if are_gone:
+            for name in sorted(table.written.keys() - table.notes.keys() - {self.name}, reverse=True):
+                await table.write(name, table.written[name])
+        await self.write()
         return True
 
     async def _restore(self, expected: set[str]) -> None:
@@ -244,11 +267,10 @@ class Presence:
         if is_gone or (self._was_described and not is_described):
             self._lose(self._why_gone())
         elif self._is_outdated():
-            text = "the database has lost writes that it had acknowledged, as after a restart or a failover"
             if self._user.command == "load":
-                self._lose(text)
+                self._lose(_WRITES_LOST)
             else:
-                self._tell_once(Problem("Writes lost", text))
+                self._tell_once(Problem("Writes lost", _WRITES_LOST))
         self._was_described = is_described
 
     def _is_outdated(self) -> bool:

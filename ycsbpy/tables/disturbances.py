@@ -1,0 +1,83 @@
+"""Watches a load for the signs of a restart or a failover, and remembers at which records they came."""
+
+from __future__ import annotations
+
+import math
+from collections import deque
+from time import monotonic
+from typing import TYPE_CHECKING, TypeGuard
+
+from ycsbpy.tables.suspects import Suspects
+from ycsbpy.tables.users import SILENT_S
+from ycsbpy.workload.core import CoreWorkload
+
+if TYPE_CHECKING:
+    from ycsbpy.measure.windows import Window
+    from ycsbpy.tables.load_parts import Part
+    from ycsbpy.workload.base import Workload
+
+__all__ = ["Disturbances"]
+
+_STALL_NS = 500_000_000
+_WINDOWS_TO_NOTICE = 4
+"""A command notices within so many windows that its note has gone back."""
+
+
+class Disturbances:
+    """Follows the records of one load generator. ``part`` is its part before the first record."""
+
+    def __init__(self, part: Part, workload: Workload) -> None:
+        self._part, self._workload = part, workload
+        self.suspects = Suspects()
+        self.servers_lost = 0
+        self._positions = deque([part.first], maxlen=_WINDOWS_TO_NOTICE)
+        """Where the load was at the end of its last windows."""
+        self._window_s = math.inf
+        self._has_stood_still = False
+
+    def server_lost(self) -> None:
+        """A connection has broken, or a server has changed its role."""
+        self.servers_lost += 1
+        self.suspects += Suspects.at(self._position())
+
+    def window_ended(self, window: Window | None) -> None:
+        position = self._position()
+        if window is not None and any(one.service.max_ns >= _STALL_NS for one in window.series.values()):
+            self.suspects += Suspects(stalls=[range(self._positions[-1], position)])
+        self._positions.append(position)
+        self._has_stood_still, self._window_s = self._stood_still(), monotonic()
+
+    def notes_went_back(self) -> None:
+        """The database has lost a recent write of a note, and so probably the records of that time."""
+        lately = [range(self._positions[0], self._position() + 1)]
+        self.suspects += Suspects(stalls=lately) if self.servers_lost else Suspects(places=lately)
+
+    def explain_missing_notes(self) -> bool:
+        """Whether the database has lost the notes. Otherwise another command may have dropped the table, which it does
+        only if this process stands still."""
+        return self.servers_lost > 0 and not self._stood_still()
+
+    def _stood_still(self) -> bool:
+        return self._has_stood_still or monotonic() > self._window_s + SILENT_S
+
+    def _position(self) -> int:
+        """The first record whose insert has not ended."""
+        workload = self._workload
+        ended = workload.source.settled_loads if _counts_natively(workload) else workload.loaded_operations()
+        return min(self._part.end, self._part.record_at(ended))
+
+    def acknowledged(self) -> list[range]:
+        """The runs of records in which the database has acknowledged all inserts of this load generator."""
+        part, workload = self._part, self._workload
+        edges = [0, workload.loaded_operations()]
+        if _counts_natively(workload):
+            ended = workload.source.settled_loads
+            failed = workload.source.failed_loads(0, ended)
+            edges = [0, *(edge for run in failed for edge in (run.start, run.stop)), ended]
+        records = [min(part.end, part.record_at(edge)) for edge in edges]
+        return [range(start, stop) for start, stop in zip(records[::2], records[1::2], strict=True)]
+
+
+def _counts_natively(workload: Workload) -> TypeGuard[CoreWorkload]:
+    """Other workloads tell only how far all inserts have succeeded."""
+    return isinstance(workload, CoreWorkload) and type(workload).loaded_operations is CoreWorkload.loaded_operations

@@ -1,0 +1,216 @@
+"""Finds the acknowledged records that a database has lost, without reading the whole table.
+
+A server that restarts or is replaced loses the last writes before that moment, and a load writes its records in the
+order of their numbers. So the lost records form a *hole* that ends where the load was disturbed. The search reads every
+record around such a place, in both directions, until a long stretch of records is complete. Its cost follows from the
+size of the holes, and not from that of the table.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from bisect import bisect_right
+from dataclasses import dataclass, field
+from itertools import accumulate
+from time import monotonic
+from typing import TYPE_CHECKING
+
+from ycsbpy.errors import ClusterError, NotSupportedError
+from ycsbpy.tables.insert_position import SAMPLE, exist
+from ycsbpy.tables.suspects import joined
+from ycsbpy.wording import counted
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable, Sequence
+
+    from ycsbpy.config.settings import RunSettings
+    from ycsbpy.drivers.base import Driver, SyncDriver
+    from ycsbpy.tables.load_parts import Part
+    from ycsbpy.tables.suspects import Suspects
+    from ycsbpy.workload.base import Workload
+
+__all__ = ["Acknowledged", "HoleSearch", "Holes", "numbers_its_records", "stretch_of"]
+
+_LEAST_STRETCH = 4096
+_AT_ONCE = 256
+_EXACT = 1_000_000
+"""A hole is read record by record up to this size. Beyond it, the search jumps to find where the hole ends."""
+_BEFORE_A_SIGN, _WITHIN_A_STALL, _MOST_GAPS = 64, 192, 64
+"""How many records are read at a stall or at failed inserts, and at how many runs of failed inserts."""
+_FURTHER_BACK = [round(2 ** (step / 4)) for step in range(4, 64)]
+"""The distances of single reads before a suspect place, in stretches."""
+_RETRY_PAUSES_S = (0.5, 2.0)
+_SAY_EACH_S = 5.0
+
+
+def stretch_of(settings: RunSettings) -> int:
+    """How many records in a row must exist for a hole to have ended. Records in flight are written in any order."""
+    return max(_LEAST_STRETCH, 8 * settings.threadcount * settings.batch)
+
+
+def numbers_its_records(workload: Workload) -> bool:
+    """Whether a workload can name the key of each record. A scenario cannot."""
+    try:
+        workload.key(0)
+    except NotSupportedError:
+        return False
+    return True
+
+
+class Acknowledged:
+    """The records that must exist: those in the ``runs`` of numbers that belong to the shard of ``part``.
+
+    The search counts them from 0, so that it passes over other shards and failed inserts. This count is a record's
+    *rank*.
+    """
+
+    def __init__(self, part: Part, runs: Iterable[range]) -> None:
+        self._part = part
+        offsets = (range(part.offset_of(run.start), part.offset_of(run.stop)) for run in runs)
+        self._runs = joined(filter(None, offsets))
+        self._starts = [run.start for run in self._runs]
+        self.first_ranks = [0, *accumulate(map(len, self._runs))]
+        """The rank of the first record of each run, and then the number of all records."""
+
+    def __len__(self) -> int:
+        return self.first_ranks[-1]
+
+    def record(self, rank: int) -> int:
+        index = bisect_right(self.first_ranks, rank) - 1
+        return self._part.record_at(self._runs[index][rank - self.first_ranks[index]])
+
+    def ranks(self, records: range) -> range:
+        return range(self._count_before(records.start), self._count_before(records.stop))
+
+    def _count_before(self, record: int) -> int:
+        offset = self._part.offset_of(record)
+        index = bisect_right(self._starts, offset) - 1
+        if index < 0:
+            return 0
+        return self.first_ranks[index] + min(offset - self._starts[index], len(self._runs[index]))
+
+
+@dataclass(slots=True)
+class Holes:
+    """What a search has found so far. Each of the ``ranges`` has missing records, and may have others between them."""
+
+    ranges: list[range] = field(default_factory=list)
+    missing: int = 0
+    is_exact: bool = True
+    """False if more records than ``missing`` may be gone, because not all of a hole was read."""
+
+    def __bool__(self) -> bool:
+        return bool(self.ranges)
+
+    def __str__(self) -> str:
+        first, last = self.ranges[0].start, self.ranges[-1][-1]
+        count = counted(self.missing, "acknowledged record")
+        text = f"{count} is gone" if self.missing == 1 else f"{count} are gone"
+        place = f"number {first:,}" if first == last else f"between the numbers {first:,} and {last:,}"
+        return f"{text} ({place})" if self.is_exact else f"at least {text} ({place})"
+
+
+class HoleSearch:
+    """One search among the acknowledged records. Its methods raise ``ClusterError`` if reads keep failing."""
+
+    def __init__(
+        self,
+        driver: Driver | SyncDriver,
+        workload: Workload,
+        records: Acknowledged,
+        stretch: int,
+        say: Callable[[str], None] = lambda _: None,
+    ) -> None:
+        self._driver, self._workload, self._records, self._stretch, self._say = driver, workload, records, stretch, say
+        self.holes = Holes()
+        self._reads = 0
+        self._said_s = monotonic()
+
+    async def find_all(self, suspects: Suspects) -> Holes:
+        """Find and count the missing records around the suspect places, and around those that single reads miss."""
+        places = [self._records.ranks(place) for place in suspects.places]
+        places += [range(rank, rank + 1) for rank in await self._missing(self._probes(suspects))]
+        read_until = 0
+        for place in joined(places):
+            await self._read_from(place.start, -1, limit=read_until, at_least=0)
+            if place.stop + self._stretch > read_until:
+                start = max(place.start, read_until)
+                read_until = await self._read_from(start, 1, limit=len(self._records), at_least=place.stop - start)
+        return self.holes
+
+    async def finds_any(self, suspects: Suspects) -> bool:
+        """Whether ``find_all`` would find a missing record. This ends at the first one."""
+        if await self._missing(self._probes(suspects)):
+            return True
+        places = map(self._records.ranks, suspects.places)
+        for around in joined(range(one.start - self._stretch, one.stop + self._stretch) for one in places):
+            for start in range(around.start, around.stop, _AT_ONCE):
+                if await self._missing(range(start, min(around.stop, start + _AT_ONCE))):
+                    return True
+        return False
+
+    def _probes(self, suspects: Suspects) -> list[int]:
+        """The ranks to read where a loss is possible, but not likely."""
+        records = self._records
+        ranks = _spread(range(len(records)), SAMPLE)
+        for place in map(records.ranks, suspects.places):
+            ranks.update(place.start - distance * self._stretch for distance in _FURTHER_BACK)
+        for stall in map(records.ranks, suspects.stalls):
+            ranks.update(range(stall.start - _BEFORE_A_SIGN, stall.start), _spread(stall, _WITHIN_A_STALL))
+        for after_gap in records.first_ranks[1:-1][:_MOST_GAPS]:
+            ranks.update(range(after_gap - _BEFORE_A_SIGN, after_gap))
+        return sorted(ranks)
+
+    async def _read_from(self, start: int, direction: int, *, limit: int, at_least: int) -> int:
+        """Read upward (1) or downward (-1) from a rank: ``at_least`` so many records, and on until a stretch has no
+        missing one. Note the holes, and return the rank at which the reading has ended."""
+        room = (limit - start) * direction
+        distance, wanted = 0, at_least + self._stretch
+
+        def next_ranks(count: int) -> range:
+            ends = (start + direction * distance, start + direction * min(room, distance + count))
+            return range(min(ends), max(ends))
+
+        while distance < min(room, wanted):
+            ranks = next_ranks(_AT_ONCE)
+            distance += len(ranks)
+            if missing := await self._missing(ranks):
+                self._add_hole(missing[0], missing[-1], len(missing))
+                if distance >= _EXACT and (skipped := next_ranks(distance // 8)):
+                    self._add_hole(skipped[0], skipped[-1], 0)
+                    self.holes.is_exact = False
+                    distance += len(skipped)
+                wanted = max(wanted, distance + self._stretch)
+        return start + direction * distance
+
+    def _add_hole(self, first_rank: int, last_rank: int, missing: int) -> None:
+        hole = range(self._records.record(first_rank), self._records.record(last_rank) + 1)
+        self.holes.ranges = joined([*self.holes.ranges, hole], gap=self._stretch)
+        self.holes.missing += missing
+
+    async def _missing(self, ranks: Sequence[int]) -> list[int]:
+        """Read the records with these ranks, as far as there are such, and return the ranks of the missing ones."""
+        ranks, missing = [rank for rank in ranks if 0 <= rank < len(self._records)], []
+        for at in range(0, len(ranks), _AT_ONCE):
+            some = ranks[at : at + _AT_ONCE]
+            existing = await self._exist([self._records.record(rank) for rank in some])
+            missing += [rank for rank, is_there in zip(some, existing, strict=True) if not is_there]
+            self._reads += len(some)
+            if monotonic() > self._said_s + _SAY_EACH_S:
+                self._said_s = monotonic()
+                self._say(f"looking for lost records: {self._reads:,} read, {self.holes.missing:,} missing so far …")
+        return missing
+
+    async def _exist(self, numbers: list[int]) -> list[bool]:
+        """After a restart, the first reads may still meet a dead connection or an old leader."""
+        for pause_s in _RETRY_PAUSES_S:
+            try:
+                return await exist(self._driver, self._workload, numbers)
+            except ClusterError:
+                await asyncio.sleep(pause_s)
+        return await exist(self._driver, self._workload, numbers)
+
+
+def _spread(ranks: range, count: int) -> set[int]:
+    """Up to ``count`` of the ranks at equal distances, with the first and the last one."""
+    return {ranks[(len(ranks) - 1) * step // (count - 1)] for step in range(count) if ranks}

@@ -1,0 +1,131 @@
+"""Checks at the end of a load that the database still has the records that it has acknowledged.
+
+An undisturbed load reads only a small sample. After a sign of a restart or a failover, or if the sample misses a
+record, the holes are searched, counted, and noted for ``--resume``.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import suppress
+from typing import TYPE_CHECKING
+
+from ycsbpy.errors import ClusterError, RunError
+from ycsbpy.measure.problems import Problem
+from ycsbpy.runner.run_problems import FOR_A_CACHE
+from ycsbpy.tables.description import is_explicit
+from ycsbpy.tables.holes import Acknowledged, Holes, HoleSearch, numbers_its_records, stretch_of
+from ycsbpy.tables.insert_position import missing_share
+from ycsbpy.tables.loaded_records import may_miss
+from ycsbpy.tables.refill import expires, kept_records
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from ycsbpy.drivers.base import Driver, SyncDriver
+    from ycsbpy.measure.summary import Summary
+    from ycsbpy.tables.load_progress import ProgressKeeper
+    from ycsbpy.tables.table import Table
+    from ycsbpy.tables.users import Presence
+    from ycsbpy.tables.work import Work
+
+__all__ = ["LoadCheck"]
+
+LOST, NOT_CHECKED = "Records lost", "Load not checked"
+"""The titles of the problems of a load whose records are gone, or may be."""
+
+_SAMPLE_S = 10.0
+_MOST_SEARCHES = 2
+_LAG_S = (0.0, 0.5, 2.0)
+"""The pauses before each look at the sample. A proxy may send reads to a replica that is behind."""
+
+
+class LoadCheck:
+    """The check of one load. It may be cancelled; ``problem`` then says what is known."""
+
+    def __init__(
+        self, job: Work, driver: Driver | SyncDriver, table: Table, keeper: ProgressKeeper, summary: Summary
+    ) -> None:
+        self._job, self._driver, self._table, self._keeper = job, driver, table, keeper
+        self._is_complete = summary.accounting.ok == summary.accounting.planned
+        self._has_errors = bool(summary.errors)
+        self._share_gone = 0.0
+        self._holes = Holes()
+        self._why_unchecked = "the command was stopped"
+
+    async def perform(self, presence: Presence, say: Callable[[str], None]) -> None:
+        job, table = self._job, self._table
+        if table.is_lost or expires(job.config, job.workload):
+            return
+        if self._is_complete:
+            with suppress(ClusterError, TimeoutError):  # the phase itself reports what is wrong with the database
+                async with asyncio.timeout(_SAMPLE_S):
+                    await self._read_sample()
+        if table.load is None:
+            return
+        await presence.look_between_beats()
+        try:
+            if not table.is_lost and (self._share_gone or self._has_errors or table.load.suspects):
+                await self._search(say)
+            self._why_unchecked = ""
+        except ClusterError as error:
+            self._why_unchecked = str(error)
+        finally:
+            table.load = None
+
+    async def _read_sample(self) -> None:
+        part = self._keeper.part
+        written = range(part.record_at(0), part.end, part.shards * part.batch)
+        for pause_s in _LAG_S:
+            await asyncio.sleep(pause_s)
+            self._share_gone = await missing_share(self._driver, self._job.workload, written) or 0.0
+            if not self._share_gone or self._is_allowed(self._share_gone * len(written), len(written)):
+                self._share_gone = 0.0
+                return
+
+    async def _search(self, say: Callable[[str], None]) -> None:
+        job, keeper, disturbances = self._job, self._keeper, self._keeper.disturbances
+        earlier = await kept_records(self._driver, self._table, job.workload, keeper.earlier)
+        records = Acknowledged(keeper.part, [*earlier, *disturbances.acknowledged()])
+        for _ in range(_MOST_SEARCHES):  # a server that is lost during a search can take records that were just read
+            servers_lost = disturbances.servers_lost
+            search = HoleSearch(self._driver, job.workload, records, stretch_of(job.settings), say)
+            self._holes = search.holes
+            await search.find_all(disturbances.suspects)
+            if servers_lost == disturbances.servers_lost:
+                break
+        await keeper.replace_suspects(self._holes.ranges)
+
+    def _is_allowed(self, missing: float, count: int) -> bool:
+        return is_explicit(self._job.config, "allowmisses") and may_miss(self._job, missing, count)
+
+    def problem(self) -> Problem | None:
+        """What the user must know about the records of the load."""
+        job, table, part = self._job, self._table, self._keeper.part
+        if table.is_lost or expires(job.config, job.workload):
+            return None
+        is_disturbed = self._keeper.disturbances.servers_lost > 0
+        if self._holes:
+            self._holes.is_exact &= not self._why_unchecked
+            text = f"{self._holes}; {self._remedy('writes what is missing')}"
+            is_allowed = self._is_allowed(self._holes.missing, part.offset_of(part.end))
+            exit_code = 0 if is_allowed else RunError.exit_code
+            return Problem(LOST, text if is_disturbed else f"{text}; {FOR_A_CACHE}", exit_code)
+        if self._share_gone and (table.is_cached or self._why_unchecked):
+            text = f"{self._share_gone:.0%} of a sample of the acknowledged records are gone; load the table again"
+            return Problem(LOST, f"{text}, or {FOR_A_CACHE}", RunError.exit_code)
+        return self._doubt() if is_disturbed and not table.is_cached else None
+
+    def _doubt(self) -> Problem | None:
+        """A problem if a disturbed load was not searched."""
+        text = "connections broke, so acknowledged records may be gone"
+        if not numbers_its_records(self._job.workload):
+            remedy = self._remedy("repeats the steps from there")
+            return Problem(NOT_CHECKED, f"{text}, and this workload cannot look them up; {remedy}")
+        if not self._why_unchecked:
+            return None
+        text = f"{text}, and they were not read ({self._why_unchecked}); {self._remedy('looks for them')}"
+        return Problem(NOT_CHECKED, text, RunError.exit_code if self._is_complete else 0)  # or it has failed already
+
+    def _remedy(self, what_resume_does: str) -> str:
+        return f"load --resume {what_resume_does}" if self._table.keeps_notes else "load the table again"

@@ -1,0 +1,82 @@
+"""Plans how a continued load fills the holes among the records of earlier commands."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, NamedTuple
+
+from ycsbpy.config.settings import is_cache
+from ycsbpy.config.shard import WHOLE, Shard
+from ycsbpy.ops import Phase
+from ycsbpy.tables.deleted_records import deleted_records
+from ycsbpy.tables.holes import Acknowledged, HoleSearch, numbers_its_records, stretch_of
+from ycsbpy.tables.load_progress import RESUME
+from ycsbpy.workload.core import CoreWorkload
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from ycsbpy.config import Config
+    from ycsbpy.drivers.base import Driver, SyncDriver
+    from ycsbpy.tables.holes import Holes
+    from ycsbpy.tables.load_parts import Part
+    from ycsbpy.tables.load_progress import ProgressKeeper
+    from ycsbpy.tables.table import Table
+    from ycsbpy.tables.work import Work
+    from ycsbpy.workload.base import Workload
+
+__all__ = ["Refill", "can_find_holes", "expires", "kept_records", "plan_refill"]
+
+
+class Refill(NamedTuple):
+    """The holes, and the configurations of the small loads that fill them."""
+
+    holes: Holes
+    loads: list[Config]
+
+
+def expires(config: Config, workload: Workload) -> bool:
+    """Whether the records of a load have times to live."""
+    return bool(config.integer("tikv.ttl")) or workload.sets_ttl(Phase.LOAD)
+
+
+def can_find_holes(config: Config, workload: Workload) -> bool:
+    """Whether each record of a load can be looked up, and is lost if it is missing."""
+    return numbers_its_records(workload) and not is_cache(config) and not expires(config, workload)
+
+
+async def kept_records(driver: Driver | SyncDriver, table: Table, workload: Workload, records: range) -> list[range]:
+    """Those of the records that no run has deleted."""
+    if not records or not isinstance(workload, CoreWorkload):
+        return [records]
+    return (await deleted_records(driver, table, workload)).kept(records)
+
+
+async def plan_refill(
+    job: Work, driver: Driver | SyncDriver, table: Table, keeper: ProgressKeeper, say: Callable[[str], None]
+) -> Refill | None:
+    """Search the earlier records of this load generator; ``None`` if none is missing. Raises ``ClusterError``."""
+    if not can_find_holes(job.config, job.workload):
+        return None
+    kept = await kept_records(driver, table, job.workload, keeper.earlier)
+    search = HoleSearch(driver, job.workload, Acknowledged(keeper.part, kept), stretch_of(job.settings), say)
+    holes = await search.find_all(keeper.disturbances.suspects)
+    if not keeper.disturbances.servers_lost:  # the end of the load reads the suspect places once more
+        await keeper.replace_suspects(holes.ranges)
+    loads = [
+        _load_of(job.config, keeper.part, range(max(hole.start, run.start), min(hole.stop, run.stop)), run.start)
+        for hole in holes.ranges
+        for run in kept
+        if hole.start < run.stop and run.start < hole.stop
+    ]
+    return Refill(holes, loads) if holes else None
+
+
+def _load_of(config: Config, part: Part, records: range, lowest: int) -> Config:
+    """The load that writes the share of ``part`` in these records, and none below ``lowest``."""
+    batches, place = divmod(records.start - part.first, part.batch)
+    start, shard = records.start - place, Shard((part.shard - batches) % part.shards, part.shards)
+    if part.shards == 1 or start < lowest:
+        start, shard = records.start, WHOLE
+    for name, value in {"insertstart": start, "insertcount": records.stop - start, "shard": shard}.items():
+        config = config.with_value(name, str(value), RESUME)
+    return config
