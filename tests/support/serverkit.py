@@ -12,6 +12,7 @@ from click.testing import CliRunner
 from ycsbpy.cli.app import app
 from ycsbpy.config import make_config
 from ycsbpy.drivers.registry import driver_class, driver_properties
+from ycsbpy.jobs import existing_table
 from ycsbpy.processes.child import python_environment
 from ycsbpy.testing.driver_contract import Session
 
@@ -65,3 +66,31 @@ def session_on(server: Server, name: str, /, **properties: object) -> Iterator[S
     with Session(driver_for(server, table=name, **properties)) as session:
         session.finish(session.driver.catalog().create(name))
         yield session
+
+
+def ask(server, table, question):
+    """Await ``question(driver, opened_table)`` on a connection of its own."""
+    config = make_config({**server.properties, "table": table}, extra=driver_properties(server.database))
+    return existing_table.ask(server.database, config, None, question, None)
+
+
+def notes(server, table):
+    async def read(_, opened):
+        return opened.notes
+
+    return ask(server, table, read)
+
+
+def lose(server, table, numbers):
+    """Delete records of a table with ``insertorder=ordered``, without a note."""
+
+    async def delete(driver, _):
+        for number in numbers:
+            await driver.delete(table, b"user%d" % number)
+
+    ask(server, table, delete)
+
+
+def said(server, command, exit_code=0, /, **properties):
+    """The output of a command, in one line."""
+    return " ".join(invoke(server, command, exit_code, **properties).output.split())

@@ -8,46 +8,28 @@ from dataclasses import asdict
 
 import pytest
 from processes import until
-from serverkit import invoke, started
+from serverkit import ask, invoke, lose, notes, said, started
+from servers import Etcd, MariaDB, MongoDB, PostgreSQL, Redis
 from shared_servers import FIVE_DATABASES, TIKV, on
 
 import ycsbpy
-from ycsbpy.config import make_config
-from ycsbpy.drivers.registry import driver_properties
 from ycsbpy.errors import ClusterError
-from ycsbpy.jobs import existing_table
-from ycsbpy.tables import analysis, losses, users
+from ycsbpy.tables import analysis, load_check, losses, users
 from ycsbpy.tables.deletion import Deletion
 from ycsbpy.tables.load_progress import ProgressKeeper
 
 NONE = {"readproportion": 0, "updateproportion": 0}
 DELETES = {**NONE, "deleteproportion": 1}
 SHAPE = {"recordcount": 100, "insertorder": "ordered", "fieldcount": 1}
-pytestmark = on(TIKV, *FIVE_DATABASES)
+on_all = on(TIKV, *FIVE_DATABASES)
 
 
-def ask(server, table, question):
-    config = make_config({**server.properties, "table": table}, extra=driver_properties(server.database))
-    return existing_table.ask(server.database, config, None, question, None)
-
-
-def notes(server, table):
-    async def read(_, opened):
-        return opened.notes
-
-    return ask(server, table, read)
-
-
-def lose(server, table, numbers):
-    async def delete(driver, _):
-        for number in numbers:
-            await driver.delete(table, b"user%d" % number)
-
-    ask(server, table, delete)
-
-
-def said(server, command, exit_code=0, /, **properties):
-    return " ".join(invoke(server, command, exit_code, **properties).output.split())
+def in_ci_on(*kinds):
+    """For a rule that is the same in all databases. Only a release tests it on the others."""
+    later = [pytest.mark.long, pytest.mark.release]
+    others = [pytest.param(kind, marks=later, id=kind.name) for kind in FIVE_DATABASES if kind not in kinds]
+    tikv = TIKV if TIKV in kinds else pytest.param(None, marks=[*TIKV.marks, *later], id="tikv")
+    return on(tikv, *(kind for kind in kinds if kind is not TIKV), *others)
 
 
 @pytest.fixture
@@ -56,6 +38,7 @@ def loaded(server, table):
     return table
 
 
+@on_all
 def test_a_delete_excuses_only_its_own_record(server, loaded):
     invoke(server, "run", table=loaded, operationcount=1, **DELETES)
     assert "99 of 99 records are there" in said(server, "verify data", table=loaded)
@@ -66,6 +49,7 @@ def test_a_delete_excuses_only_its_own_record(server, loaded):
     assert ", 89 missing" in said(server, "verify data", 3, table=loaded)
 
 
+@in_ci_on(Redis, MariaDB)
 def test_deletes_that_did_not_begin_excuse_nothing(server, loaded):
     properties = {**server.properties, **DELETES, "table": loaded, "threadcount": 16, "operationcount": 50}
     done = ycsbpy.run(database=server.database, properties=properties, target=4, duration=0.4).accounting.ok
@@ -73,6 +57,7 @@ def test_deletes_that_did_not_begin_excuse_nothing(server, loaded):
     assert f"of {100 - done} records are there, 1 missing" in said(server, "verify data", 3, table=loaded)
 
 
+@in_ci_on(Etcd)
 def test_deletes_in_a_range_excuse_no_record_before_it(server, loaded):
     invoke(server, "run", table=loaded, insertstart=10, insertcount=70, operationcount=70, **DELETES)
     assert ycsbpy.verify_data(database=server.database, properties=server.properties, table=loaded).records == 30
@@ -80,6 +65,7 @@ def test_deletes_in_a_range_excuse_no_record_before_it(server, loaded):
     assert "9 of 10 records are there, 1 missing" in said(server, "verify data", 3, table=loaded)
 
 
+@in_ci_on(Redis, PostgreSQL)
 @pytest.mark.parametrize("threads", [1, 16])
 @pytest.mark.each_value_once
 def test_a_run_that_deletes_still_notices_missing_records(server, loaded, threads):
@@ -89,6 +75,7 @@ def test_a_run_that_deletes_still_notices_missing_records(server, loaded, thread
     assert "found no record" in said(server, f"run --threads {threads}", 1, table=loaded, **mix)
 
 
+@in_ci_on(Redis)
 def test_what_a_killed_run_may_have_deleted_is_in_doubt(server, loaded):
     with started(server, "run --target 4", table=loaded, operationcount=90, **DELETES):
         assert until(lambda: json.loads(notes(server, loaded).get("deletes", "{}")).get("oldest", 0) > 1)
@@ -101,6 +88,7 @@ def test_what_a_killed_run_may_have_deleted_is_in_doubt(server, loaded):
     assert f"deleted {95 - noted} records, now in doubt; 4 of 4" in said(server, "verify data", 1, table=loaded)
 
 
+@in_ci_on(TIKV, Redis)
 @pytest.mark.parametrize("was_killed", [False, True])
 @pytest.mark.each_value_once
 def test_the_note_of_an_earlier_release_excuses_no_loss(server, loaded, was_killed):
@@ -115,6 +103,7 @@ def test_the_note_of_an_earlier_release_excuses_no_loss(server, loaded, was_kill
     assert expected in said(server, "verify data", 1 if was_killed else 3, table=loaded)
 
 
+@in_ci_on(TIKV, MariaDB, Redis)
 @pytest.mark.parametrize("other", ["drop --yes", "load -p dropdata=true -p fieldcount=2 -p recordcount=5"])
 @pytest.mark.each_value_once
 def test_a_load_that_stood_still_stops_if_its_table_was_taken(server, table, other, monkeypatch):
@@ -140,9 +129,12 @@ async def lose_the_last_writes(table):
     await table.catalog.write_note(table.name, name, json.dumps({**json.loads(table.notes[name]), "written_s": 1.0}))
 
 
-@pytest.mark.parametrize(("loss", "why"), [(lose_everything, "its notes are gone"), (lose_the_last_writes, "restart")])
+@on_all
+@pytest.mark.parametrize(
+    ("loss", "exit_code", "why"), [(lose_everything, 1, "its notes are gone"), (lose_the_last_writes, 0, "Writes lost")]
+)
 @pytest.mark.each_value_once
-def test_a_load_fails_if_the_database_loses_data_before_its_end(server, table, loss, why, monkeypatch):
+def test_a_load_tells_if_the_database_loses_its_notes(server, table, loss, exit_code, why, monkeypatch):
     async def end_with_loss(keeper, summary):
         await end(keeper, summary)
         await loss(keeper._table)
@@ -151,21 +143,23 @@ def test_a_load_fails_if_the_database_loses_data_before_its_end(server, table, l
     monkeypatch.setattr(ProgressKeeper, "end", end_with_loss)
     monkeypatch.setattr(users.Presence, "beat", lambda _: asyncio.sleep(0))
     monkeypatch.setattr(users, "BEAT_S", 0.05)
-    assert why in said(server, "load", 1, table=table, recordcount=5)
+    assert why in said(server, "load", exit_code, table=table, recordcount=5)
 
 
+@in_ci_on(MongoDB)
 def test_a_load_without_notes_looks_at_its_records(server, table, monkeypatch):
     async def look_after_loss(driver, *arguments):
         await driver.delete(table, b"user0")
         return await look(driver, *arguments)
 
-    look = losses.missing_share
-    monkeypatch.setattr(losses, "missing_share", look_after_loss)
-    monkeypatch.setattr(losses, "_LAG_S", (0, 0))
+    look = load_check.missing_share
+    monkeypatch.setattr(load_check, "missing_share", look_after_loss)
+    monkeypatch.setattr(load_check, "_LAG_S", (0, 0))
     output = said(server, "load --ignore-manifest", 1, table=table, **{**SHAPE, "recordcount": 10})
-    assert "Records lost: 10% of a sample" in output
+    assert "Records lost: 1 acknowledged record is gone (number 0); load the table again" in output
 
 
+@on_all
 @pytest.mark.parametrize("step", ["listing", "deleting"])
 def test_a_drop_that_deleted_nothing_leaves_the_table_usable(server, loaded, step, monkeypatch):
     async def refuse(*_):
@@ -189,6 +183,7 @@ def test_a_drop_that_deleted_nothing_leaves_the_table_usable(server, loaded, ste
     assert "100 of 100 records are there" in said(server, "verify data", table=loaded)
 
 
+@in_ci_on(MariaDB, MongoDB)
 def test_a_repeated_seed_still_changes_the_records(server, loaded):
     async def read(driver, _):
         return (await driver.read(loaded, b"user0", ["field0"])).row["field0"]
@@ -200,12 +195,14 @@ def test_a_repeated_seed_still_changes_the_records(server, loaded):
     assert values[0] != values[1] != values[2] == values[3]
 
 
+@on_all
 def test_the_result_says_if_the_server_skips_updates(server, table):
     invoke(server, "load", table=table, recordcount=5, dataintegrity=True)
     output = said(server, "run -P workloada", table=table, operationcount=10)
     assert ("Equal values: with dataintegrity=true" in output) == (server.database in ("mysql", "mongodb"))
 
 
+@in_ci_on(Redis)
 def test_a_cache_may_evict_records_and_notes(server, table, monkeypatch):
     async def end_with_eviction(keeper, summary):
         await end(keeper, summary)
@@ -221,6 +218,7 @@ def test_a_cache_may_evict_records_and_notes(server, table, monkeypatch):
     assert "25 missing" in said(server, "verify data", 3, table=table, allowmisses="100%")
 
 
+@in_ci_on(PostgreSQL)
 def test_only_the_last_shard_updates_the_statistics_and_shows_that(server, table, monkeypatch):
     async def catalog_class(_, opened):
         return type(opened.catalog)
@@ -231,6 +229,7 @@ def test_only_the_last_shard_updates_the_statistics_and_shows_that(server, table
     assert ["updating the statistics" in output for output in outputs] == [False, False, True]
 
 
+@on_all
 def test_a_run_says_that_another_program_has_emptied_its_table(server, table, monkeypatch):
     invoke(server, "load", table=table, **{**SHAPE, "recordcount": 5})
 
