@@ -9,6 +9,7 @@ from ycsbpy.jobs.server_checks import user_of
 from ycsbpy.tables.analysis import analyze
 from ycsbpy.tables.deleted_records import noting_deletes
 from ycsbpy.tables.deletion import Deletion
+from ycsbpy.tables.inserted_records import noting_inserts
 from ycsbpy.tables.load_check import LoadCheck
 from ycsbpy.tables.losses import loss_after
 from ycsbpy.tables.table import Table
@@ -44,6 +45,7 @@ async def _prepare(running: RunningJob, database: Database, ready: Ready, stack:
         presence = await stack.enter_async_context(using(table, user_of(job), running.report, running.stop))
         await table.catalog.create(table.name)
         await stack.enter_async_context(noting_deletes(job, driver, table, ready.workload))
+        await stack.enter_async_context(noting_inserts(job, driver, table, ready.workload))
     await database.prepare(running, driver)
     return presence
 
