@@ -17,7 +17,7 @@ from ycsbpy.tables import holes, load_check
 from ycsbpy.tables.load_progress import ProgressKeeper
 
 SHAPE = {"recordcount": 400, "insertorder": "ordered", "fieldcount": 1, "threadcount": 4}
-HOLE = [201, 204, 205]
+HOLE = [200, 203, 204]
 """No sample reads these."""
 
 
@@ -61,7 +61,7 @@ def note_progress(server, table, **members):
 @pytest.mark.each_value_once
 def test_a_disturbed_load_counts_its_hole_and_resume_fills_it(server, table, engine, losing):
     output = said(server, "load", 1, table=table, engine=engine, **SHAPE)
-    assert "Records lost: 3 acknowledged records are gone (between the numbers 201 and 205); load --resume" in output
+    assert "Records lost: 3 acknowledged records are gone (between the numbers 200 and 204); load --resume" in output
     assert "3 acknowledged records are gone" in said(server, "load --resume", table=table, engine=engine)
     assert is_whole(server, table)
 
@@ -93,7 +93,7 @@ def test_a_disturbed_load_that_cannot_be_read_is_no_success(server, table, losin
     assert is_whole(server, table)
 
 
-@on(Redis)
+@on(TIKV)
 @pytest.mark.parametrize("integrity", ["true", "strict"])
 def test_resume_searches_before_a_note_that_has_outlived_its_records(server, table, integrity):
     invoke(server, "load", table=table, dataintegrity=integrity, **SHAPE)
