@@ -8,7 +8,6 @@ from time import monotonic
 from typing import TYPE_CHECKING, TypeGuard
 
 from ycsbpy.tables.suspects import Suspects
-from ycsbpy.tables.users import SILENT_S
 from ycsbpy.workload.core import CoreWorkload
 
 if TYPE_CHECKING:
@@ -24,10 +23,11 @@ _WINDOWS_TO_NOTICE = 4
 
 
 class Disturbances:
-    """Follows the records of one load generator. ``part`` is its part before the first record."""
+    """Follows the records of one load generator. ``part`` is its part before the first record. Other commands take
+    the load for killed if it stands still for ``silent_s``."""
 
-    def __init__(self, part: Part, workload: Workload) -> None:
-        self._part, self._workload = part, workload
+    def __init__(self, part: Part, workload: Workload, silent_s: float) -> None:
+        self._part, self._workload, self._silent_s = part, workload, silent_s
         self.suspects = Suspects()
         self.servers_lost = 0
         self._positions = deque([part.first], maxlen=_WINDOWS_TO_NOTICE)
@@ -58,7 +58,7 @@ class Disturbances:
         return self.servers_lost > 0 and not self._stood_still()
 
     def _stood_still(self) -> bool:
-        return self._has_stood_still or monotonic() > self._window_s + SILENT_S
+        return self._has_stood_still or monotonic() > self._window_s + self._silent_s
 
     def _position(self) -> int:
         """The first record whose insert has not ended."""

@@ -20,6 +20,7 @@ from ycsbpy.tables.description import DELETES, DESCRIPTION, DROPPING, Descriptio
 from ycsbpy.tables.disturbances import Disturbances
 from ycsbpy.tables.load_parts import PREFIX, Part, first_missing
 from ycsbpy.tables.suspects import Suspects
+from ycsbpy.tables.users import SILENT_S
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping
@@ -85,7 +86,7 @@ class ProgressKeeper(Silent):
         self._workload = workload
         self.part = Part.of(config)
         """The records that this command has to write."""
-        self.disturbances = Disturbances(self.part, workload)
+        self.disturbances = Disturbances(self.part, workload, SILENT_S)
         self.earlier = range(self.part.first, self.part.first)
         """With ``--resume``: the records before ``part`` that earlier commands have loaded."""
         self._first = self._next = self.part.first
