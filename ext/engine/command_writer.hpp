@@ -32,8 +32,10 @@ class CommandWriter {
                 commands::raw_key(out, kvproto::Command::raw_get, context, key, _options);
                 break;
             case Stage::write:
-                write_value(client,
-                            [&](std::size_t size) { return commands::raw_put(out, context, key, size, _options); });
+                write_value(client, [&](std::size_t size) {
+                    const std::uint64_t ttl = client.op.ttl != 0 ? client.op.ttl : _options.ttl;
+                    return commands::raw_put(out, context, key, size, {_options.cf, ttl});
+                });
                 break;
             case Stage::remove:
                 commands::raw_key(out, kvproto::Command::raw_delete, context, key, _options);
@@ -70,7 +72,7 @@ class CommandWriter {
             write_row(client.op, client.key, place_for(OperationSource::row_size(client.op)));
             return;
         }
-        const RowUpdate update(client.row, client.op.values);
+        const RowUpdate update(client.row, client.op.values, client.op.given);
         write_changed(update, client.op, client.key, place_for(update.size()));
     }
 
@@ -87,7 +89,7 @@ class CommandWriter {
         std::vector<RowUpdate> changed;
         changed.reserve(part.rows.size());
         for (std::size_t i = 0; i < part.rows.size(); ++i) {
-            changed.emplace_back(row(i).value, row(i).op.values);
+            changed.emplace_back(row(i).value, row(i).op.values, row(i).op.given);
         }
         write([&](std::size_t i) { return changed[i].size(); },
               [&](std::size_t i, char* place) { return write_changed(changed[i], row(i).op, row(i).key, place); });
@@ -95,7 +97,7 @@ class CommandWriter {
 
     /// The new content of a row after its update is applied.
     [[nodiscard]] std::string changed(const BatchRow& row) const {
-        const RowUpdate update(row.value, row.op.values);
+        const RowUpdate update(row.value, row.op.values, row.op.given);
         std::string made(update.size(), '\0');
         write_changed(update, row.op, row.key, made.data());
         return made;

@@ -25,13 +25,9 @@ Plan fitted(Plan plan) {
     return plan;
 }
 
-/// The smallest valid workload, for workers without clients.
+/// For workers without clients.
 OperationSource unused_source() {
-    WorkloadSpec spec;
-    spec.recordcount = spec.insertcount = spec.firstinsert = 1;
-    spec.proportions[0] = 1;
-    spec.fieldnames.resize(1);
-    return OperationSource(spec);
+    return OperationSource::for_given({""}, false, nullptr);
 }
 
 }  // namespace

@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
+#include <limits>
 #include <span>
 #include <string_view>
 #include <vector>
@@ -20,9 +21,10 @@ namespace ycsbpy::engine {
 
 class RowUpdate {
   public:
-    RowUpdate(std::string_view row, const std::vector<ValuePlan>& changes) {
-        if (changes.size() != 1 || !cut_at(row, changes.front())) {
-            take_apart(row, changes);
+    /// `given` are the bytes of a given operation, which have the names of its fields that are not configured.
+    RowUpdate(std::string_view row, const std::vector<ValuePlan>& changes, std::span<const char> given = {}) {
+        if (changes.size() != 1 || changes.front().field >= row::kNamed || !cut_at(row, changes.front())) {
+            take_apart(row, changes, given);
         }
     }
 
@@ -87,7 +89,25 @@ class RowUpdate {
         return is_found;
     }
 
-    void take_apart(std::string_view row, const std::vector<ValuePlan>& changes) {
+    /// Change the field that has the name with which the new value begins, or add it after all others.
+    void change_named(const ValuePlan& change, std::span<const char> given) {
+        const std::string_view value(given.data() + change.state, change.length);
+        const std::string_view name = value.substr(0, value.find(row::kEndOfName) + 1);
+        std::int64_t column = row::kNamed + static_cast<std::int64_t>(_parts.size());
+        for (Part& part : _parts) {
+            const std::string_view stored(reinterpret_cast<const char*>(part.value.data()), part.value.size());
+            if (part.column >= row::kNamed && stored.starts_with(name)) {
+                part.change = &change;
+                return;
+            }
+            if (part.column >= column && part.column < std::numeric_limits<std::int64_t>::max()) {
+                column = part.column + 1;
+            }
+        }
+        _parts.push_back({column, {}, &change});
+    }
+
+    void take_apart(std::string_view row, const std::vector<ValuePlan>& changes, std::span<const char> given) {
         _parts.reserve(kUsualFields);
         row::Reader reader(as_row(row));
         while (!reader.done()) {
@@ -95,6 +115,10 @@ class RowUpdate {
             _parts.push_back({field.column, field.value, nullptr});
         }
         for (const ValuePlan& change : changes) {
+            if (change.field >= row::kNamed) {
+                change_named(change, given);
+                continue;
+            }
             const auto column = static_cast<std::int64_t>(change.field);
             const auto place =
                 std::find_if(_parts.begin(), _parts.end(), [&](const Part& p) { return p.column == column; });

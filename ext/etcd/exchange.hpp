@@ -27,7 +27,7 @@ using servers::Verb;
 
 /// What the exchanges of one thread share.
 struct Table {
-    explicit Table(servers::Context& context) : json(context.fields()) {
+    explicit Table(servers::Context& context) : json(context.source().field_names()) {
         const servers::Words settings = context.ask({"settings"});
         prefix = settings.at(0);
         end = settings.at(1);

@@ -3,10 +3,13 @@
 // Drawing an operation determines its kind, record and fields, the length of each value, and the generator state for
 // each value's bytes. To send the operation, a caller asks `OperationSource` for the sizes, reserves space in its own
 // buffer, and lets `OperationSource` write the key and the values there. So the bytes are generated in place and never
-// copied.
+// copied. An operation that Python has drawn is *given*: it has its bytes with it.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
+#include <span>
+#include <string_view>
 #include <vector>
 
 namespace ycsbpy {
@@ -25,20 +28,46 @@ inline constexpr std::uint64_t kAbsent = std::uint64_t{1} << 63;
 
 /// A value to write: its field, its length, and the generator state from which its bytes are drawn.
 struct ValuePlan {
-    std::uint64_t state;
+    std::uint64_t state;  ///< in a given operation: where the value begins in `given`
     std::uint32_t field;
     std::uint32_t length;
 };
 
 struct Operation {
     std::uint64_t number = 0;
-    std::uint64_t record = 0;  ///< record number, before hashing
+    std::uint64_t record = 0;  ///< record number, before hashing; in a given operation: a hash of the key
     std::uint64_t gamma = 1;   ///< increment of the operation's generator, for the bytes of its values
     OpKind kind = OpKind::read;
     bool reads = false;                    ///< true for read, scan and read-modify-write
     std::int32_t read_field = kAllFields;  ///< the field to read, if `reads`
     std::uint64_t scan_length = 0;
-    std::vector<ValuePlan> values;  ///< the values to write, in field order
+    std::vector<ValuePlan> values;  ///< the values to write; in field order, unless they are given
+
+    bool is_given = false;
+    std::vector<char> given;  ///< the key, and then the values
+    std::size_t key_size = 0;
+    std::vector<std::uint32_t> given_fields;  ///< instead of `read_field`
+    std::uint64_t ttl = 0;                    ///< of an insert into TiKV, in seconds; 0: that of the phase
+
+    [[nodiscard]] std::string_view given_key() const noexcept { return {given.data(), key_size}; }
+
+    /// None stands for all.
+    [[nodiscard]] std::span<const std::uint32_t> fields_to_read() const noexcept {
+        if (read_field == kAllFields) {
+            return given_fields;
+        }
+        return {reinterpret_cast<const std::uint32_t*>(&read_field), 1};
+    }
+
+    /// Whether it writes the first `count` fields in their order, and no others.
+    [[nodiscard]] bool writes_just(std::size_t count) const noexcept {
+        for (std::size_t place = 0; is_given && place < values.size(); ++place) {
+            if (values[place].field != place) {
+                return false;
+            }
+        }
+        return values.size() == count;
+    }
 };
 
 }  // namespace ycsbpy

@@ -12,8 +12,10 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "generators/key_chooser.hpp"
 #include "generators/key_endings.hpp"
@@ -29,6 +31,12 @@
 #include "generators/workload_spec.hpp"
 
 namespace ycsbpy {
+
+/// What is known in advance about the operations that Python gives.
+struct GivenOutline {
+    std::vector<std::string> field_names;  ///< the configured ones come first
+    std::vector<Operation> examples;       ///< of the first operations, one for each kind and choice of fields
+};
 
 class OperationSource {
   public:
@@ -46,6 +54,27 @@ class OperationSource {
           _field_lengths(spec),
           _names(spec.keyprefix, spec.zeropadding, spec.key_order),
           _endings(spec) {}
+
+    /// A source that draws nothing, and only writes the keys and values of given operations.
+    [[nodiscard]] static OperationSource for_given(std::vector<std::string> fields, bool blind_updates,
+                                                   std::shared_ptr<const GivenOutline> outline) {
+        WorkloadSpec spec;
+        spec.recordcount = spec.insertcount = spec.firstinsert = 1;
+        spec.proportions[0] = 1;
+        spec.fieldnames = std::move(fields);
+        spec.blindupdates = blind_updates;
+        OperationSource source(spec);
+        source._outline = std::move(outline);
+        return source;
+    }
+
+    /// Null if this source draws.
+    [[nodiscard]] const GivenOutline* outline() const noexcept { return _outline.get(); }
+
+    /// The name of each field by its number. Given operations may use more fields than are configured.
+    [[nodiscard]] const std::vector<std::string>& field_names() const noexcept {
+        return _outline == nullptr ? _spec->fieldnames : _outline->field_names;
+    }
 
     /// Draw operation `number` of a domain. Inserts and deletes of the run and the warm-up advance the shared counters.
     void draw(Domain domain, std::uint64_t number, Operation& op) {
@@ -83,8 +112,16 @@ class OperationSource {
         return _endings.has_any(record) ? _endings.append(record, out, size) : size;
     }
 
+    /// The key of an operation. It may be written to `room`, like that of `write_key`.
+    [[nodiscard]] std::string_view key_of(const Operation& op, char* room) const noexcept {
+        return op.is_given ? op.given_key() : std::string_view(room, write_key(op.record, room));
+    }
+
     /// Write exactly `plan.length` bytes and return their end. The key is used only with `dataintegrity`.
     char* write_value(const Operation& op, const ValuePlan& plan, std::string_view key, char* out) const noexcept {
+        if (op.is_given) {
+            return std::copy_n(op.given.data() + plan.state, plan.length, out);
+        }
         if (_spec->dataintegrity) [[unlikely]] {
             return values::fill_deterministic(key, _spec->fieldnames[plan.field], out, plan.length,
                                               _spec->go_ycsb_values);
@@ -216,6 +253,7 @@ class OperationSource {
     KeyNames _names;
     KeyEndings _endings;
     std::uint64_t _value_offset = 0;
+    std::shared_ptr<const GivenOutline> _outline;
 };
 
 }  // namespace ycsbpy

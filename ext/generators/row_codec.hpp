@@ -18,6 +18,10 @@ inline constexpr unsigned char kVarintFlag = 8;
 inline constexpr unsigned char kBytesFlag = 2;
 inline constexpr char kEmptyRow = 0;
 inline constexpr std::size_t kMaxVarint = 10;
+/// A field that is not configured has a column from `kNamed` on. Its value begins with its name and `kEndOfName`, a
+/// byte that UTF-8 lacks.
+inline constexpr std::uint32_t kNamed = 1 << 25;
+inline constexpr char kEndOfName = '\xff';
 
 [[nodiscard]] constexpr std::uint64_t zigzag(std::int64_t x) noexcept {
     return (static_cast<std::uint64_t>(x) << 1) ^ static_cast<std::uint64_t>(x >> 63);

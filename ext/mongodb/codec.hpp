@@ -21,7 +21,7 @@ namespace ycsbpy::mongodb {
 class Session final : public servers::Session {
   public:
     Session(servers::Context& context, const servers::Words& login)
-        : _fields(context.fields()), _commands(context.fields(), login, out) {}
+        : _fields(context.fields()), _commands(context.source().field_names(), login, out) {}
 
     [[nodiscard]] bool takes_call() const noexcept override { return _call == nullptr; }
 

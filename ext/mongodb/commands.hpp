@@ -180,15 +180,17 @@ class Commands {
 
     /// The fields that any row reads.
     void projection(const Call& call) {
-        if (std::ranges::any_of(call.rows, [](const Row& row) { return row.op->read_field == kAllFields; })) {
+        if (std::ranges::any_of(call.rows, [](const Row& row) { return row.op->fields_to_read().empty(); })) {
             return;
         }
         const std::size_t place = _bson.open("projection");
         _projected.clear();
         for (const Row& row : call.rows) {
-            if (std::ranges::find(_projected, row.op->read_field) == _projected.end()) {
-                _projected.push_back(row.op->read_field);
-                _bson.int32(_fields[static_cast<std::size_t>(row.op->read_field)], 1);
+            for (const std::uint32_t field : row.op->fields_to_read()) {
+                if (std::ranges::find(_projected, field) == _projected.end()) {
+                    _projected.push_back(field);
+                    _bson.int32(_fields[field], 1);
+                }
             }
         }
         _bson.close(place);
@@ -272,7 +274,7 @@ class Commands {
     std::size_t _message = 0;
     std::size_t _body = 0;
     std::vector<Value> _values;
-    std::vector<std::int32_t> _projected;
+    std::vector<std::uint32_t> _projected;
 };
 
 }  // namespace ycsbpy::mongodb

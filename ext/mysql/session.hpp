@@ -73,15 +73,24 @@ class Session final : public sql::SqlSession {
         const std::size_t parameters = statement().parameters;
         const std::size_t start = begin_request(kExecute);
         out.little_endian(prepared->handle, 4);
-        out.byte(0);                                                           // no cursor
-        out.little_endian(1, 4);                                               // once
-        std::memset(out.room((parameters + 7) / 8), 0, (parameters + 7) / 8);  // none is NULL
-        out.byte(1);                                                           // the types follow
+        out.byte(0);                           // no cursor
+        out.little_endian(1, 4);               // once
+        const std::size_t nulls = out.size();  // a bit for each parameter
+        std::memset(out.room((parameters + 7) / 8), 0, (parameters + 7) / 8);
+        out.byte(1);  // the types follow
         for (std::size_t i = 0; i < parameters; ++i) {
             out.little_endian(is_scan() && i == 1 ? kLongLong : kVarString, 2);
         }
-        write_parameters([this](std::uint64_t size) { write_length(size); },
-                         [this](std::uint64_t limit) { out.little_endian(limit, 8); });
+        std::size_t written = 0;
+        const auto length = [&](std::uint64_t size) {
+            write_length(size);
+            ++written;
+        };
+        const auto null = [&] {
+            *out.at(nulls + written / 8) |= static_cast<char>(1 << written % 8);
+            ++written;
+        };
+        write_parameters(length, null, [this](std::uint64_t limit) { out.little_endian(limit, 8); });
         end_request(start);
         _next = Next::result;
     }

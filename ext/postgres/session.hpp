@@ -66,6 +66,7 @@ class Session final : public sql::SqlSession {
         all_binary();
         out.big_endian(statement().parameters, 2);
         write_parameters([this](std::uint64_t size) { out.big_endian(size, 4); },
+                         [this] { out.big_endian(0xFFFF'FFFF, 4); },  // the length of NULL is -1
                          [this](std::uint64_t limit) {
                              out.big_endian(8, 4);
                              out.big_endian(limit, 8);

@@ -11,9 +11,8 @@ namespace ycsbpy::redis {
 
 class Codec final : public servers::Codec {
   public:
-    explicit Codec(servers::Context& context) : _common(context, context.ask({"settings"})), _json(context.fields()) {
-        _table.names.insert(context.fields().begin(), context.fields().end());
-    }
+    explicit Codec(servers::Context& context)
+        : _common(context, context.ask({"settings"})), _json(context.source().field_names()) {}
 
     /// `login` has the number of the pool.
     [[nodiscard]] std::unique_ptr<servers::Session> open(const servers::Words& login) override {

@@ -8,6 +8,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <span>
 #include <string_view>
 #include <vector>
 
@@ -21,7 +22,6 @@ struct HashTable {
     bool has_partial_records = false;
     std::uint64_t careful_updates = 0;
     std::map<std::uint64_t, std::int64_t> doubted_until;  ///< the records for which an update was undone
-    std::set<std::string_view> names;                     ///< of the configured fields
 };
 
 class HashSession final : public Session {
@@ -32,7 +32,10 @@ class HashSession final : public Session {
     static constexpr std::size_t kMostDoubted = 10'000;
 
     HashSession(Common& common, std::uint32_t pool, HashTable& table)
-        : Session(common, pool), _table(table), _fields(common.context.fields()) {}
+        : Session(common, pool),
+          _table(table),
+          _names(common.context.source().field_names()),
+          _configured(common.context.fields().size()) {}
 
   private:
     [[nodiscard]] Step first_step(Call& call, const Row&) override {
@@ -49,13 +52,9 @@ class HashSession final : public Session {
         const Operation& op = *sent.row->op;
         switch (sent.step) {
             case Step::read:
-                if (op.read_field == kAllFields) {
-                    return command(sent, "HGETALL");
-                }
-                command(sent, "HMGET", 1);
-                return write_word(out, _fields[static_cast<std::size_t>(op.read_field)]);
+                return read(sent, op.fields_to_read());
             case Step::insert:
-                sent.has_names = _table.expects_old;
+                sent.has_names = _table.expects_old || !op.writes_just(_configured);
                 hset(sent);
                 if (sent.has_names) {
                     sent.step = Step::names;
@@ -67,7 +66,7 @@ class HashSession final : public Session {
             case Step::undo:
                 command(sent, "HDEL", op.values.size());
                 for (const ValuePlan& plan : op.values) {
-                    write_word(out, _fields[plan.field]);
+                    write_word(out, _names[plan.field]);
                 }
                 return;
             case Step::check:
@@ -81,11 +80,21 @@ class HashSession final : public Session {
         }
     }
 
+    void read(const Sent& sent, std::span<const std::uint32_t> fields) {
+        if (fields.empty()) {
+            return command(sent, "HGETALL");
+        }
+        command(sent, "HMGET", fields.size());
+        for (const std::uint32_t field : fields) {
+            write_word(out, _names[field]);
+        }
+    }
+
     void hset(const Sent& sent) {
         const std::vector<ValuePlan>& values = sent.row->op->values;
         write(sent, "HSET", 2 * values.size());
         for (const ValuePlan& plan : values) {
-            write_word(out, _fields[plan.field]);
+            write_word(out, _names[plan.field]);
             sent.call->write_value(*sent.row, plan, word_room(out, plan.length));
         }
     }
@@ -134,10 +143,10 @@ class HashSession final : public Session {
     }
 
     void was_read(const Sent& sent, const Reply& reply) {
-        if (sent.row->op->read_field != kAllFields) {
-            expect(reply.kind == Reply::Kind::array && reply.items.size() == 1,
-                   "HMGET has not answered with one value");
-            if (Reply::is_nil(reply.items[0])) {
+        if (const auto fields = sent.row->op->fields_to_read(); !fields.empty()) {
+            expect(reply.kind == Reply::Kind::array && reply.items.size() == fields.size(),
+                   "HMGET has not answered with one value for each field");
+            if (std::ranges::all_of(reply.items, Reply::is_nil)) {
                 return next(sent, Step::exists);
             }
             return sent.call->found(*sent.row, [&](std::size_t) { return std::optional(reply.items[0]); });
@@ -149,7 +158,7 @@ class HashSession final : public Session {
         }
         sent.call->found(*sent.row, [&](std::size_t field) -> std::optional<std::string_view> {
             for (std::size_t at = 0; at < pairs.size(); at += 2) {
-                if (pairs[at] == _fields[field]) {
+                if (pairs[at] == _names[field]) {
                     return pairs[at + 1];
                 }
             }
@@ -158,7 +167,8 @@ class HashSession final : public Session {
     }
 
     void was_inserted(const Sent& sent, bool is_old) {
-        _table.expects_old = is_old;
+        _table.expects_old = is_old || !sent.row->op->writes_just(_configured);
+        _table.doubted_until.erase(sent.row->op->record);
         if (sent.has_names) {
             _was_old = is_old;
         } else if (is_old) {
@@ -169,8 +179,16 @@ class HashSession final : public Session {
     }
 
     void delete_other_fields(Sent sent, const std::vector<std::string_view>& names) {
-        const auto is_other = [&](std::string_view name) { return !_table.names.contains(name); };
-        const auto others = names.size() > _fields.size() ? std::ranges::count_if(names, is_other) : 0;
+        const std::vector<ValuePlan>& values = sent.row->op->values;
+        if (names.size() <= values.size() || is_inserted_again(*sent.call, *sent.row)) [[likely]] {
+            return sent.call->done(*sent.row);
+        }
+        std::set<std::string_view> written;
+        for (const ValuePlan& plan : values) {
+            written.insert(_names[plan.field]);
+        }
+        const auto is_other = [&](std::string_view name) { return !written.contains(name); };
+        const auto others = std::ranges::count_if(names, is_other);
         if (others == 0) {
             return sent.call->done(*sent.row);
         }
@@ -182,6 +200,11 @@ class HashSession final : public Session {
                 write_word(out, name);
             }
         }
+    }
+
+    /// Whether a later row of the batch has the same key. That one decides which fields stay.
+    [[nodiscard]] static bool is_inserted_again(Call& call, const Row& row) {
+        return &row != &call.rows[call.with_key(row.key).back()];
     }
 
     void was_updated(Sent sent, bool are_all_new, std::int64_t now_ns) {
@@ -218,7 +241,7 @@ class HashSession final : public Session {
             _table.careful_updates = kCarefulUpdates;
             return sent.call->missing(*sent.row);
         }
-        if (length < _fields.size() && !_table.has_partial_records) {
+        if (length < _configured && !_table.has_partial_records) {
             sent.since_ns = sent.since_ns == 0 ? now_ns : sent.since_ns;
             _table.has_partial_records = now_ns - sent.since_ns > kUndoNs;
             return next(sent, Step::check);
@@ -257,8 +280,9 @@ class HashSession final : public Session {
     static constexpr std::size_t kAnyCount = std::numeric_limits<std::size_t>::max();
 
     HashTable& _table;
-    const std::vector<std::string>& _fields;
-    bool _was_old = false;  ///< the answer to the HSET whose HKEYS is answered next
+    const std::vector<std::string>& _names;  ///< of the fields, by their numbers
+    std::size_t _configured;                 ///< how many fields a whole record has
+    bool _was_old = false;                   ///< the answer to the HSET whose HKEYS is answered next
 };
 
 }  // namespace ycsbpy::redis

@@ -1,10 +1,13 @@
 // Records as strings with a JSON object. The commands are those of `ycsbpy/drivers/servers/redis/strings.py`.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "redis/session.hpp"
 #include "servers/json_record.hpp"
@@ -24,7 +27,10 @@ class StringSession final : public Session {
     }
 
     [[nodiscard]] bool is_whole(const Row& row) const noexcept {
-        return row.op->values.size() == _common.context.fields().size();
+        const std::size_t configured = _common.context.fields().size();
+        const auto is_configured = [configured](const ValuePlan& plan) { return plan.field < configured; };
+        const std::vector<ValuePlan>& values = row.op->values;
+        return values.size() >= configured && std::cmp_equal(std::ranges::count_if(values, is_configured), configured);
     }
 
     void send(Sent sent) override {

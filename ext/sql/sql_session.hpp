@@ -77,23 +77,36 @@ class SqlSession : public servers::Session {
         return oldest;
     }
 
-    /// Write the parameters: `length(n)` before each text of n bytes, and `limit(n)` for the last one of a scan.
-    template <class Length, class Limit>
-    void write_parameters(Length&& length, Limit&& limit) {
+    /// Write the parameters: `length(n)` before each text of n bytes, `null()` for a field that an insert lacks, and
+    /// `limit(n)` for the last one of a scan.
+    template <class Length, class Null, class Limit>
+    void write_parameters(Length&& length, Null&& null, Limit&& limit) {
         const auto key = [&](const Row& row) {
             length(row.key.size());
             out.bytes(row.key);
         };
+        const auto value = [&](const Row& row, const ValuePlan& plan) {
+            length(plan.length);
+            _call->write_value(row, plan, out.room(plan.length));
+        };
         const auto values = [&](const Row& row) {
             for (const ValuePlan& plan : row.op->values) {
-                length(plan.length);
-                _call->write_value(row, plan, out.room(plan.length));
+                value(row, plan);
+            }
+        };
+        const auto each_column = [&](const Row& row) {
+            const std::size_t columns = _fields.empty() ? _statements.field_count() : _fields.size();
+            for (std::uint32_t column = 0; column < columns; ++column) {
+                const std::uint32_t field = _fields.empty() ? column : _fields[column];
+                const auto plan = std::ranges::find(row.op->values, field, &ValuePlan::field);
+                plan == row.op->values.end() ? null() : value(row, *plan);
             }
         };
         if (_call->verb == Verb::insert) {
             for (const Row* const row : _inserts) {
                 key(*row);
-                values(*row);
+                const bool fits = _fields.empty() && row->op->writes_just(_statements.field_count());
+                fits ? values(*row) : each_column(*row);
             }
         } else {
             for (const Row& row : _part) {
@@ -202,8 +215,10 @@ class SqlSession : public servers::Session {
         _rows = 0;
         if (_call->verb == Verb::insert) {
             choose_inserts();
+            _statements.choose_for_insert(_inserts, _fields);
+        } else {
+            _statements.choose_fields(_call->verb, _part, _fields);
         }
-        choose_fields();
         _statement =
             _statements.get(_call->verb, _call->verb == Verb::insert ? _inserts.size() : _part.size(), _fields);
         execute();
@@ -220,24 +235,6 @@ class SqlSession : public servers::Session {
                           [](const Row* a, const Row* b) { return a->key != b->key ? a->key < b->key : a > b; });
         const auto is_same = [](const Row* a, const Row* b) { return a->key == b->key; };
         _inserts.erase(std::unique(_inserts.begin(), _inserts.end(), is_same), _inserts.end());
-    }
-
-    void choose_fields() {
-        _fields.clear();
-        for (const Row& row : _part) {
-            if (!_call->writes() && row.op->read_field != kAllFields) {
-                const auto field = static_cast<std::uint32_t>(row.op->read_field);
-                if (const auto place = std::ranges::lower_bound(_fields, field);
-                    place == _fields.end() || *place != field) {
-                    _fields.insert(place, field);
-                }
-            } else if (_call->verb == Verb::update && row.op->values.size() == 1) {
-                _fields.push_back(row.op->values.front().field);
-            }
-        }
-        if (_fields.size() == _statements.field_count()) {
-            _fields.clear();
-        }
     }
 
     Statements& _statements;

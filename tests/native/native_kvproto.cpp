@@ -274,6 +274,22 @@ void test_row_update() {
     CHECK(changed(old, {{0, 5, 3}, {0, 1, 1}}) == row_of({{0, "zero"}, {1, "N"}, {5, "NNN"}, {9, "kept"}}));
     CHECK(changed(std::string(1, '\0'), {}) == std::string(1, '\0'));
     CHECK(changed(std::string(1, '\0'), {{0, 0, 1}}) == row_of({{0, "N"}}));
+
+    const auto with_named = [](std::string_view row, const std::string& given) {
+        const std::vector<ValuePlan> plans{{0, row::kNamed, static_cast<std::uint32_t>(given.size())}};
+        const engine::RowUpdate update(row, plans, given);
+        std::vector<char> out(update.size());
+        update.write(out.data(), [&](const ValuePlan&, char* place) { return std::ranges::copy(given, place).out; });
+        return std::string(out.begin(), out.end());
+    };
+    constexpr int kNamed = row::kNamed;
+    const auto named = [](const char* name, const char* value) {
+        return name + (row::kEndOfName + std::string(value));
+    };
+    const std::string cart = row_of({{0, named("car", "in a column")}, {kNamed + 7, named("cart", "old")}});
+    CHECK(with_named(cart, named("cart", "new")) ==
+          row_of({{0, named("car", "in a column")}, {kNamed + 7, named("cart", "new")}}));
+    CHECK(with_named(cart, named("car", "new")) == cart + row_of({{kNamed + 8, named("car", "new")}}));
 }
 
 }  // namespace
