@@ -219,6 +219,8 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
                 take_lock_answers();
             } else if (event.data.u64 == kCalls) {
                 take_calls();
+            } else if (event.data.u64 == kQueueNews) {
+                queue_has_nudged();
             } else if (event.data.u64 >= Timestamps<Worker>::kFirstId) {
                 _timestamps.socket_event(event.data.u64, event.events);
             } else {
@@ -312,7 +314,7 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
             begin_parts(client, index);
             return;
         }
-        client.key.assign(_key_room.data(), _source.write_key(client.op.record, _key_room.data()));
+        client.key = _source.key_of(client.op, _key_room.data());
         if (client.stage == Stage::scan) {
             client.key.insert(0, _plan.key_prefix);
         }

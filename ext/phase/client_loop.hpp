@@ -1,7 +1,8 @@
 // The event loop of one thread, and what its clients do on each database: take an operation, wait until it is due,
 // begin it, watch its time limit, record its outcome, and stop.
 //
-// On the hot path, threads share only the counter of operations. Other threads read results between passes.
+// A client draws its operation itself, or takes it from the queue that Python fills. On the hot path, threads share
+// only the counter of operations, or that queue. Other threads read results between passes.
 #pragma once
 
 #include <algorithm>
@@ -18,6 +19,7 @@
 #include "loop/thread_clock.hpp"
 #include "phase/batch_rows.hpp"
 #include "phase/loop_thread.hpp"
+#include "phase/operation_queue.hpp"
 #include "phase/running_operations.hpp"
 #include "recording/samples.hpp"
 
@@ -29,7 +31,8 @@ namespace ycsbpy::engine {
 ///     begin_operation(client, index, now)   sends the first request; the worker calls `end_operation` in the end
 ///     timed_out(index, now)                 must end the operation, or `renew` it
 ///     interrupt(client, index, now)         must end the operation
-///     serve(events)                         one pass: handles the events, calls `run_timers`, and sends
+///     serve(events)                         one pass: handles the events, calls `run_timers`, and sends; for
+///                                           the event `kQueueNews`, it calls `queue_has_nudged`
 ///     flush_all(now)                        sends
 ///     next_look_ns()                        when it wants a pass at the latest
 ///     wind_up()                             closes the connections
@@ -53,6 +56,8 @@ class ClientLoop : public LoopThread {
   protected:
     using Wait = decltype(Client::wait);
 
+    static constexpr std::uint64_t kQueueNews = ~std::uint64_t{0} - 2;
+
     ClientLoop(Shared& shared, std::uint32_t number, const OperationSource& source, std::uint64_t clients)
         : LoopThread(shared, shared.plan),
           _shared(shared),
@@ -64,6 +69,10 @@ class ClientLoop : public LoopThread {
           _key_room(source.key_room()) {
         for (std::size_t i = 0; i < _clients.size(); ++i) {
             _clients[i].batch = _plan.batch_size > 1 ? std::make_shared<Batch>() : nullptr;
+        }
+        if (_plan.queue != nullptr) {
+            _queue = &_plan.queue->add_reader(clients);
+            _reactor.add(_queue->nudge().fd(), loop::kReadable, kQueueNews);
         }
     }
 
@@ -87,6 +96,8 @@ class ClientLoop : public LoopThread {
         self().serve(events);
     }
 
+    void queue_has_nudged() const noexcept { _queue->nudge().take(); }
+
     void run_timers(std::int64_t now) {
         const bool forced = _shared.stop.load(std::memory_order_relaxed) == static_cast<int>(Stop::at_once);
         if (is_stopped(now) && !_told_stop) {
@@ -97,6 +108,9 @@ class ClientLoop : public LoopThread {
         if (forced && !_told_forced) {
             _told_forced = true;
             interrupt_all(now);
+        }
+        if (has_queue_news()) {
+            use_queue_news();
         }
         while (!_timers.empty() && _timers.top().at <= now) {
             const Timer timer = _timers.top();
@@ -196,7 +210,7 @@ class ClientLoop : public LoopThread {
     }
 
     [[nodiscard]] std::int64_t wake_at() noexcept {
-        std::int64_t at = self().next_look_ns();
+        std::int64_t at = has_queue_news() ? 0 : self().next_look_ns();
         const auto earlier = [&at](std::int64_t other) { at = std::min(at, other); };
         if (!_timers.empty()) {
             earlier(_timers.top().at);
@@ -210,7 +224,7 @@ class ClientLoop : public LoopThread {
         return at;
     }
 
-    /// End all clients whose next operation is not due yet.
+    /// End all clients that wait to begin their next operation.
     void end_waiting() {
         for (std::uint32_t index = 0; index < _clients.size(); ++index) {
             if (_clients[index].wait == Wait::due) {
@@ -252,22 +266,87 @@ class ClientLoop : public LoopThread {
         self().drawn(batch);
     }
 
+    /// Returns false if the client has ended instead.
+    [[nodiscard]] bool draw_next(Client& client, OperationHead& head) {
+        head.number = _told_stop ? kNoCount : _shared.take();
+        if (head.number == kNoCount) {
+            end_client(client);
+            return false;
+        }
+        draw(client, head.number);
+        return true;
+    }
+
+    /// Returns false if the client has ended instead, or waits for Python.
+    [[nodiscard, gnu::noinline]] bool take_given(Client& client, std::uint32_t index, OperationHead& head) {
+        using Taken = OperationQueue::Taken;
+        const bool has_stopped = _told_stop || _shared.stop.load(std::memory_order_relaxed) != 0;
+        const Taken taken = has_stopped ? Taken::none_left : _queue->take(client, index, head);
+        if (taken == Taken::none_left) {
+            end_client(client);
+        } else if (taken == Taken::none_yet) {
+            wait_for_news(client);
+            _idle.push_back(index);
+        } else if (client.batch != nullptr) {
+            self().drawn(*client.batch);
+        }
+        return taken == Taken::one;
+    }
+
+    void end_client(Client& client) noexcept {
+        client.wait = Wait::nothing;
+        --_running;
+    }
+
+    /// Like a client whose operation is not due, but without a timer.
+    void wait_for_news(Client& client) noexcept {
+        client.wait = Wait::due;
+        ++client.turn;
+        ++_waiting_due;
+    }
+
+    [[nodiscard]] bool has_queue_news() const noexcept { return _queue != nullptr && _queue->has_news(); }
+
+    /// Continue the clients that have waited for their key, and those that have waited for Python.
+    [[gnu::noinline]] void use_queue_news() {
+        const std::vector<std::uint32_t> in_turn = _queue->take_news();
+        if (_told_stop) {  // `end_waiting` has ended them
+            return;
+        }
+        for (const std::uint32_t index : in_turn) {
+            --_waiting_due;
+            begin(index, loop::now_ns());
+        }
+        for (std::size_t left = _idle.size(); left != 0 && _idle.size() == left; --left) {  // until one finds nothing
+            const std::uint32_t index = _idle.back();
+            _idle.pop_back();
+            --_waiting_due;
+            take(index);
+        }
+    }
+
+    [[nodiscard]] bool has_recorded_times() const noexcept { return _queue != nullptr && _plan.queue->has_times(); }
+
+    [[nodiscard]] std::int64_t start_ns(const OperationHead& head, std::int64_t due, std::int64_t now) {
+        if (has_recorded_times()) {
+            return _pacer.start_after([&head] { return head.gap_ns; }, due, now);
+        }
+        return _pacer.start_ns(head.number, due, now);
+    }
+
     void take(std::uint32_t index) {
         Client& client = _clients[index];
+        OperationHead head;
         for (std::uint64_t dropped = 0;; ++dropped) {
-            const std::uint64_t number = _told_stop ? kNoCount : _shared.take();
-            if (number == kNoCount) {
-                client.wait = Wait::nothing;
-                --_running;
+            if (!(_queue == nullptr ? draw_next(client, head) : take_given(client, index, head))) {
                 return;
             }
-            draw(client, number);
             const std::int64_t now = loop::now_ns();
             std::int64_t start = now;
             if (_plan.paced && !is_stopped(now)) {
-                client.intended_ns = _pacer.due_ns(number);
+                client.intended_ns = has_recorded_times() ? _plan.origin_ns + head.due_ns : _pacer.due_ns(head.number);
                 // After many dropped operations, one begins, so that the pass ends.
-                start = dropped < kMostDropped ? _pacer.start_ns(number, client.intended_ns, now) : client.intended_ns;
+                start = dropped < kMostDropped ? start_ns(head, client.intended_ns, now) : client.intended_ns;
                 if (start == pacing::kNever) {
                     drop_late(client, now);
                     continue;
@@ -298,6 +377,10 @@ class ClientLoop : public LoopThread {
             never_begun(client);
             return;
         }
+        if (_queue != nullptr && _queue->must_wait(index)) {
+            wait_for_news(client);
+            return;
+        }
         ++_begun;
         client.start_ns = now;
         if (_plan.paced) {
@@ -316,7 +399,7 @@ class ClientLoop : public LoopThread {
     }
 
     void acknowledge(const Operation& op, bool is_there) {
-        if (op.kind == OpKind::insert) {
+        if (op.kind == OpKind::insert && !op.is_given) {
             _source.acknowledge(_plan.domain, op, is_there);
         }
     }
@@ -347,6 +430,8 @@ class ClientLoop : public LoopThread {
 
     std::priority_queue<Timer, std::vector<Timer>, std::greater<>> _timers;
     std::uint64_t _waiting_due = 0;
+    OperationQueue::Reader* _queue = nullptr;  ///< null: the clients draw
+    std::vector<std::uint32_t> _idle;          ///< clients that wait for Python to draw
 };
 
 }  // namespace ycsbpy::engine

@@ -19,6 +19,13 @@ class Pacer {
 
     /// When an operation may begin that was due at `due`; `pacing::kNever` if it is so late that it must be dropped.
     [[nodiscard]] std::int64_t start_ns(std::uint64_t number, std::int64_t due, std::int64_t now) {
+        return start_after([&] { return _schedule.gap_before(number) * static_cast<std::int64_t>(_plan.shards); }, due,
+                           now);
+    }
+
+    /// The same for an operation that is due `gap()` after the last one of this engine.
+    template <class Gap>
+    [[nodiscard]] std::int64_t start_after(Gap&& gap, std::int64_t due, std::int64_t now) {
         if (now - due <= pacing::kLateNs || _plan.catch_up == pacing::CatchUp::burst) [[likely]] {
             return due;
         }
@@ -26,7 +33,7 @@ class Pacer {
             ++_dropped;
             return pacing::kNever;
         }
-        return paced(_schedule.gap_before(number) * static_cast<std::int64_t>(_plan.shards), now);
+        return paced(gap(), now);
     }
 
     [[nodiscard]] std::uint64_t dropped() const noexcept { return _dropped; }

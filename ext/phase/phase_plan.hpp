@@ -17,6 +17,8 @@ class SampleQueue;
 
 namespace ycsbpy::engine {
 
+class OperationQueue;
+
 inline constexpr std::uint64_t kNoCount = std::numeric_limits<std::uint64_t>::max();
 
 /// One number for each kind of operation.
@@ -40,8 +42,9 @@ struct PhasePlan {
     KindNumbers recorded_as{0, 1, 2, 3, 4, 5};  ///< the kind under which each kind is recorded
     std::uint8_t absent_as = 0;                 ///< the same for a single read of an absent key
 
-    SampleQueue* samples = nullptr;  ///< receives a sample of each operation; null: none
-    bool samples_inner = false;      ///< also record samples of the read and the update inside each read-modify-write
+    OperationQueue* queue = nullptr;  ///< has the operations, if Python draws them
+    SampleQueue* samples = nullptr;   ///< receives a sample of each operation; null: none
+    bool samples_inner = false;       ///< also record samples of the read and the update inside each read-modify-write
 
     /// Number of operations of this engine. The last operation of the phase may have fewer rows.
     [[nodiscard]] std::uint64_t operations() const noexcept {

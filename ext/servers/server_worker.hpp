@@ -101,6 +101,8 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         for (const loop::Event& event : events) {
             if (event.data.u64 == kMailbox) {
                 take_mail();
+            } else if (event.data.u64 == kQueueNews) {
+                queue_has_nudged();
             } else if (Connection& connection = *_connections[event.data.u64]; !connection.is_closed) {
                 use(connection, [&] {
                     if ((event.events & (loop::kReadable | loop::kFailed)) != 0) {
@@ -364,7 +366,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
 
     void begin_operation(Client& client, std::uint32_t index, std::int64_t) {
         if (client.batch == nullptr) {
-            client.key.assign(_key_room.data(), _source.write_key(client.op.record, _key_room.data()));
+            client.key = _source.key_of(client.op, _key_room.data());
         }
         client.call.client = index;
         client.begin_first_call(_context);

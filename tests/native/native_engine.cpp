@@ -71,7 +71,7 @@ struct Outcomes {
 /// called once, while it runs.
 template <class Disturb>
 Outcomes run(const Plan& plan, const std::string& address, Disturb&& disturb, const WorkloadSpec& spec = workload()) {
-    const OperationSource source(spec);
+    const OperationSource source = plan.queue == nullptr ? OperationSource(spec) : plan.queue->source();
     Engine engine(plan, source);
     Outcomes outcomes;
     Recorder all(kOpKinds, kOutcomes, plan.paced);
@@ -113,6 +113,38 @@ void all_operations_are_done_once() {
     CHECK(done.totals.begun == kCount && done.totals.errors == 0 && done.totals.violations == 0);
     CHECK(done.moved == kCount);
     CHECK(done.totals.requests >= kCount);
+    stores.stop();
+    server.join();
+}
+
+/// The queue is filled while the engine runs, with all kinds of operations on a few keys, whose order is kept.
+void given_operations_are_done_once(std::uint64_t rows) {
+    nullstore::NullStores stores(1, row_of_two());
+    std::thread server([&] { stores.run(); });
+    constexpr std::uint64_t kCount = 1000;
+    constexpr OpKind kKinds[] = {OpKind::read, OpKind::update, OpKind::insert, OpKind::read_modify_write,
+                                 OpKind::remove};
+    OperationQueue queue({.fields = {"field0", "field1"}, .keeps_key_order = rows == 1});
+    Plan plan = plan_of(kCount * rows);
+    plan.queue = &queue;
+    plan.batch_size = rows;
+    const Outcomes done = run(plan, local(stores.ports()[0]), [&](Engine&) {
+        OperationBlock block;
+        for (std::uint64_t number = 0; number < kCount; ++number) {
+            for (std::uint64_t row = 0; row < rows; ++row) {
+                block.add_row(kKinds[number % std::size(kKinds)], "key" + std::to_string((number + row) % 7), 0, 0);
+                block.add_value(1, "configured");
+                block.add_named_value("other", std::string(number % 50, 'x'));
+            }
+            block.end_operation({.number = number, .rows = rows});
+            if (number % 10 == 9) {
+                queue.put(block);
+                std::this_thread::yield();
+            }
+        }
+        queue.close();
+    });
+    CHECK(done.totals.begun == kCount && done.totals.errors == 0 && done.moved == kCount);
     stores.stop();
     server.join();
 }
@@ -360,6 +392,8 @@ void a_writer_that_stands_still_does_not_keep_the_run_from_ending() {
 
 int main() {
     all_operations_are_done_once();
+    given_operations_are_done_once(1);
+    given_operations_are_done_once(3);
     for (const bool one_pc : {true, false}) {
         for (const bool async_commit : {true, false}) {
             all_transactions_are_done_once(one_pc, async_commit, 1);

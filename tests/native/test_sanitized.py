@@ -52,6 +52,8 @@ USES_OPENSSL = "#include <openssl/ssl.h>\nint main() { return SSL_CTX_new(TLS_cl
         pytest.param("native_tls", (*MEMORY, TLS), id="tls-memory"),
         pytest.param("native_counter", MEMORY, id="counter-memory", marks=pytest.mark.release),
         pytest.param("native_counter", THREADS, id="counter-threads"),
+        pytest.param("native_queue", MEMORY, id="queue-memory", marks=pytest.mark.release),
+        pytest.param("native_queue", THREADS, id="queue-threads"),
         pytest.param("native_integrity", MEMORY, id="integrity-memory", marks=pytest.mark.release),
         pytest.param("native_integrity", THREADS, id="integrity-threads"),
     ],
