@@ -11,7 +11,7 @@ cdef class Turns:
     cdef readonly object shard
     cdef readonly object schedule
     cdef readonly object deadline_ns
-    cdef readonly uint64_t taken
+    cdef public uint64_t taken
     cdef public uint64_t begun
     cdef public uint64_t given_up
     cdef readonly str stopped_by

@@ -10,6 +10,7 @@ from libcpp.string_view cimport string_view
 from libcpp.vector cimport vector
 
 from cxx_pacing cimport CatchUp, Schedule
+from cxx_queue cimport CxxOperationQueue
 
 
 cdef extern from "tikv/key_range.hpp" namespace "ycsbpy::tikv" nogil:
@@ -77,6 +78,7 @@ cdef extern from "engine/plan.hpp" namespace "ycsbpy::engine" nogil:
         Schedule schedule
         CatchUp catch_up
         int64_t timeout_ns
+        CxxOperationQueue* queue
         CxxSampleQueue* samples
         bool samples_inner
         uint64_t batch_size

@@ -3,10 +3,11 @@
 """Python bindings of ``ext/engine`` and ``ext/servers``. Types and docstrings are in ``engine.pyi``."""
 
 cimport cython
-from cpython.bytes cimport PyBytes_AsStringAndSize
-from cpython.pycapsule cimport PyCapsule_GetPointer, PyCapsule_IsValid
+from cpython.bytes cimport PyBytes_AS_STRING, PyBytes_AsStringAndSize, PyBytes_GET_SIZE
+from cpython.pycapsule cimport PyCapsule_GetPointer, PyCapsule_IsValid, PyCapsule_New
 from cython.operator cimport dereference
 from libc.stdint cimport int64_t, uint32_t, uint64_t
+from libc.string cimport memchr
 from libcpp cimport bool as cbool
 from libcpp.map cimport map as cppmap
 from libcpp.memory cimport make_unique, shared_ptr, unique_ptr
@@ -46,11 +47,13 @@ from cxx_engine cimport (
     kNoCount,
 )
 from cxx_pacing cimport CatchUp, Schedule as CxxSchedule
+from cxx_queue cimport CxxOperationQueue, OperationBlock, OperationHead, OpKind, QueueSettings, now_ns
 from cxx_servers cimport Ask, CxxServerEngine, CxxWire, ServerPlan, TlsCheck, TlsContext, TlsRules, make_tls
 
 
 HAS_TLS = <bint> has_tls()
 
+include "operation_queue.pxi"
 include "phase_engine.pxi"
 include "server_engine.pxi"
 
@@ -80,7 +83,7 @@ cdef class Engine(PhaseEngine):
         **general,
     ):
         cdef Plan plan
-        self.fill(&plan, general)
+        self.fill(&plan, source, general)
         plan.clients_per_store = clients_per_store
         plan.connections = connections
         plan.batch_limit = batch_limit

@@ -13,7 +13,7 @@ cdef class PhaseEngine:
         with nogil:  # a thread may wait for the GIL
             self._engine.reset()
 
-    cdef fill(self, PhasePlan* plan, dict given):
+    cdef fill(self, PhasePlan* plan, source, dict given):
         plan.threads = given.pop("threads", 1)
         plan.clients = given.pop("clients", 0)
         plan.domain = <Domain> <unsigned char> given.pop("domain", 0)
@@ -26,6 +26,9 @@ cdef class PhaseEngine:
             plan.schedule = dereference(<CxxSchedule*> PyCapsule_GetPointer(schedule._capsule(), "ycsbpy.Schedule"))
         plan.catch_up = <CatchUp> <unsigned char> given.pop("catch_up", 0)
         plan.timeout_ns = given.pop("timeout_ns")
+        if type(source) is OperationQueue:
+            self._kept.append(source)
+            plan.queue = (<OperationQueue> source)._queue.get()
         samples = given.pop("samples", None)
         if samples is not None:
             self._kept.append(samples)

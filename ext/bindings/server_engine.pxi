@@ -95,7 +95,7 @@ cdef class Link:
 cdef class ServerEngine(PhaseEngine):
     def __init__(self, source, str codec not None, answer, *, uint64_t longest_message, **general):
         cdef ServerPlan plan
-        self.fill(&plan, general)
+        self.fill(&plan, source, general)
         plan.codec = codec.encode()
         plan.longest_message = longest_message
         self._kept.append(answer)

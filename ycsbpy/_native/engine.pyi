@@ -10,9 +10,61 @@ from typing import Any, final
 from ycsbpy._native.calls import Caller
 from ycsbpy._native.recording import Recorder
 from ycsbpy._native.workload import OperationSource, StrictData
+from ycsbpy.drivers.data_limits import DataLimits
+from ycsbpy.drivers.native_path import RecordForm
 
 HAS_TLS: bool
 """Whether this build supports TLS."""
+
+@final
+class OperationQueue:
+    """Operations that Python has drawn for one engine. Only one thread may call these methods."""
+
+    def __init__(
+        self,
+        form: RecordForm,
+        limits: DataLimits,
+        *,
+        most_bytes: int,
+        blind_updates: bool,
+        keeps_key_order: bool,
+        has_ttls: bool,
+        due_ns: Callable[[int], int] | None,
+    ) -> None:
+        """With ``has_ttls``, the ``key_number`` of an insert is its time to live. ``due_ns`` says when an operation is
+        due, instead of the engine's schedule."""
+
+    @property
+    def count(self) -> int:
+        """How many operations were added."""
+
+    @property
+    def obstacle(self) -> str:
+        """Why the next operation was not added, such as "has a key that is no text". No other one may follow it."""
+
+    @property
+    def refused(self) -> Any:
+        """That operation."""
+
+    def draw_block(self, draw: Callable[[Any, int], Any], phase: int, numbers: range, are_batches: bool) -> None:
+        """Add what ``draw`` returns for the first of these numbers, for about a millisecond or up to 64 KiB. A batch is
+        a list of operations. Raises what ``draw`` raises; the operations before it stay."""
+
+    def put_block(self) -> int:
+        """Give the added operations to the engine. Return since when a client has waited for them; 0 if none has."""
+
+    def close(self) -> None:
+        """Let the clients end after the last operation."""
+
+    def is_full(self) -> bool:
+        """Whether it has ``most_bytes``. If so, ``room_fd`` becomes readable when a quarter of them is free again."""
+
+    def room_fd(self) -> int: ...
+    def is_used_up(self) -> bool:
+        """Whether a client has asked for an operation after the last one."""
+
+    def key_waits(self) -> int:
+        """How many operations could have begun, but had to wait for an earlier one on their key."""
 
 class PhaseEngine:
     """What the engines for all databases have. Times are nanoseconds of ``time.monotonic_ns()``. Only TiKV has stores;
@@ -111,7 +163,7 @@ class Engine(PhaseEngine):
 
     def __init__(
         self,
-        source: OperationSource | Caller,
+        source: OperationSource | OperationQueue | Caller,
         *,
         clients_per_store: int = 1,
         connections: int,
@@ -227,7 +279,7 @@ class ServerEngine(PhaseEngine):
 
     def __init__(
         self,
-        source: OperationSource,
+        source: OperationSource | OperationQueue,
         codec: str,
         answer: Callable[[list[bytes]], Sequence[bytes | str | int]],
         *,

@@ -9,10 +9,13 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.errors import NotSupportedError
 
 if TYPE_CHECKING:
-    from ycsbpy._native.engine import PhaseEngine
-    from ycsbpy._native.workload import OperationSource
+    from collections.abc import Callable, Sequence
 
-__all__ = ["NativeEngine", "NativePath", "NativeWork", "NeedsPythonError"]
+    from ycsbpy._native.engine import OperationQueue, PhaseEngine
+    from ycsbpy._native.workload import OperationSource
+    from ycsbpy.ops import Operation
+
+__all__ = ["NativeEngine", "NativePath", "NativeWork", "NeedsPythonError", "RecordForm"]
 
 
 class NeedsPythonError(NotSupportedError):
@@ -26,6 +29,22 @@ class NativeWork:
     operations: frozenset[str]
     batch: int = 1
     is_strict: bool = False
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class RecordForm:
+    """What the engine can send of the operations that Python draws, within the driver's ``DataLimits``."""
+
+    fields: Sequence[str]
+    """The configured ones."""
+    is_plain_name: Callable[[str], object] = lambda _: True
+    """Whether the engine can send a field with this other name, which is printable."""
+    names_in_values: bool = False
+    """Whether a record is one of TiKV's rows, in which other fields are stored with their names."""
+    text_values: bool = False
+    """Whether values must be UTF-8 without NUL."""
+    batch_obstacle: Callable[[Sequence[Operation]], str] = lambda _: ""
+    """Why the engine cannot send a batch, as words that follow "operation 7"; an empty string if it can."""
 
 
 class NativeEngine(ABC):
@@ -60,7 +79,13 @@ class NativePath(ABC):
         be open."""
 
     @abstractmethod
-    def phase_engine(self, source: OperationSource, table: str, threads: int = 0, **plan: Any) -> NativeEngine:
+    def record_form(self) -> RecordForm:
+        """How the engine writes the operations of a ``Workload`` class or a trace."""
+
+    @abstractmethod
+    def phase_engine(
+        self, source: OperationSource | OperationQueue, table: str, threads: int = 0, **plan: Any
+    ) -> NativeEngine:
         """Create an engine that runs one phase. With no ``threads``, the path chooses their number. ``plan`` has the
         arguments of ``PhaseEngine``, and ``strict`` and ``repeats_writes`` of ``Engine``. The driver is open."""
 

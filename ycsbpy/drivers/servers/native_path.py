@@ -18,6 +18,7 @@ from ycsbpy.processes.cpus import usable_cpus
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
+    from ycsbpy._native.engine import OperationQueue
     from ycsbpy._native.workload import OperationSource
     from ycsbpy.drivers.native_path import NativeEngine, NativeWork
     from ycsbpy.drivers.servers.engine_connections import EngineConnections
@@ -95,7 +96,9 @@ class ServerPath(NativePath):
     def lost(self, pool: int) -> None:
         """The engine has lost a connection, or it could not be made."""
 
-    def phase_engine(self, source: OperationSource, table: str, threads: int = 0, **plan: Any) -> NativeEngine:
+    def phase_engine(
+        self, source: OperationSource | OperationQueue, table: str, threads: int = 0, **plan: Any
+    ) -> NativeEngine:
         from ycsbpy._native.engine import ServerEngine
         from ycsbpy.drivers.servers.engine_connections import EngineConnections
 

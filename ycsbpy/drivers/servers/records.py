@@ -16,7 +16,17 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.ops import Row
 
-__all__ = ["DONE", "MISSING", "NO_RECORD", "Fields", "changed_json", "from_json", "json_obstacle", "to_json"]
+__all__ = [
+    "DONE",
+    "MISSING",
+    "NO_RECORD",
+    "Fields",
+    "changed_json",
+    "from_json",
+    "json_obstacle",
+    "needs_no_escapes",
+    "to_json",
+]
 
 DONE, MISSING = Result(Outcome.OK), Result(Outcome.NOT_FOUND)
 NO_RECORD = Result(Outcome.FAILED, error="bad_row", detail="the stored value is not a record in go-ycsb's layout")
@@ -51,9 +61,14 @@ def in_base64(values: Mapping[str, bytes]) -> dict[str, str]:
 
 def json_obstacle(config: Config) -> str:
     """Why the native engine cannot read and write these records as JSON; an empty string if it can."""
-    if re.fullmatch(r"[\w .:-]*", config.text("fieldnameprefix"), re.ASCII):
+    if needs_no_escapes(config.text("fieldnameprefix")):
         return ""
     return "fieldnameprefix has characters that JSON may escape"
+
+
+def needs_no_escapes(name: str) -> bool:
+    """Whether each encoder of JSON writes the name of a field as it is."""
+    return re.fullmatch(r"[\w .:-]*", name, re.ASCII) is not None
 
 
 def to_json(values: Mapping[str, bytes]) -> bytes:

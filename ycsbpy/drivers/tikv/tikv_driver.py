@@ -110,6 +110,7 @@ class TikvDriver(Driver):
         """Raises ``PropertyError`` if the table's name cannot be used in TiKV's keys."""
         table_prefix(table)
         self.settings = settings
+        self.field_names = fields
         self._table = table
         self._codec = RowCodec(fields, any_names=True)
         self._row_read = RowResults(fields, found=_DONE, missing=_MISSING, bad_row=_bad_row).of

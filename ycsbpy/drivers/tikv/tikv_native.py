@@ -1,7 +1,7 @@
-"""The native driver. It runs whole phases of the core workload in ``ext/engine``, without the GIL.
+"""The native driver. It runs whole phases in ``ext/engine``, without the GIL.
 
-For workloads that decide each operation in Python, a thread of the engine serves single calls (``call_engine``). The
-client in pure Python, which this driver extends, only opens the cluster and answers rare questions about locks.
+For scenarios and other workloads that need each result, a thread of the engine serves single calls (``call_engine``).
+The client in pure Python, which this driver extends, only opens the cluster and answers rare questions about locks.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, ClassVar
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.drivers import access as contract
-from ycsbpy.drivers.native_path import NativeEngine, NativePath, NativeWork
+from ycsbpy.drivers.native_path import NativeEngine, NativePath, NativeWork, RecordForm
 from ycsbpy.drivers.rowcodec import table_range
 from ycsbpy.drivers.tikv.call_engine import CallEngine
 from ycsbpy.drivers.tikv.engine_helpers import TikvEngine
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from ycsbpy._native.calls import Caller
-    from ycsbpy._native.engine import Engine
+    from ycsbpy._native.engine import Engine, OperationQueue
     from ycsbpy._native.workload import OperationSource
     from ycsbpy.config import TikvSettings
 
@@ -47,7 +47,12 @@ class _TikvPath(NativePath):
             return "the engine leaves the steps of pessimistic transactions to Python"
         return ""
 
-    def phase_engine(self, source: OperationSource, table: str, threads: int = 0, **plan: Any) -> NativeEngine:
+    def record_form(self) -> RecordForm:
+        return RecordForm(fields=self._driver.field_names, names_in_values=True)
+
+    def phase_engine(
+        self, source: OperationSource | OperationQueue, table: str, threads: int = 0, **plan: Any
+    ) -> NativeEngine:
         driver = self._driver
         start, end = map(driver.codec.key, table_range(table, b""))
         engine = driver.new_engine(
@@ -111,7 +116,7 @@ class TikvNativeDriver(TikvPythonDriver):
 
     # -- engines
 
-    def new_engine(self, source: OperationSource | Caller, **plan: Any) -> Engine:
+    def new_engine(self, source: OperationSource | OperationQueue | Caller, **plan: Any) -> Engine:
         """Create an engine for this cluster. ``plan`` has its other arguments."""
         from ycsbpy._native.engine import Engine
 

@@ -9,13 +9,14 @@ from typing import TYPE_CHECKING
 
 import grpc
 
+from ycsbpy.drivers.native_path import RecordForm
 from ycsbpy.drivers.own_reads import reads_the_leader
-from ycsbpy.drivers.rowcodec import table_range
+from ycsbpy.drivers.rowcodec import field_names, table_range
 from ycsbpy.drivers.servers.connections import one_line
 from ycsbpy.drivers.servers.etcd.catalog import MOST_BYTES, MOST_REQUESTS
 from ycsbpy.drivers.servers.etcd.members import NO_SUCH_KEY, OLD_TOKEN, status_result
 from ycsbpy.drivers.servers.native_path import ServerPath
-from ycsbpy.drivers.servers.records import json_obstacle
+from ycsbpy.drivers.servers.records import json_obstacle, needs_no_escapes
 from ycsbpy.errors import ClusterError
 
 if TYPE_CHECKING:
@@ -48,6 +49,9 @@ class EtcdPath(ServerPath):
 
     def obstacle(self, work: NativeWork) -> str:
         return super().obstacle(work) or json_obstacle(self._config)
+
+    def record_form(self) -> RecordForm:
+        return RecordForm(fields=field_names(self._config), is_plain_name=needs_no_escapes)
 
     def threads(self, clients: int) -> int:
         return max(1, min(super().threads(clients), clients // _CLIENTS_PER_THREAD))

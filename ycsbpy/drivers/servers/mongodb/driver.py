@@ -21,7 +21,7 @@ from ycsbpy.drivers.servers.connections import Pool, one_line
 from ycsbpy.drivers.servers.mongodb import checks
 from ycsbpy.drivers.servers.mongodb.catalog import MongoCatalog, fields_of
 from ycsbpy.drivers.servers.mongodb.counters import read_mongodb
-from ycsbpy.drivers.servers.mongodb.native import MongoPath
+from ycsbpy.drivers.servers.mongodb.native import MongoPath, is_plain_name
 from ycsbpy.drivers.servers.mongodb.sessions import PROPERTIES, MongoConnector, failure, on_primary, refusal
 from ycsbpy.drivers.servers.records import DONE, MISSING, NO_RECORD, Fields
 from ycsbpy.drivers.servers.watcher import Reading, ServerWatcher
@@ -333,9 +333,8 @@ def _option(name: str, value: Document) -> Document:
 
 def _name(key: bytes, fields: Iterable[str] = ()) -> str | None:
     """The ``_id`` of a record; ``None`` if MongoDB cannot store its key, or would interpret the name of a field."""
-    for field in fields:
-        if field == "_id" or "." in field or field.startswith("$"):
-            return None
+    if not all(map(is_plain_name, fields)):
+        return None
     try:
         return key.decode()
     except UnicodeDecodeError:

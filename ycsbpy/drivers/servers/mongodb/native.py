@@ -14,8 +14,9 @@ from pymongo.errors import PyMongoError
 from pymongo.uri_parser import parse_uri
 
 from ycsbpy.config.values import printable
-from ycsbpy.drivers.native_path import NeedsPythonError
+from ycsbpy.drivers.native_path import NeedsPythonError, RecordForm
 from ycsbpy.drivers.own_reads import reads_the_leader
+from ycsbpy.drivers.rowcodec import field_names
 from ycsbpy.drivers.servers.mongodb.login import MECHANISMS, User, greet, log_in
 from ycsbpy.drivers.servers.mongodb.sessions import LATEST, NOT_PRIMARY, failure, reason_of
 from ycsbpy.drivers.servers.native_path import ServerPath
@@ -32,7 +33,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.servers.tls import TlsContext
     from ycsbpy.drivers.servers.wire import Wire
 
-__all__ = ["MongoPath"]
+__all__ = ["MongoPath", "is_plain_name"]
 
 _ANY_VALUE = re.compile(
     "appName|authSource|connectTimeoutMS|directConnection|fsync|heartbeatFrequencyMS|journal|localThresholdMS"
@@ -44,6 +45,11 @@ _ANY_VALUE = re.compile(
 """The options of a URL that the engine honours, or that change no command."""
 _VALUES = {"authmechanism": MECHANISMS, "readpreference": ("primary",), "loadbalanced": ("false",)}
 _WIRE_VERSION_OF_4_2 = 8
+
+
+def is_plain_name(field: str) -> bool:
+    """Whether MongoDB takes the name of a field as it is, and does not interpret it."""
+    return field != "_id" and "." not in field and not field.startswith("$")
 
 
 class MongoPath(ServerPath):
@@ -69,6 +75,9 @@ class MongoPath(ServerPath):
             elif not _ANY_VALUE.fullmatch(name):
                 return f"the engine does not have the option {printable(name)} of mongodb.url"
         return super().obstacle(work)
+
+    def record_form(self) -> RecordForm:
+        return RecordForm(fields=field_names(self._config), is_plain_name=is_plain_name)
 
     async def prepare(self) -> None:
         url = self._config.text("mongodb.url")

@@ -9,12 +9,15 @@ from typing import TYPE_CHECKING
 
 from hiredis import ReplyError
 
+from ycsbpy.drivers.native_path import RecordForm
+from ycsbpy.drivers.rowcodec import field_names
 from ycsbpy.drivers.servers.native_path import ServerPath
-from ycsbpy.drivers.servers.records import json_obstacle
+from ycsbpy.drivers.servers.records import json_obstacle, needs_no_escapes
 from ycsbpy.drivers.servers.redis.connection import RedisConnector, check_login
 from ycsbpy.drivers.servers.redis.layouts import record_key
 from ycsbpy.drivers.servers.redis.router import named_address, refusal
 from ycsbpy.errors import ClusterError
+from ycsbpy.ops import OpKind
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -25,7 +28,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.servers.redis.properties import Address, RedisSettings
     from ycsbpy.drivers.servers.redis.router import Router
     from ycsbpy.drivers.servers.wire import Wire
-    from ycsbpy.ops import Result
+    from ycsbpy.ops import Operation, Result
 
 __all__ = ["RedisPath"]
 
@@ -55,6 +58,26 @@ class RedisPath(ServerPath):
         if not self._is_hash and (reason := json_obstacle(self._config)):
             return reason
         return super().obstacle(work)
+
+    def record_form(self) -> RecordForm:
+        return RecordForm(
+            fields=field_names(self._config),
+            is_plain_name=lambda name: self._is_hash or needs_no_escapes(name),
+            batch_obstacle=self._batch_obstacle,
+        )
+
+    def _batch_obstacle(self, rows: Sequence[Operation]) -> str:
+        """The codecs keep the updates of one key in their order only if these look like those of a built-in workload:
+        all have the same fields, or each has one field of several."""
+        if rows[0].kind not in (OpKind.UPDATE, OpKind.READ_MODIFY_WRITE):
+            return ""
+        first_fields: dict[bytes, list[str]] = {}
+        for row in rows:
+            fields = list(row.values or ())
+            first = first_fields.setdefault(row.key, fields)
+            if fields != first and not len(fields) == len(first) == 1 < self._config.integer("fieldcount"):
+                return "updates one key twice, with different fields"
+        return ""
 
     def pool_sizes(self, clients: int, threads: int) -> Mapping[int, int]:
         size = self._settings.connections_for(clients, len(self._router.masters()))

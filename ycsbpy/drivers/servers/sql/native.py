@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING, ClassVar
 
+from ycsbpy.drivers.native_path import RecordForm
 from ycsbpy.drivers.servers.native_path import ServerPath
 from ycsbpy.drivers.servers.sql.dialect import NO_TABLE, STATEMENTS
 from ycsbpy.ops import Outcome
@@ -28,6 +29,9 @@ class SqlPath(ServerPath):
         self.place, self.seconds = self._dialect.place, self._dialect.login.seconds
         self.connect_seconds = self._dialect.seconds
         self.renewals = self._dialect.renewals
+
+    def record_form(self) -> RecordForm:
+        return RecordForm(fields=self._driver.statements.fields, text_values=True)
 
     def pool_sizes(self, clients: int, threads: int) -> Mapping[int, int]:
         """Each thread has the same number of connections to each server."""

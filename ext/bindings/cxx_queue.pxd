@@ -1,0 +1,57 @@
+# Cython declarations of the queue of operations in ext/phase. They generate no code.
+
+from libc.stdint cimport int64_t, uint8_t, uint32_t, uint64_t
+from libcpp cimport bool
+from libcpp.string cimport string
+from libcpp.string_view cimport string_view
+from libcpp.vector cimport vector
+
+
+cdef extern from "phase/operation_queue.hpp" namespace "ycsbpy" nogil:
+    cdef enum class OpKind(uint8_t):
+        read
+        update
+        insert
+        scan
+        read_modify_write
+        remove
+
+    cdef cppclass GivenSource "ycsbpy::OperationSource":
+        pass
+
+    int64_t now_ns "ycsbpy::loop::now_ns"()
+
+
+cdef extern from "phase/operation_queue.hpp" namespace "ycsbpy::engine" nogil:
+    cdef cppclass OperationHead:
+        uint64_t number
+        int64_t due_ns
+        int64_t gap_ns
+        size_t rows
+
+    cdef cppclass OperationBlock:
+        void add_row(OpKind, string_view, uint64_t, uint64_t) except +
+        void add_field_to_read(uint32_t) except +
+        void add_value(uint32_t, string_view) except +
+        void add_named_value(string_view, string_view) except +
+        void sort_values()
+        void end_operation(const OperationHead&) except +
+        size_t size()
+
+    cdef cppclass QueueSettings:
+        vector[string] fields
+        size_t most_bytes
+        bool blind_updates
+        bool keeps_key_order
+        bool has_times
+
+    cdef cppclass CxxOperationQueue "ycsbpy::engine::OperationQueue":
+        CxxOperationQueue(QueueSettings) except +
+        const GivenSource& source()
+        int64_t add_field(string) except +
+        int64_t put(OperationBlock&) except +
+        void close() except +
+        bool is_full() except +
+        int room_fd()
+        bool is_used_up() except +
+        uint64_t key_waits() except +

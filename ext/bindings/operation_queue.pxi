@@ -1,0 +1,189 @@
+# Copies the operations that Python draws into blocks for the engine. `engine.pyx` includes this.
+#
+# An operation that a driver would refuse, or send in a special way, is an *obstacle*: it is left to that driver.
+
+from collections.abc import Mapping as _Mapping
+
+from ycsbpy._native.workload import Operation as _Operation
+
+cdef size_t BLOCK_BYTES = 1 << 16
+cdef int64_t BLOCK_NS = 1_000_000  # the event loop gets its turn this often
+cdef uint64_t LONGEST_SCAN = (1 << 31) - 1
+cdef int64_t NO_FIELD = -1
+
+
+cdef inline string_view view_of(bytes data) noexcept:
+    return string_view(PyBytes_AS_STRING(data), PyBytes_GET_SIZE(data))
+
+
+cdef bint is_text(bytes data) except -1:
+    """Whether the bytes are UTF-8 without NUL."""
+    if memchr(PyBytes_AS_STRING(data), 0, PyBytes_GET_SIZE(data)) != NULL:
+        return False
+    try:
+        data.decode()
+    except UnicodeDecodeError:
+        return False
+    return True
+
+
+@cython.final
+cdef class OperationQueue:
+    cdef unique_ptr[CxxOperationQueue] _queue
+    cdef OperationBlock _block
+    cdef dict _numbers  # of the fields, by their names
+    cdef object _is_plain_name
+    cdef object _batch_obstacle
+    cdef object _due_ns
+    cdef int64_t _last_due_ns
+    cdef size_t _record_bytes
+    cdef bint _names_in_values, _text_keys, _text_values, _scans, _has_ttls
+    cdef readonly uint64_t count
+    cdef readonly str obstacle
+    cdef readonly object refused
+
+    def __cinit__(self, form, limits, *, size_t most_bytes, cbool blind_updates, cbool keeps_key_order, bint has_ttls,
+                  due_ns):
+        cdef QueueSettings settings
+        settings.fields = [name.encode() for name in form.fields]
+        settings.most_bytes = most_bytes
+        settings.blind_updates = blind_updates
+        settings.keeps_key_order = keeps_key_order
+        settings.has_times = due_ns is not None
+        self._queue.reset(new CxxOperationQueue(settings))
+        self._numbers = {name: number for number, name in enumerate(form.fields)}
+        self._is_plain_name, self._batch_obstacle = form.is_plain_name, form.batch_obstacle
+        self._names_in_values, self._text_values = form.names_in_values, form.text_values
+        self._text_keys, self._scans = not limits.any_bytes, limits.scans
+        self._record_bytes = limits.record_bytes or 1 << 30
+        self._has_ttls, self._due_ns = has_ttls, due_ns
+        self.obstacle = ""
+
+    def _capsule(self):
+        """The source that writes these operations, for the engine."""
+        return PyCapsule_New(<void*> &dereference(self._queue).source(), "ycsbpy.OperationSource", NULL)
+
+    def draw_block(self, draw, phase, numbers, bint are_batches):
+        cdef OperationHead head
+        cdef int64_t until_ns = now_ns() + BLOCK_NS
+        for number in numbers:
+            drawn = draw(phase, number)
+            obstacle = self.add_batch(drawn) if are_batches else self.add_row(drawn, None)
+            if obstacle is not None:
+                self.obstacle, self.refused = obstacle, drawn
+                return
+            head.number = number
+            head.rows = len(drawn) if are_batches else 1
+            if self._due_ns is not None:
+                head.due_ns = self._due_ns(number)
+                head.gap_ns, self._last_due_ns = head.due_ns - self._last_due_ns, head.due_ns
+            self._block.end_operation(head)
+            self.count += 1
+            if self._block.size() >= BLOCK_BYTES or now_ns() >= until_ns:
+                return
+
+    cdef str add_batch(self, list rows):
+        kind = rows[0].kind
+        if kind == <int> OpKind.scan:
+            return "is a batch of scans"
+        for row in rows:
+            if (obstacle := self.add_row(row, kind)) is not None:
+                return obstacle
+        return self._batch_obstacle(rows) or None
+
+    cdef str add_row(self, op, kind_of_batch):
+        """Returns the obstacle, or None."""
+        if type(op) is not _Operation or (key := op.key) is None:
+            return "is no Operation with a key"
+        cdef int number_of_kind = op.kind if kind_of_batch is None else kind_of_batch
+        if not 0 <= number_of_kind <= <int> OpKind.remove:
+            return "has a kind of its own"
+        cdef OpKind kind = <OpKind> <unsigned char> number_of_kind
+        cdef uint64_t scan_length = op.scan_length if kind == OpKind.scan else 0
+        cdef uint64_t ttl = op.key_number if self._has_ttls and kind == OpKind.insert else 0
+        if kind == OpKind.scan and not self._scans:
+            return "is a scan"
+        if kind == OpKind.scan and not 0 < scan_length <= LONGEST_SCAN:
+            return f"scans {scan_length:,} records"
+        if self._text_keys and not is_text(<bytes> key):
+            return "has a key that is no text"
+        self._block.add_row(kind, view_of(<bytes> key), scan_length, ttl)
+        if kind == OpKind.read or kind == OpKind.scan or kind == OpKind.read_modify_write:
+            if (fields := op.fields) is not None and (obstacle := self.add_fields(fields)) is not None:
+                return obstacle
+        if kind == OpKind.insert or kind == OpKind.update or kind == OpKind.read_modify_write:
+            return self.add_values(op.values)
+        return None
+
+    cdef str add_fields(self, fields):
+        if not isinstance(fields, (tuple, list)) or not fields:
+            return "names no list of fields to read"
+        if self._names_in_values:  # the whole row is read in any case
+            return None
+        cdef int64_t field
+        for name in fields:
+            if (field := self.number_of(name)) == NO_FIELD:
+                return self.field_obstacle(name)
+            self._block.add_field_to_read(field)
+        return "reads a field twice" if len(fields) > 1 and len(set(fields)) != len(fields) else None
+
+    cdef str add_values(self, values):
+        if type(values) is not dict:
+            values = dict(values) if isinstance(values, _Mapping) else {}
+        if not values:
+            return "writes no values"
+        cdef size_t size = 0
+        cdef int64_t field
+        for name, value in (<dict> values).items():
+            if type(value) is not bytes:
+                return f"has a value of the type {type(value).__name__}"
+            if self._text_values and not is_text(<bytes> value):
+                return "has a value that is no text"
+            size += PyBytes_GET_SIZE(value)
+            if size > self._record_bytes:
+                return f"has more than {self._record_bytes:,} bytes"
+            if self._names_in_values and name not in self._numbers and self.is_plain(name):
+                self._block.add_named_value(view_of((<str> name).encode()), view_of(<bytes> value))
+            elif (field := self.number_of(name)) != NO_FIELD:
+                self._block.add_value(field, view_of(<bytes> value))
+            else:
+                return self.field_obstacle(name)
+        if self._names_in_values:
+            self._block.sort_values()
+        return None
+
+    cdef bint is_plain(self, name) except -1:
+        return type(name) is str and name != "" and name.isprintable() and self._is_plain_name(name)
+
+    cdef int64_t number_of(self, name) except -2:
+        if type(name) is str and (number := self._numbers.get(name)) is not None:
+            return number
+        if not self.is_plain(name):
+            return NO_FIELD
+        cdef int64_t added = dereference(self._queue).add_field((<str> name).encode())
+        if added != NO_FIELD:
+            self._numbers[name] = added
+        return added
+
+    cdef str field_obstacle(self, name):
+        if self.is_plain(name):
+            return f"has one more field name after {len(self._numbers):,} others"
+        return f"has the field name {name!a:.40}"
+
+    def put_block(self):
+        return dereference(self._queue).put(self._block)
+
+    def close(self):
+        dereference(self._queue).close()
+
+    def is_full(self):
+        return dereference(self._queue).is_full()
+
+    def room_fd(self):
+        return dereference(self._queue).room_fd()
+
+    def is_used_up(self):
+        return dereference(self._queue).is_used_up()
+
+    def key_waits(self):
+        return dereference(self._queue).key_waits()
