@@ -98,7 +98,8 @@ def client_cpu(run: Figures) -> Finding | None:
         return None
     evidence = "its Python code uses a whole core"
     if any(problem.title == PYTHON_DELAYS for problem in run.summary.problems):
-        evidence = "its Python code keeps answers waiting"
+        waiting = "clients" if run.summary.engine == "native" else "answers"
+        evidence = f"its Python code keeps {waiting} waiting"
     elif load := run.summary.client_load:
         evidence = f"its busiest thread runs {load.cpu:.0%} of the time, and waits for a core {load.waiting:.0%}"
     advice = f"Give it {cpu_advice(run.summary)}"

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.errors import NotSupportedError
 from ycsbpy.ops import Operation, OpKind, Outcome, Result
 from ycsbpy.workload.base import Workload
+from ycsbpy.workload.given_table import keep_given_table
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -20,7 +21,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.ops import Phase
 
-__all__ = ["BatchedWorkload", "check_batches", "whole"]
+__all__ = ["BatchedWorkload", "check_batches", "draw_batch", "whole"]
 
 
 def check_batches(driver: DriverBase | type[DriverBase], workload: Workload) -> None:
@@ -29,6 +30,15 @@ def check_batches(driver: DriverBase | type[DriverBase], workload: Workload) -> 
         raise NotSupportedError(f"batch.size: the workload {type(workload).__name__} draws no batches; write 1")
     if not driver.batches:
         raise NotSupportedError(f"batch.size: {driver.name} has no calls for more than one record; write 1")
+
+
+def draw_batch(workload: Workload, phase: Phase, number: int, size: int, count: int | None) -> list[Operation]:
+    """The operations of batch ``number``. ``count`` is the number of records in the phase, ``None`` for no limit."""
+    first = number * size
+    end = first + size if count is None else min(first + size, count)
+    leading = workload.draw(phase, first)
+    kind = OpKind(leading.kind)
+    return [leading, *(workload.draw_as(kind, phase, later) for later in range(first + 1, end))]
 
 
 def whole(results: Sequence[Result], *, is_write: bool) -> Result:
@@ -55,13 +65,8 @@ class BatchedWorkload(Workload):
         self.blind_updates = workload.blind_updates
 
     def draw(self, phase: Phase, number: int) -> Operation:
-        first = number * self._size
-        size = self._size if self._count is None else min(self._size, self._count - first)
-        rows = [self._workload.draw(phase, first)]
-        kind = OpKind(rows[0].kind)
-        rows += [self._workload.draw_as(kind, phase, first + place) for place in range(1, size)]
-        self._rows[number] = rows
-        return Operation(number, kind.batch, rows[0].key)
+        rows = self._rows[number] = draw_batch(self._workload, phase, number, self._size, self._count)
+        return Operation(number, OpKind(rows[0].kind).batch, rows[0].key)
 
     def rows(self, operation: Operation) -> list[Operation]:
         """The operations in a batch."""
@@ -95,4 +100,5 @@ class BatchedWorkload(Workload):
         return ""
 
     def for_thread(self) -> BatchedWorkload:
-        return BatchedWorkload(self._workload.for_thread(), self._size, self._count)
+        copy = keep_given_table(self._workload, self._workload.for_thread())
+        return BatchedWorkload(copy, self._size, self._count)

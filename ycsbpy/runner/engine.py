@@ -1,7 +1,8 @@
 """Runs the clients of a phase in the native engine, for a database with a native path.
 
 Python gives the engine the plan, and reads its counts once per window. The database's helpers answer its questions.
-Apart from these questions, operations never wait for the Python interpreter.
+Apart from these questions, running operations never wait for the Python interpreter. The engine draws a built-in
+workload itself; Python draws others ahead (``look_ahead``).
 
 If the clients run in Python, the phase may get an engine that only serves their calls (``serving_engine``).
 """
@@ -26,7 +27,7 @@ from ycsbpy.runner.phase_state import ClientsResult
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable, Coroutine, Mapping, Sequence
 
-    from ycsbpy._native.engine import PhaseEngine
+    from ycsbpy._native.engine import OperationQueue, PhaseEngine
     from ycsbpy._native.recording import Recorder
     from ycsbpy.clock import Clock
     from ycsbpy.drivers.native_path import NativeEngine, NativePath
@@ -51,12 +52,14 @@ async def ready_engine(
     path: NativePath,
     stop: StopSignal,
     sinks: Sinks,
+    queue: OperationQueue | None = None,
 ) -> AsyncIterator[ReadyEngine]:
     """Create an engine, and connect it to the servers before the time of the phase starts.
 
-    A stop ends the preparation. The phase then begins no operation.
+    It takes its operations from the ``queue``, if there is one. A stop ends the preparation. The phase then begins no
+    operation.
     """
-    native = _make_engine(plan, path, workload, sinks)
+    native = _make_engine(plan, path, workload, sinks, queue)
     try:
         await _prepare(native, stop)
         yield ReadyEngine(native, stop)
@@ -202,10 +205,13 @@ def _clients_result(engine: PhaseEngine, origin_ns: int) -> ClientsResult:
     )
 
 
-def _make_engine(plan: PhasePlan, path: NativePath, workload: Workload, sinks: Sinks) -> NativeEngine:
-    assert workload.native_source is not None
+def _make_engine(
+    plan: PhasePlan, path: NativePath, workload: Workload, sinks: Sinks, queue: OperationQueue | None
+) -> NativeEngine:
+    source = workload.native_source if queue is None else queue
+    assert source is not None
     return path.phase_engine(
-        workload.native_source,
+        source,
         workload.table,
         threads=plan.threads,
         clients=plan.busy_clients,
@@ -214,7 +220,7 @@ def _make_engine(plan: PhasePlan, path: NativePath, workload: Workload, sinks: S
         shard=(plan.shard.index, plan.shard.count),
         schedule=due_times(plan),
         catch_up=CATCH_UP[plan.catch_up],
-        repeats_writes=plan.phase == Phase.LOAD,
+        repeats_writes=plan.phase == Phase.LOAD and queue is None,  # a load in Python may write a key twice
         batch_size=plan.batch,
         recorded_as=_recorded_as(plan.batch),
         absent_as=len(workload.kind_names) - 1 if workload.absent_share else 0,

@@ -1,4 +1,4 @@
-"""Decides whether the native engine runs a phase by itself, or the clients run in Python."""
+"""Decides whether the native engine runs the clients of a phase, or they run in Python."""
 
 from __future__ import annotations
 
@@ -7,27 +7,56 @@ from typing import TYPE_CHECKING
 from ycsbpy.drivers.capabilities import native_path_of
 from ycsbpy.drivers.native_path import NativeWork
 from ycsbpy.errors import NotSupportedError
+from ycsbpy.ops import KIND_NAMES, Phase
+from ycsbpy.workload.base import Workload
+from ycsbpy.workload.trace import ReplayWorkload
 
 if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
-    from ycsbpy.ops import Phase
     from ycsbpy.runner.plan import PhasePlan
-    from ycsbpy.workload.base import Workload
 
 __all__ = ["check_python_allowed", "not_native", "operations_of"]
 
 
 def not_native(driver: DriverBase, workload: Workload, plan: PhasePlan) -> str:
-    """Why the engine cannot run a phase by itself; an empty string if it can. The driver need not be open."""
+    """Why the engine cannot run the clients of a phase; an empty string if it can. The driver need not be open."""
     if plan.engine == "python":
         return "engine=python is set"
-    if workload.native_source is None:
-        return "the engine does not draw a workload that is written in Python"
+    if workload.native_source is None and (reason := _needs_results(workload) or _not_drawn_ahead(workload, plan)):
+        return reason
     if plan.insert_retries.limit:
         return "the engine leaves retries of inserts to Python"
     if (path := native_path_of(driver)) is None:
         return f"the driver is {driver.name}"
     return path.obstacle(NativeWork(operations_of(workload, plan.phase), plan.batch, workload.strict_data is not None))
+
+
+def _needs_results(workload: Workload) -> str:
+    """Why a workload must see the result of each operation, which the engine does not give it."""
+    if _function_of(workload.own_calls) not in (Workload.own_calls, ReplayWorkload.own_calls):  # the engine has TTLs
+        return "the workload makes its own calls"
+    if workload.checks:
+        return "the workload checks each answer (check)"
+    if _function_of(workload.completed) is not Workload.completed:
+        return "the workload needs each result (completed)"
+    if workload.absent_share:
+        return "the workload says which reads may find nothing (absent_share)"
+    return ""
+
+
+def _not_drawn_ahead(workload: Workload, plan: PhasePlan) -> str:
+    """Any other reason why Python cannot draw the operations in advance and leave the rest to the engine."""
+    if len(workload.kind_names) < len(KIND_NAMES):
+        return "the workload names only some kinds of operations (kind_names)"
+    if workload.appends_from and plan.phase == Phase.WARMUP:  # it would end with inserts that are drawn, but not sent
+        return "a warm-up must leave no gap among the workload's inserts (appends_from)"
+    if plan.batch > 1 and not workload.batches:
+        return "the workload draws no batches"
+    return ""
+
+
+def _function_of(method: object) -> object:
+    return getattr(method, "__func__", None)
 
 
 def check_python_allowed(reason: str, workload: Workload, plan: PhasePlan) -> None:

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Attempts, ClientLoad
     from ycsbpy.ops import Operation
     from ycsbpy.runner.plan import PhasePlan
-    from ycsbpy.runner.python_delays import DelayWatch, ThreadsWatch
+    from ycsbpy.runner.python_delays import DelayWatch, DrawingWatch, ThreadsWatch
     from ycsbpy.runner.stop import StopSignal
     from ycsbpy.workload.base import Workload
 
@@ -48,7 +48,7 @@ class ClientsResult:
     violation_example: str = ""
     attempts: Attempts | None = None
     client_load: ClientLoad | None = None
-    delays: DelayWatch | ThreadsWatch | None = None
+    delays: DelayWatch | DrawingWatch | ThreadsWatch | None = None
     """Knows whether Python has delayed the operations."""
 
 
@@ -69,12 +69,11 @@ class PhaseState:
     ) -> None:
         """``in_engine`` is True if the native engine runs the phase. It forms batches itself. ``origin_ns`` is when the
         phase starts, by default now."""
-        if plan.batch > 1 and not in_engine:
-            check_batches(driver, workload)
-            workload = BatchedWorkload(workload, plan.batch, plan.count)
         self.plan = plan
         self.workload = workload
         self.driver = driver
+        if not in_engine:
+            self.draw_in_python(workload)
         self.clock = clock
         self.stop = stop
         now_ns = clock.now_ns()
@@ -86,17 +85,24 @@ class PhaseState:
         self.dispenser = Dispenser(plan.operations, schedule, deadline, plan.shard, plan.catch_up)
         paced = schedule is not None
         sinks.begin(self.started_wall_ns, self.origin_ns, paced=paced)
-        self.recorder: Recorder = new_recorder(paced=paced, samples=sinks.samples, names=workload.kind_names)
+        self.recorder: Recorder = new_recorder(paced=paced, samples=sinks.samples, names=self.workload.kind_names)
         self.inner_recorder: Recorder = new_recorder(
             paced=paced, samples=sinks.samples if sinks.samples_inner else None
         )
         """Records the reads and updates inside of read-modify-writes."""
-        self.errors = ErrorLog(workload.kind_names)
+        self.errors = ErrorLog(self.workload.kind_names)
         self.tallies: dict[str, Tally] = {}
         """What the calls of a scenario's operations have done, by their names."""
         self.retries: InsertRetries | None = None
         if plan.insert_retries.limit:
             self.retries = InsertRetries(plan.insert_retries, clock, repeats_lost=plan.phase == Phase.LOAD)
+
+    def draw_in_python(self, workload: Workload) -> None:
+        """Let clients in Python take their operations from this workload."""
+        if self.plan.batch > 1:
+            check_batches(self.driver, workload)
+            workload = BatchedWorkload(workload, self.plan.batch, self.plan.count)
+        self.workload = workload
 
     def call_counts(self) -> dict[str, CallCounts]:
         """The tallies so far, of the operations that have occurred."""

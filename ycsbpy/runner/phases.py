@@ -1,50 +1,47 @@
 """Runs one phase: selects how its clients run, reports progress while they do, and returns a summary.
 
 The clients run in the native engine, as coroutines, or on threads (``runner.engine``, ``runner.coroutines``,
-``runner.threads``). Each of the three returns a ``ClientsResult``.
+``runner.threads``). Each of the three returns a ``ClientsResult``. ``runner.connected_clients`` selects one.
 """
 
 from __future__ import annotations
 
 import asyncio
 import time
-from contextlib import AsyncExitStack, asynccontextmanager, suppress
+from contextlib import AsyncExitStack, suppress
 from dataclasses import replace
 from functools import partial
-from inspect import isawaitable
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.drivers.base import Driver, SyncDriver
 from ycsbpy.drivers.capabilities import capabilities_of, native_path_of, unwrapped
 from ycsbpy.drivers.connection_log import connection_log, logging_to
-from ycsbpy.drivers.native_path import NeedsPythonError
 from ycsbpy.measure.collector import Collector
 from ycsbpy.measure.problems import worst_first
 from ycsbpy.measure.progress import Observer, Progress, Silent
 from ycsbpy.measure.sinks import Sinks
 from ycsbpy.measure.stage_figures import mean_target
-from ycsbpy.measure.summary import Accounting, Summary
+from ycsbpy.measure.summary import Accounting, Attempts, Summary
 from ycsbpy.ops import TOTAL, Phase
-from ycsbpy.runner.blocking import to_its_end
 from ycsbpy.runner.client_estimate import ClientEstimate
+from ycsbpy.runner.connected_clients import connected_clients
 from ycsbpy.runner.coroutines import run_coroutines
 from ycsbpy.runner.live_objectives import LiveObjectives
-from ycsbpy.runner.native_choice import check_python_allowed, not_native
 from ycsbpy.runner.phase_state import PhaseState
 from ycsbpy.runner.run_monitor import Watch
 from ycsbpy.runner.run_problems import problems_of, started_late
 from ycsbpy.runner.stop import StopSignal
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator, Mapping, Sequence
+    from collections.abc import Mapping, Sequence
 
     from ycsbpy.clock import Clock
-    from ycsbpy.drivers.native_path import NativePath
     from ycsbpy.measure.sinks import WindowSink
     from ycsbpy.measure.summary import LostStore
     from ycsbpy.measure.windows import StoreWindow
     from ycsbpy.runner.common_start import CommonStart
+    from ycsbpy.runner.connected_clients import ConnectedClients
     from ycsbpy.runner.engine import CountingEngine, ReadyEngine
     from ycsbpy.runner.phase_state import ClientsResult
     from ycsbpy.runner.plan import PhasePlan
@@ -78,14 +75,15 @@ async def run_phase(
     async with AsyncExitStack() as stack:
         connections = stack.enter_context(logging_to(connection_log()))
         path = native_path_of(unwrapped(driver))
-        engine, reason = await stack.enter_async_context(_connected(plan, workload, driver, path, stop, sinks))
-        counting = engine or await _serving_engine(path, workload, stop, plan.busy_clients)
+        clients = await stack.enter_async_context(connected_clients(plan, workload, driver, path, stop, sinks))
+        engine = clients.engine
+        counting = engine or await clients.serving_engine()
         origin_ns, late_ns = await _beginning(start, plan, clock, stop, engine)
         in_engine = engine is not None
-        state = PhaseState(plan, workload, driver, clock, stop, sinks, in_engine=in_engine, origin_ns=origin_ns)
+        state = PhaseState(plan, clients.workload, driver, clock, stop, sinks, in_engine=in_engine, origin_ns=origin_ns)
         connections.clear()
-        summary = await _PhaseRun(state, observer, sinks, engine, counting).run()
-    summary = replace(summary, why_python=reason if path else "")
+        summary = await _PhaseRun(state, observer, sinks, clients, counting).run()
+    summary = replace(summary, why_python=clients.why_python if path else "")
     if late_ns:
         summary = replace(summary, problems=worst_first((*summary.problems, started_late(late_ns))))
     return summary
@@ -93,35 +91,10 @@ async def run_phase(
 
 async def try_clients(plan: PhasePlan, workload: Workload, driver: Driver | SyncDriver, stop: StopSignal) -> None:
     """Connect the clients of a phase without running it. Raises what the phase would raise before it begins."""
-    async with _connected(plan, workload, driver, native_path_of(unwrapped(driver)), stop, Sinks()) as (engine, _):
-        if engine is not None:
-            await engine.close()
-
-
-@asynccontextmanager
-async def _connected(
-    plan: PhasePlan,
-    workload: Workload,
-    driver: Driver | SyncDriver,
-    path: NativePath | None,
-    stop: StopSignal,
-    sinks: Sinks,
-) -> AsyncIterator[tuple[ReadyEngine | None, str]]:
-    """Connect the clients. Give their engine, or the reason why they run in Python."""
-    engine, inner, reason = None, unwrapped(driver), not_native(driver, workload, plan)
-    async with AsyncExitStack() as stack:
-        if path is not None and not reason:
-            from ycsbpy.runner.engine import ready_engine
-
-            try:
-                engine = await stack.enter_async_context(ready_engine(plan, workload, path, stop, sinks))
-            except NeedsPythonError as error:
-                reason = str(error)
-        if engine is None:
-            check_python_allowed(reason, workload, plan)
-            if capabilities_of(inner).expects_clients:
-                await stop.unless_requested(_expect_clients(inner, plan.busy_clients))
-        yield engine, reason
+    path = native_path_of(unwrapped(driver))
+    async with connected_clients(plan, workload, driver, path, stop, Sinks(), draws=False) as clients:
+        if clients.engine is not None:
+            await clients.engine.close()
 
 
 async def _beginning(
@@ -147,15 +120,17 @@ class _PhaseRun:
         state: PhaseState,
         observer: Observer,
         sinks: Sinks,
-        engine: ReadyEngine | None,
+        clients: ConnectedClients,
         counting: CountingEngine | None,
     ) -> None:
-        """``engine`` runs the clients if it is given. ``counting`` is the same one, or one that serves their calls."""
+        """``counting`` is the engine that runs the clients, or one that serves their calls."""
         self._state = state
         self._plan = state.plan
         self._dispenser = state.dispenser
         self._observer = observer
-        self._engine = engine
+        self._connected = clients
+        self._engine = clients.engine
+        self._where = "python" if clients.engine is None else "native"
         self._counting = counting
         driver = unwrapped(state.driver)
         unreachable = driver.unreachable_stores if capabilities_of(driver).finds_unreachable else None
@@ -192,13 +167,34 @@ class _PhaseRun:
         return self._summary(result, time.process_time_ns() - cpu)
 
     async def _run_clients(self) -> ClientsResult:
+        if self._engine is None:
+            return await self._run_in_python()
+        state, look_ahead = self._state, self._connected.look_ahead
+        running = partial(self._engine.run, state.origin_ns, state.dispenser.deadline_ns, state.clock)
+        ended = await (running() if look_ahead is None else look_ahead.drawing_for(running, state))
+        state.dispenser.begun, state.dispenser.given_up = ended.begun, ended.given_up
+        if look_ahead is not None and (reason := look_ahead.reason_for_python(state)):
+            return await self._continue_in_python(reason, ended.clients)
+        if ended.stopped_by:
+            state.dispenser.stop(ended.stopped_by, ended.stopped_ns)
+        return ended.clients
+
+    async def _continue_in_python(self, reason: str, in_engine: ClientsResult) -> ClientsResult:
+        """Run the operations after those that the engine has taken."""
+        self._collect_counts()
+        self._engine, self._counting, self._where = None, None, "mixed"
+        self._dispenser.taken = self._dispenser.begun + self._dispenser.given_up  # type: ignore[misc]
+        await self._connected.use_python(reason)
+        self._counting = await self._connected.serving_engine()
+        self._state.draw_in_python(self._connected.workload)
+        begun_in_engine = self._dispenser.begun
+        rest = await self._run_in_python()
+        attempts = rest.attempts or Attempts(self._dispenser.begun - begun_in_engine)
+        ended_ns = max(rest.ended_ns, in_engine.ended_ns)
+        return replace(rest, ended_ns=ended_ns, attempts=attempts + (in_engine.attempts or Attempts(0)))
+
+    async def _run_in_python(self) -> ClientsResult:
         state = self._state
-        if self._engine is not None:
-            ended = await self._engine.run(state.origin_ns, state.dispenser.deadline_ns, state.clock)
-            state.dispenser.begun, state.dispenser.given_up = ended.begun, ended.given_up
-            if ended.stopped_by:
-                state.dispenser.stop(ended.stopped_by, ended.stopped_ns)
-            return ended.clients
         if isinstance(state.driver, SyncDriver):
             from ycsbpy.runner.threads import run_threads
 
@@ -328,7 +324,7 @@ class _PhaseRun:
             windows=self._collector.windows,
             times=self._times,
             calls=state.call_counts(),
-            engine="python" if self._engine is None else "native",
+            engine=self._where,
         )
 
     def _summary(self, result: ClientsResult, cpu_ns: int) -> Summary:
@@ -364,20 +360,3 @@ class _PhaseRun:
         if self._objectives.problem is not None:
             seen.append(self._objectives.problem)
         return replace(summary, problems=problems_of(self._plan, summary, seen))
-
-
-async def _expect_clients(driver: Any, count: int) -> None:
-    expect = partial(driver.expect_clients, count)
-    answer = await to_its_end(expect) if isinstance(driver, SyncDriver) else expect()
-    if isawaitable(answer):
-        await answer
-
-
-async def _serving_engine(
-    path: NativePath | None, workload: Workload, stop: StopSignal, clients: int
-) -> CountingEngine | None:
-    if path is None:
-        return None
-    from ycsbpy.runner.engine import serving_engine
-
-    return await serving_engine(path, workload.table, stop, clients)

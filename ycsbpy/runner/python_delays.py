@@ -7,6 +7,8 @@ code.
 
 Clients with a thread each share the interpreter instead. It is busy if their CPU times together fill the phase, or if
 another thread has to wait for it at most of its looks, which also shows on a machine with too few CPUs.
+
+If Python only draws the operations and the engine sends them, no answer waits. Operations can only begin late.
 """
 
 from __future__ import annotations
@@ -29,7 +31,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.drivers.native_path import NativePath
 
-__all__ = ["PYTHON_DELAYS", "DelayWatch", "ThreadsWatch", "busy_problem"]
+__all__ = ["PYTHON_DELAYS", "DelayWatch", "DrawingWatch", "ThreadsWatch", "busy_problem"]
 
 _LOOK_S = 0.02
 _LEAST_NS = 200_000_000
@@ -153,6 +155,36 @@ class ThreadsWatch:
             self._looks += 1
             if late_ns - (_thread_times()[2] - waited_before) > _HELD_NS:
                 self._held += 1
+
+
+class DrawingWatch:
+    """Watches the thread that enters it, while that thread draws operations for the engine."""
+
+    def __init__(self, *, is_paced: bool) -> None:
+        self._is_paced = is_paced
+        self.late_ns = 0
+        """For how long a client was free and an operation was due, but not drawn. The thread adds to it."""
+        self._elapsed_ns = self._without_cpu_ns = 0
+
+    def __enter__(self) -> None:
+        self._before = _thread_times()
+
+    def __exit__(self, *_: object) -> None:
+        times = zip(_thread_times(), self._before, strict=True)
+        self._elapsed_ns, _cpu_ns, self._without_cpu_ns = (now - then for now, then in times)
+
+    def problem(self, service_ns: int) -> Problem | None:
+        """Whether Python drew too slowly. The thread's waits for a CPU are the machine's fault."""
+        elapsed = max(1, self._elapsed_ns)
+        notable_share = _STALLED_SHARE if self._is_paced else _BLOCKED_SHARE
+        if self.late_ns * (1 - self._without_cpu_ns / elapsed) < max(_LEAST_NS, notable_share * elapsed):
+            return None
+        effect = "response times include that wait" if self._is_paced else "the throughput is not the database's"
+        return Problem(
+            PYTHON_DELAYS,
+            f"clients waited for the next operation to be drawn for {min(1, self.late_ns / elapsed):.0%} of the time, "
+            f"so {effect}; use more processes with --workers N",
+        )
 
 
 def busy_problem(load: ClientLoad, waited_share: float) -> Problem | None:

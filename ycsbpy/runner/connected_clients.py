@@ -1,0 +1,114 @@
+"""Connects the clients of a phase: in the native engine if it can run them, and otherwise in Python."""
+
+from __future__ import annotations
+
+from contextlib import AsyncExitStack, asynccontextmanager
+from dataclasses import dataclass
+from functools import partial
+from inspect import isawaitable
+from typing import TYPE_CHECKING, Any
+
+from ycsbpy.drivers.base import SyncDriver
+from ycsbpy.drivers.capabilities import capabilities_of, unwrapped
+from ycsbpy.drivers.native_path import NeedsPythonError
+from ycsbpy.runner.blocking import to_its_end
+from ycsbpy.runner.native_choice import check_python_allowed, not_native
+
+if TYPE_CHECKING:
+    from collections.abc import AsyncIterator
+
+    from ycsbpy.drivers.base import Driver
+    from ycsbpy.drivers.native_path import NativePath
+    from ycsbpy.measure.sinks import Sinks
+    from ycsbpy.runner.engine import CountingEngine, ReadyEngine
+    from ycsbpy.runner.look_ahead import LookAhead
+    from ycsbpy.runner.plan import PhasePlan
+    from ycsbpy.runner.stop import StopSignal
+    from ycsbpy.workload.base import Workload
+
+__all__ = ["ConnectedClients", "connected_clients"]
+
+
+@dataclass(slots=True)
+class ConnectedClients:
+    """Where the clients of a phase run, and from where they get their operations."""
+
+    plan: PhasePlan
+    workload: Workload
+    driver: Driver | SyncDriver
+    path: NativePath | None
+    stop: StopSignal
+    engine: ReadyEngine | None = None
+    look_ahead: LookAhead | None = None
+    """Draws for the engine, unless the engine draws by itself."""
+    why_python: str = ""
+
+    async def use_python(self, reason: str) -> None:
+        """Connect clients in Python. Raises ``NotSupportedError`` if the phase needs the engine."""
+        check_python_allowed(reason, self.workload, self.plan)
+        self.why_python = reason
+        if self.look_ahead is not None:
+            self.workload = self.look_ahead.rest_in_python()
+        driver = unwrapped(self.driver)
+        if capabilities_of(driver).expects_clients:
+            await self.stop.unless_requested(_expect_clients(driver, self.plan.busy_clients))
+
+    async def serving_engine(self) -> CountingEngine | None:
+        """Start an engine that serves the calls of clients in Python, if the driver has one."""
+        if self.path is None:
+            return None
+        from ycsbpy.runner.engine import serving_engine
+
+        return await serving_engine(self.path, self.workload.table, self.stop, self.plan.busy_clients)
+
+
+@asynccontextmanager
+async def connected_clients(
+    plan: PhasePlan,
+    workload: Workload,
+    driver: Driver | SyncDriver,
+    path: NativePath | None,
+    stop: StopSignal,
+    sinks: Sinks,
+    *,
+    draws: bool = True,
+) -> AsyncIterator[ConnectedClients]:
+    """Connect the clients while the block runs. Without ``draws``, no operation is drawn, and they cannot run."""
+    clients = ConnectedClients(plan, workload, driver, path, stop)
+    reason = not_native(driver, workload, plan)
+    async with AsyncExitStack() as stack:
+        if path is not None and not reason:
+            reason = await _connect_engine(clients, path, sinks, stack, draws=draws)
+        if clients.engine is None:
+            await clients.use_python(reason)
+        yield clients
+
+
+async def _connect_engine(
+    clients: ConnectedClients, path: NativePath, sinks: Sinks, stack: AsyncExitStack, *, draws: bool
+) -> str:
+    """Return why the engine cannot run the clients after all, or an empty string."""
+    from ycsbpy.runner.engine import ready_engine
+
+    plan, workload, ahead = clients.plan, clients.workload, None
+    if workload.native_source is None:
+        from ycsbpy.runner.look_ahead import LookAhead
+
+        ahead = clients.look_ahead = LookAhead(plan, workload, clients.driver, path)
+        if draws and (obstacle := ahead.draw_trial()):
+            return obstacle
+    queue = None if ahead is None else ahead.queue
+    try:
+        clients.engine = await stack.enter_async_context(ready_engine(plan, workload, path, clients.stop, sinks, queue))
+    except NeedsPythonError as error:
+        return str(error)
+    if draws and ahead is not None:
+        ahead.draw_head_start()
+    return ""
+
+
+async def _expect_clients(driver: Any, count: int) -> None:
+    expect = partial(driver.expect_clients, count)
+    answer = await to_its_end(expect) if isinstance(driver, SyncDriver) else expect()
+    if isawaitable(answer):
+        await answer

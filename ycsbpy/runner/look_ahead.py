@@ -1,0 +1,221 @@
+"""Draws the operations of a ``Workload`` class or a trace ahead of their time, so that the native engine can send them.
+
+``draw`` is called in order, once for each number, and on the event loop's thread, as it is for clients in Python. The
+engine never waits for that thread, so a slow ``draw`` delays the beginning of operations, but no answer.
+
+The queue ends before an operation that only the database's Python driver can judge, such as one with a value that is
+no ``bytes``. The engine sends all earlier ones, and clients in Python do the rest of the phase (``rest_in_python``).
+"""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from collections import deque
+from copy import copy
+from dataclasses import replace
+from typing import TYPE_CHECKING, Any
+
+from ycsbpy._native.engine import OperationQueue
+from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.drivers.capabilities import capabilities_of
+from ycsbpy.ops import Operation
+from ycsbpy.runner.batches import draw_batch
+from ycsbpy.runner.pacing import due_times
+from ycsbpy.runner.python_delays import DrawingWatch
+from ycsbpy.workload.base import Workload
+
+if TYPE_CHECKING:
+    from collections.abc import Awaitable, Callable, Iterable, Mapping
+
+    from ycsbpy.drivers.base import DriverBase
+    from ycsbpy.drivers.native_path import NativePath
+    from ycsbpy.ops import OpKind, Phase, Result
+    from ycsbpy.runner.engine import EngineResult
+    from ycsbpy.runner.phase_state import PhaseState
+    from ycsbpy.runner.plan import PhasePlan
+
+__all__ = ["LookAhead"]
+
+AHEAD_BYTES = 4 << 20
+"""No further block is drawn while the queue has this size: about 40,000 reads, or 3,000 of YCSB's inserts."""
+_TRIAL = 1000
+"""If one of so many first operations needs Python, the whole phase runs there."""
+_HEAD_START_S = 0.2
+"""The most time for the trial, and again for filling the queue before the phase starts."""
+_ENDLESS = 2**62
+
+
+class LookAhead:
+    """Fills the ``queue`` of one phase."""
+
+    def __init__(self, plan: PhasePlan, workload: Workload, driver: DriverBase, path: NativePath) -> None:
+        self._plan, self._workload = plan, workload
+        self._times = plan.recorded or due_times(plan)
+        self.queue = OperationQueue(
+            path.record_form(),
+            capabilities_of(driver).data_limits,
+            most_bytes=AHEAD_BYTES,
+            blind_updates=bool(workload.blind_updates),
+            keeps_key_order=workload.key_order is not None and plan.batch == 1,
+            has_ttls=bool(workload.own_calls(driver, plan.phase)),  # only a replay's own calls come here
+            due_ns=None if plan.recorded is None else plan.recorded.due_ns,
+        )
+        self._count = self._needed()
+        self._draw: Callable[[Phase, int], Any] = workload.draw if plan.batch == 1 else self._draw_batch
+        self._is_over = False
+        self._error: Exception | None = None
+        self._not_sent: list[Any] = []
+        """What ``_draw`` has returned, and the engine will not send."""
+        self._watch = DrawingWatch(is_paced=self._times is not None)
+
+    def _needed(self) -> int:
+        """How many operations the phase can reach. The first one that is due after its end lets it last until then."""
+        plan = self._plan
+        count = _ENDLESS if plan.operations is None else plan.operations
+        if self._times is None or plan.seconds is None:
+            return count
+        return min(count, plan.shard.share(self._times.due_before(round(plan.seconds * NS_PER_SECOND))) + 1)
+
+    def _draw_batch(self, phase: Phase, number: int) -> list[Operation]:
+        return draw_batch(self._workload, phase, number, self._plan.batch, self._plan.count)
+
+    # -- drawing
+
+    def draw_trial(self) -> str:
+        """Draw the first operations, and keep them in case the phase runs in Python after all. Return why it must, or
+        an empty string."""
+
+        def draw_and_keep(phase: Phase, number: int) -> Any:
+            drawn = self._draw(phase, number)
+            self._not_sent.append(_snapshot(drawn))
+            return drawn
+
+        self._draw_before_start(draw_and_keep, min(_TRIAL, self._count))
+        return self._obstacle()
+
+    def draw_head_start(self) -> None:
+        """Fill the queue, now that the engine is connected."""
+        self._not_sent.clear()
+        self._draw_before_start(self._draw, self._count)
+
+    def _draw_before_start(self, draw: Callable[[Phase, int], Any], count: int) -> None:
+        until = time.monotonic() + _HEAD_START_S
+        while not self._is_over and self.queue.count < count and not self.queue.is_full() and time.monotonic() < until:
+            self._draw_block(draw, count)
+
+    async def drawing_for(self, run_engine: Callable[[], Awaitable[EngineResult]], state: PhaseState) -> EngineResult:
+        """Run the engine, and draw until it has ended."""
+        drawing = asyncio.create_task(self._keep_drawing(state))
+        try:
+            with self._watch:
+                ended = await run_engine()
+        finally:
+            drawing.cancel()
+            await asyncio.wait([drawing])
+        if not drawing.cancelled():
+            drawing.result()
+        return ended._replace(clients=replace(ended.clients, delays=self._watch))
+
+    async def _keep_drawing(self, state: PhaseState) -> None:
+        loop, has_room = asyncio.get_running_loop(), asyncio.Event()
+        loop.add_reader(self.queue.room_fd(), has_room.set)
+        try:
+            while not self._is_over and not _has_ended(state):
+                if self.queue.is_full():
+                    has_room.clear()
+                    await has_room.wait()
+                    continue
+                first = self.queue.count
+                if waiting_since_ns := self._draw_block(self._draw, self._count):
+                    self._count_delay(state, first, waiting_since_ns)
+                await asyncio.sleep(0)
+        finally:
+            self.queue.close()
+            loop.remove_reader(self.queue.room_fd())
+
+    def _draw_block(self, draw: Callable[[Phase, int], Any], count: int) -> int:
+        """Add a block to the queue, but not beyond ``count`` operations in all. Return since when a client has waited
+        for it; 0 if none has."""
+        plan, queue = self._plan, self.queue
+        try:
+            queue.draw_block(draw, plan.phase, plan.shard.numbers(queue.count, count - queue.count), plan.batch > 1)
+        except Exception as error:  # noqa: BLE001  ``reason_for_python`` raises it, if the phase gets that far
+            self._error = error
+        self._is_over = self._error is not None or bool(queue.obstacle) or queue.count == self._count
+        return queue.put_block()
+
+    def _count_delay(self, state: PhaseState, place: int, waiting_since_ns: int) -> None:
+        """A client has waited for the operation at this place."""
+        schedule, deadline_ns = state.dispenser.schedule, state.dispenser.deadline_ns
+        due_ns = 0 if schedule is None else schedule.due_ns(self._number_at(place))
+        now_ns = state.clock.now_ns()
+        self._watch.late_ns += max(0, min(now_ns, deadline_ns or now_ns) - max(waiting_since_ns, due_ns))
+
+    def _number_at(self, place: int) -> int:
+        return self._plan.shard.numbers(place, 1)[0]
+
+    # -- after the engine has ended
+
+    def reason_for_python(self, state: PhaseState) -> str:
+        """Why clients in Python must continue the phase; an empty string if it is over. Raises what ``draw`` has
+        raised, if the phase has reached that operation."""
+        if self._workload.key_order is not None:
+            self._workload.key_order.waits += self.queue.key_waits()
+        if not self.queue.is_used_up():
+            return ""
+        if self._error is not None:
+            raise self._error
+        return "" if _has_ended(state) else self._obstacle()
+
+    def rest_in_python(self) -> Workload:
+        """The workload for clients in Python. It first returns the operations that were drawn, but not sent."""
+        drawn = self._not_sent
+        if not drawn and self.queue.obstacle:
+            drawn = [self.queue.refused]
+        return _Continued(self._workload, drawn if self._plan.batch == 1 else (row for rows in drawn for row in rows))
+
+    def _obstacle(self) -> str:
+        if not self.queue.obstacle:
+            return ""
+        return f"operation {self._number_at(self.queue.count):,} {self.queue.obstacle}"
+
+
+class _Continued(Workload):
+    """A workload whose next operations have been drawn already."""
+
+    def __init__(self, workload: Workload, drawn: Iterable[Operation]) -> None:
+        self._workload, self._drawn = workload, deque(drawn)
+        self.table, self.kind_names, self.key_order = workload.table, workload.kind_names, workload.key_order
+        self.batches, self.blind_updates = workload.batches, workload.blind_updates
+
+    def draw(self, phase: Phase, number: int) -> Operation:
+        return self._drawn.popleft() if self._drawn else self._workload.draw(phase, number)
+
+    def draw_as(self, kind: OpKind, phase: Phase, number: int) -> Operation:
+        return self._drawn.popleft() if self._drawn else self._workload.draw_as(kind, phase, number)
+
+    def own_calls(self, driver: DriverBase, phase: Phase) -> Mapping[int, Callable[[Operation], Awaitable[Result]]]:
+        return self._workload.own_calls(driver, phase)
+
+
+def _has_ended(state: PhaseState) -> bool:
+    deadline_ns = state.dispenser.deadline_ns
+    return bool(state.stop.reason) or (deadline_ns is not None and state.clock.now_ns() >= deadline_ns)
+
+
+def _snapshot(drawn: Any) -> Any:
+    """A copy of an operation or a batch, because the next ``draw`` may change the same objects."""
+    if type(drawn) is list:
+        return [_snapshot(row) for row in drawn]
+    if type(drawn) is not Operation or drawn.key is None:
+        return drawn
+    return Operation(
+        drawn.number,
+        drawn.kind,
+        drawn.key,
+        key_number=drawn.key_number,
+        fields=copy(drawn.fields) if isinstance(drawn.fields, list) else drawn.fields,
+        values=copy(drawn.values) if isinstance(drawn.values, dict) else drawn.values,
+        scan_length=drawn.scan_length,
+    )
