@@ -36,7 +36,8 @@ def capacity_lines(capacity: Capacity, phases: Sequence[Summary] = ()) -> list[s
     pairs = [pair for phase in phases for pair in (("Writes", write_text(setup_of(phase))), *why_lines(phase))]
     why = [line for title, text in pairs if text for line in wrapped(f"{title}: {text}")]
     higher = [line for text in higher_rate(capacity) for line in wrapped(text)]
-    return [*answer(capacity), *higher, "", *_curve(capacity), *[""] * bool(why), *why]
+    lines = [*answer(capacity), *higher, "", *_curve(capacity)]
+    return [*lines, "", *why] if why else lines
 
 
 def rounded_rate(rate: float) -> str:
@@ -63,7 +64,8 @@ def answer(capacity: Capacity) -> list[str]:
     if capacity.stalls:
         return [sentence, f"Measured with {clients}."]
     between = f"between {rounded_rate(capacity.low)} and {rounded_rate(capacity.high)}"
-    return [sentence, f"The limit is {between}{' (95 % sure)' * is_estimate}; {clients}."]
+    certainty = " (95 % sure)" if is_estimate else ""
+    return [sentence, f"The limit is {between}{certainty}; {clients}."]
 
 
 def higher_rate(capacity: Capacity) -> list[str]:
@@ -121,4 +123,6 @@ class _Scale:
 
 
 def _share(late: float) -> str:
-    return "0%" if not late else f"{100 * late:.2g}%" if late < 0.1 else f"{late:.0%}"
+    if not late:
+        return "0%"
+    return f"{100 * late:.2g}%" if late < 0.1 else f"{late:.0%}"

@@ -105,7 +105,7 @@ class _Axes:
     lists: dict[tuple[float, ...], int] = field(default_factory=dict)
 
     def index(self, positions: Iterable[float]) -> int:
-        return self.lists.setdefault(tuple(_rounded(at, self.digits) for at in positions), len(self.lists))
+        return self.lists.setdefault(tuple(_short_number(at, self.digits) for at in positions), len(self.lists))
 
 
 def figure(
@@ -134,7 +134,7 @@ def figure(
         "range": [begin, max(end, begin + 1.0) if axis == "time" else end],
         "panels": [_panel(panel, axes) for panel in panels],
         "marks": [
-            [_rounded(mark.at_s, digits), mark.text, mark.label]
+            [_short_number(mark.at_s, digits), mark.text, mark.label]
             for mark in sorted(marks, key=lambda mark: mark.at_s)
             if begin <= mark.at_s <= end
         ],
@@ -182,10 +182,10 @@ def _value(value: float | None, *, exact: bool = False) -> float | None:
     """Latencies and differences have three digits, and counts all of them. This keeps a page small."""
     if value is None:
         return None
-    return _rounded(value if exact else float(f"{value:.{_DIGITS}g}"), 1 if exact else _DIGITS)
+    return _short_number(value if exact else float(f"{value:.{_DIGITS}g}"), 1 if exact else _DIGITS)
 
 
-def _rounded(value: float, digits: int) -> float:
+def _short_number(value: float, digits: int) -> float:
     rounded = round(value, digits)
     return int(rounded) if rounded == int(rounded) else rounded
 

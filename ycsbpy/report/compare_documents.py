@@ -91,9 +91,9 @@ def compare_documents(
     warnings += _limits_of_searches(runs) if is_search else _limits_of_runs(runs)
     warnings += _limits_of_clients(runs)
     warnings += _unequal_servers(runs)
-    warnings += _embedded(runs)
+    warnings += _embedded_warnings(runs)
     warnings += _scripts_of_redis(runs)
-    labels = _label(old), _label(new)
+    old_label, new_label = _label(old), _label(new)
     return Comparison(
         tuple(each.name for each in old),
         tuple(each.name for each in new),
@@ -102,7 +102,7 @@ def compare_documents(
         notes=(*_notes(old, new, rows, conditions), *filter(None, [assumed_spread(min(len(old), len(new)))])),
         failed=failed,
         behind=() if is_search else tuple(_behind(old, new)),
-        labels=labels if labels[0] != labels[1] else ("", ""),
+        labels=(old_label, new_label) if old_label != new_label else ("", ""),
         conditions=tuple(conditions),
         fail_inconclusive=fail_inconclusive,
         is_service=is_service,
@@ -231,7 +231,7 @@ def _limits_of_clients(runs: Sequence[NamedDocument]) -> Iterator[str]:
         yield f"the runs took different paths: {paths}"
 
 
-def _embedded(runs: Sequence[NamedDocument]) -> Iterator[str]:
+def _embedded_warnings(runs: Sequence[NamedDocument]) -> Iterator[str]:
     names = [each.name for each in runs if each.document.is_embedded]
     if len(names) == len(runs):
         yield "the stores were embedded ones: this is not a benchmark"
@@ -299,8 +299,10 @@ def _notes(
         goals = [(row, NARROW) for row in rows if row.change.speed is Speed.UNKNOWN]
     if not goals:
         return
-    row, share = (max if conditions else min)(goals, key=lambda goal: goal[0].change.runs_to_show(goal[1]))
-    runs, goal = row.change.runs_to_show(share), f"to tell whether {row.name} changed by {100 * share:g}%"
+    needed_runs = [row.change.runs_to_show(share) for row, share in goals]
+    runs = max(needed_runs) if conditions else min(needed_runs)
+    row, share = goals[needed_runs.index(runs)]
+    goal = f"to tell whether {row.name} changed by {100 * share:g}%"
     if math.isinf(row.change.noise):
         yield f"{goal}, the runs need more operations"
     elif math.isinf(row.change.high) or row.change.low <= -1:

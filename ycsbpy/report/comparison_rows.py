@@ -99,5 +99,7 @@ def interval_text(change: Change) -> str:
     """The interval of a change; empty if it says nothing."""
     low, high = change.low, change.high
     if 1 + high > _WIDEST * (1 + low):
-        return f"{change_text(low)} or more" if low > 0 else f"{change_text(high)} or less" if high < 0 else ""
+        if low > 0:
+            return f"{change_text(low)} or more"
+        return f"{change_text(high)} or less" if high < 0 else ""
     return f"{change_text(low)} to {change_text(high)}"

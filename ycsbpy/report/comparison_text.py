@@ -37,30 +37,35 @@ def comparison_lines(comparison: Comparison) -> list[str]:
         comparison = replace(comparison, labels=("", ""))
     rows = [head(comparison), *map(cells, comparison.rows)]
     lines = [line for text in above for line in wrapped(text)]
-    lines += ["", *table_lines(rows, numbers=(1, 2, 3))] if comparison.rows else []
-    return [*lines, *[""] * bool(below), *(line for text in below for line in wrapped(text))]
+    if comparison.rows:
+        lines += ["", *table_lines(rows, numbers=(1, 2, 3))]
+    if below:
+        lines += ["", *(line for text in below for line in wrapped(text))]
+    return lines
 
 
 def comparison_markdown(comparison: Comparison) -> str:
     """Return the result as Markdown, with a table. Names, labels and error texts stay text."""
-    rows = [f"| {' | '.join(map(_escaped, head(comparison)))} |", "| --- | ---: | ---: | ---: | --- | --- |"]
-    rows += [f"| {' | '.join((_escaped(name), *figures))} |" for name, *figures in map(cells, comparison.rows)]
+    rows = [f"| {' | '.join(map(_escape_markdown, head(comparison)))} |", "| --- | ---: | ---: | ---: | --- | --- |"]
+    rows += [f"| {' | '.join((_escape_markdown(name), *figures))} |" for name, *figures in map(cells, comparison.rows)]
     below = [*(text for text, _ in gate(comparison)), *comparison.notes]
-    warnings, notes = ([f"- {_escaped(text)}" for text in texts] for texts in (comparison.warnings, below))
-    sentences = _escaped("; ".join(text for text, _ in headline(comparison)))
+    warnings, notes = ([f"- {_escape_markdown(text)}" for text in texts] for texts in (comparison.warnings, below))
+    sentences = _escape_markdown("; ".join(text for text, _ in headline(comparison)))
     return "\n\n".join("\n".join(part) for part in ([f"**{sentences}**"], warnings, rows, notes) if part)
 
 
 def comparison_json(comparison: Comparison) -> dict[str, Any]:
     """Return the result as dictionaries and lists. An end of an interval is ``None`` if it is open."""
+    _, verdict = next(headline(comparison))
+    old_label, new_label = comparison.labels
     return {
         "format": "ycsbpy comparison",
         "version": 1,
-        "verdict": next(headline(comparison))[1].value,
+        "verdict": verdict.value,
         "exit_code": comparison.exit_code,
         "headlines": [text for text, _ in headline(comparison)],
-        "old": {"label": comparison.labels[0], "reports": list(comparison.old)},
-        "new": {"label": comparison.labels[1], "reports": list(comparison.new)},
+        "old": {"label": old_label, "reports": list(comparison.old)},
+        "new": {"label": new_label, "reports": list(comparison.new)},
         "figures": [
             {
                 "name": row.name,
@@ -89,7 +94,8 @@ def headline(comparison: Comparison) -> Iterator[tuple[str, Speed]]:
     worse = [*comparison.failed, *comparison.behind]
     yield from ((str(problem), Speed.SLOWER) for problem in worse)
     new = comparison.new
-    names = comparison.labels[1] or (", ".join(new) if len(new) < 3 else f"{len(new)} new runs")
+    _, new_label = comparison.labels
+    names = new_label or (", ".join(new) if len(new) < 3 else f"{len(new)} new runs")
     rows = {speed: [row for row in comparison.rows if row.change.speed is speed] for speed in Speed}
     for speed in (Speed.SLOWER, Speed.FASTER):
         if figures := ", ".join(f"{row.name} {change_text(row.change.change)}" for row in rows[speed]):
@@ -114,7 +120,8 @@ def gate(comparison: Comparison) -> Iterator[tuple[str, str]]:
 
 def head(comparison: Comparison) -> Sequence[str]:
     """The titles of the ``cells``."""
-    return "", comparison.labels[0] or "old", comparison.labels[1] or "new", "change", "interval", ""
+    old_label, new_label = comparison.labels
+    return "", old_label or "old", new_label or "new", "change", "interval", ""
 
 
 def cells(row: ComparisonRow) -> Sequence[str]:
@@ -123,9 +130,10 @@ def cells(row: ComparisonRow) -> Sequence[str]:
     change = row.change
     old, new = (f"{per_second(value)}/s" if row.rank is None else duration(value) for value in (change.old, change.new))
     is_proven = change.speed in (Speed.SLOWER, Speed.FASTER)
-    return row.name, old, new, change_text(change.change) * is_proven, interval_text(change), change.speed.value
+    proven_change = change_text(change.change) if is_proven else ""
+    return row.name, old, new, proven_change, interval_text(change), change.speed.value
 
 
-def _escaped(text: str) -> str:
+def _escape_markdown(text: str) -> str:
     text = _LINKS.sub("\\g<0>\N{WORD JOINER}", printable(text, 2000).strip())
     return _MARKUP.sub(r"\\\g<0>", text).translate(_ENTITIES)

@@ -68,12 +68,16 @@ def check_distinct(inputs: Iterable[NamedFile], outputs: Iterable[NamedFile]) ->
         if identity is None:
             continue
         if identity in read:
-            raise UsageError(f"{name}: this would replace {_described(read[identity], output)}; write another name")
+            raise UsageError(
+                f"{name}: this would replace {_name_in_message(read[identity], output)}; write another name"
+            )
         if (content := _precious_content(output.path)) not in (None, output.role):
             raise UsageError(f"{name}: this would replace {content}; write another name")
         other = written.setdefault(identity, output)
         if other is not output:
-            raise UsageError(f"{name}: {output.role} would replace {_described(other, output)}; write another name")
+            raise UsageError(
+                f"{name}: {output.role} would replace {_name_in_message(other, output)}; write another name"
+            )
         if identity in printed and not is_stream(output.path):
             raise UsageError(f"{name}: {output.role} would replace {printed[identity]}; write another name")
 
@@ -84,17 +88,17 @@ def is_same_file(read: str, written: str) -> bool:
     return identity is not None and identity == _identity(written)
 
 
-def _described(file: NamedFile, output: NamedFile) -> str:
+def _name_in_message(file: NamedFile, output: NamedFile) -> str:
     if file.path in (output.path, "-"):
         return file.role
     return f"{file.role} ({printable(file.path)})"
 
 
 def _as_read(path: str) -> str:
-    return path if os.path.exists(path) else _expanded(path)  # noqa: PTH110  it raises nothing
+    return path if os.path.exists(path) else _expand_home(path)  # noqa: PTH110  it raises nothing
 
 
-def _expanded(path: str) -> str:
+def _expand_home(path: str) -> str:
     with suppress(ValueError):
         return os.path.expanduser(path)  # noqa: PTH111  it leaves the name of an unknown user as it is
     return path
@@ -111,7 +115,7 @@ def _existing(file: str | int) -> Hashable | None:
 
 def _identity(path: str) -> Hashable | None:
     """Like ``_existing``, but also for a file that is still to be created, perhaps through a link."""
-    path = _expanded(path)
+    path = _expand_home(path)
     with suppress(OSError, ValueError):
         if not os.path.exists(path):  # noqa: PTH110
             path = os.path.realpath(path)  # writers do that too, which also resolves missing/../name
@@ -123,7 +127,7 @@ def _identity(path: str) -> Hashable | None:
 
 def _precious_content(path: str) -> str | None:
     """What a file has that no output may replace, even if the command does not name it."""
-    real = os.path.realpath(_expanded(path))
+    real = os.path.realpath(_expand_home(path))
     if _existing(real) is None:
         return None
     if real.endswith(".py"):  # scenarios, workloads and drivers can import any module, also while they run

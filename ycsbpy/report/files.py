@@ -50,7 +50,7 @@ class Successor:
     """
 
     def __init__(self, path: str, *, private: bool = False, growing: bool = False) -> None:
-        self.path = self._target = _expanded(path)
+        self.path = self._target = _expand_home(path)
         if is_stream(path):
             return
         target = Path(os.path.realpath(self.path))  # a link stays a link
@@ -101,7 +101,7 @@ class GrowingFiles:
 
     def add(self, path: str) -> str:
         """Return where to write this file. Raises ``UsageError``."""
-        with _checked(path):
+        with _refuse_if_unwritable(path):
             self._successors[path] = Successor(path, growing=True)
         return str(self._successors[path].path)
 
@@ -192,7 +192,7 @@ def _spare_folders() -> Iterator[Path]:
 
 def is_stream(path: str) -> bool:
     """Whether a new file must not replace this one: it is no regular file, or is open, like ``/dev/stdout``."""
-    target = _expanded(path)
+    target = _expand_home(path)
     with suppress(OSError):  # the attempt to write says what is wrong
         if not stat.S_ISREG(target.stat().st_mode):
             return True
@@ -207,12 +207,12 @@ def is_private(path: str) -> bool:
     umask = os.umask(0o077)
     os.umask(umask)
     with suppress(OSError):
-        mode = _expanded(path).stat().st_mode
+        mode = _expand_home(path).stat().st_mode
         return stat.S_ISREG(mode) and bool(0o044 & ~umask & ~mode)
     return False
 
 
-def _expanded(path: str) -> Path:
+def _expand_home(path: str) -> Path:
     with suppress(RuntimeError):  # there is no such user, so ~ is part of the name
         return Path(path).expanduser()
     return Path(path)
@@ -229,16 +229,16 @@ def _exists(path: Path) -> bool:
 
 def check_writable(path: str) -> None:
     """Check before a run that its report can be written. Raises ``UsageError`` if not."""
-    with _checked(path):
+    with _refuse_if_unwritable(path):
         if is_stream(path):
             check_file(path)
-        _exists(_expanded(path))  # raises if the name is too long
+        _exists(_expand_home(path))  # raises if the name is too long
         Successor(path).discard()
 
 
 def check_file(path: str) -> None:
     """Check that a file can be written, without changing it. Raises ``UsageError`` if not."""
-    with _checked(path):
+    with _refuse_if_unwritable(path):
         target = Path(path).expanduser()
         if target.is_dir():
             raise IsADirectoryError(errno.EISDIR, os.strerror(errno.EISDIR))
@@ -249,12 +249,12 @@ def check_file(path: str) -> None:
 
 def open_for_writing(path: str) -> TextIO:
     """Create or empty a text file. Raises ``UsageError`` if this fails."""
-    with _checked(path):
+    with _refuse_if_unwritable(path):
         return Path(path).expanduser().open("w", encoding="utf-8")
 
 
 @contextmanager
-def _checked(path: str) -> Iterator[None]:
+def _refuse_if_unwritable(path: str) -> Iterator[None]:
     try:
         yield
     except (OSError, RuntimeError, ValueError) as error:

@@ -58,7 +58,7 @@ class _Log:
         if self._problem is not None:
             return
         try:
-            for name, counts in _tagged(series):
+            for name, counts in _histograms_by_tag(series):
                 self._put(name, _interval(start_ns, end_ns, counts, self._unit))
         except OSError as error:
             self._problem = error
@@ -144,7 +144,7 @@ def _head(title: str, started_wall_ns: int, unit: str) -> str:
     return "".join(f"#{comment}\n" for comment in comments) + _LEGEND + "\n"
 
 
-def _tagged(series: Mapping[str, Series]) -> Iterator[tuple[str, LatencyCounts]]:
+def _histograms_by_tag(series: Mapping[str, Series]) -> Iterator[tuple[str, LatencyCounts]]:
     for name, entry in sorted(series.items()):
         if name != TOTAL:
             if entry.count:  # it is 0 if all due operations were dropped

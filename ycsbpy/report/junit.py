@@ -51,7 +51,9 @@ def comparison_junit(comparison: Comparison) -> str:
     cases = [_whole("new runs", (*comparison.failed, *comparison.behind))]
     for name, row, result in tests or [(row.name, row, row.change.speed.value) for row in comparison.rows]:
         _, old, new, _, interval, _ = cells(row)
-        text = f"{result}: from {old} to {new}" + f" ({interval})" * bool(interval)
+        text = f"{result}: from {old} to {new}"
+        if interval:
+            text += f" ({interval})"
         cases.append(_Case(name, text, outcomes.get(result, "")))
     return _xml("ycsbpy.compare", cases, 0.0)
 

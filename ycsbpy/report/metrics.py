@@ -85,14 +85,14 @@ class Metrics(Silent):
         if self._last.target is not None:
             target = self._last.target / self._last.batch
             yield GaugeMetricFamily("ycsbpy_target_operations_per_second", "The current target rate.", value=target)
-        yield self._judged(self._last)
+        yield self._objective_gauges(self._last)
         yield self._operations(phase)
         yield from self._latencies(phase)
         yield from self._per_store(phase)
         if self._last.calls:
             yield from _call_counters(phase, self._last.calls)
 
-    def _judged(self, last: Progress) -> Metric:
+    def _objective_gauges(self, last: Progress) -> Metric:
         from prometheus_client.core import GaugeMetricFamily
 
         family = GaugeMetricFamily(

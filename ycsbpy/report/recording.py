@@ -67,21 +67,21 @@ class Recording:
         sinks: list[WindowSink] = []
         try:
             if settings.hlog:
-                sinks.append(self._opened(lambda files: IntervalLog(files.add(settings.hlog), settings.log_unit)))
+                sinks.append(self._open_writer(lambda files: IntervalLog(files.add(settings.hlog), settings.log_unit)))
             if (prefix := settings.logs) is not None:
-                sinks.append(self._opened(lambda files: SeriesLogs(prefix, files.add, settings.log_unit)))
+                sinks.append(self._open_writer(lambda files: SeriesLogs(prefix, files.add, settings.log_unit)))
             if path := settings.history:
-                self.history = self._opened(lambda files: HistoryFile(path, open_for_writing(files.add(path))))
+                self.history = self._open_writer(lambda files: HistoryFile(path, open_for_writing(files.add(path))))
             if settings.raw:
                 lines = partial(RawLines, as_go_ycsb=settings.as_go_ycsb, names=names)
-                self._raw = self._opened(lambda files: lines(settings.raw_file and files.add(settings.raw_file)))
+                self._raw = self._open_writer(lambda files: lines(settings.raw_file and files.add(settings.raw_file)))
         except BaseException:
             self.close()
             raise
         queue = self._raw.queue if self._raw is not None else None
         self.sinks = Sinks(queue, tuple(sinks), samples_inner=settings.as_go_ycsb)
 
-    def _opened(self, make: Callable[[GrowingFiles], _Writer]) -> _Writer:
+    def _open_writer(self, make: Callable[[GrowingFiles], _Writer]) -> _Writer:
         files = GrowingFiles()
         writer = make(files)
         self._open.append((writer.close, files))

@@ -24,16 +24,19 @@ __all__ = ["RunFacts", "client_setup"]
 
 @dataclass(frozen=True, slots=True)
 class RunFacts:
-    """``setup`` has titles and texts, and ``properties`` those that were set. ``calls`` are those of all operations of
-    a scenario, in ``seconds``. ``server`` is the setup of the database."""
+    """The circumstances of one run, by which a sweep tells whether its runs can be compared fairly."""
 
     path: ClientPath = field(default_factory=ClientPath)
     is_limited_by_client: bool = False
     setup: tuple[tuple[str, str], ...] = ()
+    """The server, the client's machine and the command, as pairs of a title and a text."""
     properties: Mapping[str, str] = field(default_factory=dict)
+    """The properties that were set."""
     calls: CallCounts | None = None
+    """The calls that all operations of a scenario made in the run's ``seconds``."""
     seconds: float = 0.0
     server: Setup | None = None
+    """The settings of the database."""
     has_writes: bool = False
     gap: str = ""
     """What the diagnosis could not measure."""
@@ -41,15 +44,22 @@ class RunFacts:
     @classmethod
     def of(cls, named: NamedDocument) -> RunFacts:
         document = named.document
-        servers = [pair for pair in notes(document) if pair[0] in ("Server", "Cluster")]
+        servers = [(title, text) for title, text in notes(document) if title in ("Server", "Cluster")]
         setup = (*servers, *client_setup(document))
         if not named.has_figures:
             return cls(ClientPath.of(named), setup=setup, properties=document.config)
         run = named.run
-        calls = sum(run.calls.values(), CallCounts()) if run.calls else None
-        path, is_limited = ClientPath.of(named), is_limited_by_client(named)
-        gap = run.diagnosis.gap if run.diagnosis else ""
-        return cls(path, is_limited, setup, document.config, calls, run.seconds, setup_of(run), has_writes(run), gap)
+        return cls(
+            path=ClientPath.of(named),
+            is_limited_by_client=is_limited_by_client(named),
+            setup=setup,
+            properties=document.config,
+            calls=sum(run.calls.values(), CallCounts()) if run.calls else None,
+            seconds=run.seconds,
+            server=setup_of(run),
+            has_writes=has_writes(run),
+            gap=run.diagnosis.gap if run.diagnosis else "",
+        )
 
 
 def client_setup(document: Document) -> list[tuple[str, str]]:

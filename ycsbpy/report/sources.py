@@ -28,7 +28,7 @@ _OURS = re.compile(rb'"tool":\s*"ycsbpy"')
 def read_reports(sources: Sources, name: str = "run") -> Iterator[NamedDocument]:
     """Read reports one by one. A folder stands for the reports in it; other JSON files there are left out. Results in
     memory are called ``name``. Raises ``UsageError``."""
-    items = _listed(sources)
+    items = _as_sequence(sources)
     for number, source in enumerate(items, 1):
         own = f"{name} {number}" if len(items) > 1 else name
         if isinstance(source, Summary):
@@ -45,11 +45,11 @@ def read_reports(sources: Sources, name: str = "run") -> Iterator[NamedDocument]
 
 def folders_in(sources: Sources) -> tuple[str, ...]:
     """The sources that are folders."""
-    paths = [os.fspath(source) for source in _listed(sources) if isinstance(source, str | os.PathLike)]
+    paths = [os.fspath(source) for source in _as_sequence(sources) if isinstance(source, str | os.PathLike)]
     return tuple(filter(os.path.isdir, paths))
 
 
-def _listed(sources: Sources) -> Sequence[Source]:
+def _as_sequence(sources: Sources) -> Sequence[Source]:
     return sources if isinstance(sources, Sequence) and not isinstance(sources, str) else [sources]
 
 

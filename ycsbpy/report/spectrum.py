@@ -60,12 +60,12 @@ def write_spectra(
 ) -> list[tuple[str, str]]:
     """Write one file per series. Return pairs of the series' name and the path. Raises ``RunError`` if a file cannot be
     written."""
-    named = [(name, f"{prefix}{name}{suffix}", counts) for name, counts in _named(series)]
+    named = [(name, f"{prefix}{name}{suffix}", counts) for name, counts in _histograms_by_name(series)]
     write_files({path: write(counts) for _, path, counts in named})
     return [(name, path) for name, path, _ in named]
 
 
-def _named(series: Mapping[str, Series]) -> Iterator[tuple[str, LatencyCounts]]:
+def _histograms_by_name(series: Mapping[str, Series]) -> Iterator[tuple[str, LatencyCounts]]:
     for name, entry in sorted(series.items()):
         yield name, entry.service
         if entry.response is not None:

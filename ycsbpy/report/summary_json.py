@@ -88,7 +88,11 @@ def _windows(data: list[Any]) -> Sequence[Window]:
                 raise InvalidFieldError("has impossible times", place)
             yield window
 
-    return log if kind is Window and not (log := WindowLog(each())).problem else tuple(each())
+    if kind is Window:
+        log = WindowLog(each())
+        if not log.problem:
+            return log
+    return tuple(each())
 
 
 def _series_to_json(series: Series) -> dict[str, Any]:

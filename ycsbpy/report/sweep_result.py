@@ -125,8 +125,11 @@ class SweepResult:
         records, file = self._records(runs=self.is_trend), io.StringIO()
         names = list(dict.fromkeys(name for record in records for name in record))
         rows: list[Sequence[object]] = [names, *([record.get(name) for name in names] for record in records)]
-        csv.writer(file, quoting=csv.QUOTE_NONNUMERIC).writerows([_kept(cell) for cell in row] for row in rows)
-        return "\N{BYTE ORDER MARK}" * (not file.getvalue().isascii()) + file.getvalue()
+        csv.writer(file, quoting=csv.QUOTE_NONNUMERIC).writerows(
+            [_spreadsheet_cell(cell) for cell in row] for row in rows
+        )
+        text = file.getvalue()
+        return text if text.isascii() else "\N{BYTE ORDER MARK}" + text
 
     def __repr__(self) -> str:
         texts = [*(f"{'✗' if each.exit_code else '!'} {each}" for each in self.problems), *self.verdicts]
@@ -151,10 +154,11 @@ class SweepResult:
                 warned.setdefault(warning.title, {})[row.name] = warning
         for title, found in warned.items():
             (name, warning), *more = found.items()
-            yield Problem(f"{name}: {title}", warning.text + f" (also {', '.join(dict(more))})" * bool(more))
-        yield from self._unequal()
+            others = f" (also {', '.join(dict(more))})" if more else ""
+            yield Problem(f"{name}: {title}", warning.text + others)
+        yield from self._unfair_differences()
 
-    def _unequal(self) -> Iterator[Problem]:
+    def _unfair_differences(self) -> Iterator[Problem]:
         """What makes the comparison of the runs unfair."""
         if limited := limited_by_client(self.rows):
             names = some_of(row.name for row in limited)
@@ -201,8 +205,7 @@ class SweepResult:
         records = []
         for row in rows:
             record: dict[str, object] = {
-                name: value if name in texts else int(value) if value.isdecimal() else float(value)
-                for name, value in row.values.items()
+                name: value if name in texts else _number(value) for name, value in row.values.items()
             }
             for point in row.points if runs else ():
                 record |= {
@@ -234,19 +237,28 @@ def _point(path: Path, failure: Problem | None) -> Point | None:
         return Point(str(path), Problem("Not readable", f"{error}; delete it to repeat the run", RunError.exit_code))
 
 
+def _number(text: str) -> float:
+    return int(text) if text.isdecimal() else float(text)
+
+
 def _date(point: Point) -> datetime:
     return datetime.fromtimestamp(point.started_s, UTC)
 
 
 def _cells(row: Variant) -> list[str]:
-    name, planned, failed = ", ".join(row.values.values()) or row.name, len(row.points) + row.missing, len(row.failures)
+    name = ", ".join(row.values.values()) or row.name
+    planned = len(row.points) + row.missing
     runs = f"{len(row.points)}/{planned}" if row.missing else str(planned)
-    state = row.limit if not failed else "failed" if failed == len(row.points) else f"{failed} failed"
+    state = row.limit
+    if failed := len(row.failures):
+        state = "failed" if failed == len(row.points) else f"{failed} failed"
     if not row.figures:
         return [name, runs, "-", "", "-", "-", state or "not run"]
     rate = row.figures[RATE]
     half = (rate.high - rate.low) / 2 / rate.value
-    width = "or more" if rate.low and math.isinf(half) else f"±{max(half, 0.01):.0%}" if half < 1 else "±?"
+    width = f"±{max(half, 0.01):.0%}" if half < 1 else "±?"
+    if rate.low and math.isinf(half):
+        width = "or more"
     latencies = (duration(row.figures[figure].value) for figure in ("p50", "p99"))
     return [name, runs, per_second(rate.value), width, *latencies, state]
 
@@ -264,7 +276,7 @@ def _figures(row: Variant) -> dict[str, object]:
     return record | {name: float(f"{value:.6g}") for name, value in flow_figures(*_calls(row)).items()}
 
 
-def _kept(cell: object) -> object:
+def _spreadsheet_cell(cell: object) -> object:
     if not isinstance(cell, str):
         return cell
     text = re.sub(r";(?=\s*[=+\-@])", ",", printable(cell, 1000))  # some spreadsheets divide rows at semicolons

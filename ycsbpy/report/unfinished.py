@@ -17,7 +17,7 @@ import tempfile
 import weakref
 from contextlib import suppress
 from dataclasses import replace
-from itertools import count
+from itertools import chain, count
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -103,7 +103,7 @@ def recovered(name: str, say: Callable[[str], None]) -> str:
     if Path(name).is_file() and _changed_ns(path) > _changed_ns(folder / "document"):
         say(f"an earlier run was killed; to recover it: ycsbpy report {folder}")
         return name
-    document, target = _read(folder), str(_free_name(path if name else Path("run.json")))
+    document, target = _read_saved_run(folder), str(_free_name(path if name else Path("run.json")))
     write_somewhere(target, lambda place: write_document(document, place))
     shutil.rmtree(folder, ignore_errors=True)
     earlier = f"; {name} is of an earlier run" if target != str(path) and Path(name).is_file() else ""
@@ -134,12 +134,12 @@ def _is_running(folder: Path) -> bool:
 
 def _free_name(path: Path) -> Path:
     """A name for the document with which neither it nor its page replaces a file."""
-    endings = ("" if not number else f".recovered{number if number > 1 else ''}" for number in count())
+    endings = chain(["", ".recovered"], (f".recovered{number}" for number in count(2)))
     names = (path.with_name(f"{path.stem}{ending}.json") for ending in endings)
     return next(name for name in names if not name.exists() and not name.with_suffix(".html").exists())
 
 
-def _read(folder: Path) -> Document:
+def _read_saved_run(folder: Path) -> Document:
     document = read_document(str(folder / "document"))
     if len(document.phases) != 1:
         raise UsageError(f"{folder}: is not the folder of an unfinished run")

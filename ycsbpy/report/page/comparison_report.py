@@ -70,9 +70,10 @@ def _kinds(comparison: Comparison) -> list[str]:
 
 def _curves(comparison: Comparison, old: Sequence[NamedDocument], new: Sequence[NamedDocument]) -> str:
     """A line for each run, in the colour of its side: over the percentiles, or for searches over the rate."""
+    _, old_title, new_title, *_ = head(comparison)
     runs = [
-        (head(comparison)[1 + colour] + f" ({number})" * (len(side) > 1), colour, each)
-        for colour, side in enumerate((old, new))
+        (f"{title} ({number})" if len(side) > 1 else title, colour, each)
+        for colour, (title, side) in enumerate(((old_title, old), (new_title, new)))
         for number, each in list(enumerate(side, 1))[-_MOST_CURVES:]
     ]
     searches = [(name, colour, found) for name, colour, each in runs if (found := each.document.capacity)]

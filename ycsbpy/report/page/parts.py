@@ -34,7 +34,8 @@ def table(
 ) -> str:
     """A table. The first ``texts`` columns are text, the others are numbers. The cells are HTML. A phone does not show
     the columns in ``rare``."""
-    kinds = [("" if column < texts else "number") + " rare" * (column in rare) for column in range(len(head))]
+    kinds = ["" if column < texts else "number" for column in range(len(head))]
+    kinds = [f"{kind} rare" if column in rare else kind for column, kind in enumerate(kinds)]
 
     def line(tag: str, cells: Sequence[str]) -> str:
         shown = (f'<{tag} class="{kind}">{cell}</{tag}>' for kind, cell in zip(kinds, cells, strict=True))

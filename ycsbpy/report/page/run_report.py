@@ -93,7 +93,7 @@ def verdict(document: Document, title: str) -> str:
     """The failures, what was proven, the warnings and the objectives, without the one that is the title."""
     lines = [("bad" if problem.exit_code else "warn", str(problem)) for problem in document.headlines]
     lines += [("warn", text) for text in document.warnings if ("warn", text) not in lines]
-    lines = [line for line in lines if line[1] != title]
+    lines = [(kind, text) for kind, text in lines if text != title]
     if document.is_embedded:
         lines.append(("warn", "The stores were embedded ones: these figures are not a benchmark of TiKV"))
     failures = sum(kind == "bad" for kind, _ in lines)
@@ -210,7 +210,8 @@ def _events(summary: Summary, events: Sequence[ClusterEvent]) -> str:
     ]
     count = counted(len(entries), "event")
     listed = f'<ul class="events">{"".join(entries)}</ul>'
-    return f"<details{' open' * (len(entries) <= _FEW)}><summary>{count} in the cluster</summary>\n{listed}</details>"
+    tag = "<details open>" if len(entries) <= _FEW else "<details>"
+    return f"{tag}<summary>{count} in the cluster</summary>\n{listed}</details>"
 
 
 def environment_section(document: Document) -> str:

@@ -199,11 +199,14 @@ def _lines(series: _Series, name: str) -> list[Line]:
     for colour, (title, placed) in enumerate(series.items()):
         shown = [(at, each.figures[name], bool(each.failures)) for at, each in placed if each.figures]
         ends = [(each.low, each.high) if math.isfinite(each.high) else (each.value, each.value) for _, each, _ in shown]
+        style = f"c{_COLOURS[colour % len(_COLOURS)]}"
+        if colour >= len(_COLOURS):
+            style += " dashed"
         lines.append(
             Line(
                 title or "all operations",
                 [(at, each.value / size) for at, each, _ in shown],
-                f"c{_COLOURS[colour % len(_COLOURS)]}" + " dashed" * (colour >= len(_COLOURS)),
+                style,
                 intervals=[(low / size, high / size) for low, high in ends],
                 hollow=[has_failed for _, _, has_failed in shown],
             )

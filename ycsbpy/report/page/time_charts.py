@@ -34,7 +34,7 @@ def time_figure(name: str, summary: Summary, events: Sequence[ClusterEvent] = ()
         return ""
     kinds = sorted(summary.by_kind)
     lines = 1 + 2 * len(kinds) * len(_RANKS) + len(summary.windows[0].stores)
-    windows = without_short_end(_joined(summary.windows, 1 + len(summary.windows) * lines // _MOST_VALUES))
+    windows = without_short_end(_join_windows(summary.windows, 1 + len(summary.windows) * lines // _MOST_VALUES))
     panels = [_rate(summary, windows), *(_latency(kind, summary, windows) for kind in kinds)]
     panels += [
         panel for panel in (_errors(windows), _stores(windows), *_inside_stores(summary, windows)) if panel.lines
@@ -50,7 +50,7 @@ def time_figure(name: str, summary: Summary, events: Sequence[ClusterEvent] = ()
     )
 
 
-def _joined(windows: Sequence[Window], size: int) -> Iterator[Window]:
+def _join_windows(windows: Sequence[Window], size: int) -> Iterator[Window]:
     """Join this number of windows into one."""
     for begin in range(0, len(windows), size):
         yield reduce(Window.until, windows[begin : begin + size])
