@@ -82,7 +82,8 @@ class Tables(ycsbpy.SyncDriver):
     def open(self):
         pass
 
-    close = open
+    def close(self):
+        pass
 
 
 def tables_of(workload, *files, **properties):
