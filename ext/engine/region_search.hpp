@@ -49,10 +49,9 @@ class RegionSearch {
                 continue;
             }
             const std::string_view key = self().whole_key(client);
-            const tikv::CachedRegion* const region = self()._regions.find(key);
-            const bool is_located = region != nullptr && self()._regions.address(region->store_id) != nullptr;
-            const auto answer = std::ranges::find_if(answers, [&](const auto& one) { return one->is_about(key); });
-            if (is_located || answer == answers.end()) {
+            const auto answer =
+                std::ranges::find_if(answers, [&](const auto& one) { return one->has_no_leader_for(key); });
+            if (answer == answers.end() || self()._regions.snapshot()->locates(key)) {
                 client.sent_ns = now;
                 self().issue(index);
                 continue;

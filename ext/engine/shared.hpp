@@ -38,12 +38,15 @@ struct PdLeader {
 
 /// Tells threads that PD was asked about these key ranges. The Region map already has the result.
 struct Answered {
-    std::vector<tikv::KeyRange> ranges;  ///< sorted, without overlaps
-    std::string problem;                 ///< why PD could not be asked; empty: PD has answered
+    std::vector<tikv::KeyRange> ranges;                  ///< sorted, without overlaps
+    std::string problem;                                 ///< why PD could not be asked; empty: PD has answered
+    std::shared_ptr<const tikv::RegionSnapshot> result;  ///< the map after PD's answer
+    std::vector<tikv::KeyRange> forgotten;  ///< Regions that clients removed while PD was asked; sorted as well
 
-    [[nodiscard]] bool is_about(std::string_view key) const {
-        const auto behind = std::ranges::upper_bound(ranges, key, std::less<>(), &tikv::KeyRange::start);
-        return behind != ranges.begin() && std::prev(behind)->contains(key);
+    /// Whether PD was asked about a key, and has named no leader. The present map cannot tell that: a client that gets
+    /// a Region error may remove the Region at any time after PD has told it.
+    [[nodiscard]] bool has_no_leader_for(std::string_view key) const {
+        return tikv::contains(ranges, key) && !result->locates(key) && !tikv::contains(forgotten, key);
     }
 };
 
@@ -105,6 +108,7 @@ struct Shared final : SharedPhase {
     /// The next questions for PD. For each store that may be down, they include the key ranges of its Regions.
     [[nodiscard]] Wanted questions_due(std::int64_t wait_ns) {
         Wanted wanted = questions.take(wait_ns);
+        regions.take_forgotten();  // PD's answer will be newer
         const auto snapshot = regions.latest().first;
         for (const std::uint64_t store_id : wanted.stores) {
             std::ranges::move(snapshot->led_by(store_id), std::back_inserter(wanted.ranges));
@@ -115,7 +119,9 @@ struct Shared final : SharedPhase {
     /// Tell all threads that these questions were answered. Update the Region map with PD's response first.
     void answer(Wanted wanted, std::string problem) {
         questions.answered(wanted);
-        const auto answered = std::make_shared<Answered>(tikv::joined(std::move(wanted.ranges)), std::move(problem));
+        auto result = regions.latest().first;  // taken first, so that all that it lacks is among the forgotten Regions
+        const auto answered = std::make_shared<Answered>(tikv::joined(std::move(wanted.ranges)), std::move(problem),
+                                                         std::move(result), tikv::joined(regions.take_forgotten()));
         for (Inbox& inbox : std::span(inboxes).first(plan.threads)) {  // there may be fewer threads than inboxes
             inbox.put(answered);
         }

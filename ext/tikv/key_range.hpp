@@ -2,6 +2,8 @@
 #pragma once
 
 #include <algorithm>
+#include <functional>
+#include <iterator>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -32,6 +34,12 @@ struct KeyRange {
         }
     }
     return all;
+}
+
+/// Whether one of the ranges, which are `joined`, contains a key.
+[[nodiscard]] inline bool contains(const std::vector<KeyRange>& ranges, std::string_view key) {
+    const auto behind = std::ranges::upper_bound(ranges, key, std::less<>(), &KeyRange::start);
+    return behind != ranges.begin() && std::prev(behind)->contains(key);
 }
 
 }  // namespace ycsbpy::tikv

@@ -201,6 +201,12 @@ class RegionSnapshot {
         return place == _addresses->end() || place->second.empty() ? nullptr : &place->second;
     }
 
+    /// Whether the Region of a key and the address of its leader are known.
+    [[nodiscard]] bool locates(std::string_view key) const {
+        const CachedRegion* const region = find(key);
+        return region != nullptr && address(region->store_id) != nullptr;
+    }
+
     /// The key ranges of all Regions that a store leads. Adjacent ranges are merged.
     [[nodiscard]] std::vector<KeyRange> led_by(std::uint64_t store_id) const {
         std::vector<KeyRange> ranges;
@@ -308,9 +314,16 @@ class RegionMap {
 
     /// Remove the Region that holds a key, if the cached Region still has this revision.
     bool forget(std::string_view key, std::uint64_t revision) {
-        return edit(key, revision, [](std::vector<CachedRegion>& regions, std::size_t place) {
+        return edit(key, revision, [this](std::vector<CachedRegion>& regions, std::size_t place) {
+            _forgotten.push_back({std::string(regions[place].start()), std::string(regions[place].end())});
             regions.erase(regions.begin() + static_cast<std::ptrdiff_t>(place));
         });
+    }
+
+    /// The key ranges of the Regions that `forget` has removed since the last call.
+    std::vector<KeyRange> take_forgotten() {
+        const std::lock_guard lock(_writing);
+        return std::exchange(_forgotten, {});
     }
 
     /// Set the address of a store. An empty address removes it.
@@ -555,6 +568,7 @@ class RegionMap {
     std::shared_ptr<const RegionSnapshot> _latest = std::make_shared<RegionSnapshot>();
     std::atomic<std::uint64_t> _version{0};
     std::uint64_t _revisions = 0;
+    std::vector<KeyRange> _forgotten;
 };
 
 /// One thread's view of the map.

@@ -546,6 +546,21 @@ void a_store_that_answers_only_pings_is_left(std::uint64_t clients) {
     }
 }
 
+/// After PD has told a Region, and before the waiting clients learn of that, another client may forget the Region. They
+/// then ask again, and do not report that PD knows no leader.
+void a_forgotten_region_is_no_failed_attempt() {
+    World world;
+    int questions = 0;
+    const Ran ran = run_with(world, plan_of(4, 20, 0), [&](Shared& shared, const Wanted&) {
+        tell(shared.regions, local(world.port()));
+        if (++questions <= 2) {  // the first one comes before the clients start
+            const std::string key = "usertable:user1";
+            CHECK(shared.regions.forget(key, shared.regions.latest().first->find(key)->revision));
+        }
+    });
+    CHECK(questions == 3 && ran.samples.size() == 20 && ran.errors == 0 && ran.attempts.empty());
+}
+
 /// A store takes longer than a second for each request. It answers PINGs, so it is not reported as lost, and PD is not
 /// asked for all of its Regions.
 void a_slow_store_is_not_lost() {
@@ -687,6 +702,7 @@ int main() {
     clients_that_end_after_the_time_limit_take_nothing_more();
     a_store_that_answers_only_pings_is_left(1);
     a_store_that_answers_only_pings_is_left(16);
+    a_forgotten_region_is_no_failed_attempt();
     a_slow_store_is_not_lost();
     writes_to_a_slow_store_are_waited_for();
     commands_that_were_held_back_go_to_the_new_leader();
