@@ -74,8 +74,8 @@ def _split_by_operators(directory: PdDirectory, pd: PdHttp, codec: KeyCodec, bou
     while True:
         missing = defaultdict(list)
         for key in boundaries:
-            if (region := directory.region(key)) is None or region[1] != key:
-                missing[0 if region is None else region[0]].append(codec.to_pd(key).hex())
+            if (region := directory.region(key)) is None or region.start != key:
+                missing[0 if region is None else region.id].append(codec.to_pd(key).hex())
         if not missing or time.monotonic() > deadline:
             return len(boundaries) - sum(map(len, missing.values()))
         for region_id in missing.keys() - asked - {0}:
@@ -99,10 +99,10 @@ def split_and_scatter(
     with any distribution. Raises ``ClusterError`` if PD cannot be reached or refuses.
     """
     deadline = time.monotonic() + seconds
-    starts = {key: region[1] for key in boundaries if (region := directory.region(key)) is not None}
+    starts = {key: region.start for key in boundaries if (region := directory.region(key)) is not None}
     if missing := [key for key in boundaries if starts.get(key) != key]:
         directory.split_regions(missing, seconds)
-    regions = {region[0] for key in (first_key, *boundaries) if (region := directory.region(key)) is not None}
+    regions = {region.id for key in (first_key, *boundaries) if (region := directory.region(key)) is not None}
     refused = directory.scatter_regions(sorted(regions), seconds)
     for attempt in range(_SCATTER_RETRIES):  # PD refuses a new Region until its replicas have caught up
         if not refused or time.monotonic() > deadline:

@@ -4,33 +4,31 @@ from __future__ import annotations
 
 import asyncio
 import threading
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import pytest
 
 from ycsbpy.drivers.tikv.keyspace import KeyCodec
+from ycsbpy.drivers.tikv.pd_directory import Peer, RegionRoute
 from ycsbpy.drivers.tikv.raw_calls import RawCalls
 from ycsbpy.errors import ClusterError
 from ycsbpy.proto import errorpb_pb2 as errorpb
 from ycsbpy.proto import metapb_pb2 as metapb
 
-if TYPE_CHECKING:
-    from ycsbpy.drivers.tikv.pd_directory import Described
-
-PEERS = [(11, 1, 0), (12, 2, 0)]
+PEERS = [Peer(11, 1, 0), Peer(12, 2, 0)]
 
 
 class Directory:
     """PD with one Region. It answers when ``ready`` is set."""
 
     def __init__(self, *stores: int) -> None:
-        self.region_now: Described = (7, b"", b"", 1, 1, PEERS, 11, [(store, b"host:1") for store in stores])
+        self.region_now = RegionRoute(7, b"", b"", 1, 1, PEERS, 11, dict.fromkeys(stores, "host:1"))
         self.ready = threading.Event()
         self.ready.set()
         self.asked = 0
         self.fails = False
 
-    def region(self, key: bytes) -> Described:
+    def region(self, key: bytes) -> RegionRoute:
         self.asked += 1
         assert self.ready.wait(20)
         if self.fails:
@@ -86,7 +84,7 @@ def test_a_region_replaces_the_cached_one_that_held_its_key_and_no_other() -> No
         calls = client(directory)
         asked = [(b"a", b"", b"c"), (b"d", b"c", b"m"), (b"x", b"m", b""), (b"d", b"b", b"m")]
         for key, start, end in asked:  # the last Region is the result of a merge
-            directory.region_now = (7, start, end, 1, 1, PEERS, 11, [(1, b"host:1")])
+            directory.region_now = RegionRoute(7, start, end, 1, 1, PEERS, 11, {1: "host:1"})
             await calls._ask(key)
         assert calls._starts == [b"", b"b", b"m"] == sorted(calls._regions)
 

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from ycsbpy.config import Config
-    from ycsbpy.drivers.tikv.pd_directory import Described
+    from ycsbpy.drivers.tikv.pd_directory import RegionRoute
 
 ROW = encode_row({"field0": b"nnnn", "field1": b"nnnn"}, {"field0": 0, "field1": 1})
 
@@ -41,18 +41,18 @@ def cluster() -> Iterator[NullCluster]:
 @pytest.fixture(scope="module")
 def store(cluster: NullCluster) -> Iterator[grpc.Channel]:
     """A connection to the store of the first Region."""
-    address = regions(cluster)[0][7][0][1].decode()
+    address = next(iter(regions(cluster)[0].addresses.values()))
     with grpc.insecure_channel(address, [("grpc.enable_http_proxy", 0)]) as channel:
         yield channel
 
 
-def regions(cluster: NullCluster) -> list[Described]:
+def regions(cluster: NullCluster) -> list[RegionRoute]:
     """Return all Regions in order."""
     directory = PdDirectory(TikvSettings.from_config(make_config({"tikv.pd": cluster.endpoint})))
     try:
-        found: list[Described] = []
-        while not found or found[-1][2]:
-            region = directory.region(found[-1][2] if found else b"")
+        found: list[RegionRoute] = []
+        while not found or found[-1].end:
+            region = directory.region(found[-1].end if found else b"")
             assert region is not None
             found.append(region)
         return found
@@ -67,9 +67,9 @@ def call(channel: grpc.Channel, method: str, request: Any, answer: Any) -> Any:
 
 def test_the_keys_are_cut_evenly(cluster: NullCluster) -> None:
     found = regions(cluster)
-    assert [region[1] for region in found] == [b"", b"usertable:user4000000", b"usertable:user7000000"]
-    assert [region[2] for region in found] == [b"usertable:user4000000", b"usertable:user7000000", b""]
-    assert len({address for region in found for _, address in region[7]}) == 3
+    assert [region.start for region in found] == [b"", b"usertable:user4000000", b"usertable:user7000000"]
+    assert [region.end for region in found] == [b"usertable:user4000000", b"usertable:user7000000", b""]
+    assert len({address for region in found for address in region.addresses.values()}) == 3
 
 
 def test_single_calls(store: grpc.Channel) -> None:

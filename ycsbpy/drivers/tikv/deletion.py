@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
 
     from ycsbpy.config import TikvSettings
-    from ycsbpy.drivers.tikv.pd_directory import Described
+    from ycsbpy.drivers.tikv.pd_directory import RegionRoute
     from ycsbpy.drivers.tikv.raw_calls import RawCalls
     from ycsbpy.drivers.tikv.region_calls import RegionCalls
 
@@ -70,12 +70,12 @@ class Keys(ABC):
         async for first, behind, keys, _ in self._pages(self._codec.key(start), self._codec.key(end)):
             yield first[skip:], behind[skip:], keys
 
-    async def _pages(self, at: bytes, end: bytes) -> AsyncIterator[tuple[bytes, bytes, list[bytes], Described]]:
+    async def _pages(self, at: bytes, end: bytes) -> AsyncIterator[tuple[bytes, bytes, list[bytes], RegionRoute]]:
         """Like ``pages``, with the Region of each. The bounds have the keyspace's prefix."""
         skip = len(self._codec.prefix)
         while at < end:
             keys, region = await self._scan(at, end)
-            behind = keys[-1] + b"\0" if len(keys) >= PAGE else min(end, region[2] or end)
+            behind = keys[-1] + b"\0" if len(keys) >= PAGE else min(end, region.end or end)
             yield at, behind, [key[skip:] for key in keys], region
             at = behind
 
@@ -93,7 +93,7 @@ class Keys(ABC):
         deleted_to = start
         async for first, behind, keys, region in self._pages(start, end):
             chosen = await choose(keys)
-            ends_region = behind in (end, region[2])
+            ends_region = behind in (end, region.end)
             if len(chosen) != len(keys) or not await self._may_delete_range(first, behind, keys):
                 if deleted_to < first:
                     await self._delete_range(deleted_to, first)
@@ -107,7 +107,7 @@ class Keys(ABC):
                 deleted_to = behind
             done.keys += len(chosen)
             done.regions += ends_region
-            done.stores |= {store: address.decode() for store, address in region[7]}
+            done.stores |= region.addresses
         return done
 
     def is_other_kind(self, key: bytes) -> bool:
@@ -119,7 +119,7 @@ class Keys(ABC):
         """The values of the keys that exist."""
 
     @abstractmethod
-    async def _scan(self, start: bytes, end: bytes) -> tuple[list[bytes], Described]:
+    async def _scan(self, start: bytes, end: bytes) -> tuple[list[bytes], RegionRoute]:
         """A page of keys from one Region, and that Region."""
 
     async def _resolve_locks(self, start: bytes, end: bytes, say: Callable[[str], None]) -> None:  # noqa: B027
@@ -159,7 +159,7 @@ class _RawKeys(Keys):
     async def values(self, keys: Sequence[bytes]) -> Mapping[bytes, bytes]:
         return await self._calls.get_many(keys, self._deadline())
 
-    async def _scan(self, start: bytes, end: bytes) -> tuple[list[bytes], Described]:
+    async def _scan(self, start: bytes, end: bytes) -> tuple[list[bytes], RegionRoute]:
         def request() -> kvrpcpb.RawScanRequest:
             return kvrpcpb.RawScanRequest(start_key=start, end_key=end, limit=PAGE, key_only=True, cf=self._family)
 
@@ -189,7 +189,7 @@ class _TransactionalKeys(Keys):
     async def values(self, keys: Sequence[bytes]) -> Mapping[bytes, bytes]:
         return await (await self._client.begin(self._deadline())).get_many(keys)
 
-    async def _scan(self, start: bytes, end: bytes) -> tuple[list[bytes], Described]:
+    async def _scan(self, start: bytes, end: bytes) -> tuple[list[bytes], RegionRoute]:
         deadline = self._deadline()
         now = await self._client.timestamps.next(deadline)
 
@@ -228,9 +228,9 @@ class _TransactionalKeys(Keys):
                         has_said = True
                         say(f"waiting for a transaction's lock, which expires in {pause_ms / 1000:.0f} s …")
                     await asyncio.sleep(_PAUSE_S)
-            start = answer.locks[-1].key + b"\0" if len(answer.locks) >= _BY_NAME else region[2] or end
+            start = answer.locks[-1].key + b"\0" if len(answer.locks) >= _BY_NAME else region.end or end
 
-    async def _scan_locks(self, start: bytes, end: bytes, now: int) -> tuple[kvrpcpb.ScanLockResponse, Described]:
+    async def _scan_locks(self, start: bytes, end: bytes, now: int) -> tuple[kvrpcpb.ScanLockResponse, RegionRoute]:
         def request() -> kvrpcpb.ScanLockRequest:
             return kvrpcpb.ScanLockRequest(start_key=start, end_key=end, limit=_BY_NAME, max_version=now)
 

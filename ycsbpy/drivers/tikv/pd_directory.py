@@ -13,7 +13,7 @@ import time
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
-from typing import TYPE_CHECKING, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.drivers.tikv.keyspace import DEFAULT_KEYSPACE, KeyCodec
 from ycsbpy.drivers.tikv.pd_client import Calls, PdAnswerError, PdClient, UnimplementedError, Unread
@@ -27,11 +27,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import TikvSettings
 
-__all__ = ["Described", "Disk", "PdDirectory"]
-
-Described: TypeAlias = "tuple[int, bytes, bytes, int, int, list[tuple[int, int, int]], int, list[tuple[int, bytes]]]"
-"""A Region in the engine's format: id, start, end, conf_ver, version, peers as (id, store, role), id of the leading
-peer, and addresses by store."""
+__all__ = ["Disk", "PdDirectory", "Peer", "RegionRoute"]
 
 _STORE_TTL_S = 1.0
 """How long the address of a store is cached. PD is queried for each store at most once in this time, and only during
@@ -51,6 +47,33 @@ _SCATTER_GROUP = "ycsbpy"
 _LOCAL = ("127.", "localhost:", "[::1]:")
 _TOMBSTONE = 2
 _REMOVED = 3
+
+
+class Peer(NamedTuple):
+    """One replica of a Region. ``role`` is a value of ``metapb.PeerRole``."""
+
+    id: int
+    store: int
+    role: int
+
+
+class RegionRoute(NamedTuple):
+    """What a client needs to send a request to a Region. An empty ``end`` is the end of all keys."""
+
+    id: int
+    start: bytes
+    end: bytes
+    conf_ver: int
+    version: int
+    peers: list[Peer]
+    leader_id: int
+    """The id of the peer that leads."""
+    addresses: dict[int, str]
+    """The address of each store that has one of the peers."""
+
+    @property
+    def leader(self) -> Peer:
+        return next(peer for peer in self.peers if peer.id == self.leader_id)
 
 
 class Disk(NamedTuple):
@@ -100,13 +123,13 @@ class PdDirectory:
 
     # ---- lookups
 
-    def region(self, key: bytes) -> Described | None:
+    def region(self, key: bytes) -> RegionRoute | None:
         """The Region that holds a key, with a leader that can be reached; ``None`` while there is no such leader."""
         request = pdpb.GetRegionRequest(region_key=self._codec.to_pd(key))
         answer = self._call("GetRegion", request, pdpb.GetRegionResponse)
         if not answer.HasField("region") or not answer.leader.id:
             return None
-        return self._described(answer.region, answer.leader)
+        return self._route_to(answer.region, answer.leader)
 
     def scan(self, ranges: Sequence[tuple[bytes, bytes]], learn: Callable[[bytes, int], tuple[int, bytes]]) -> None:
         """Query PD for the Regions of sorted key ranges, and pass each answer to ``learn`` (see ``Engine.learn``). The
@@ -200,10 +223,9 @@ class PdDirectory:
         region = self.region(key)
         if region is None:
             return 0
-        _, _, _, _, _, peers, leading_peer, addresses = region
-        leader = next(store for peer, store, _ in peers if peer == leading_peer)
-        voters = {store for _, store, role in peers if role != metapb.Learner}
-        alive = {store for store, address in addresses if _takes_connections(address.decode())}
+        leader = region.leader.store
+        voters = {peer.store for peer in region.peers if peer.role != metapb.Learner}
+        alive = {store for store, address in region.addresses.items() if _takes_connections(address)}
         if len(voters & alive - {leader}) <= len(voters) // 2 or (must_be_gone and leader in alive):
             return 0
         return leader
@@ -260,12 +282,12 @@ class PdDirectory:
             return False
         return answer.status == pdpb.RUNNING
 
-    def _described(self, region: metapb.Region, leader: metapb.Peer) -> Described | None:
-        addresses = []
+    def _route_to(self, region: metapb.Region, leader: metapb.Peer) -> RegionRoute | None:
+        addresses = {}
         for peer in region.peers:
             address = self.address(peer.store_id)
             if address:
-                addresses.append((peer.store_id, address.encode()))
+                addresses[peer.store_id] = address
             elif peer.store_id == leader.store_id:
                 return None
         epoch = region.region_epoch
@@ -277,15 +299,15 @@ class PdDirectory:
                 raise PropertyError("tikv.type", f"{reason}; write raw or use another cluster") from None
             reason = f"Region {region.id} begins or ends at a key that is not encoded ({error})"
             raise ClusterError(f"{reason}; if the cluster has API V1, write -p tikv.apiversion=V1") from None
-        return (
-            region.id,
-            start,
-            end,
-            epoch.conf_ver,
-            epoch.version,
-            [(peer.id, peer.store_id, int(peer.role)) for peer in region.peers],
-            leader.id,
-            addresses,
+        return RegionRoute(
+            id=region.id,
+            start=start,
+            end=end,
+            conf_ver=epoch.conf_ver,
+            version=epoch.version,
+            peers=[Peer(peer.id, peer.store_id, int(peer.role)) for peer in region.peers],
+            leader_id=leader.id,
+            addresses=addresses,
         )
 
 

@@ -38,7 +38,7 @@ if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterable, Sequence
 
     from ycsbpy.drivers.tikv.keyspace import KeyCodec
-    from ycsbpy.drivers.tikv.pd_directory import Described, PdDirectory
+    from ycsbpy.drivers.tikv.pd_directory import PdDirectory, RegionRoute
 
 __all__ = ["MOST_SCANNED", "Call", "CallFailed", "KeysSplitError", "RegionCalls", "connect"]
 
@@ -136,8 +136,8 @@ class RegionCalls:
         self._directory = directory
         self._credentials = credentials
         self._starts: list[bytes] = []
-        self._regions: dict[bytes, Described] = {}
-        self._lookup: asyncio.Task[Described | None] | None = None
+        self._regions: dict[bytes, RegionRoute] = {}
+        self._lookup: asyncio.Task[RegionRoute | None] | None = None
         self._late: set[_Attempt] = set()
         self._search: asyncio.Task[None] | None = None
         self._connections = connections
@@ -205,30 +205,30 @@ class RegionCalls:
         """Scan the first Region of a range, or the last one. Return the answer, and the range without that Region."""
         if not reverse:
             answer, region = await self.run_with_region(call, start, deadline)
-            return answer, (region[2] or end, end)
+            return answer, (region.end or end, end)
         call.below = end
         near = end[:-1] + (bytes([end[-1] - 1]) + b"\xff" * 8 if end[-1] else b"")
         answer, region = await self.run_with_region(call, near, deadline)
-        return answer, (start, region[1])
+        return answer, (start, region.start)
 
-    async def run_with_region(self, call: Call[Answer], key: bytes, deadline: float) -> tuple[Answer, Described]:
+    async def run_with_region(self, call: Call[Answer], key: bytes, deadline: float) -> tuple[Answer, RegionRoute]:
         """Return the answer and the Region that gave it."""
         loop = asyncio.get_running_loop()
         failures = call.failures
         pause = _FIRST_PAUSE_S
         while True:
             outcome: Answer | Failure
-            region: Described | None = None
+            region: RegionRoute | None = None
             try:
                 async with asyncio.timeout_at(deadline):
                     region = await self._locate(key)
                 if region is None:
                     outcome = Failure("no_region", Proof.ATTEMPT_DEAD, "PD knows no leader of the Region")
-                elif call.below > region[2] > b"":
-                    key = region[2]
+                elif call.below > region.end > b"":
+                    key = region.end
                     continue
-                elif call.last >= region[2] > b"":
-                    raise KeysSplitError(region[2])
+                elif call.last >= region.end > b"":
+                    raise KeysSplitError(region.end)
                 else:
                     outcome = await self._attempt(call, key, region, deadline - loop.time())
             except PdAnswerError as error:
@@ -249,17 +249,16 @@ class RegionCalls:
             await asyncio.sleep(wait)
             pause = min(2 * pause, _LONGEST_PAUSE_S)
 
-    async def _attempt(self, call: Call[Answer], key: bytes, region: Described, seconds: float) -> Answer | Failure:
-        region_id, _, _, conf_ver, version, _, _, addresses = region
-        peer_id, store_id, role = _leader(region)
+    async def _attempt(self, call: Call[Answer], key: bytes, region: RegionRoute, seconds: float) -> Answer | Failure:
+        peer_id, store_id, role = region.leader
         message = call.request()
         if isinstance(message, kvrpcpb.ScanRequest):  # stores refuse a scan that goes beyond its Region
             end = message.end_key
-            message.end_key = max(end, region[1]) if message.reverse else min(end, region[2] or end)
+            message.end_key = max(end, region.start) if message.reverse else min(end, region.end or end)
         message.context.MergeFrom(
             kvrpcpb.Context(
-                region_id=region_id,
-                region_epoch=metapb.RegionEpoch(conf_ver=conf_ver, version=version),
+                region_id=region.id,
+                region_epoch=metapb.RegionEpoch(conf_ver=region.conf_ver, version=region.version),
                 peer=metapb.Peer(id=peer_id, store_id=store_id, role=metapb.PeerRole.Name(role)),
                 max_execution_duration_ms=max(1, round(seconds * 1000)),
                 api_version=kvrpcpb.APIVersion.Name(self.codec.api_version),
@@ -268,7 +267,7 @@ class RegionCalls:
         )
         if self.may_use_reserve:
             message.context.disk_full_opt = kvrpcpb.AllowedOnAlmostFull
-        stub: Any = self._channel(dict(addresses)[store_id].decode()).unary_unary(
+        stub: Any = self._channel(region.addresses[store_id]).unary_unary(
             f"/tikvpb.Tikv/{call.method}",
             request_serializer=lambda message: message.SerializeToString(),
             response_deserializer=call.answer.FromString,
@@ -317,40 +316,39 @@ class RegionCalls:
         while self._late:
             asked = set()
             for attempt in tuple(self._late):
-                region = self._cached(attempt.key)
-                if region is None or (_leader(region)[1] == attempt.store_id and region[0] not in asked):
+                region = self._cached_region(attempt.key)
+                if region is None or (region.leader.store == attempt.store_id and region.id not in asked):
                     with suppress(ClusterError):
                         await self._ask(attempt.key)
-                    region = self._cached(attempt.key)
+                    region = self._cached_region(attempt.key)
                 if region is None:
                     continue
-                asked.add(region[0])
-                if _leader(region)[1] != attempt.store_id and loop.time() >= attempt.waits_until:
+                asked.add(region.id)
+                if region.leader.store != attempt.store_id and loop.time() >= attempt.waits_until:
                     attempt.is_given_up = True
                     attempt.rpc.cancel()
             await asyncio.sleep(_LATE_S)
 
-    def _learn(self, key: bytes, region: Described, error: Any) -> Failure:
+    def _learn(self, key: bytes, region: RegionRoute, error: Any) -> Failure:
         """Remove the Region from the cache. If the error names a new leader whose address is known, store that leader
         instead."""
         self._forget(key)
-        addresses = dict(region[7])
         if error.HasField("not_leader") and any(
-            peer_id == error.not_leader.leader.id and store_id in addresses for peer_id, store_id, _ in region[5]
+            peer.id == error.not_leader.leader.id and peer.store in region.addresses for peer in region.peers
         ):
-            self._keep((*region[:6], error.not_leader.leader.id, region[7]))
+            self._keep(region._replace(leader_id=error.not_leader.leader.id))
         kinds = [field.name for field, _ in error.ListFields() if field.name != "message"]
         return region_failure(kinds[0] if len(kinds) == 1 else "", error.message)
 
     # ---- Regions
 
-    async def _locate(self, key: bytes) -> Described | None:
+    async def _locate(self, key: bytes) -> RegionRoute | None:
         """Return the Region of a key, or ``None`` if PD knows no leader of it.
 
         Only one query to PD runs at a time. Other calls wait for its answer, because it is often the one that they
         need.
         """
-        while (region := self._cached(key)) is None:
+        while (region := self._cached_region(key)) is None:
             is_first = self._lookup is None
             lookup = self._lookup or self._begin_lookup(key)
             await asyncio.wait([lookup])
@@ -359,8 +357,8 @@ class RegionCalls:
                 return found  # another call may have removed it from the cache by now
         return region
 
-    def _begin_lookup(self, key: bytes) -> asyncio.Task[Described | None]:
-        def ended(task: asyncio.Task[Described | None]) -> None:
+    def _begin_lookup(self, key: bytes) -> asyncio.Task[RegionRoute | None]:
+        def ended(task: asyncio.Task[RegionRoute | None]) -> None:
             self._lookup = None
             if not task.cancelled():
                 task.exception()  # prevents asyncio's warning if no call is waiting any more
@@ -369,31 +367,31 @@ class RegionCalls:
         self._lookup.add_done_callback(ended)
         return self._lookup
 
-    def _cached(self, key: bytes) -> Described | None:
+    def _cached_region(self, key: bytes) -> RegionRoute | None:
         place = bisect.bisect_right(self._starts, key) - 1
         if place >= 0:
             known = self._regions[self._starts[place]]
-            if not known[2] or key < known[2]:
+            if not known.end or key < known.end:
                 return known
         return None
 
-    async def _ask(self, key: bytes) -> Described | None:
+    async def _ask(self, key: bytes) -> RegionRoute | None:
         region = await asyncio.to_thread(self._directory.region, key)
         if region is not None:
             self._forget(key)
             self._keep(region)
         return region
 
-    def _keep(self, region: Described) -> None:
-        if region[1] not in self._regions:
-            bisect.insort(self._starts, region[1])
-        self._regions[region[1]] = region
+    def _keep(self, region: RegionRoute) -> None:
+        if region.start not in self._regions:
+            bisect.insort(self._starts, region.start)
+        self._regions[region.start] = region
 
     def _forget(self, key: bytes) -> None:
-        known = self._cached(key)
+        known = self._cached_region(key)
         if known is not None:
-            del self._starts[bisect.bisect_left(self._starts, known[1])]
-            del self._regions[known[1]]
+            del self._starts[bisect.bisect_left(self._starts, known.start)]
+            del self._regions[known.start]
 
     def _channel(self, address: str) -> grpc.aio.Channel:
         channels = self._channels.get(address)
@@ -410,8 +408,3 @@ def connect(address: str, credentials: grpc.ChannelCredentials | None) -> grpc.a
     if credentials is None:
         return grpc.aio.insecure_channel(address, CHANNEL_OPTIONS)
     return grpc.aio.secure_channel(address, credentials, CHANNEL_OPTIONS)
-
-
-def _leader(region: Described) -> tuple[int, int, int]:
-    """The peer that leads a Region, as (id, store, role)."""
-    return next(peer for peer in region[5] if peer[0] == region[6])
