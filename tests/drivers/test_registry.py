@@ -146,7 +146,7 @@ def test_a_driver_that_cannot_be_used_is_one_line(declared: dict[str, Any], targ
 
 def test_an_exception_in_a_package_is_named() -> None:
     with pytest.raises(DriverError, match=r"of their 0\.1 cannot be imported: KeyError: 'x'$"):
-        registry._checked("other", "their 0.1", lambda: dict[str, object]()["x"])
+        registry._load_driver_class("other", "their 0.1", lambda: dict[str, object]()["x"])
 
 
 def test_auto_takes_the_fastest_that_is_installed() -> None:

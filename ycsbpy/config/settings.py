@@ -400,8 +400,10 @@ def _records_to_load(config: Config) -> int:
 def _stages(config: Config, command: Command) -> tuple[tuple[Stage, ...], list[str]]:
     """The stages of a run, and warnings."""
     texts = config.items("stages")
-    if not texts or command == "load":
-        return (), ["stages are only for runs: this load uses target"] * bool(texts)
+    if not texts:
+        return (), []
+    if command == "load":
+        return (), ["stages are only for runs: this load uses target"]
     if config.number("target"):
         raise clash(config, "both set the rate; use only one", "stages", "target")
     try:

@@ -58,7 +58,7 @@ class ConnectionLog:
     def problems(self) -> Iterator[Problem]:
         if count := self._lost.total():
             places, again = ", ".join(sorted(self._lost)), self._made_again.total()
-            made = f"{again:,} {'was' if again == 1 else 'were'}" if again else "none was"
+            made = {0: "none was", 1: "1 was"}.get(again, f"{again:,} were")
             yield Problem(CONNECTIONS_LOST, f"{count:,} to {places} broke or timed out, and {made} made again")
         for place, rounds in self._renewed.items():
             times = "once" if rounds == 1 else f"{rounds:,} times"

@@ -44,7 +44,7 @@ class MemoryPairs:
         self.open: set[_Transaction] = set()
 
     def get(self, key: bytes) -> bytes | None:
-        value, expires = self._values.get(_checked(key), _ABSENT)
+        value, expires = self._values.get(_require_bytes(key), _ABSENT)
         return value if time.monotonic() < expires else None
 
     def scan(self, start: bytes, end: bytes, count: int, *, reverse: bool) -> list[Pair]:
@@ -82,7 +82,7 @@ class MemoryAccess(AutoCommit):
 
     async def put_many(self, pairs: Mapping[bytes, bytes], *, ttl: int | None = None) -> None:
         for key, value in pairs.items():
-            self._pairs.write(_checked(key), _checked(value), ttl)
+            self._pairs.write(_require_bytes(key), _require_bytes(value), ttl)
 
     async def compare_and_swap(
         self, key: bytes, expected: bytes | None, value: bytes, *, ttl: int | None = None
@@ -91,7 +91,7 @@ class MemoryAccess(AutoCommit):
             raise refusal("atomic")
         before = self._pairs.get(key)
         if before == expected:
-            self._pairs.write(key, _checked(value), ttl)
+            self._pairs.write(key, _require_bytes(value), ttl)
         return before == expected, before
 
 
@@ -135,13 +135,13 @@ class _Transaction(Transaction):
     async def put_many(self, pairs: Mapping[bytes, bytes], *, ttl: int | None = None) -> None:
         if ttl:
             raise refusal("ttl")
-        self._write({_checked(key): _checked(value) for key, value in pairs.items()})
+        self._write({_require_bytes(key): _require_bytes(value) for key, value in pairs.items()})
 
     async def delete(self, key: bytes) -> None:
         await self.delete_many([key])
 
     async def delete_many(self, keys: Iterable[bytes]) -> None:
-        self._write(dict.fromkeys(map(_checked, keys)))
+        self._write(dict.fromkeys(map(_require_bytes, keys)))
 
     def _write(self, values: Mapping[bytes, bytes | None]) -> None:
         count_growth(sum(map(len, values)), [value or b"" for value in values.values()])
@@ -163,7 +163,7 @@ def _within(key: bytes, start: bytes, end: bytes) -> bool:
     return start <= key and (not end or key < end)
 
 
-def _checked(data: object) -> bytes:
+def _require_bytes(data: object) -> bytes:
     if not isinstance(data, bytes):
         raise TypeError(f"keys and values must be bytes, not {type(data).__name__}")
     return data

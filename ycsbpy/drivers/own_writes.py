@@ -100,7 +100,7 @@ class OwnWrites:
         """Like ``Calls.scan``. ``stored`` is the same call on the snapshot."""
         if not self.values:
             return await stored(start, end, count, reverse=reverse, keys_only=keys_only)
-        present, deleted = self._sorted()
+        present, deleted = self._present_and_deleted_keys()
         found: Pairs = []
         rest, most_spare = _Range(start, end or None, reverse), _MOST_SPARE
         while len(found) < count:
@@ -122,10 +122,10 @@ class OwnWrites:
 
     def end_for(self, start: bytes, end: bytes, count: int) -> bytes:
         """An end that is enough for a forward scan, for a library that looks at all writes in its range."""
-        keys = _Range(start, end or None, reverse=False).keys_of(self._sorted()[0])
+        keys = _Range(start, end or None, reverse=False).keys_of(self._present_and_deleted_keys()[0])
         return next(islice(keys, min(count, len(self.values)), None), end)
 
-    def _sorted(self) -> tuple[SortedKeys, SortedKeys]:
+    def _present_and_deleted_keys(self) -> tuple[SortedKeys, SortedKeys]:
         if self._order is None:
             present = sorted(key for key, value in self.values.items() if value is not None)
             deleted = sorted(key for key, value in self.values.items() if value is None)

@@ -94,7 +94,7 @@ def driver_class(name: str) -> type[DriverBase]:
     if len(entries) > 1:
         homes = ", ".join(sorted(_home(entry) for entry in entries))
         raise DriverError(f'driver "{name}" is declared by several packages: {homes}')
-    return _checked(name, _home(entries[0]), entries[0].load)
+    return _load_driver_class(name, _home(entries[0]), entries[0].load)
 
 
 def choose_driver(database: str, config: Config) -> DriverChoice:
@@ -198,14 +198,14 @@ def _entry_points_in(_folders: object) -> dict[str, list[importlib.metadata.Entr
 
 def _own(name: str, place: str) -> type[DriverBase]:
     module, _, attribute = place.partition(":")
-    return _checked(name, "ycsbpy", lambda: getattr(importlib.import_module(module), attribute))
+    return _load_driver_class(name, "ycsbpy", lambda: getattr(importlib.import_module(module), attribute))
 
 
 def _home(entry: importlib.metadata.EntryPoint) -> str:
     return f"{entry.dist.name} {entry.dist.version}" if entry.dist is not None else entry.value
 
 
-def _checked(name: str, home: str, load: Callable[[], object]) -> type[DriverBase]:
+def _load_driver_class(name: str, home: str, load: Callable[[], object]) -> type[DriverBase]:
     try:
         loaded = load()
     except Exception as error:

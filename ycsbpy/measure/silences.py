@@ -27,7 +27,8 @@ _SHORTEST_NS = 0.9 * NS_PER_SECOND
 _PAUSED_NS = 1.5 * NS_PER_SECOND
 """A longer window shows that the client itself did not run."""
 _USUAL_TIMES = 10
-"""A shorter silence, as a multiple of the fastest operation of its kind, is just the time that these take."""
+"""A silence counts only if it lasts this many times as long as the fastest operation of its kind. A shorter silence is
+just the time that such operations take."""
 _UNANSWERED = ("timeout", "no_connection")
 _PATIENCE_NS = 0.9 * NS_PER_SECOND
 """A probe that is still open when a silence ends shows a stopped server only if it has waited this long."""

@@ -62,7 +62,7 @@ class Deleted:
     def kept(self, records: range) -> list[range]:
         """Those of the records that must exist."""
         parts, start = [], records.start
-        for gone in _joined((*self.done, *self.doubtful)):
+        for gone in _join_ranges((*self.done, *self.doubtful)):
             parts.append(range(start, min(gone.start, records.stop)))
             start = max(start, gone.stop)
         return [part for part in (*parts, range(start, records.stop)) if part]
@@ -87,7 +87,7 @@ class _Unfinished(NamedTuple):
     likely: int
 
 
-def _joined(parts: Iterable[range]) -> tuple[range, ...]:
+def _join_ranges(parts: Iterable[range]) -> tuple[range, ...]:
     joined: list[range] = []
     for part in sorted(filter(None, parts), key=lambda part: part.start):
         if joined and part.start <= joined[-1].stop:
@@ -102,7 +102,7 @@ async def deleted_records(driver: Driver | SyncDriver, table: Table | None, work
     if table is None or (stored := table.note(DELETES, FORMAT)) is None:
         return Deleted()
     try:
-        noted, unfinished = _parsed(stored, table)
+        noted, unfinished = _parse_note(stored, table)
     except (KeyError, TypeError, ValueError):
         return Deleted()
     done = tuple([part for part in noted.done if await missing_share(driver, workload, part, reads_gaps=True)])
@@ -111,16 +111,18 @@ async def deleted_records(driver: Driver | SyncDriver, table: Table | None, work
     if unfinished is not None:
         more = range(unfinished.next, await _end_of_doubt(driver, workload, unfinished))
         is_unlikely = known_gaps(workload).only_exact().count_outside(more) > unfinished.likely
-        doubtful, is_suspect = _joined((*doubtful, more)), is_suspect or is_unlikely
+        doubtful, is_suspect = _join_ranges((*doubtful, more)), is_suspect or is_unlikely
     return Deleted(done, doubtful, is_suspect)
 
 
-def _parsed(stored: dict[str, Any], table: Table) -> tuple[Deleted, _Unfinished | None]:
+def _parse_note(stored: dict[str, Any], table: Table) -> tuple[Deleted, _Unfinished | None]:
     if "done" not in stored:  # an earlier release; if its run was killed, the note about the command is still there
         oldest = _number(stored["oldest"])
         was_killed = any(user.numbers for name, user in users_of(table).items() if name not in table.written)
-        return Deleted(_joined([range(oldest)])), _Unfinished(oldest, GAP, 0) if was_killed else None
-    done, doubtful = (_joined(range(_number(a), _number(b)) for a, b in stored[name]) for name in ("done", "doubtful"))
+        return Deleted(_join_ranges([range(oldest)])), _Unfinished(oldest, GAP, 0) if was_killed else None
+    done, doubtful = (
+        _join_ranges(range(_number(a), _number(b)) for a, b in stored[name]) for name in ("done", "doubtful")
+    )
     unfinished = _Unfinished(*map(_number, stored["unfinished"])) if stored["unfinished"] else None
     return Deleted(done, doubtful, bool(stored["suspect"])), unfinished
 
@@ -182,7 +184,7 @@ class _Notes:
     async def _write(self, end: int, unfinished: _Unfinished | None) -> None:
         records = records_of(self._workload)
         loaded, inserted = range(records.start, min(end, records.stop)), range(self._workload.settings.recordcount, end)
-        now = replace(self._before, done=_joined((*self._before.done, loaded, inserted)))
+        now = replace(self._before, done=_join_ranges((*self._before.done, loaded, inserted)))
         note = {
             **FORMAT.marker,
             "oldest": end,  # all that earlier releases read

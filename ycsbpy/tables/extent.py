@@ -68,7 +68,7 @@ def _gaps_line(gaps: Gaps) -> str:
     return f"{gaps.size:,} records are left out: inserts among them were not acknowledged"
 
 
-async def _moved(driver: Driver | SyncDriver, workload: CoreWorkload, deleted: Deleted) -> range:
+async def _records_after_deletes(driver: Driver | SyncDriver, workload: CoreWorkload, deleted: Deleted) -> range:
     """As many records as the workload asks for, from the first one that no run has deleted. It may be lost."""
     wanted = records_of(workload)
     start = deleted.first_kept(wanted.start)
@@ -105,7 +105,7 @@ async def on_remaining(
         if deletes(workload):
             records, deleted = await _to_delete(driver, workload, noted, job.config), noted
         elif noted and not _has_range(job.config):
-            records, deleted = await _moved(driver, workload, noted), noted
+            records, deleted = await _records_after_deletes(driver, workload, noted), noted
     gaps = await narrow_gaps(driver, workload, records, _MOST_READS_OF_A_RUN)
     if wanted and not gaps.count_outside(records):
         raise _none_left(table, deleted, wanted, gaps)
@@ -146,7 +146,7 @@ async def undeleted_records(
     if _has_range(config) or not deleted:
         parts, doubt = deleted.kept(wanted), deleted.doubt(wanted)
     else:
-        parts, doubt = deleted.kept(await _moved(driver, workload, deleted)), deleted.doubt()
+        parts, doubt = deleted.kept(await _records_after_deletes(driver, workload, deleted)), deleted.doubt()
     gaps = Gaps()
     for part in parts:
         gaps |= await narrow_gaps(driver, workload, part, say=say)

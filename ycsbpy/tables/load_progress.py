@@ -46,10 +46,10 @@ def stored_parts(table: Table, config: Config, loaded_with: Mapping[str, str] | 
     """The progress of the table's loads by its names; ``None`` for loads of other records, and for those of version 1
     with other properties. Raises ``NotSupportedError`` if it is newer."""
     notes = {name: text for name, text in table.notes.items() if name.startswith(PREFIX)}
-    return {name: _parsed(config, name, text, loaded_with) for name, text in notes.items()}
+    return {name: _parse_part(config, name, text, loaded_with) for name, text in notes.items()}
 
 
-def _parsed(config: Config, name: str, text: str, loaded_with: Mapping[str, str] | None) -> Part | None:
+def _parse_part(config: Config, name: str, text: str, loaded_with: Mapping[str, str] | None) -> Part | None:
     try:
         stored = json.loads(text)
         if isinstance(stored, list):

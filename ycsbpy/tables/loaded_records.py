@@ -70,7 +70,7 @@ def _parts(table: Table, config: Config) -> list[Part]:
     return [part for part in stored_parts(table, config, loaded_with).values() if part is not None]
 
 
-def _unloaded(parts: list[Part], records: range) -> range:
+def _maybe_unwritten_records(parts: list[Part], records: range) -> range:
     """Those of the records that a load has planned, and may not have written. Runs have inserted the later ones."""
     return range(first_missing(parts, records.start), min(records.stop, max(part.recordcount for part in parts)))
 
@@ -78,13 +78,13 @@ def _unloaded(parts: list[Part], records: range) -> range:
 async def _check_load(
     job: Work, report: Report, driver: Driver | SyncDriver, parts: list[Part], records: range
 ) -> None:
-    rest = _unloaded(parts, records)
+    rest = _maybe_unwritten_records(parts, records)
     share = await missing_share(driver, job.workload, rest) if rest else 0
     if share == 0 and rest:  # the load may have gone on after a few failed inserts, which are the first of the rest
         share = (await exist(driver, job.workload, rest[:_FIRST])).count(False) / len(rest)
     if share == 0:  # an earlier load may have written them
         return
-    text = _unfinished(job.workload.table, rest)
+    text = _unfinished_load_text(job.workload.table, rest)
     is_checked = job.workload.checks or job.workload.strict_data is not None
     matters = is_checked or not may_miss(job, (share or 1) * len(rest), len(records))
     _tell(job, report, Problem(UNFINISHED, text), is_fatal=matters and (job.finds_all or share is None))
@@ -111,11 +111,11 @@ async def check_finished(driver: Driver | SyncDriver, config: Config) -> None:
     await check_not_dropped(table)
     if config.integer("recordcount") and (parts := _parts(table, config)):
         wanted = Part.of(config)
-        if rest := _unloaded(parts, range(wanted.first, wanted.end)):
-            raise DataIntegrityError(_unfinished(table.name, rest))
+        if rest := _maybe_unwritten_records(parts, range(wanted.first, wanted.end)):
+            raise DataIntegrityError(_unfinished_load_text(table.name, rest))
 
 
-def _unfinished(table: str, rest: range) -> str:
+def _unfinished_load_text(table: str, rest: range) -> str:
     return (
         f"the load is unfinished: the table {printable(table)} is complete only up to record {rest.start:,} of "
         f"{rest.stop:,}; load --resume continues it"

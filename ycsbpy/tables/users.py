@@ -100,12 +100,12 @@ def users_of(table: Table) -> dict[str, User]:
     return users
 
 
-def _killed(table: Table) -> list[str]:
+def _killed_users(table: Table) -> list[str]:
     return [name for name, text in table.silent.items() if table.notes.get(name) == text]
 
 
 def _to_watch(table: Table, matters: Callable[[User], bool], own: str) -> dict[str, User]:
-    ignored = {own, *_killed(table)}
+    ignored = {own, *_killed_users(table)}
     return {name: user for name, user in users_of(table).items() if name not in ignored and matters(user)}
 
 
@@ -184,7 +184,7 @@ class Presence:
         other = await _first_alive(table, lambda other: bool(user.contradicts(other)), self.name)
         if other is not None:
             raise _refusal(table, other, user.contradicts(other))
-        await table.delete(*_killed(table))
+        await table.delete(*_killed_users(table))
         self._user = replace(self._user, is_admitted=True)
         self._is_listed, self._was_described = self.name in table.notes, self._is_described()
         self._seen, self._entered_s = users_of(table), time.monotonic()

@@ -125,7 +125,7 @@ class ServerWatcher:
 
     async def begin(self, *, reads: bool) -> None:
         if reads:
-            self._first = await self._timed()
+            self._first = await self._read_with_times()
 
     @property
     def servers(self) -> int:
@@ -133,7 +133,7 @@ class ServerWatcher:
 
     async def silent_servers(self) -> tuple[str, ...]:
         expected = self._first.reading.samples if self._first else {}
-        found = (await self._timed()).reading.samples if expected else {}
+        found = (await self._read_with_times()).reading.samples if expected else {}
         if len(found) >= len(expected):  # after a failover, other servers may have taken their places
             return ()
         return tuple(address for address in expected if address not in found)
@@ -141,8 +141,8 @@ class ServerWatcher:
     async def end(self, summary: Summary) -> Summary:
         if self._first is None:
             return summary
-        first, last = self._first, await self._timed()
-        counters, gap = _compared(first, last)
+        first, last = self._first, await self._read_with_times()
+        counters, gap = _growth_between(first, last)
         setup = _common_setup(first.reading.setup, last.reading.setup)
         if setup is not None and (confirm := last.reading.confirm or first.reading.confirm):
             setup = confirm(setup, counters.growth)
@@ -151,7 +151,7 @@ class ServerWatcher:
         gap = ", and ".join(filter(None, [last.reading.gap or first.reading.gap, gap]))
         return replace(summary, diagnosis=Diagnosis(summary.throughput, gap=gap, setup=setup, _counters=counters))
 
-    async def _timed(self) -> _Timed:
+    async def _read_with_times(self) -> _Timed:
         asked_s = monotonic()
         try:
             async with asyncio.timeout(_ANSWER_S):
@@ -196,7 +196,7 @@ def _has_restarted(before: Sample, after: Sample, shortest_s: float, longest_s: 
     return is_same and _has_new_processes(before, after)
 
 
-def _compared(first: _Timed, last: _Timed) -> tuple[Counters, str]:
+def _growth_between(first: _Timed, last: _Timed) -> tuple[Counters, str]:
     """The growth, and which server is left out of it."""
     shortest_s, longest_s = last.asked_s - first.answered_s, last.answered_s - first.asked_s
     growth: dict[str, float] = {}

@@ -59,13 +59,13 @@ class TikvCatalog(Catalog):
         return {name: text for name, text in {"": description, **progress, **others}.items() if text}
 
     async def _read(self, table: str, name: str) -> str:
-        return _text(self._answered(await self._call(self._driver.read, NOTES, _key(table, name), None)).row)
+        return _text(self._require_answer(await self._call(self._driver.read, NOTES, _key(table, name), None)).row)
 
     async def _scan(self, table: str, prefix: str) -> dict[str, str]:
         start, texts = _bytes(prefix), {}
         while True:
             found = await self._call(self._driver.scan, NOTES, start, _PAGE, None)
-            if self._answered(found).keys is None:
+            if self._require_answer(found).keys is None:
                 return {name: await self._read(table, name) for name in self._known()}
             keys = found.keys or ()
             for key, row in zip(keys, found.rows or (), strict=True):
@@ -76,7 +76,7 @@ class TikvCatalog(Catalog):
             start = keys[-1] + b"\0"
 
     async def write_note(self, table: str, name: str, text: str) -> None:
-        self._answered(
+        self._require_answer(
             await self._call(self._driver.insert, NOTES, _key(table, name), {self._first_field(): text.encode()})
         )
 
@@ -84,7 +84,7 @@ class TikvCatalog(Catalog):
         return f"{self._config.text('fieldnameprefix')}0"
 
     async def delete_note(self, table: str, name: str) -> None:
-        self._answered(await self._call(self._driver.delete, NOTES, _key(table, name)))
+        self._require_answer(await self._call(self._driver.delete, NOTES, _key(table, name)))
 
     async def forget(self, table: str) -> None:
         """Ranges are deleted, because a transaction's delete would leave versions behind."""
@@ -103,7 +103,7 @@ class TikvCatalog(Catalog):
         found = await self._call(self._driver.scan, table, b"", 1, None)
         if found.error == "bad_row":
             return False
-        return not self._answered(found).rows
+        return not self._require_answer(found).rows
 
     async def drop(self, table: str, selection: Selection) -> Sequence[str]:
         settings, prefix, sizes = self._settings(), _bytes(f"{table}:"), list[int]()
@@ -132,7 +132,7 @@ class TikvCatalog(Catalog):
         answer: Result = await method(*arguments)
         return answer
 
-    def _answered(self, result: Result) -> Result:
+    def _require_answer(self, result: Result) -> Result:
         """Raise ``ClusterError`` if a call failed: that must not look like a missing record."""
         if result.outcome in (Outcome.OK, Outcome.NOT_FOUND):
             return result

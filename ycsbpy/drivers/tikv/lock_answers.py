@@ -64,17 +64,17 @@ class LockAnswers:
         with self._failure_reported(ticket):
             if not lock:
                 settled = self._resolver.settle(start_ts, primary, keys, seconds=self._seconds)
-                settled.add_done_callback(partial(self._settled, ticket))
+                settled.add_done_callback(partial(self._report_commit_ts, ticket))
             elif seconds > 0:  # otherwise the operation has ended
                 resolved = self._resolver.resolve(lock, start_ts, is_write=is_write, seconds=seconds)
-                resolved.add_done_callback(partial(self._resolved, ticket))
+                resolved.add_done_callback(partial(self._report_lock_state, ticket))
 
-    def _resolved(self, ticket: Ticket, found: Future[LockAnswer]) -> None:
+    def _report_lock_state(self, ticket: Ticket, found: Future[LockAnswer]) -> None:
         with self._failure_reported(ticket):
             answer = found.result()
             self._engine.lock_answered(ticket, answer.state, pause_ns=answer.pause_ms * 1_000_000)
 
-    def _settled(self, ticket: Ticket, found: Future[int]) -> None:
+    def _report_commit_ts(self, ticket: Ticket, found: Future[int]) -> None:
         with self._failure_reported(ticket):
             self._engine.lock_answered(ticket, 0, commit_ts=found.result())
 

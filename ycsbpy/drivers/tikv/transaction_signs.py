@@ -72,7 +72,7 @@ async def transaction_signs(
     try:
         regions = await asyncio.to_thread(_sample, directory, near)
         if bound := next((bound for region in regions for bound in region if _is_sign(bound)), None):
-            return Signs(f"a Region begins at the encoded key {_shown(bound)}")
+            return Signs(f"a Region begins at the encoded key {_key_for_message(bound)}")
         regions.sort(key=_order)
         asked = [region for place, region in enumerate(regions) if place < _SCANS or _must_answer(region)]
         signs = await _scan_all(calls, asked, began + _SEARCH_S, began + seconds)
@@ -119,7 +119,7 @@ async def _scan_all(calls: RegionCalls, regions: list[Bounds], soon: float, late
             try:
                 if loop.time() < deadline:
                     key = await _first_version(calls, region, deadline)
-                    return Signs("" if key is None else f"the column family write has the key {_shown(key)}")
+                    return Signs("" if key is None else f"the column family write has the key {_key_for_message(key)}")
                 unknown = "not all Regions were read in time"
             except CallFailed as error:
                 unknown = f"a Region cannot be read ({error.failures[0].name})"
@@ -162,7 +162,7 @@ async def _first_commit(calls: RegionCalls, start: bytes, deadline: float) -> by
     return None
 
 
-def _decoded(key: bytes) -> bytes | None:
+def _decode_key(key: bytes) -> bytes | None:
     try:
         return from_memcomparable(key)
     except ValueError:
@@ -171,23 +171,23 @@ def _decoded(key: bytes) -> bytes | None:
 
 def _must_answer(region: Bounds) -> bool:
     """Whether clients with transactions can decode the bounds of a Region, or have made one of them."""
-    is_usable = all(not bound or _decoded(bound) is not None for bound in region)
+    is_usable = all(not bound or _decode_key(bound) is not None for bound in region)
     return is_usable or any(map(_is_split_by_transactions, region))
 
 
 def _is_sign(bound: bytes) -> bool:
     """Whether a bound is a sign also between empty Regions: no dropped table can have left it."""
-    key = _decoded(bound) or b""
+    key = _decode_key(bound) or b""
     return _is_split_by_transactions(bound) and (_OF_TIDB.match(key) is not None or _OF_A_TABLE.match(key) is None)
 
 
 def _is_split_by_transactions(bound: bytes) -> bool:
     """The bounds of keyspaces (``x`` or ``r``, and a number) do not count: PD splits there in a new cluster."""
-    key = _decoded(bound)
+    key = _decode_key(bound)
     if not key or key in (b"s\0\0\0", b"y\0\0\0"):  # the ends of the last keyspace
         return False
     return len(key) != _KEYSPACE_BYTES or key[:1] not in (b"x", b"r")
 
 
-def _shown(key: bytes) -> str:
-    return repr((_decoded(key) or _decoded(key[:-_TIMESTAMP_BYTES]) or key)[:32])[1:]
+def _key_for_message(key: bytes) -> str:
+    return repr((_decode_key(key) or _decode_key(key[:-_TIMESTAMP_BYTES]) or key)[:32])[1:]

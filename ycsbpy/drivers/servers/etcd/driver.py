@@ -19,7 +19,7 @@ from ycsbpy.drivers.servers.calls import READS, WRITES, Calls
 from ycsbpy.drivers.servers.etcd.catalog import MOST_BYTES, MOST_REQUESTS, EtcdCatalog
 from ycsbpy.drivers.servers.etcd.checks import check_intent
 from ycsbpy.drivers.servers.etcd.counters import read_etcd
-from ycsbpy.drivers.servers.etcd.left_out import LeftOut
+from ycsbpy.drivers.servers.etcd.left_out import MemberWatcher
 from ycsbpy.drivers.servers.etcd.members import NO_SUCH_KEY, Channel, Members, refusal
 from ycsbpy.drivers.servers.etcd.native import EtcdPath
 from ycsbpy.drivers.servers.etcd.properties import PROPERTIES, connectors
@@ -50,7 +50,7 @@ class EtcdDriver(Driver):
         address=lambda driver: ",".join(member.address for member in driver.members.connectors),
         check_job=lambda driver, intent: driver.note_intent(intent),
         check_server=lambda driver, intent: check_intent(driver.ask, intent),
-        watcher=lambda driver: LeftOut(driver.members, lambda: read_etcd(driver.members.connectors, driver.ask)),
+        watcher=lambda driver: MemberWatcher(driver.members, lambda: read_etcd(driver.members.connectors, driver.ask)),
         native=lambda driver: EtcdPath(driver.members, driver.config),
     )
     properties = PROPERTIES

@@ -14,11 +14,12 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.servers.etcd.members import Members
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["LeftOut"]
+__all__ = ["MemberWatcher"]
 
 
-class LeftOut(ServerWatcher):
-    """The driver's ``Watcher``."""
+class MemberWatcher(ServerWatcher):
+    """Watches etcd during a phase. Besides reading its counters, it adds a warning to the result if a member could not
+    be reached, because the other members then got its load."""
 
     def __init__(self, members: Members, read: Callable[[], Awaitable[Reading]]) -> None:
         super().__init__(read)

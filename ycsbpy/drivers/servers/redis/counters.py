@@ -69,7 +69,7 @@ async def read_redis(router: Router, *, has_info: bool, has_hashes: bool) -> Rea
         syncs.waits,
         copies=1,  # Redis waits for replicas only after WAIT, which we do not send; min-replicas-to-write only refuses
         write_settings=syncs.settings,
-        settings=_merged(_other_settings(*answer) for answer in answers),
+        settings=_merge_settings(_other_settings(*answer) for answer in answers),
         layout=_layout(router, first_info, has_hashes=has_hashes),
     )
     return Reading(samples, setup, syncs.gap, requests_per_record=requests)
@@ -120,7 +120,7 @@ def _syncs(info: Mapping[str, str], settings: Mapping[str, str]) -> _Syncs:
 
 
 def _syncs_of_all(masters: Sequence[_Syncs]) -> _Syncs:
-    settings = _merged(master.settings for master in masters)
+    settings = _merge_settings(master.settings for master in masters)
     if len({master.waits for master in masters} - {None}) > 1:
         return _Syncs(waits=None, settings=settings, gap="which writes Redis syncs (its masters differ)")
     if unknown := [master for master in masters if master.waits is None]:
@@ -133,7 +133,7 @@ def _other_settings(info: Mapping[str, str], settings: Mapping[str, str]) -> dic
     return chosen(_SETTINGS, {**settings, **memory})
 
 
-def _merged(masters: Iterable[Mapping[str, str]]) -> dict[str, str]:
+def _merge_settings(masters: Iterable[Mapping[str, str]]) -> dict[str, str]:
     """The settings of all masters. One in which they differ has a value such as ``always or no``."""
     values: dict[str, set[str]] = {}
     for settings in masters:

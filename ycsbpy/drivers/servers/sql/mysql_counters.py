@@ -43,7 +43,10 @@ _STATUS = (*_COUNTERS, *mysql_writes.STATUS)
 
 async def read_mysql(query: Query, address: str, engine: str) -> Reading:
     """``engine`` is that of the table."""
-    variables, status = await _shown(query, "VARIABLES", _VARIABLES), await _shown(query, "GLOBAL STATUS", _STATUS)
+    variables, status = (
+        await _show_values(query, "VARIABLES", _VARIABLES),
+        await _show_values(query, "GLOBAL STATUS", _STATUS),
+    )
     identity = f"{variables.get('hostname')}:{variables.get('port')}"
     counters = translated(_COUNTERS, {"Uptime": status.get("Uptime")})
     if not variables or "Innodb_buffer_pool_reads" not in status:  # TiDB has InnoDB's variables, but they mean nothing
@@ -60,7 +63,7 @@ async def read_mysql(query: Query, address: str, engine: str) -> Reading:
     return Reading({address: sample}, setup, gap, cache_setting=_CACHE, confirm=writes.confirm)
 
 
-async def _shown(query: Query, what: str, names: Iterable[str]) -> dict[str, str]:
+async def _show_values(query: Query, what: str, names: Iterable[str]) -> dict[str, str]:
     listed = ", ".join(f"'{name}'" for name in names)
     return {name: value for name, value, *_ in await query(f"SHOW {what} WHERE Variable_name IN ({listed})")}
 

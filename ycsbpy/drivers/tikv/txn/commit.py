@@ -123,7 +123,9 @@ class Commit:
             await self._regions.by_region(self._keys, self._prewrite, size=self._bytes, enough=_BATCH_BYTES)
         except CallFailed as error:
             may_be_committed = self._is_async or self._one_pc
-            return await self._failed(error, is_open=may_be_committed and any(c.may_have_run for c in self._prewrites))
+            return await self._settle_after_failure(
+                error, is_open=may_be_committed and any(c.may_have_run for c in self._prewrites)
+            )
         if commit_ts := self._answers[0].one_pc_commit_ts:
             return commit_ts
         if self._is_async and all(answer.min_commit_ts for answer in self._answers):
@@ -204,7 +206,7 @@ class Commit:
                 calls.clear()  # the store has decided, whatever became of earlier attempts
                 raise CallFailed([key_failure(answer.error)])
         except CallFailed as error:
-            return await self._failed(error, is_open=any(call.may_have_run for call in calls))
+            return await self._settle_after_failure(error, is_open=any(call.may_have_run for call in calls))
         self._commit_in_background({*self._keys} - {*self._with_primary}, commit_ts)
         return commit_ts
 
@@ -227,7 +229,7 @@ class Commit:
 
     # ---- failures
 
-    async def _failed(self, error: CallFailed, *, is_open: bool) -> int:
+    async def _settle_after_failure(self, error: CallFailed, *, is_open: bool) -> int:
         """Return the commit timestamp if the transaction was committed all the same. Otherwise raise ``CallFailed``.
         ``is_open`` is True if an attempt without an answer may have committed it."""
         if is_open:
