@@ -91,11 +91,16 @@ def unequal_writes(runs: Iterable[tuple[str, Setup | None]]) -> str:
     return f"a write is acknowledged {'; '.join(parts)}"
 
 
+def _one_value(layout: str) -> str:
+    """A layout has commas of its own, so it is quoted in a list."""
+    return f'"{layout}"' if layout else "none named"
+
+
 def different_settings(setups: Sequence[Setup | None]) -> dict[str, list[str]]:
     """Each setting that has several values, with these. One that only some servers have is no difference."""
     values: dict[str, dict[str, None]] = {}
     for setup in filter(None, setups):
         for name, value in {**setup.write_settings, **setup.settings}.items():
             values.setdefault(name, {})[value] = None
-        values.setdefault("the table's layout", {})[layout_text(setup) or "none named"] = None
+        values.setdefault("the table's layout", {})[_one_value(layout_text(setup))] = None
     return {name: list(found) for name, found in values.items() if len(found) > 1}
