@@ -57,7 +57,7 @@ class _Syncs(NamedTuple):
 class _Copies(NamedTuple):
     """How many servers have a write when it is acknowledged (0 if unknown), and the settings that decide this."""
 
-    count: int
+    servers: int
     settings: Mapping[str, str]
 
 
@@ -76,9 +76,9 @@ class Writes:
         engine, binlog, copies = self._engine_syncs(), self._binlog_syncs(), self._copies()
         return Setup(
             syncs=binlog.waits or engine.waits,
-            copies=copies.count,
+            copies=copies.servers,
             write_settings={**engine.settings, **binlog.settings, **copies.settings},
-            only_leader_syncs=copies.count > 1,
+            only_leader_syncs=copies.servers > 1,
         )
 
     def confirm(self, setup: Setup, growth: Mapping[str, float]) -> Setup:
