@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from ycsbpy._native.engine import Tls
     from ycsbpy.config import Config
 
-__all__ = ["TlsContext", "tls_context", "tls_problem"]
+__all__ = ["TlsContext", "check_of", "tls_context", "tls_problem"]
 
 
 class TlsContext(ssl.SSLContext):
@@ -31,10 +31,8 @@ class TlsContext(ssl.SSLContext):
 
         if self._for_engine is None:
             files, folder = dict(self.files), None
-            check = "name" if self.check_hostname else "issuer"
-            if self.verify_mode == ssl.CERT_NONE:
-                check = "nothing"
-            elif "ca" not in files:
+            check = check_of(self)
+            if check != "nothing" and "ca" not in files:
                 system = ssl.get_default_verify_paths()
                 folder = system.capath
                 if system.cafile:
@@ -44,6 +42,13 @@ class TlsContext(ssl.SSLContext):
                 ca=ca, ca_folder=os.fsencode(folder or ""), cert=cert, key=key, check=check, http2=http2
             )
         return self._for_engine
+
+
+def check_of(context: ssl.SSLContext) -> Literal["nothing", "issuer", "name"]:
+    """How much of the server's certificate a context checks."""
+    if context.verify_mode == ssl.CERT_NONE:
+        return "nothing"
+    return "name" if context.check_hostname else "issuer"
 
 
 def tls_context(

@@ -6,22 +6,28 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.rowcodec import field_names
+from ycsbpy.drivers.servers.mongodb.databases import granted_actions
+from ycsbpy.drivers.servers.mongodb.write_concern import is_router
 from ycsbpy.errors import NotSupportedError, UsageError
+from ycsbpy.wording import counted
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable
 
-    from ycsbpy.config import Config
     from ycsbpy.drivers.capabilities import Intent
+    from ycsbpy.drivers.servers.mongodb.layout import Layout
     from ycsbpy.drivers.servers.mongodb.sessions import Document
 
 __all__ = [
     "COMMAND_BYTES",
     "check_privileges",
     "check_record_size",
+    "check_room",
     "check_writable",
-    "other_database",
+    "check_write_concern",
+    "empty_write",
     "statement_bytes",
+    "waits_for_others",
 ]
 
 COMMAND_BYTES = 16 * 2**20
@@ -31,6 +37,10 @@ _FIELD_BYTES = 7
 _FRAME_BYTES = 64
 """The most that a statement adds to its key and fields."""
 _DIGITS = 20
+_IMPOSSIBLE_CONCERNS = {
+    79: "the replica set has no write concern of that name",
+    100: "the replica set has fewer members with data",
+}
 _ACTIONS = {
     "READ": ("find",),
     "SCAN": ("find",),
@@ -57,22 +67,29 @@ def check_record_size(intent: Intent) -> None:
         )
 
 
-def other_database(config: Config, of_url: str) -> str:
-    """A remark if the URL names a database that is not used; otherwise an empty string."""
-    if config.was_set("mongodb.db") or of_url in (config.text("mongodb.db"), "admin"):
-        return ""
-    return (
-        f"as in go-ycsb, the table is in the database {config.text('mongodb.db')}; "
-        f"for that of mongodb.url, write -p mongodb.db={printable(of_url)}"
-    )
+def check_room(intent: Intent, layout: Layout) -> None:
+    """A capped collection acknowledges each insert, and deletes its oldest records to make room."""
+    if not layout.cap:
+        return
+    config, problem = intent.config, f"the table {printable(intent.table)} is {layout.cap}"
+    records = config.integer("insertcount" if config.value("insertcount") else "recordcount")
+    is_constant = config.text("fieldlengthdistribution") == "constant"
+    has_too_many = 0 < layout.options.get("max", 0) < records
+    has_too_much = is_constant and layout.options.get("size", 0) < records * intent.largest_record
+    if intent.loads and intent.largest_record and (has_too_many or has_too_much):
+        raise UsageError(f"{problem}, so it cannot hold {counted(records, 'record')}; take another with --table")
+    if "INSERT" in intent.operations:
+        intent.warn(f"{problem}: when it is full, MongoDB deletes the oldest records")
 
 
 def check_writable(hello: Document, copies: object, collections: Iterable[Document]) -> None:
     """``hello`` is what the server says about itself, and ``copies`` the ``w`` of the write concern."""
     if hello.get("ismaster") is False:
         raise UsageError("mongodb.url names a member that is not the primary; name its replicaSet, or the primary")
-    if isinstance(copies, int) and copies > 1 and "setName" not in hello and hello.get("msg") != "isdbgrid":
-        raise UsageError(f"mongodb.url has w={copies}, but the server is not in a replica set; write w=1")
+    if waits_for_others(copies) and "setName" not in hello and not is_router(hello):
+        raise UsageError(
+            f"mongodb.url has w={printable(str(copies))}, but the server is not in a replica set; write w=1"
+        )
     for collection in collections:
         if (kind := collection.get("type", "collection")) != "collection":
             name = printable(collection["name"])
@@ -81,14 +98,27 @@ def check_writable(hello: Document, copies: object, collections: Iterable[Docume
             )
 
 
-def check_privileges(intent: Intent, privileges: Iterable[Document], remark: str) -> None:
+def waits_for_others(copies: object) -> bool:
+    """Whether this ``w`` asks for members that a server need not have."""
+    return copies not in (None, 1, "majority")
+
+
+def empty_write(table: str, copies: object) -> Document:
+    """A command that changes nothing, but lets the server judge ``w``. Only the server knows its hidden members and
+    the members of its shards."""
+    nothing = {"q": {"_id": {"$in": []}}, "u": {"$set": {"nothing": 0}}}
+    return {"update": table, "updates": [nothing], "writeConcern": {"w": copies, "wtimeout": 1}}
+
+
+def check_write_concern(copies: object, answer: Document) -> None:
+    """``answer`` is that to ``empty_write``."""
+    if reason := _IMPOSSIBLE_CONCERNS.get(answer.get("writeConcernError", {}).get("code")):
+        raise UsageError(f"mongodb.url has w={printable(str(copies))}, but {reason}; write w=majority")
+
+
+def check_privileges(intent: Intent, database: str, privileges: Iterable[Document], remark: str) -> None:
     """``privileges`` are those of the user, as ``connectionStatus`` lists them."""
-    database, granted = intent.config.text("mongodb.db"), set()
-    for privilege in privileges:
-        resource = privilege["resource"]
-        is_about_table = resource.get("db") in ("", database) and resource.get("collection") in ("", intent.table)
-        if is_about_table or resource.get("anyResource"):
-            granted.update(privilege["actions"])
+    granted = granted_actions(privileges, database, intent.table)
     needed = _actions(intent)
     if "anyAction" not in granted and (missing := sorted(needed - granted)):
         place = printable(f"{database}.{intent.table}")

@@ -7,6 +7,8 @@ Most calls are plain commands, because PyMongo's cursors and result objects need
 from __future__ import annotations
 
 import asyncio
+from contextlib import suppress
+from functools import partial
 from typing import TYPE_CHECKING, Any, Self
 
 import pymongo
@@ -21,8 +23,11 @@ from ycsbpy.drivers.servers.connections import Pool, one_line
 from ycsbpy.drivers.servers.mongodb import checks
 from ycsbpy.drivers.servers.mongodb.catalog import MongoCatalog, fields_of
 from ycsbpy.drivers.servers.mongodb.counters import read_mongodb
+from ycsbpy.drivers.servers.mongodb.databases import ADMIN, Databases, privileges_of
+from ycsbpy.drivers.servers.mongodb.layout import Layout
 from ycsbpy.drivers.servers.mongodb.native import MongoPath, is_plain_name
-from ycsbpy.drivers.servers.mongodb.sessions import PROPERTIES, MongoConnector, failure, on_primary, refusal
+from ycsbpy.drivers.servers.mongodb.sessions import PROPERTIES, MongoConnector, failure, refusal
+from ycsbpy.drivers.servers.mongodb.unused_settings import unused_settings
 from ycsbpy.drivers.servers.records import DONE, MISSING, NO_RECORD, Fields
 from ycsbpy.drivers.servers.watcher import Reading, ServerWatcher
 from ycsbpy.errors import ClusterError
@@ -49,6 +54,7 @@ _BAD_NAME = Result(
 _AMBIGUOUS = Result(Outcome.UNKNOWN, error="ambiguous", detail="the server does not say which records were missing")
 _COMMAND_RECORDS = 100_000
 _GOODBYE_S = 1.0
+_LAYOUT_S = 2.0
 _STATEMENTS = {"insert": "documents", "update": "updates", "delete": "deletes"}
 
 
@@ -64,19 +70,17 @@ class MongoDriver(Driver):
         check_job=lambda driver, intent: driver.check_job(intent),
         check_server=lambda driver, intent: driver.check_server(intent),
         watcher=lambda driver: ServerWatcher(driver.reading),
-        native=lambda driver: MongoPath(driver.config, driver.connector),
+        native=lambda driver: MongoPath(driver.config, driver.connector, driver.databases),
     )
 
     def __init__(self, config: Config) -> None:
         self.config = config
         self.connector = MongoConnector(config)
         self._client = self.connector.client
+        self.databases = Databases(config, self._client)
+        self._table = config.text("table")
         try:
-            self._database = self._client[config.text("mongodb.db")]
-        except InvalidName as error:
-            raise config.error("mongodb.db", one_line(error)) from None
-        try:
-            self._database.get_collection(config.text("table"))
+            self.databases.usual.as_workload.get_collection(self._table)
         except InvalidName as error:
             raise config.error("table", one_line(error)) from None
         if _name(b"", [f"{config.text('fieldnameprefix')}0"]) is None:
@@ -84,10 +88,10 @@ class MongoDriver(Driver):
         self._sessions = Pool(self.connector)
         self._calls = Calls(config.number("mongodb.timeout"), refusal)
         self._fields = Fields(config)
-        self._on_primary = on_primary(self._database)
+        self._catalog = MongoCatalog(self.databases, self._calls, self._sessions)
+        self._layout = Layout()
         self._write_concern = _option("writeConcern", self._client.write_concern.document)
         self._version = "unknown"
-        self._remark = checks.other_database(config, self._client.get_default_database(self._database.name).name)
 
     @classmethod
     def from_config(cls, config: Config) -> Self:
@@ -95,40 +99,46 @@ class MongoDriver(Driver):
 
     async def open(self) -> None:
         self._version = (await self._ask({"buildInfo": 1}))["version"]
+        if self.databases.must_search:
+            await self._calls.ask(self._sessions, lambda _: self.databases.search_admin())
 
     def check_job(self, intent: Intent) -> None:
         checks.check_record_size(intent)
-        if self._remark:
-            intent.warn(self._remark)
+        for remark in filter(None, [self.databases.unused_database(), *unused_settings(self.config, self.connector)]):
+            intent.warn(remark)
 
     async def check_server(self, intent: Intent) -> None:
-        login = await self._ask_if_known({"connectionStatus": 1, "showPrivileges": True})
-        if privileges := login.get("authInfo", {}).get("authenticatedUserPrivileges"):
-            checks.check_privileges(intent, privileges, self._remark)
-        else:  # the server has no access control, or the user no role
-            await self.catalog().check_access(intent.table)
+        self._table = table = intent.table
+        database = self.databases.home_of(table).name
+        if remark := self.databases.why_in_admin(table):
+            intent.warn(remark)
+        if privileges := privileges_of(await self._ask_if_known({"connectionStatus": 1, "showPrivileges": True})):
+            checks.check_privileges(intent, database, privileges, self.databases.unused_database())
+        else:
+            await self._catalog.check_access(table)
         if intent.writes:
-            hello = await self._calls.ask(self._sessions, self._write_command, {"isMaster": 1})
-            listing = {"listCollections": 1, "filter": {"name": intent.table}, "nameOnly": True}
-            found = await self._ask_if_known({**listing, "authorizedCollections": True})
-            collections = found.get("cursor", {}).get("firstBatch", ())
-            checks.check_writable(hello, self._client.write_concern.document.get("w"), collections)
+            await self._check_writes(intent, database)
+        if intent.drops:
+            self._catalog.plan_reload(table)
+
+    async def _check_writes(self, intent: Intent, database: str) -> None:
+        ask, copies = self._catalog.command_if_allowed, self._client.write_concern.document.get("w")
+        checks.check_writable(await ask(ADMIN, {"isMaster": 1}), copies, await self._catalog.listed(intent.table))
+        if checks.waits_for_others(copies):
+            checks.check_write_concern(copies, await ask(database, checks.empty_write(intent.table, copies)))
+        checks.check_room(intent, await self._catalog.layout(intent.table))
 
     async def reading(self) -> Reading:
         """The server's settings and counters."""
-        return await read_mongodb(self._ask_admin, self.connector.address, self._client.write_concern.document)
-
-    async def _ask_admin(self, command: Document) -> Document:
-        async def ask(session: AsyncClientSession) -> Document:
-            try:
-                return await self._client.admin.command(command, session=session)
-            except OperationFailure:  # the user lacks a privilege, or the server the command
-                return {}
-
-        return await self._calls.ask(self._sessions, ask)
+        with suppress(ClusterError, TimeoutError):  # a lock or a dead shard must not cost the counters
+            async with asyncio.timeout(_LAYOUT_S):
+                self._layout = await self._catalog.layout(self._table)
+        ask = partial(self._catalog.command_if_allowed, ADMIN)
+        concern, database = self._client.write_concern.document, self.databases.home_of(self._table).name
+        return await read_mongodb(ask, self.connector.address, concern, database, self._layout)
 
     async def _ask(self, command: Document) -> Document:
-        return await self._calls.ask(self._sessions, self._read_command, command)
+        return await self._calls.ask(self._sessions, self._read_command, self._table, command)
 
     async def _ask_if_known(self, command: Document) -> Document:
         """Other makers' servers lack some commands. The checks do without them."""
@@ -141,7 +151,9 @@ class MongoDriver(Driver):
 
     async def expect_clients(self, count: int) -> None:
         await self._sessions.fill(count)
-        pings = (self._calls.run(self._sessions, READS, self._read_command, {"ping": 1}) for _ in range(count))
+        pings = (
+            self._calls.run(self._sessions, READS, self._read_command, self._table, {"ping": 1}) for _ in range(count)
+        )
         await asyncio.gather(*pings)  # all at once, so PyMongo makes a socket for each
 
     async def close(self) -> None:
@@ -159,17 +171,17 @@ class MongoDriver(Driver):
         }
 
     def catalog(self) -> MongoCatalog:
-        return MongoCatalog(self._database, self._calls, self._sessions)
+        return self._catalog
 
     async def read(self, table: str, key: bytes, fields: Sequence[str] | None) -> Result:
         if (name := _name(key)) is None:
             return _BAD_NAME
         command = {"find": table, "filter": {"_id": name}, "limit": 1, "singleBatch": True}
-        if concern := self._source().read_concern.document:
+        if concern := self._source(table).read_concern.document:
             command["readConcern"] = concern
         if fields:
             command["projection"] = dict.fromkeys(fields, 1)
-        answer = await self._calls.run(self._sessions, READS, self._read_command, command)
+        answer = await self._calls.run(self._sessions, READS, self._read_command, table, command)
         if isinstance(answer, Result):
             return answer
         documents = answer["cursor"]["firstBatch"]
@@ -259,7 +271,7 @@ class MongoDriver(Driver):
     async def _write(self, kind: str, table: str, statements: Mapping[str, Document]) -> tuple[dict[str, Result], int]:
         """Send one command. Return the result of each statement, and how many records the command has found."""
         command = {kind: table, _STATEMENTS[kind]: list(statements.values()), "ordered": False, **self._write_concern}
-        answer = await self._calls.run(self._sessions, WRITES, self._write_command, command)
+        answer = await self._calls.run(self._sessions, WRITES, self._write_command, table, command)
         if isinstance(answer, Result):
             return dict.fromkeys(statements, answer), 0
         result = DONE
@@ -275,7 +287,7 @@ class MongoDriver(Driver):
         self, table: str, condition: Document, fields: Sequence[str] | None, count: int, **options: Any
     ) -> list[Document] | Result:
         def find(session: AsyncClientSession) -> Awaitable[list[Document]]:
-            collection, projection = self._source()[table], list(fields) if fields else None
+            collection, projection = self._source(table)[table], list(fields) if fields else None
             query = {"_id": condition}
             return collection.find(
                 query, projection, limit=count, batch_size=count, session=session, **options
@@ -283,15 +295,17 @@ class MongoDriver(Driver):
 
         return await self._calls.run(self._sessions, READS, find)
 
-    def _source(self) -> AsyncDatabase[Document]:
-        """The database with the read preference and the read concern that the current read needs."""
-        return self._on_primary if reads_the_leader() else self._database
+    def _source(self, table: str) -> AsyncDatabase[Document]:
+        """The table's database, with the read preference and the read concern that the current read needs."""
+        home = self.databases.home_of(table)
+        return home.on_primary if reads_the_leader() else home.as_workload
 
-    def _read_command(self, session: AsyncClientSession, command: Document) -> Awaitable[Document]:
-        return self._database.command(command, read_preference=self._source().read_preference, session=session)
+    def _read_command(self, session: AsyncClientSession, table: str, command: Document) -> Awaitable[Document]:
+        database = self._source(table)
+        return database.command(command, read_preference=database.read_preference, session=session)
 
-    def _write_command(self, session: AsyncClientSession, command: Document) -> Awaitable[Document]:
-        return self._database.command(command, session=session)
+    def _write_command(self, session: AsyncClientSession, table: str, command: Document) -> Awaitable[Document]:
+        return self.databases.home_of(table).as_workload.command(command, session=session)
 
 
 async def _batch(

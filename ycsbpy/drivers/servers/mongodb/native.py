@@ -20,14 +20,16 @@ from ycsbpy.drivers.rowcodec import field_names
 from ycsbpy.drivers.servers.mongodb.login import MECHANISMS, User, greet, log_in
 from ycsbpy.drivers.servers.mongodb.sessions import LATEST, NOT_PRIMARY, failure, reason_of
 from ycsbpy.drivers.servers.native_path import ServerPath
-from ycsbpy.drivers.servers.tls import tls_context
+from ycsbpy.drivers.servers.tls import check_of, tls_context
 from ycsbpy.ops import Outcome, Result
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
+    from ssl import SSLContext
 
     from ycsbpy.config import Config
     from ycsbpy.drivers.native_path import NativeWork
+    from ycsbpy.drivers.servers.mongodb.databases import Databases
     from ycsbpy.drivers.servers.mongodb.sessions import Document, MongoConnector
     from ycsbpy.drivers.servers.native_path import Words
     from ycsbpy.drivers.servers.tls import TlsContext
@@ -57,9 +59,10 @@ class MongoPath(ServerPath):
     longest_message = 48_000_000
     wrong_server = frozenset(NOT_PRIMARY.values())
 
-    def __init__(self, config: Config, connector: MongoConnector) -> None:
+    def __init__(self, config: Config, connector: MongoConnector, databases: Databases) -> None:
         self.place, self.seconds = connector.place, config.number("mongodb.timeout")
-        self._config, self._client = config, connector.client
+        self._config, self._connector, self._client = config, connector, connector.client
+        self._databases = databases
         self._read_concern = LATEST if reads_the_leader() else connector.client.read_concern
         self._given = {name.lower(): value for name, value in connector.options.items()}
         self._tls: TlsContext | None = None
@@ -90,18 +93,15 @@ class MongoPath(ServerPath):
         if options["username"]:
             database = options.get("authsource") or parts["database"] or "admin"
             self._user = User(options["username"], options["password"], database, options.get("authmechanism", ""))
-        has_tls_option = any(options[name] for name in options if name.startswith("tls"))
-        if options.get("tls", options.get("ssl", has_tls_option)):
-            self._tls = self._tls_context(options)
+        if (of_pymongo := self._connector.pymongo_tls()) is not None:
+            self._tls = self._tls_context(of_pymongo, options)
 
-    def _tls_context(self, options: Mapping[str, Any]) -> TlsContext:
+    def _tls_context(self, of_pymongo: SSLContext, options: Mapping[str, Any]) -> TlsContext:
+        """The engine checks as much of the server's certificate as PyMongo does."""
         config, ca = self._config, "mongodb.tls_ca_file"
         if options.get("tlscafile"):
             config = config.with_value(ca, options["tlscafile"], "mongodb.url")
-        if options.get("tlsinsecure") or options.get("tlsallowinvalidcertificates"):
-            context = tls_context(config, ca=ca, check="nothing")
-        else:
-            context = tls_context(config, ca=ca, check="issuer" if options.get("tlsallowinvalidhostnames") else "name")
+        context = tls_context(config, ca=ca, check=check_of(of_pymongo))
         if both := options.get("tlscertificatekeyfile"):
             context.files = {**context.files, "cert": Path(both), "key": Path(both)}
         return context
@@ -127,7 +127,7 @@ class MongoPath(ServerPath):
         writing: Document = {}
         if self._client.write_concern.document:
             writing["writeConcern"] = self._client.write_concern.document
-        return self.table, self._config.text("mongodb.db"), _elements(reading), _elements(writing)
+        return self.table, self._databases.home_of(self.table).name, _elements(reading), _elements(writing)
 
     def _is_direct(self) -> bool:
         """Whether the URL names one server, whatever its role."""

@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from bson.errors import BSONError
-from pymongo import AsyncMongoClient, ReadPreference
+from pymongo import AsyncMongoClient
 from pymongo.asynchronous.client_session import AsyncClientSession
 from pymongo.errors import NotPrimaryError, OperationFailure, PyMongoError, ServerSelectionTimeoutError
 from pymongo.monitoring import ServerHeartbeatFailedEvent, ServerHeartbeatListener
@@ -30,8 +30,7 @@ from ycsbpy.ops import Outcome, Result
 
 if TYPE_CHECKING:
     from collections.abc import Callable
-
-    from pymongo.asynchronous.database import AsyncDatabase
+    from ssl import SSLContext
 
     from ycsbpy.config import Config
 
@@ -43,9 +42,10 @@ __all__ = [
     "Document",
     "MongoConnector",
     "failure",
-    "on_primary",
     "reason_of",
     "refusal",
+    "url_login",
+    "url_options",
 ]
 
 Document = dict[str, Any]
@@ -62,7 +62,7 @@ _OF_GO_YCSB = of_go_ycsb(
         "the login.",
         minimum=1,
     ),
-    Property(_USER, Kind.TEXT, "", "The user, unless the connection string has one."),
+    Property(_USER, Kind.TEXT, "", "The user. It replaces that of the connection string."),
     Property(_PASSWORD, Kind.TEXT, "", "The password."),
     Property("mongodb.authdb", Kind.TEXT, "admin", "The database in which that user is defined.", minimum=1),
     Property(_CA, Kind.PATH, "", "The file of the CA's certificate. It turns on TLS."),
@@ -106,11 +106,6 @@ NOT_PRIMARY = {
     13436: "not_primary_or_secondary",
 }
 """The errors of a member that is no longer the primary. Those of single statements come without their names."""
-
-
-def on_primary(database: AsyncDatabase[Document]) -> AsyncDatabase[Document]:
-    """The database for reads that must see every acknowledged write, whatever the URL says."""
-    return database.with_options(read_preference=ReadPreference.PRIMARY, read_concern=LATEST)
 
 
 def failure(error: Mapping[str, Any]) -> Result:
@@ -168,6 +163,12 @@ class MongoConnector(Connector[AsyncClientSession]):
         self.address = re.split("[/?]", url.rpartition("://")[2].rpartition("@")[2])[0]
         self.place = f"mongodb at {self.address}"
 
+    def pymongo_tls(self) -> SSLContext | None:
+        """How PyMongo uses TLS; ``None`` if it does not. Many options imply it, so we never decide that ourselves."""
+        pool_options: Any = self.client.options.pool_options
+        context: SSLContext | None = pool_options._ssl_context  # noqa: SLF001  no public attribute tells it
+        return context
+
     async def connect(self) -> AsyncClientSession:
         await self._renew_sockets()
         await self.client.admin.command("ping", read_preference=self.client.read_preference)
@@ -205,9 +206,23 @@ class MongoConnector(Connector[AsyncClientSession]):
         return reason_of(error)
 
 
+def _written_options(config: Config) -> list[str]:
+    return list(filter(None, re.split("[&;]", config.text(_URL).partition("?")[2])))
+
+
+def url_options(config: Config) -> dict[str, str]:
+    """The options of the URL as they are written, such as ``retryWrites=true``, by their names in lower case."""
+    return {option.partition("=")[0].lower(): option for option in _written_options(config)}
+
+
+def url_login(config: Config) -> str:
+    """What the URL has before its hosts: ``USER:PASSWORD``, ``USER`` or nothing."""
+    return config.text(_URL).partition("?")[0].split("://", 1)[-1].rpartition("@")[0]
+
+
 def _check_options(config: Config) -> None:
     """PyMongo's own message does not name the option."""
-    for option in filter(None, re.split("[&;]", config.text(_URL).partition("?")[2])):
+    for option in _written_options(config):
         try:
             split_options(option)
         except (PyMongoError, ValueError, TypeError, OSError) as error:
@@ -222,18 +237,25 @@ def _options(config: Config) -> dict[str, Any]:
         options["serverSelectionTimeoutMS"] = max(
             1, int(1000 * min(_SELECTION_S, config.number("mongodb.timeout") / 2))
         )
-    for given, needed in ((_USER, _PASSWORD), (_PASSWORD, _USER)):
-        if config.text(given) and not config.text(needed):
-            raise config.error(given, f"needs {needed} too")
-    if config.text(_USER):
-        options |= {"username": config.text(_USER), "password": config.text(_PASSWORD)}
-        options["authSource"] = config.text("mongodb.authdb")
+    options |= _login(config)
     if config.text(_CA):
         tls_context(config, ca=_CA)  # checks the file
         options["tlsCAFile"] = str(Path(config.text(_CA)).expanduser())
     if config.boolean(_SKIP_VERIFY) and (config.text(_CA) or _ASKS_FOR_TLS.search(url)):
         options["tlsInsecure"] = True
     return options
+
+
+def _login(config: Config) -> dict[str, str]:
+    """What the properties add to the login of the URL, or replace in it."""
+    user, password, of_url = config.text(_USER), config.text(_PASSWORD), url_login(config)
+    if user and password:
+        return {"username": user, "password": password, "authSource": config.text("mongodb.authdb")}
+    if user:
+        raise config.error(_USER, f"needs {_PASSWORD} too")
+    if password and (not of_url or ":" in of_url):
+        raise config.error(_PASSWORD, f"needs {_USER} too")
+    return {"password": password} if password else {}
 
 
 def reason_of(error: Exception) -> str:
