@@ -145,13 +145,28 @@ def test_our_own_reads_see_writes_that_the_secondaries_lack(members, table, opti
 
 
 @pytest.mark.parametrize(
-    ("options", "cost"), [("", (True, 2, 3)), ("&w=1", (False, 1, 3)), ("&w=3&journal=true", (True, 3, 3))]
+    ("options", "cost"),
+    [
+        ("", (True, 2, 3)),
+        ("&w=1", (False, 1, 3)),
+        ("&w=3&journal=true", (True, 3, 3)),
+        ("&w=majority&journal=false", (True, 2, 3)),
+    ],
 )
 def test_the_write_concern_decides_what_a_write_costs(members, table, options, cost):
     primary_of(members)
     url = f"mongodb://{','.join(member.address for member in members)}/?replicaSet=set{options}"
     setup = work(ycsbpy.load, {"mongodb.url": url}, table).diagnosis.setup
     assert (setup.syncs, setup.copies, setup.replicas) == cost
+
+
+@pytest.mark.parametrize(("copies", "reason"), [(5, "fewer members with data"), ("east", "no write concern of that")])
+def test_a_write_concern_that_cannot_be_met_is_refused(members, table, copies, reason):
+    url = f"mongodb://{primary_of(members).address}/?replicaSet=set&w={copies}"
+    with pytest.raises(UsageError, match=reason):
+        work(ycsbpy.load, {"mongodb.url": url}, table)
+    with pymongo.MongoClient(url) as connected:
+        assert table not in connected.ycsb.list_collection_names()
 
 
 @pytest.mark.parametrize("engine", PATHS)
