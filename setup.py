@@ -212,6 +212,7 @@ extensions = [  # those that take longest first
     ),
     extension("workload", "generators", "integrity", "pacing"),
     extension("calls", "engine", "loop", "phase"),
+    extension("channels", "http2", "loop", "mysql", "postgres", "redis", "servers", "sql"),
     extension("nullstore", "generators", "grpc", "http2", "kvproto", "loop", "nullstore", "recording"),
     extension("recording", "recording"),
 ]

@@ -4,19 +4,16 @@
 
 cimport cython
 from cpython.bytes cimport PyBytes_AS_STRING, PyBytes_FromStringAndSize, PyBytes_GET_SIZE
-from cpython.object cimport PyObject, PyTypeObject
 from cpython.pycapsule cimport PyCapsule_New
-from cpython.ref cimport Py_INCREF
 from libc.stdint cimport UINT32_MAX, UINT64_MAX, int64_t, uint16_t, uint32_t, uint64_t
 from libcpp.memory cimport make_shared, shared_ptr
 from libcpp.string cimport string
 from libcpp.string_view cimport string_view
 from libcpp.vector cimport vector
 
-from awaitable cimport PYGEN_ERROR, PYGEN_NEXT, PYGEN_RETURN, PySendResult, resume_with
 from cxx_calls cimport Call, CallKind, CallQueue, CallRow, CallTransaction, Change, now_ns
 
-import asyncio as _asyncio
+include "future.pxi"
 
 
 cdef enum:
@@ -73,71 +70,14 @@ cdef inline object value_of(Call* call, size_t row):
 
 
 @cython.final
-@cython.freelist(64)
-cdef class _Pending:
-    """A call that can be awaited. For the task that waits, it is a future, but one that resumes the task without
-    another pass of the event loop. For ``asyncio.create_task`` and ``gather``, it is a coroutine."""
+cdef class _Pending(_Future):
+    """A call on keys."""
 
-    cdef public object _asyncio_future_blocking
-    cdef readonly object _loop
     cdef Call* call
     cdef Shape shape
     cdef Transaction transaction
     cdef dict own  # what the transaction knows about the keys of a read
-    cdef bint is_done
-    cdef object value
-    cdef object error
-    cdef object callback
-    cdef object context
     cdef int64_t ended_ns
-
-    def __await__(self):
-        return self
-
-    def __iter__(self):
-        return self
-
-    def send(self, _):
-        if self.is_done:
-            raise StopIteration(self.result())
-        self._asyncio_future_blocking = True
-        return self
-
-    def throw(self, error, *_):
-        raise error
-
-    def close(self):
-        pass
-
-    def get_loop(self):
-        return self._loop
-
-    cpdef result(self):
-        if self.error is not None:
-            raise self.error
-        return self.value
-
-    def add_done_callback(self, callback, *, context):
-        if self.callback is not None:
-            raise RuntimeError("the call is being awaited already")
-        self.callback = callback
-        self.context = context
-
-    def cancel(self, msg=None):
-        """Stop waiting. The engine completes the call."""
-        if self.is_done:
-            return False
-        self.end(_asyncio.CancelledError() if msg is None else _asyncio.CancelledError(msg))
-        return True
-
-    cdef end(self, error):
-        """End without an answer of the engine."""
-        if not self.is_done:
-            self.is_done = True
-            self.error = error
-        callback, self.callback = self.callback, None
-        if callback is not None:
-            self._loop.call_soon(callback, self, context=self.context)
 
     cdef object answer(self):
         cdef Call* call = self.call
@@ -156,20 +96,7 @@ cdef class _Pending:
         return [(key_of(call, row), value_of(call, row)) for row in range(call.count)]
 
 
-cdef PySendResult send_to_pending(awaited, _, PyObject** given) except PYGEN_ERROR:
-    cdef _Pending pending = <_Pending> awaited
-    given[0] = NULL
-    if pending.is_done:
-        value = pending.result()
-    else:
-        pending._asyncio_future_blocking = True
-        value = pending
-    Py_INCREF(value)
-    given[0] = <PyObject*> value
-    return PYGEN_RETURN if pending.is_done else PYGEN_NEXT
-
-
-resume_with(<PyTypeObject*> _Pending, send_to_pending)
+resume_with(<PyTypeObject*> _Pending, send_to_future)
 
 
 cdef _Pending ready(value):
@@ -204,8 +131,7 @@ cdef class Caller:
         self.running = []
         self.holders = set()
         self.loop = loop
-        self.go_on = _asyncio.Future(loop=loop)
-        self.go_on.set_result(None)
+        self.go_on = finished_future(loop)
         self.contract = contract
         self.timeout_ns = timeout_ns
         loop.add_reader(self.queue.get().ended.fd(), self._receive)
@@ -242,17 +168,14 @@ cdef class Caller:
         self.will_flush = True
         try:
             for pending in answered:
-                callback, pending.callback = pending.callback, None
-                if callback is None:
+                if pending.callback is None:
                     continue
                 now = now_ns()
                 if now - flushed > HOLD_NS:
                     self.queue.get().sent.put(self.unsent)
                     flushed = now
                 self.waited_ns += now - pending.ended_ns
-                # A task only asks its future whether it has failed, and that is much faster with one of asyncio's own.
-                # The call gives its answer or its error when the task resumes it.
-                pending.context.run(callback, self.go_on)
+                pending.resume_task(self.go_on)
         except BaseException:  # tasks pass on SystemExit and KeyboardInterrupt
             for pending in answered:
                 pending.end(None)

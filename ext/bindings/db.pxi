@@ -10,6 +10,8 @@ cdef enum Asked:  # by a call
     PAIRS
     WRITE
     SWAP
+    ROWS
+    REPLY
     OTHER_CALLS  # it consists of calls that count by themselves
 
 
@@ -37,9 +39,11 @@ cdef struct Sums:
 cdef class Tally:
     cdef readonly Sums sums
     cdef readonly dict events
+    cdef public object statements
 
     def __cinit__(self):
         self.events = {}
+        self.statements = {}
 
 
 cdef inline int64_t monotonic_ns() noexcept:
@@ -102,8 +106,14 @@ cdef class DbCalls:
         return self.begun(self._calls.delete_many(list(different)), WRITE, size_of_pairs(different), 1)
 
     def compare_and_swap(self, key, expected, value, *, ttl=None):
-        call = self._table.access.compare_and_swap(key, expected, value, ttl=ttl)
+        call = (self._outer or self)._calls.compare_and_swap(key, expected, value, ttl=ttl)
         return self.begun(call, SWAP, size_of(key) + size_of(value), 1)
+
+    def _with_rows(self, call):
+        return self.begun(call, ROWS, None, 0)
+
+    def _with_reply(self, call):
+        return self.begun(call, REPLY, None, 0)
 
     def _scanned(self, call):
         return self.begun(call, PAIRS, None, 0)
@@ -111,8 +121,8 @@ cdef class DbCalls:
     def _combined(self, calls, writes):
         return self.begun(calls, OTHER_CALLS, None, writes)
 
-    def _committed(self, work, tuple arguments not None, pessimistic):
-        return transaction_of(self, work, arguments, pessimistic)
+    def _committed(self, work, tuple arguments not None, dict mode not None):
+        return transaction_of(self, work, arguments, mode)
 
     cdef _Call begun(self, awaitable, Asked asked, subject, int writes):
         cdef _Call call = _Call.__new__(_Call)
@@ -141,17 +151,26 @@ cdef class DbCalls:
             sums.keys_absent += not answer
             for key, value in answer:
                 sums.bytes_read += size_of(key) + size_of(value)
+        elif asked == ROWS:
+            sums.keys_found += len(answer)
+            sums.keys_absent += not answer and answer._is_query
+            sums.bytes_read += <size_t> answer._bytes_read
+            self.count_written(answer._bytes_written)
         elif asked == SWAP:
             sums.swaps += 1
             if answer[0]:
                 sums.bytes_written += <size_t> subject
             else:
                 sums.lost_swaps += 1
-        elif asked == WRITE and self._outer is not None:
-            self._written += <size_t> subject
         elif asked == WRITE:
-            sums.bytes_written += <size_t> subject
+            self.count_written(subject)
         return 0
+
+    cdef void count_written(self, size_t size) noexcept:
+        if self._outer is None:
+            self._tally.sums.bytes_written += size
+        else:
+            self._written += size
 
     cdef Tally tally(self):
         if self._tally is None:  # nobody asks what a check has done
@@ -223,7 +242,7 @@ cdef class _Transaction(_Relay):
     cdef object work
     cdef tuple arguments
     cdef Draw draw  # instead of the arguments; it begins again with each attempt
-    cdef object pessimistic
+    cdef dict mode  # the arguments of `begin`
     cdef object answer
     cdef Doing doing
     cdef Py_ssize_t conflicts
@@ -240,7 +259,7 @@ cdef class _Transaction(_Relay):
         table = self.outer._table
         self.doing = WORKING
         self.db = None
-        self.db = type(self.outer)(table, self.outer._calls.begin(pessimistic=self.pessimistic))
+        self.db = type(self.outer)(table, self.outer._calls.begin(**self.mode))
         self.db._outer = self.outer
         self.db._tally = self.outer._tally
         if self.draw is None:
@@ -292,12 +311,12 @@ cdef class _Transaction(_Relay):
         return 0
 
 
-cdef _Transaction transaction_of(DbCalls outer, work, tuple arguments, pessimistic):
+cdef _Transaction transaction_of(DbCalls outer, work, tuple arguments, dict mode):
     cdef _Transaction transaction = _Transaction.__new__(_Transaction)
     transaction.outer = outer
     transaction.work = work
     transaction.arguments = arguments
-    transaction.pessimistic = pessimistic
+    transaction.mode = mode
     return transaction
 
 

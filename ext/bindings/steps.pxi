@@ -60,18 +60,20 @@ cdef class StepCall:
     cdef object _table
     cdef object _access
     cdef DrawSource _source
-    cdef object _pessimistic  # None: the step is no transaction
+    cdef dict _mode  # the arguments of `begin`; None if the step is no transaction
+    cdef bint _has_sessions
     cdef object _db_type
     cdef object _client
     cdef object _done
 
-    def __init__(self, function, table, DrawSource source not None, pessimistic, *, db_type, client, done):
+    def __init__(self, function, table, DrawSource source not None, dict mode, *, db_type, client, done):
         self.tally = Tally()
         self._function = function
         self._table = table
         self._access = table.access
         self._source = source
-        self._pessimistic = pessimistic
+        self._mode = mode
+        self._has_sessions = table.has_sessions
         self._db_type = db_type
         self._client = client
         self._done = done
@@ -80,7 +82,8 @@ cdef class StepCall:
         cdef _Performance performance = _Performance.__new__(_Performance)
         performance.step = self
         performance.number = operation.number
-        performance.db = self._db_type(self._table, self._access)
+        calls = self._access.session() if self._has_sessions else self._access
+        performance.db = self._db_type(self._table, calls)
         return performance
 
 
@@ -102,14 +105,16 @@ cdef class _Performance(_Relay):
         if self.client is not None:
             self.client.db = self.db
         cdef Draw draw = Draw.__new__(Draw, step._source, self.number)
-        if step._pessimistic is None:
+        if step._mode is None:
             return step._function(self.db, draw)
-        transaction = transaction_of(self.db, step._function, None, step._pessimistic)
+        transaction = transaction_of(self.db, step._function, None, step._mode)
         transaction.draw = draw
         return transaction
 
     cdef object answered(self, answer):
         self.db.check()
+        if self.step._has_sessions:
+            self.db._calls.check_ended()
         self.end()
         return self.step._done
 
@@ -119,10 +124,12 @@ cdef class _Performance(_Relay):
             raise error
         return self.step._failed(self.db, error)
 
-    cdef void end(self) noexcept:
+    cdef end(self):
         self.db.begin_waiting()  # for ever, so that calls which are left behind add no own time
         if self.client is not None:
             self.client.db = None
+        if self.step._has_sessions:
+            self.db._calls.release()
 
 
 resume_with(<PyTypeObject*> _Performance, send_to_relay)

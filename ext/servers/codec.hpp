@@ -14,13 +14,9 @@
 #include "servers/bytes.hpp"
 #include "servers/call.hpp"
 #include "servers/context.hpp"
+#include "servers/lost.hpp"
 
 namespace ycsbpy::servers {
-
-/// A session throws this if the server has ended the connection, or no longer answers.
-struct Lost : std::runtime_error {
-    using std::runtime_error::runtime_error;
-};
 
 inline constexpr std::uint32_t kNoPool = 0xFFFFFFFF;
 

@@ -403,6 +403,8 @@ class Tally:
 
     sums: Final[dict[str, int]]
     events: Final[dict[str, int]]
+    statements: Mapping[str, Any]
+    """A ``channels.Statement`` for each text."""
 
 @final
 class Client:
@@ -411,9 +413,9 @@ class Client:
     db: DbCalls | None
 
 class StepCall:
-    """Calls the function of a step, with a new ``db_type`` and a draw. ``pessimistic`` is ``None`` if the step is no
-    transaction. Meanwhile, the value of ``client`` has the ``db``. A subclass has ``_failed(db, error)``, which returns
-    the result after an exception. Otherwise it is ``done``."""
+    """Calls the function of a step, with a new ``db_type`` and a draw. ``mode`` has the arguments of ``begin``, and is
+    ``None`` if the step is no transaction. Meanwhile, the value of ``client`` has the ``db``. A subclass has
+    ``_failed(db, error)``, which returns the result after an exception. Otherwise it is ``done``."""
 
     tally: Final[Tally]
 
@@ -422,7 +424,7 @@ class StepCall:
         function: Callable[..., Awaitable[object]],
         table: object,
         source: DrawSource,
-        pessimistic: bool | None,
+        mode: dict[str, object] | None,
         *,
         db_type: type[DbCalls],
         client: ContextVar[Client | None],
@@ -468,11 +470,13 @@ class DbCalls:
         """Write a key if it has the expected value (``None``: if it is absent), and say whether it had. This needs raw
         data and ``Scenario(atomic=True)``."""
 
+    def _with_rows(self, call: Awaitable[_Item]) -> Coroutine[Any, Any, _Item]: ...
+    def _with_reply(self, call: Awaitable[_Item]) -> Coroutine[Any, Any, _Item]: ...
     def _scanned(self, call: Awaitable[_Item]) -> Coroutine[Any, Any, _Item]: ...
     def _combined(self, calls: Awaitable[_Item], writes: int) -> Coroutine[Any, Any, _Item]:
         """A call that consists of others, which count by themselves."""
 
     async def _committed(
-        self, work: Callable[..., Awaitable[_Item]], arguments: tuple[object, ...], pessimistic: bool
+        self, work: Callable[..., Awaitable[_Item]], arguments: tuple[object, ...], mode: dict[str, object]
     ) -> _Item:
         """Do the work in a transaction, again after conflicts. Raises ``AccessError`` if a call or the commit fails."""

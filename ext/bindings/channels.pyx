@@ -1,0 +1,183 @@
+# cython: language_level=3
+# cython: binding=False, auto_pickle=False
+"""Connections of the engine that carry users' own statements and commands. Types and docstrings are in
+``channels.pyi``.
+
+They run on the event loop of the scenario. A thread of their own would cost two more system calls for each call.
+"""
+
+cimport cython
+from cpython.bytes cimport PyBytes_AS_STRING, PyBytes_FromStringAndSize, PyBytes_GET_SIZE
+from libc.stdint cimport int64_t, uint64_t
+from libcpp.string cimport string
+from libcpp.string_view cimport string_view
+
+from cxx_channels cimport Output, now_ns
+
+include "future.pxi"
+
+cdef enum:
+    READ_SIZE = 32_768
+    WRITE_SIZE = 1 << 20
+
+
+cdef inline string_view view(bytes data) noexcept:
+    return string_view(PyBytes_AS_STRING(data), PyBytes_GET_SIZE(data))
+
+
+cdef class Statement:
+    """What is counted for each statement or command of an operation."""
+
+    cdef public uint64_t count
+    cdef public uint64_t failed
+    cdef public int64_t sum_ns
+    cdef public int64_t max_ns
+
+    cpdef note(self, int64_t ns, bint has_failed):
+        self.count += 1
+        self.failed += has_failed
+        self.sum_ns += ns
+        self.max_ns = max(self.max_ns, ns)
+
+
+cdef class Channel:
+    """Moves bytes between a link and a codec, and watches the time. A subclass has the codec and the calls."""
+
+    cdef readonly str server
+    cdef readonly bint is_open
+    cdef object link
+    cdef object read
+    cdef object write
+    cdef int fd
+    cdef object loop
+    cdef object go_on
+    cdef string rest  # the beginning of a message
+    cdef size_t longest_message
+    cdef bint is_blocked  # whether it waits until the socket is writable
+    cdef int64_t deadline_ns  # of the oldest call without an answer; 0 if there is none
+    cdef int64_t limit_ns  # of that call
+    cdef object timer
+    cdef int64_t timer_ns
+
+    cdef open(self, link, int fd, str server, size_t longest_message):
+        self.link, self.read, self.write = link, link.read, link.write
+        self.fd = fd
+        self.server = server
+        self.longest_message = longest_message
+        self.loop = _asyncio.get_running_loop()
+        self.go_on = finished_future(self.loop)
+        self.loop.add_reader(fd, self._receive)
+        self.is_open = True
+
+    # -- what a subclass provides
+
+    cdef Output* output(self) except NULL:
+        raise NotImplementedError
+
+    cdef Py_ssize_t use(self, string_view arrived) except -1:
+        """Pass bytes to the codec, and return how many it has used."""
+        raise NotImplementedError
+
+    cdef finish_calls(self):
+        """End the calls whose answers are complete, and send further ones."""
+        raise NotImplementedError
+
+    cdef fail_calls(self, str error, str detail):
+        """End all calls, because the connection is closed."""
+        raise NotImplementedError
+
+    # --
+
+    def close(self):
+        self.lose("interrupted", "the connection was closed")
+
+    @cython.final
+    cdef lose(self, str error, str detail):
+        if not self.is_open:
+            return
+        self.is_open = False
+        if not self.loop.is_closed():
+            self.loop.remove_reader(self.fd)
+            self.loop.remove_writer(self.fd)
+        if self.timer is not None:
+            self.timer.cancel()
+        self.link.close()
+        self.fail_calls(error, detail)
+
+    @cython.final
+    cdef send_output(self):
+        cdef Output* out = self.output()
+        cdef size_t taken
+        try:
+            taken = self.write(PyBytes_FromStringAndSize(out.at(0), min(out.size(), <size_t> WRITE_SIZE)))
+        except RuntimeError as error:
+            return self.lose("connection_lost", str(error))
+        out.drop_front(taken)
+        cdef bint is_blocked = out.size() != 0 or self.link.has_unsent()
+        if is_blocked and not self.is_blocked:
+            self.loop.add_writer(self.fd, self._go_on_sending)
+        elif self.is_blocked and not is_blocked:
+            self.loop.remove_writer(self.fd)
+        self.is_blocked = is_blocked
+
+    def _go_on_sending(self):
+        self.send_output()
+
+    def _receive(self):
+        cdef bytes arrived
+        try:
+            while True:
+                arrived = self.read(READ_SIZE)
+                self.offer(view(arrived))
+                if len(arrived) < READ_SIZE:  # the event loop reports what is left in the socket, but not in TLS
+                    break
+        except OverflowError:
+            return self.lose("result_too_large", f"a result has more than {self.longest_message >> 20} MiB")
+        except RuntimeError as error:
+            return self.lose("connection_lost", str(error))
+        if self.output().size() != 0:
+            self.send_output()
+        if self.is_open:
+            self.finish_calls()
+
+    @cython.final
+    cdef int offer(self, string_view arrived) except -1:
+        cdef size_t used
+        if self.rest.empty():
+            used = self.use(arrived)
+            self.rest.append(arrived.data() + used, arrived.size() - used)
+        else:
+            self.rest.append(arrived.data(), arrived.size())
+            self.rest.erase(0, <size_t> self.use(string_view(self.rest.data(), self.rest.size())))
+        if self.rest.size() > self.longest_message:
+            raise OverflowError
+        return 0
+
+    @cython.final
+    cdef expect_answer(self, int64_t sent_ns, int64_t limit_ns):
+        """The oldest call without an answer was sent then. One timer serves many calls."""
+        self.deadline_ns = sent_ns + limit_ns
+        self.limit_ns = limit_ns
+        if self.timer is None or self.deadline_ns < self.timer_ns:
+            self.set_timer()
+
+    @cython.final
+    cdef set_timer(self):
+        if self.timer is not None:
+            self.timer.cancel()
+        self.timer_ns = self.deadline_ns
+        self.timer = self.loop.call_later(max(0.001, (self.deadline_ns - now_ns()) / 1e9), self._check_time)
+
+    def _check_time(self):
+        self.timer = None
+        if self.deadline_ns != 0 and self.deadline_ns <= now_ns():
+            self._receive()  # the answer may have come while a scenario blocked the event loop
+        if not self.is_open or self.deadline_ns == 0:
+            return
+        if self.deadline_ns <= now_ns():
+            self.lose("timeout", f"no answer within {self.limit_ns / 1e9:g} s")
+        else:
+            self.set_timer()
+
+
+include "sql_channel.pxi"

@@ -1,0 +1,74 @@
+# Cython declarations of the codecs for users' own statements. They generate no code.
+
+from libc.stdint cimport int64_t, uint8_t, uint32_t, uint64_t
+from libcpp cimport bool
+from libcpp.string cimport string
+from libcpp.string_view cimport string_view
+from libcpp.vector cimport vector
+
+
+cdef extern from "loop/clock.hpp" namespace "ycsbpy::loop" nogil:
+    int64_t now_ns()
+
+
+cdef extern from "servers/bytes.hpp" namespace "ycsbpy::servers" nogil:
+    cdef cppclass Output:
+        size_t size()
+        char* at(size_t)
+        void drop_front(size_t)
+
+
+cdef extern from "sql/own_statements.hpp" namespace "ycsbpy::sql" nogil:
+    cdef enum class Type(uint8_t):
+        null
+        boolean
+        integer
+        real
+        decimal
+        text
+        bytes
+        real_text
+
+    cdef cppclass Parameter:
+        Type type
+        int64_t integer
+        double real
+        string_view data
+
+    cdef cppclass Cell "ycsbpy::sql::Reply::Cell":
+        Type type
+        uint32_t size
+        int64_t integer
+        double real
+
+    cdef cppclass Reply:
+        size_t most_bytes
+        bool is_complete
+        bool is_in_transaction
+        uint64_t changed
+        size_t columns
+        size_t rows
+        vector[Cell] cells
+        string error_code
+        string error_text
+        string_view data_of(const Cell&)
+        size_t value_bytes()
+        void clear() except +
+
+    cdef cppclass StatementCodec:
+        vector[Parameter] parameters
+        Output out
+        Reply reply
+        void send(uint64_t, string_view) except +
+        size_t receive(string_view) except +
+        void leave() except +
+
+
+cdef extern from "postgres/own_statements.hpp" nogil:
+    cdef cppclass PostgresStatements "ycsbpy::postgres::OwnStatements"(StatementCodec):
+        PostgresStatements(string, size_t) except +
+
+
+cdef extern from "mysql/own_statements.hpp" nogil:
+    cdef cppclass MysqlStatements "ycsbpy::mysql::OwnStatements"(StatementCodec):
+        MysqlStatements(size_t) except +
