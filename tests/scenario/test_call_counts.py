@@ -13,7 +13,7 @@ from ycsbpy import Scenario
 from ycsbpy.cli.app import app
 from ycsbpy.drivers.memory_access import MemoryAccess
 from ycsbpy.errors import RunError
-from ycsbpy.measure.call_counts import CallCounts
+from ycsbpy.measure.call_counts import CallCounts, StatementCounts
 from ycsbpy.report.call_counts import call_lines
 from ycsbpy.scenario.config import configured
 
@@ -143,11 +143,13 @@ def test_events_cannot_fill_the_memory(transaction):
 
 
 def test_counts_are_added_field_by_field():
-    names = [one.name for one in fields(CallCounts) if one.name != "events"]
+    names = [one.name for one in fields(CallCounts) if one.name not in ("events", "statements")]
 
     def counts(factor, events):
         return CallCounts(**{name: factor * place for place, name in enumerate(names, 1)}, events=events)
 
+    first, second = (CallCounts(statements={"BEGIN": StatementCounts(*each)}) for each in ((1, 0, 9, 9), (2, 1, 8, 5)))
+    assert (first + second).statements == {"BEGIN": StatementCounts(count=3, failed=1, sum_ns=17, max_ns=9)}
     assert counts(1, {"a": 1}) + counts(2, {"a": 2, "b": 1}) == counts(3, {"a": 3, "b": 1})
 
 

@@ -22,6 +22,7 @@ if TYPE_CHECKING:
 
 __all__ = [
     "CONFLICTS",
+    "ISOLATION_LEVELS",
     "WRITE_CONFLICT",
     "Access",
     "AccessError",
@@ -41,6 +42,9 @@ WRITE_CONFLICT = "write_conflict"
 
 CONFLICTS = frozenset({WRITE_CONFLICT, "deadlock", "lock_lost"})
 """The errors of a transaction that has lost against another one."""
+
+ISOLATION_LEVELS = ("read uncommitted", "read committed", "repeatable read", "serializable")
+"""What ``transaction=`` can name on an SQL server."""
 
 RENEWAL_S = 10.0
 """The time between two heartbeats of a transaction with pessimistic locks, which last twice as long."""

@@ -21,6 +21,7 @@ if TYPE_CHECKING:
     from ycsbpy.config import Command, Config
     from ycsbpy.drivers.catalog import Catalog
     from ycsbpy.drivers.native_path import NativePath
+    from ycsbpy.drivers.own_tables import OwnTables
     from ycsbpy.measure.summary import Summary
     from ycsbpy.ops import Result
 
@@ -68,6 +69,8 @@ class Intent:
     warn: Callable[[str], None]
     longest_key: int = 0
     """In bytes; 0 if that is not known."""
+    is_scenario: bool = False
+    """Whether the workload makes its own calls, so that the table has no records with fields."""
     verifies: bool = False
     """Whether the job counts what is missing, so that a missing table is no reason to refuse it."""
     database: str = ""
@@ -106,6 +109,9 @@ class Capabilities:
     skips_equal_writes: bool = False
     """Whether the server writes nothing for an update that changes nothing."""
 
+    scenario_calls: frozenset[str] = frozenset({"keys"})
+    """Which calls a driver with ``access`` has: those on ``keys``, ``sql`` and ``command``."""
+
     has_catalog: bool = False
     has_access: bool = False
     expects_clients: bool = False
@@ -122,6 +128,8 @@ class Capabilities:
     """Raises ``UsageError`` for a job that cannot work. The driver is not open."""
     check_server: Callable[[Any, Intent], Awaitable[None]] | None = None
     """The same for what only the server can tell. The driver is open, and nothing may be written."""
+    own_tables: Callable[[Any], OwnTables] | None = None
+    """For a database whose scenarios can name ``tables``."""
     watcher: Callable[[Any], Watcher] | None = None
     native: Callable[[Any], NativePath] | None = None
 

@@ -76,7 +76,8 @@ class Member:
     @property
     def calls(self) -> dict[str, CallCounts]:
         """What the calls of a scenario had done at the last message."""
-        return {name: CallCounts(**counts) for name, counts in self.progress.get("calls", {}).items()}
+        calls = self.progress.get("calls", {})  # the statements are shown only in the result
+        return {name: CallCounts(**{**counts, "statements": {}}) for name, counts in calls.items()}
 
     def summary_of_lost(self, *, started_wall_ns: int, clients: int, target: float | None, due: int = 0) -> Summary:
         """The result of a worker that was lost while it measured. Its operations in flight are of unknown outcome.

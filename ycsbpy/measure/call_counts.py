@@ -7,7 +7,24 @@ from dataclasses import dataclass, field, fields
 
 from ycsbpy.measure.windows import added
 
-__all__ = ["CallCounts"]
+__all__ = ["OTHER_STATEMENTS", "CallCounts", "StatementCounts"]
+
+OTHER_STATEMENTS = "(all others)"
+"""The name of the statements of an operation that has too many different ones."""
+
+
+@dataclass(frozen=True, slots=True)
+class StatementCounts:
+    """How often a statement or command was sent, how often it ``failed``, and the times until its answers."""
+
+    count: int = 0
+    failed: int = 0
+    sum_ns: int = 0
+    max_ns: int = 0
+
+    def __add__(self, other: StatementCounts) -> StatementCounts:
+        count, failed, sum_ns = self.count + other.count, self.failed + other.failed, self.sum_ns + other.sum_ns
+        return StatementCounts(count, failed, sum_ns, max(self.max_ns, other.max_ns))
 
 
 @dataclass(frozen=True, slots=True)
@@ -21,6 +38,7 @@ class CallCounts:
 
     ``own_ns`` is the time in which an operation waited for no call: the scenario's own code, or its sleep.
     ``paused_ns`` is the time between a conflict and the next attempt. ``events`` are those of ``db.count``.
+    ``statements`` are those of ``db.sql`` and ``db.command``, by their texts; each row that they return is a key.
     """
 
     calls: int = 0
@@ -35,6 +53,7 @@ class CallCounts:
     own_ns: int = 0
     paused_ns: int = 0
     events: Mapping[str, int] = field(default_factory=dict)
+    statements: Mapping[str, StatementCounts] = field(default_factory=dict)
 
     @property
     def finds_nothing(self) -> bool:
@@ -42,6 +61,7 @@ class CallCounts:
         return self.keys_absent > 0 and self.keys_found == 0
 
     def __add__(self, other: CallCounts) -> CallCounts:
-        names = [one.name for one in fields(self) if one.name != "events"]
+        names = [one.name for one in fields(self) if one.name not in ("events", "statements")]
         sums = {name: getattr(self, name) + getattr(other, name) for name in names}
-        return CallCounts(**sums, events=added((self.events, other.events)))
+        events, statements = added((self.events, other.events)), added((self.statements, other.statements))
+        return CallCounts(**sums, events=events, statements=statements)

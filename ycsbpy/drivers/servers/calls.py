@@ -15,6 +15,7 @@ such as "read only", later calls get new connections (``renewals.py``).
 from __future__ import annotations
 
 import asyncio
+from contextlib import suppress
 from time import monotonic
 from typing import TYPE_CHECKING, Any, TypeVar
 
@@ -27,7 +28,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.drivers.servers.connections import Connections
 
-__all__ = ["READS", "WRITES", "Calls"]
+__all__ = ["READS", "WRITES", "Calls", "take_connection"]
 
 C = TypeVar("C")
 T = TypeVar("T")
@@ -40,6 +41,21 @@ _FIRST_PAUSE_S, _LONGEST_PAUSE_S = 0.01, 0.5
 
 class _WrongServerError(ClusterError):
     """An answer such as "read only" has proved that a call was not applied."""
+
+
+async def take_connection(connections: Connections[C], seconds: float) -> C:
+    """Wait for a connection, and try again while the server is away. Raises ``ClusterError`` after ``seconds``."""
+    pause, reason = _FIRST_PAUSE_S, f"no connection within {seconds:g} s"
+    with suppress(TimeoutError):
+        async with asyncio.timeout(seconds):
+            while True:
+                try:
+                    return await connections.take()
+                except ClusterError as error:
+                    reason = str(error)
+                await asyncio.sleep(pause)
+                pause = min(2 * pause, _LONGEST_PAUSE_S)
+    raise ClusterError(reason)
 
 
 class Calls:

@@ -31,6 +31,10 @@ class Wire:
         """Where it is connected, or has last tried to connect."""
         self._fd = -1
 
+    @property
+    def fd(self) -> int:
+        return self._fd
+
     async def connect(self, address: tuple[str, int] | str) -> None:
         """Connect to a host and port, or to the path of a Unix socket."""
         loop = asyncio.get_running_loop()

@@ -63,42 +63,42 @@ class SqlCatalog(Catalog):
         self.optional = OptionalQuestions(dialect, calls, spare)
 
     async def notes(self, table: str) -> dict[str, str]:
-        notes, about = await self._place_of_notes(table)
+        notes, about = await self.place_of_notes(table)
         sql = f"SELECT name, note FROM {notes} WHERE about = {self._dialect.mark(1)} AND note <> ''"
 
         async def read(connection: SqlConnection) -> dict[str, str]:
             return {name.decode(): note.decode() for name, note in await connection.rows(sql, [about])}
 
-        found = await self._ask(read, NO_TABLE, NOT_ALLOWED)
+        found = await self.ask(read, NO_TABLE, NOT_ALLOWED)
         return {} if isinstance(found, Result) else found
 
     async def write_note(self, table: str, name: str, text: str) -> None:
         dialect = self._dialect
-        notes, about = await self._place_of_notes(table)
+        notes, about = await self.place_of_notes(table)
         sql = f"INSERT INTO {notes} (about, name, note) VALUES ({dialect.marks(3)}) "
         sql += dialect.on_conflict(["about", "name"], ["note"])
 
         def write(connection: SqlConnection) -> Awaitable[int]:
             return connection.change(sql, [about, name, text])
 
-        if isinstance(await self._ask(write, NO_TABLE), Result):
+        if isinstance(await self.ask(write, NO_TABLE), Result):
             columns = f"about {dialect.key_type(64)}, name {dialect.key_type(32)}, note {dialect.note_type}"
             create = f"CREATE TABLE IF NOT EXISTS {notes} ({columns}, PRIMARY KEY (about, name))"
-            await self._ask(lambda connection: connection.command(create), *_CREATED_MEANWHILE)
-            await self._ask(write)
+            await self.ask(lambda connection: connection.command(create), *_CREATED_MEANWHILE)
+            await self.ask(write)
 
     async def delete_note(self, table: str, name: str) -> None:
         """A user who may not delete leaves an empty note, which counts as none."""
-        notes, about = await self._place_of_notes(table)
+        notes, about = await self.place_of_notes(table)
         where = f"WHERE about = {self._dialect.mark(1)} AND name = {self._dialect.mark(2)}"
         delete, empty = f"DELETE FROM {notes} {where}", f"UPDATE {notes} SET note = '' {where}"
-        deleted = await self._ask(lambda connection: connection.change(delete, [about, name]), NO_TABLE, NOT_ALLOWED)
+        deleted = await self.ask(lambda connection: connection.change(delete, [about, name]), NO_TABLE, NOT_ALLOWED)
         if isinstance(deleted, Result) and deleted.error == NOT_ALLOWED:
-            await self._ask(lambda connection: connection.change(empty, [about, name]), NO_TABLE)
+            await self.ask(lambda connection: connection.change(empty, [about, name]), NO_TABLE)
 
     async def is_empty(self, table: str) -> bool:
         sql = f"SELECT 1 FROM {self._dialect.qualified(await self._name(table))} LIMIT 1"
-        rows = await self._ask(lambda connection: connection.rows(sql, []), NO_TABLE)
+        rows = await self.ask(lambda connection: connection.rows(sql, []), NO_TABLE)
         return isinstance(rows, Result) or not rows
 
     async def create(self, table: str) -> None:
@@ -107,7 +107,7 @@ class SqlCatalog(Catalog):
         if not layout.exists:
             fields = self._statements.fields
             create = partial(self._dialect.create, table=layout.name, fields=fields, length=self._length)
-            await self._ask(create, *_CREATED_MEANWHILE)
+            await self.ask(create, *_CREATED_MEANWHILE)
             await self.look_at(table)
         self.check_columns(table, writes=True)
         await self.choose_insert(table)
@@ -257,7 +257,7 @@ class SqlCatalog(Catalog):
         if (await self._layout(whole)).columns:
             return whole
         sql, schema = self._dialect.find_schema, self._dialect.folded(in_schema.schema)
-        return in_schema if await self._ask(lambda connection: connection.rows(sql, [schema])) else whole
+        return in_schema if await self.ask(lambda connection: connection.rows(sql, [schema])) else whole
 
     async def _layout(self, name: TableName) -> Layout:
         dialect, ask = self._dialect, self.optional.ask
@@ -277,19 +277,22 @@ class SqlCatalog(Catalog):
         if failure.error == NO_TABLE:
             return False
         sql = f"SELECT 1 FROM {self._dialect.qualified(name)} LIMIT 1"
-        rows = await self._ask(lambda connection: connection.rows(sql, []), NO_TABLE, NOT_ALLOWED)
+        rows = await self.ask(lambda connection: connection.rows(sql, []), NO_TABLE, NOT_ALLOWED)
         return not isinstance(rows, Result) or rows.error == NOT_ALLOWED
 
-    async def _place_of_notes(self, table: str) -> tuple[str, str]:
+    async def place_of_notes(self, table: str) -> tuple[str, str]:
         """The table with the notes, and the name that this table has in it."""
         name = await self._name(table)
         return self._dialect.qualified(TableName(NOTES, name.schema)), self._dialect.folded(name.name)
 
     async def _on_whole(self, words: str, table: str) -> None:
-        sql = f"{words} {self._dialect.qualified(await self._name(table))}"
+        await self.command_on_whole(f"{words} {self._dialect.qualified(await self._name(table))}")
+
+    async def command_on_whole(self, sql: str) -> None:
+        """Run a statement that may work on all rows of a table."""
         await self._calls.ask(self._clients, lambda connection: connection.command(sql), seconds=_WHOLE_TABLE_S)
 
-    async def _ask(self, work: Callable[[SqlConnection], Awaitable[T]], *expected: str) -> T | Result:
+    async def ask(self, work: Callable[[SqlConnection], Awaitable[T]], *expected: str) -> T | Result:
         """Errors with the ``expected`` names are returned."""
 
         async def attempt(connection: SqlConnection) -> T | Result:

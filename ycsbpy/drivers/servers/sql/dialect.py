@@ -23,6 +23,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
     from ycsbpy.drivers.servers.sql.layout import Column, Design, KeyIndex, TableName
+    from ycsbpy.drivers.servers.sql.own_statements import Syntax
     from ycsbpy.drivers.servers.sql.settings import Login
     from ycsbpy.ops import Result
 
@@ -116,6 +117,7 @@ class Dialect(Connector[SqlConnection]):
     """What depends on the server is right after ``identify``."""
 
     library: ClassVar[str]
+    syntax: ClassVar[Syntax]
     most_parameters: ClassVar[int]
     analyze: ClassVar[str]
     """The words before a table's name that update its statistics."""
@@ -225,6 +227,10 @@ class Dialect(Connector[SqlConnection]):
     @abstractmethod
     async def identify(self, connection: SqlConnection) -> str:
         """Learn which server of the family this is, and return its name and version."""
+
+    @abstractmethod
+    def begin_statements(self, level: str) -> Sequence[str]:
+        """The statements that begin a transaction with an isolation level, such as ``READ COMMITTED``."""
 
     @abstractmethod
     def folded(self, table: str) -> str:

@@ -8,11 +8,11 @@ import importlib.metadata
 from abc import abstractmethod
 from contextlib import suppress
 from dataclasses import replace
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, ClassVar, cast
 
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.base import Driver
-from ycsbpy.drivers.capabilities import Capabilities
+from ycsbpy.drivers.capabilities import Capabilities, native_path_of
 from ycsbpy.drivers.data_limits import DataLimits
 from ycsbpy.drivers.own_reads import reading_the_leader
 from ycsbpy.drivers.rowcodec import field_names
@@ -31,8 +31,11 @@ from ycsbpy.ops import Outcome, Result
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Coroutine, Mapping, Sequence
 
+    from ycsbpy._native.channels import SqlChannel
     from ycsbpy.config import Config
     from ycsbpy.drivers.capabilities import Intent
+    from ycsbpy.drivers.own_tables import OwnTables
+    from ycsbpy.drivers.servers.native_path import ServerPath
     from ycsbpy.drivers.servers.sql.dialect import Dialect, SqlConnection
     from ycsbpy.drivers.servers.sql.statements import Names
     from ycsbpy.ops import Operation, Row
@@ -61,8 +64,12 @@ class SqlDriver(Driver):
         address=lambda driver: driver.dialect.address,
         check_job=lambda driver, intent: driver.checks(intent).check_records(),
         check_server=lambda driver, intent: driver.checks(intent).perform(),
+        scenario_calls=frozenset({"sql"}),
+        own_tables=lambda driver: driver.own_tables(driver.dialect, driver.catalog()),
         watcher=lambda driver: ServerWatcher(driver.reading_with_layout),
     )
+
+    own_tables: ClassVar[type[OwnTables]]
 
     def __init__(self, dialect: Dialect, config: Config) -> None:
         check_names(config)
@@ -75,6 +82,7 @@ class SqlDriver(Driver):
         self._length = value_length(config)
         self._catalog = SqlCatalog(dialect, self._calls, self._spare, self._pool, self.statements, self._length)
         self._table = config.text("table")
+        self._channels: Pool[SqlChannel] | None = None
         self._server = ""
         self._has_clients = False
 
@@ -103,6 +111,8 @@ class SqlDriver(Driver):
             await asyncio.gather(*map(_end_idle, pools))
         finally:
             self._calls.close()
+            if self._channels is not None:
+                self._channels.close()
             for pool in pools:
                 pool.close()
 
@@ -127,6 +137,16 @@ class SqlDriver(Driver):
         elif dialect.has_pooler:
             facts["remark"] = "through a pooler, so statements are not prepared, but sent with each call (pg.prepare)"
         return facts
+
+    def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> Any:
+        """The sessions of scenarios, on connections of the engine."""
+        from ycsbpy.drivers.servers.sql.channels import Channels
+        from ycsbpy.drivers.servers.sql.merged_inserts import BlockTransaction
+        from ycsbpy.drivers.servers.sql.sessions import SqlSessions
+
+        if self._channels is None:
+            self._channels = Pool(Channels(self.dialect, cast("ServerPath", native_path_of(self))))
+        return SqlSessions(self.dialect, self._channels, table, BlockTransaction)
 
     def catalog(self) -> SqlCatalog:
         return self._catalog

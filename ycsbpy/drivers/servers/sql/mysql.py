@@ -33,6 +33,8 @@ from ycsbpy.drivers.servers.sql.mysql_counters import read_mysql
 from ycsbpy.drivers.servers.sql.mysql_design import NONCLUSTERED, design_of
 from ycsbpy.drivers.servers.sql.mysql_session import IN_TRANSACTION, STATE, USUAL_SETUP, corrections, set_up
 from ycsbpy.drivers.servers.sql.native import MysqlPath
+from ycsbpy.drivers.servers.sql.own_statements import MYSQL
+from ycsbpy.drivers.servers.sql.own_tables import MysqlTables
 from ycsbpy.drivers.servers.sql.settings import KEY, Login, login_properties
 from ycsbpy.errors import NotSupportedError
 from ycsbpy.ops import Outcome, Result
@@ -155,6 +157,7 @@ class _Connection(SqlConnection):
 
 class _Mysql(Dialect):
     library = "asyncmy"
+    syntax = MYSQL
     most_parameters = 65535
     analyze = "ANALYZE TABLE"
     note_type = "MEDIUMTEXT CHARACTER SET utf8mb4"
@@ -283,6 +286,9 @@ class _Mysql(Dialect):
             self._most_columns, self._page_bytes = _MOST_COLUMNS, _number(variables.get("innodb_page_size"))
             self._is_strict = variables.get("innodb_strict_mode") == "ON"
             self._character_bytes = _CHARACTER_BYTES.get(variables.get("character_set_database", ""), 1)
+
+    def begin_statements(self, level: str) -> Sequence[str]:
+        return [f"SET TRANSACTION ISOLATION LEVEL {level}", "BEGIN"]
 
     def folded(self, table: str) -> str:
         return table.lower() if self._ignores_case else table
@@ -452,6 +458,7 @@ def server_name(version: str) -> str:
 class MysqlDriver(SqlDriver):
     _ycsbpy_capabilities = replace(SqlDriver._ycsbpy_capabilities, native=MysqlPath, skips_equal_writes=True)
     name: ClassVar[str] = "mysql"
+    own_tables = MysqlTables
     properties: ClassVar[Sequence[Property]] = (
         *login_properties("mysql", _PORT, go_has_tls=False, host="The server's name or address, perhaps with :PORT."),
         Property("mysql.socket", Kind.PATH, None, "The server's Unix socket. It replaces mysql.host and mysql.port."),

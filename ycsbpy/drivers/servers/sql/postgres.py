@@ -27,6 +27,8 @@ from ycsbpy.drivers.servers.sql.dialect import (
 from ycsbpy.drivers.servers.sql.driver import SqlDriver
 from ycsbpy.drivers.servers.sql.layout import Column, Design, KeyIndex
 from ycsbpy.drivers.servers.sql.native import SqlPath
+from ycsbpy.drivers.servers.sql.own_statements import POSTGRES
+from ycsbpy.drivers.servers.sql.own_tables import PostgresTables
 from ycsbpy.drivers.servers.sql.postgres_counters import PUBLISH, read_postgres
 from ycsbpy.drivers.servers.sql.postgres_design import read_design
 from ycsbpy.drivers.servers.sql.postgres_hosts import Hosts
@@ -134,6 +136,7 @@ class _Connection(SqlConnection):
 
 class Postgres(Dialect):
     library = "asyncpg"
+    syntax = POSTGRES
     most_parameters = 32767
     analyze = "ANALYZE"
     note_type = "TEXT"
@@ -202,6 +205,9 @@ class Postgres(Dialect):
         if self._is_cockroach:
             self.statement_bytes = 16 * 2**20
         return server_name(safe_text(version.decode(errors="replace")))
+
+    def begin_statements(self, level: str) -> Sequence[str]:
+        return [f"BEGIN ISOLATION LEVEL {level}"]
 
     def folded(self, table: str) -> str:
         """go-ycsb does not quote names, so the server takes them in lower case."""
@@ -327,6 +333,7 @@ class PostgresPath(SqlPath):
 class PostgresDriver(SqlDriver):
     _ycsbpy_capabilities = replace(SqlDriver._ycsbpy_capabilities, native=PostgresPath)
     name: ClassVar[str] = "pg"
+    own_tables = PostgresTables
     properties: ClassVar[Sequence[Property]] = PROPERTIES
 
     @classmethod

@@ -1,0 +1,60 @@
+"""What a database can do with the tables that a scenario names with ``tables=``.
+
+They are collections on MongoDB, and prefixes of keys on Redis. ``tables/scenario_tables.py`` decides which of them a
+load may fill and a drop may delete. Each method has a time limit, and raises ``ClusterError`` if the database fails.
+"""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, ClassVar
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Sequence
+
+__all__ = ["LoadLog", "OwnTables"]
+
+
+@dataclass(frozen=True, slots=True)
+class LoadLog:
+    """The blocks of records that an SQL server has committed. The transaction of a block adds the block's entry, so
+    the log is true even after a crash."""
+
+    loaded: Sequence[range]
+    """In order; no two of them touch."""
+    entry_for: Callable[[range], tuple[str, Sequence[object]]]
+    """The statement that adds a block, and its values."""
+
+
+class OwnTables(ABC):
+    noun: ClassVar[str] = "table"
+    """What the database calls one of them."""
+
+    @abstractmethod
+    async def identity(self, name: str) -> str | None:
+        """A text that tells this table from an earlier one of the same name; ``None`` if there is no such table. It is
+        empty in a database that cannot tell. Raises ``UsageError`` for a name that the database cannot have."""
+
+    async def claim(self, name: str) -> str | None:
+        """Return the identity of a table that did not exist before the scenario's schema was called. A database that
+        needs no schema creates the table here, or returns the identity that the table will have."""
+        return await self.identity(name)
+
+    @abstractmethod
+    async def is_empty(self, name: str) -> bool:
+        """Whether the table has no data, or does not exist."""
+
+    @abstractmethod
+    async def drop(self, names: Sequence[str], say: Callable[[str], None]) -> None:
+        """Delete these tables, and nothing else. ``say`` shows progress."""
+
+    async def analyze(self, name: str) -> None:  # noqa: B027  optional
+        """Update the database's statistics after a load."""
+
+    async def load_log(self, table: str) -> LoadLog | None:
+        """The log of the scenario whose notes are those of ``table``; ``None`` if the database keeps no such logs."""
+        return None
+
+    async def clear_load_log(self, table: str) -> None:  # noqa: B027  optional
+        """Forget all blocks, because their tables are gone."""

@@ -1,0 +1,97 @@
+"""Makes the engine's connections for users' own SQL, and says what their errors mean."""
+
+from __future__ import annotations
+
+import itertools
+from typing import TYPE_CHECKING
+
+from ycsbpy._native.channels import SqlChannel
+from ycsbpy.config.masking import safe_text
+from ycsbpy.drivers.access import WRITE_CONFLICT
+from ycsbpy.drivers.servers.connections import Connector
+from ycsbpy.drivers.servers.wire import Wire
+from ycsbpy.drivers.sessions import StatementError
+from ycsbpy.ops import Outcome
+
+if TYPE_CHECKING:
+    from ycsbpy.drivers.servers.native_path import ServerPath
+    from ycsbpy.drivers.servers.sql.dialect import Dialect
+
+__all__ = ["Channels"]
+
+_MOST_PREPARED = 128
+"""For each connection. MySQL allows 16,382 for all connections together."""
+_MOST_BYTES = 256 << 20
+"""In one result."""
+
+_CONFLICTS = {
+    "0/40001": WRITE_CONFLICT,
+    "0/40P01": "deadlock",
+    "1213": "deadlock",
+    **dict.fromkeys(("1020", "8002", "8022", "9007"), WRITE_CONFLICT),
+}
+"""By PostgreSQL's codes, and by the numbers of MySQL, MariaDB and TiDB."""
+_MISTAKES = ("0A", "21", "22", "23", "2B", "3F", "42", "44", "45", "P0")
+"""The SQLSTATEs of statements that are wrong, or that break a rule of the schema. They have changed nothing."""
+_WRONG_ARGUMENTS = ("1210/", "1295/", "1364/", "1366/")
+"""The same among MySQL's errors with the general SQLSTATE."""
+
+
+class Channels(Connector[SqlChannel]):
+    """``path`` logs in, as it does for the built-in workloads."""
+
+    def __init__(self, dialect: Dialect, path: ServerPath) -> None:
+        self._dialect, self._path = dialect, path
+        self.place, self.seconds, self.renewals = dialect.place, dialect.seconds, dialect.renewals
+        self._numbers = itertools.count()
+
+    async def connect(self) -> SqlChannel:
+        wire = Wire()
+        try:
+            login = await self._path.logged_in(wire, 0, next(self._numbers))
+            return SqlChannel(
+                wire.link,
+                wire.fd,
+                self._path.server_of(wire),
+                codec=self._path.codec,
+                login=login,
+                most_prepared=_MOST_PREPARED if self._dialect.names_statements else 0,
+                most_bytes=_MOST_BYTES,
+                errors=self,
+            )
+        except BaseException:
+            wire.close()
+            raise
+
+    def abort(self, connection: SqlChannel) -> None:
+        connection.leave()
+
+    def is_open(self, connection: SqlChannel) -> bool:
+        return connection.is_open
+
+    def place_of(self, connection: SqlChannel) -> str:
+        return connection.server
+
+    # -- called by the connections. A statement ``is_reversible`` if it cannot have committed anything.
+
+    def refused(self, server: str, code: str, text: str, is_reversible: bool, /) -> StatementError | None:
+        """The exception for an error of the server; ``None`` if the server ends the connection after it."""
+        number, _, sqlstate = code.partition("/")
+        result = self._dialect.error_result(int(number), sqlstate, text)
+        if result is None:
+            return None
+        if self.renewals.is_sign(result):
+            self.renewals.note_sign(server, result.detail)
+        if conflict := _CONFLICTS.get(code) or _CONFLICTS.get(number):
+            return StatementError(Outcome.FAILED, conflict, result.detail)
+        is_mistake = sqlstate.startswith(_MISTAKES) or code.startswith(_WRONG_ARGUMENTS)
+        outcome = Outcome.FAILED if is_reversible or is_mistake else result.outcome
+        return StatementError(outcome, result.error, result.detail, is_mistake=is_mistake)
+
+    def lost(self, error: str, detail: str, is_reversible: bool, /) -> StatementError:
+        outcome = Outcome.FAILED if is_reversible else Outcome.UNKNOWN
+        return StatementError(outcome, error, safe_text(detail), is_mistake=error == "result_too_large")
+
+    def outside_of_transaction(self) -> StatementError:
+        detail = "a statement has ended the transaction early; leave that to ycsbpy, and change no schema in it"
+        return StatementError(Outcome.FAILED, "transaction_ended", detail, is_mistake=True)

@@ -1,0 +1,239 @@
+"""The sessions and transactions of a scenario on an SQL server.
+
+An operation keeps one connection from its first statement to its end. Statements are sent in the order in which they
+are called, also from ``asyncio.gather``.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import copy
+from contextlib import suppress
+from typing import TYPE_CHECKING, Any, Self, cast
+
+from ycsbpy._native.channels import Guard, SqlStatement
+from ycsbpy.drivers.access import ISOLATION_LEVELS, AccessError, refusal
+from ycsbpy.drivers.servers.calls import take_connection
+from ycsbpy.drivers.servers.sql.own_statements import Effect, parse
+from ycsbpy.drivers.sessions import Session, Sessions, StatementError, StatementTally
+from ycsbpy.errors import ClusterError, NotSupportedError, UsageError
+from ycsbpy.ops import Outcome
+
+if TYPE_CHECKING:
+    from collections.abc import Awaitable, Sequence
+
+    from ycsbpy._native.channels import Request, Rows, SqlChannel
+    from ycsbpy.drivers.access import Transaction
+    from ycsbpy.drivers.servers.connections import Pool
+    from ycsbpy.drivers.servers.sql.dialect import Dialect
+
+__all__ = ["SqlSession", "SqlSessions", "SqlTransaction"]
+
+_UNMEASURED_S = 3600.0
+_MOST_TEXTS = 1000
+
+
+class SqlSessions(Sessions):
+    merges_inserts = True
+
+    def __init__(self, dialect: Dialect, pool: Pool[SqlChannel], table: str, for_blocks: type[SqlTransaction]) -> None:
+        self.dialect, self.pool, self.table, self.for_blocks = dialect, pool, table, for_blocks
+        self.seconds = self.connect_seconds = dialect.login.seconds
+        self.statements = StatementTally()
+        self.known: dict[str, SqlStatement] = {}
+        self.merged: dict[tuple[str, int], SqlStatement] = {}
+        """The inserts of a load, by their texts and their numbers of rows."""
+        self._only_reads = False
+
+    def session(self) -> SqlSession:
+        return SqlSession(self)
+
+    def counted_as(self, kind: int) -> Self:
+        other = copy.copy(self)
+        other.statements, other.known, other.merged = StatementTally(), {}, {}
+        return other
+
+    def unmeasured(self, *, only_reads: bool) -> Self:
+        other = self.counted_as(0)
+        other.seconds, other._only_reads = max(self.seconds, _UNMEASURED_S), only_reads
+        return other
+
+    async def connect(self, clients: int) -> None:
+        await self.pool.fill(self.dialect.connections_for(clients))
+        self.pool.size = max(self.pool.size, 2 * clients)  # an operation may use a transaction beside its own calls
+
+    def statement(self, text: str, *, counted_as: str = "") -> SqlStatement:
+        """Prepare a text that is not among the ``known`` ones."""
+        if not isinstance(text, str):
+            raise TypeError(f"a statement must be a str, not {type(text).__name__}")
+        syntax = self.dialect.syntax
+        parsed = parse(text, syntax)
+        if self._only_reads and parsed.effect in (Effect.WRITES, Effect.UNKNOWN):
+            raise UsageError("a check cannot write, and neither can a function of before_run")
+        if len(self.known) >= _MOST_TEXTS:
+            self.known.clear()
+            self.merged.clear()
+        counts = self.statements.counts_of(counted_as or text)
+        self.known[text] = SqlStatement(**parsed._asdict(), plain_value=syntax.plain_value, counts=counts)
+        return self.known[text]
+
+
+class SqlSession(Session):
+    """Each statement commits by itself."""
+
+    guard: Guard | None = None
+    _channel: SqlChannel | None = None
+    _connecting: asyncio.Task[None] | None = None
+    _has_committed = False
+    _is_released = False
+
+    def __init__(self, sessions: SqlSessions) -> None:
+        self.sessions = sessions
+        self._waiting: list[Request] = []
+        self._transactions: list[SqlTransaction] = []
+
+    def sql(self, text: str, values: Sequence[object] = ()) -> Awaitable[Rows]:
+        sessions = self.sessions
+        return self.submit(sessions.known.get(text) or sessions.statement(text), values)
+
+    def submit(self, statement: SqlStatement, values: Sequence[object]) -> Awaitable[Rows]:
+        request = statement.request(values, self.sessions.seconds, self.guard)
+        if (channel := self._channel or self._take_idle()) is not None:
+            channel.submit(request)
+        else:
+            self._waiting.append(request)
+            self._connecting = self._connecting or asyncio.create_task(self._connect())
+        return request
+
+    def begin(self, *, pessimistic: bool = False, isolation: str = "", is_block: bool = False) -> Transaction:
+        transaction = (self.sessions.for_blocks if is_block else SqlTransaction)(self, isolation)
+        self._transactions = [*(each for each in self._transactions if not each.has_ended), transaction]
+        return cast("Transaction", transaction)
+
+    def _refuse_keys(self) -> NotSupportedError:
+        return NotSupportedError("an SQL server has no calls on keys and values; write db.sql(…)")
+
+    @property
+    def has_committed(self) -> bool:
+        return self._has_committed or (self._channel is not None and self._channel.has_committed)
+
+    def check_ended(self) -> None:
+        if self._channel is not None and self._channel.is_in_transaction:
+            raise UsageError("its transaction was not committed; write transaction=True instead of BEGIN")
+
+    def release(self) -> None:
+        for transaction in self._transactions:
+            transaction.release()
+        self._is_released = True
+        if self._connecting is not None:
+            self._connecting.cancel()
+            self._fail_waiting("the operation has ended")
+        if (channel := self._let_go()) is not None:
+            self.sessions.pool.give_back(channel)
+
+    def _let_go(self) -> SqlChannel | None:
+        """Stop using the connection, and return it if another session can use it."""
+        channel, self._channel = self._channel, None
+        if channel is None:
+            return None
+        is_usable = channel.is_open and not channel.is_busy and not channel.is_in_transaction
+        if not is_usable:
+            self.sessions.pool.discard(channel, is_lost=not channel.is_open)
+        self._has_committed |= channel.has_committed
+        channel.has_committed = False
+        return channel if is_usable else None
+
+    def _take_idle(self) -> SqlChannel | None:
+        if self._is_released:
+            raise UsageError("this db belongs to an operation that has ended; await all of its calls before")
+        if self._connecting is None:
+            self._channel = self.sessions.pool.take_idle()
+        return self._channel
+
+    async def _connect(self) -> None:
+        try:
+            self._channel = await take_connection(self.sessions.pool, self.sessions.connect_seconds)
+        except ClusterError as error:
+            self._fail_waiting(str(error))
+        else:
+            while self._waiting:
+                self._channel.submit(self._waiting.pop(0))
+        finally:
+            self._connecting = None
+
+    def _fail_waiting(self, reason: str) -> None:
+        while self._waiting:
+            self._waiting.pop(0).fail(StatementError(Outcome.FAILED, "no_connection", reason))
+
+
+# ruff: noqa: SLF001  a transaction borrows the connection of its operation's session
+
+
+class SqlTransaction(SqlSession):
+    """It begins with its first statement."""
+
+    has_ended = False
+    _has_begun = False
+
+    def __init__(self, outer: SqlSession, isolation: str) -> None:
+        super().__init__(outer.sessions)
+        self.guard = Guard()
+        self.isolation = isolation
+        self._outer = outer
+
+    def submit(self, statement: SqlStatement, values: Sequence[object]) -> Awaitable[Rows]:
+        if self.has_ended:
+            raise refusal("ended")
+        if not self._has_begun:
+            self._begin()
+        return super().submit(statement, values)
+
+    def _steer(self, text: str) -> Awaitable[Rows]:
+        """Send a statement that begins or ends the transaction."""
+        return super().submit(self.sessions.known.get(text) or self.sessions.statement(text), ())
+
+    def _begin(self) -> None:
+        statements: Sequence[str] = ["BEGIN"]
+        if self.isolation in ISOLATION_LEVELS:
+            statements = self.sessions.dialect.begin_statements(self.isolation.upper())
+        elif self.isolation:
+            raise NotSupportedError(
+                f'transaction="{self.isolation}" is for calls on keys; with db.sql, write True or a level such as '
+                '"repeatable read"'
+            )
+        self._has_begun = True
+        own = self._outer._channel
+        if own is not None and own.is_open and not own.is_busy and not own.is_in_transaction:
+            self._channel = self._outer._let_go()
+        for text in statements:
+            self._steer(text)  # nobody waits for it; if it fails, so do the statements after it
+
+    async def commit(self) -> None:
+        if self.has_ended:
+            raise refusal("ended")
+        self.has_ended = True
+        if self._has_begun:
+            await self._steer("COMMIT")
+        self.release()
+
+    async def rollback(self) -> None:
+        """A connection that still waits for an answer is closed, which rolls back too."""
+        self.has_ended, self.guard = True, None
+        channel = self._channel
+        try:
+            if channel is not None and channel.is_open and not channel.is_busy and channel.is_in_transaction:
+                with suppress(AccessError):
+                    await self._steer("ROLLBACK")
+        finally:
+            self.release()
+
+    def release(self) -> None:
+        """The operation gets the connection back."""
+        outer, self.has_ended = self._outer, True
+        if outer._channel is None and outer._connecting is None and not outer._is_released:
+            outer._channel = self._let_go()
+        super().release()
+        outer._has_committed |= self._has_committed
+
+    def begin(self, **_: Any) -> Transaction:
+        raise UsageError("this is a transaction already")

@@ -1,0 +1,128 @@
+"""What a database server offers to scenarios. Each operation has a session, which may keep a connection for it.
+
+``Driver.access`` of such a database returns a ``Sessions``. A database overrides the calls that it has; the others say
+what to write instead.
+"""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from typing import TYPE_CHECKING, Self
+
+from ycsbpy._native.channels import Statement
+from ycsbpy.drivers.access import Access, AccessError
+from ycsbpy.measure.call_counts import OTHER_STATEMENTS
+from ycsbpy.ops import Outcome
+
+if TYPE_CHECKING:
+    from collections.abc import Awaitable, Iterable, Mapping
+
+    from ycsbpy.drivers.access import Pair, Transaction
+    from ycsbpy.errors import NotSupportedError
+
+__all__ = ["Session", "Sessions", "StatementError", "StatementTally"]
+
+_MOST_STATEMENTS = 200
+_LONGEST_TEXT = 300
+
+
+class StatementError(AccessError):
+    """A user's own statement or command has failed. With ``is_mistake``, the server has refused it for a reason that
+    the user must correct, so the result shows the line of the scenario."""
+
+    def __init__(self, outcome: int, error: str, detail: str = "", *, is_mistake: bool = False) -> None:
+        super().__init__(outcome, error, detail)
+        self.is_mistake = is_mistake
+        self.line: tuple[str, int] | None = None
+        """The user's file and line, if the traceback does not have them."""
+        self.may_have_written = outcome == Outcome.UNKNOWN
+
+
+class StatementTally(dict[str, Statement]):
+    """The counts of the statements of one kind of operation, by their texts. All beyond the first 200 share one."""
+
+    def counts_of(self, text: str) -> Statement:
+        name = " ".join(text.split())
+        if len(name) > _LONGEST_TEXT:
+            name = f"{name[:_LONGEST_TEXT]}…"
+        if name not in self and len(self) >= _MOST_STATEMENTS:
+            name = OTHER_STATEMENTS
+        return self.setdefault(name, Statement())
+
+
+class Session(Access):
+    """The calls of one operation. After the operation, ``check_ended`` is called unless it has failed, and then
+    ``release``. A database with SQL adds ``sql(text, values)``, and one with commands ``command(words)``."""
+
+    def _refuse_keys(self) -> NotSupportedError:
+        """The error for a call on keys and values that the database does not have."""
+        raise NotImplementedError
+
+    @property
+    def has_committed(self) -> bool:
+        """Whether one of its statements or commands may have changed something for good."""
+        return False
+
+    def check_ended(self) -> None:
+        """Raise ``UsageError`` if the operation has left something unfinished, such as a transaction."""
+
+    def release(self) -> None:
+        """Give the connection back, or close it if another operation could not use it."""
+
+    def begin(self, *, pessimistic: bool = False, isolation: str = "") -> Transaction:
+        """``isolation`` is what the user has named: a level of SQL, ``optimistic`` or ``pessimistic``."""
+        raise self._refuse_keys()
+
+    def get(self, key: bytes, *, to_write: bool = False) -> Awaitable[bytes | None]:
+        raise self._refuse_keys()
+
+    def get_many(self, keys: Iterable[bytes], *, to_write: bool = False) -> Awaitable[dict[bytes, bytes]]:
+        raise self._refuse_keys()
+
+    def scan(
+        self, start: bytes, end: bytes, count: int, *, reverse: bool = False, keys_only: bool = False
+    ) -> Awaitable[list[Pair]]:
+        raise self._refuse_keys()
+
+    def put(self, key: bytes, value: bytes, *, ttl: int | None = None) -> Awaitable[None]:
+        raise self._refuse_keys()
+
+    def put_many(self, pairs: Mapping[bytes, bytes], *, ttl: int | None = None) -> Awaitable[None]:
+        raise self._refuse_keys()
+
+    def delete(self, key: bytes) -> Awaitable[None]:
+        raise self._refuse_keys()
+
+    def delete_many(self, keys: Iterable[bytes]) -> Awaitable[None]:
+        raise self._refuse_keys()
+
+    def compare_and_swap(
+        self, key: bytes, expected: bytes | None, value: bytes, *, ttl: int | None = None
+    ) -> Awaitable[tuple[bool, bytes | None]]:
+        raise self._refuse_keys()
+
+
+class Sessions(ABC):
+    """Makes the sessions of a scenario's operations, and counts their statements."""
+
+    seconds: float
+    """The time limit of a call, and of all attempts of a transaction."""
+    statements: StatementTally
+    merges_inserts = False
+    """Whether ``begin(is_block=True)`` returns the transaction for a block of a load (``scenario/blocks.py``)."""
+
+    @abstractmethod
+    def session(self) -> Session: ...
+
+    @abstractmethod
+    def counted_as(self, kind: int) -> Self:
+        """A copy with the same connections, and with ``statements`` of its own."""
+
+    @abstractmethod
+    def unmeasured(self, *, only_reads: bool) -> Self:
+        """A copy for a schema or a check, whose calls may take an hour. With ``only_reads``, a call that is known to
+        write raises ``UsageError``, and reads see every acknowledged write."""
+
+    @abstractmethod
+    async def connect(self, clients: int) -> None:
+        """Make the connections of a phase before its clock starts. Raises ``ClusterError``."""
