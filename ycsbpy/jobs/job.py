@@ -21,7 +21,7 @@ from ycsbpy.runner.phases import run_phase
 from ycsbpy.workload.gaps import Gaps
 from ycsbpy.workload.given_table import table_warnings
 from ycsbpy.workload.namesakes import settings_of, without_namesakes
-from ycsbpy.workload.registry import make_workload
+from ycsbpy.workload.registry import ConfigWithWorkload, make_workload
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Iterable, Mapping
@@ -118,6 +118,8 @@ class Job:
         ``RunSettings.from_config``. Raises ``UsageError``."""
         if config.text("history"):
             config = check_history_settings(config)
+        if isinstance(config, ConfigWithWorkload):
+            config = config.for_command(command)
         objectives = objectives_of(config)
         if command == "run" and not config.was_set("allowerrors") and any(one.name == "errors" for one in objectives):
             config = config.with_value("allowerrors", "100%", "the objective for errors")  # which sets the limit

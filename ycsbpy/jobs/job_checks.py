@@ -15,6 +15,7 @@ from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.runner.batches import check_batches
 from ycsbpy.runner.native_choice import check_python_allowed, not_native, operations_of
+from ycsbpy.scenario.workload import ScenarioWorkload
 from ycsbpy.workload.namesakes import settings_of
 
 if TYPE_CHECKING:
@@ -61,6 +62,13 @@ def check_driver(job: Job, driver: DriverBase, intent: Intent) -> None:
     capabilities, workload = capabilities_of(driver), job.workload
     _check_limits(job, capabilities.data_limits)
     workload._ycsbpy_check_driver(driver)  # noqa: SLF001  ours
+    if (
+        intent.loads
+        and isinstance(workload, ScenarioWorkload)
+        and not capabilities.needs_tikv
+        and capabilities.keeps_data
+    ):
+        workload.check_load_calls()
     if job.outputs.history:
         check_recordable(driver)
     plan = phase_plans(job, load_first=False)[-1]
@@ -90,6 +98,7 @@ def intent_of(job: Job, warn: Say, *, is_new: bool) -> Intent:
         largest_record=settings.largest_record if settings else 0,
         warn=warn,
         longest_key=_longest_key(settings) if settings else 0,
+        is_scenario=job.workload._ycsbpy_is_scenario,  # noqa: SLF001  ours
         verifies=job.existing_data,
         database=job.database,
     )

@@ -5,6 +5,7 @@ from __future__ import annotations
 from contextlib import AsyncExitStack, asynccontextmanager
 from typing import TYPE_CHECKING
 
+from ycsbpy.jobs.scenario_schema import create_schema
 from ycsbpy.jobs.server_checks import user_of
 from ycsbpy.tables.analysis import analyze
 from ycsbpy.tables.deleted_records import noting_deletes
@@ -43,10 +44,13 @@ async def _prepare(running: RunningJob, database: Database, ready: Ready, stack:
         await drop_data(job, table, running.say)
     if table is not None and job.writes:
         presence = await stack.enter_async_context(using(table, user_of(job), running.report, running.stop))
-        await table.catalog.create(table.name)
+        if not ready.workload._ycsbpy_is_scenario or database.capabilities.needs_tikv:  # noqa: SLF001  ours
+            await table.catalog.create(table.name)
         await stack.enter_async_context(noting_deletes(job, driver, table, ready.workload))
         await stack.enter_async_context(noting_inserts(job, driver, table, ready.workload))
     await database.prepare(running, driver)
+    if job.command == "load" or ready.is_new:
+        await create_schema(job, driver, table, running.say)
     return presence
 
 

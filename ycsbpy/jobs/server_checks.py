@@ -16,6 +16,7 @@ from ycsbpy.jobs.conclusion import check_files
 from ycsbpy.jobs.job_checks import check_driver, intent_of
 from ycsbpy.jobs.opening import opened
 from ycsbpy.jobs.plans import phase_plans
+from ycsbpy.jobs.scenario_schema import check_tables
 from ycsbpy.ops import Phase
 from ycsbpy.runner.calls import own_calls_of
 from ycsbpy.runner.phases import try_clients
@@ -124,6 +125,7 @@ async def check_server(running: RunningJob, database: Database, ready: Ready, st
     await stack.enter_async_context(database.guarded(running, driver, intent))
     if database.capabilities.check_server is not None:
         await database.capabilities.check_server(driver, intent)
+    await check_tables(job, table)
     workload = job.workload
     if job.command == "run" and not ready.is_new:
         workload = await _on_existing_records(running, driver, table)

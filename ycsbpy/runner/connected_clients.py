@@ -50,7 +50,8 @@ class ConnectedClients:
         if self.look_ahead is not None:
             self.workload = self.look_ahead.rest_in_python()
         driver = unwrapped(self.driver)
-        if capabilities_of(driver).expects_clients:
+        connect = self.workload._ycsbpy_connect(self.driver, self.plan.phase, self.plan.busy_clients)  # noqa: SLF001
+        if not await self.stop.unless_requested(connect) and capabilities_of(driver).expects_clients:
             await self.stop.unless_requested(_expect_clients(driver, self.plan.busy_clients))
 
     async def serving_engine(self) -> CountingEngine | None:

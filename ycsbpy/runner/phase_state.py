@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.measure.call_counts import CallCounts
+from ycsbpy.measure.call_counts import CallCounts, StatementCounts
 from ycsbpy.measure.collector import ErrorLog, new_recorder
 from ycsbpy.ops import OpKind, Outcome, Phase, Result
 from ycsbpy.runner.batches import BatchedWorkload, check_batches
@@ -99,7 +99,7 @@ class PhaseState:
 
     def draw_in_python(self, workload: Workload) -> None:
         """Let clients in Python take their operations from this workload."""
-        if self.plan.batch > 1:
+        if self.plan.batch > 1 and not workload._ycsbpy_is_scenario:  # noqa: SLF001  it forms its blocks itself
             check_batches(self.driver, workload)
             workload = BatchedWorkload(workload, self.plan.batch, self.plan.count)
         self.workload = workload
@@ -107,7 +107,7 @@ class PhaseState:
     def call_counts(self) -> dict[str, CallCounts]:
         """The tallies so far, of the operations that have occurred."""
         return {
-            name: CallCounts(**tally.sums, events=dict(tally.events))
+            name: CallCounts(**tally.sums, events=dict(tally.events), statements=_statements_of(tally))
             for name, tally in self.tallies.items()
             if any(tally.sums.values())
         }
@@ -119,6 +119,11 @@ class PhaseState:
         if operation.kind == OpKind.READ_MODIFY_WRITE:
             self.inner_recorder.record_dropped(OpKind.READ, due_ns, now_ns)
             self.inner_recorder.record_dropped(OpKind.UPDATE, due_ns, now_ns)
+
+
+def _statements_of(tally: Tally) -> dict[str, StatementCounts]:
+    sent = ((text, counts) for text, counts in tally.statements.items() if counts.count)
+    return {text: StatementCounts(counts.count, counts.failed, counts.sum_ns, counts.max_ns) for text, counts in sent}
 
 
 class AnswerChecks:

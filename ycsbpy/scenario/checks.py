@@ -2,20 +2,18 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING, Any, cast
+from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
-from ycsbpy.errors import ClusterError, DataIntegrityError, RunError, UsageError, YcsbpyError
-from ycsbpy.scenario.awaits import noticing_awaits
-from ycsbpy.scenario.db import Db, check_calls, database_failure
-from ycsbpy.scenario.steps import exception_text, table_of, with_parameters
+from ycsbpy.errors import ClusterError, DataIntegrityError, RunError, YcsbpyError
+from ycsbpy.scenario.db import Db, database_failure, is_mistake
+from ycsbpy.scenario.steps import exception_text, with_parameters
+from ycsbpy.scenario.unmeasured import call_with, unmeasured_db
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
     from ycsbpy.config import Config
-    from ycsbpy.drivers.access import Access
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.scenario.definition import Scenario
 
@@ -28,25 +26,19 @@ async def run_checks(scenario: Scenario, config: Config, driver: DriverBase, say
     Raises ``DataIntegrityError`` if one does not hold, ``ClusterError`` if the data cannot be read, and ``RunError`` if
     a check raises another exception. An empty table proves nothing, so it fails too.
     """
-    table = table_of(scenario, config, driver)
-    table = replace(table, access=cast("Access", _ReadOnly(table.access)), pessimistic=False)
     passed: list[str] = []
     errors: list[YcsbpyError] = []
     for name, step in scenario.checks.items():
         say(f"checking {name} …")
-        db = Db(table, table.access)
         try:
-            if not await db.scan(limit=1, keys_only=True):
-                errors.append(
-                    DataIntegrityError(f"the table {printable(config.text('table'))} is empty; load it first")
-                )
-                break
-            with noticing_awaits() as client:
-                client.db = db
-                seen = await with_parameters(step, scenario, config)(db)
-            check_calls(db)
+            with unmeasured_db(scenario, config, driver, only_reads=True) as db:
+                if await _is_empty(db):
+                    table = printable(config.text("table"))
+                    errors.append(DataIntegrityError(f"the table {table} is empty; load it first"))
+                    break
+                seen = await call_with(db, with_parameters(step, scenario, config))
         except (Exception, SystemExit) as error:  # noqa: BLE001  the other checks still run
-            if failure := database_failure(db):
+            if (failure := database_failure(db)) and not is_mistake(db):
                 errors.append(ClusterError(f"{name} could not read the data: {failure.detail or failure.error}"))
             elif isinstance(error, AssertionError):
                 errors.append(DataIntegrityError(f"{name} does not hold: {exception_text(step, error)}"))
@@ -67,16 +59,5 @@ async def run_checks(scenario: Scenario, config: Config, driver: DriverBase, say
     return "; ".join(passed)
 
 
-@dataclass
-class _ReadOnly:
-    """Passes on all calls but writes."""
-
-    target: Any
-
-    def begin(self, *, pessimistic: bool) -> _ReadOnly:
-        return _ReadOnly(self.target.begin())
-
-    def __getattr__(self, name: str) -> Any:
-        if name.startswith(("put", "delete", "compare")):
-            raise UsageError("a check cannot write")
-        return getattr(self.target, name)
+async def _is_empty(db: Db) -> bool:
+    return not db._table.has_sessions and not await db.scan(limit=1, keys_only=True)  # noqa: SLF001  hidden from users

@@ -9,12 +9,14 @@ from ycsbpy.config.config import Config, Rank, Setting, load_config, make_config
 from ycsbpy.config.property_class import Property, Section
 from ycsbpy.config.values import Kind, shown
 from ycsbpy.errors import PropertyError, UsageError
+from ycsbpy.scenario.definition import RETRIES
 from ycsbpy.scenario.script import Script, is_script, scenario_in
 from ycsbpy.workload.registry import ConfigWithWorkload
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from ycsbpy.config import Command
     from ycsbpy.scenario.definition import Scenario
     from ycsbpy.scenario.workload import ScenarioWorkload
 
@@ -22,7 +24,6 @@ __all__ = ["ScenarioConfig", "configured"]
 
 _DEFAULT = "the scenario"
 """The origin of the values that a scenario sets."""
-_RETRIES = 100
 _REFUSED = {
     "workload": "the scenario is the workload",
     "batch.size": "a scenario makes its own batches, with get_many and put_many",
@@ -30,7 +31,7 @@ _REFUSED = {
     "history": "only operations on single records can be recorded, not those of a scenario",
 }
 _USED = {"workload", "table", "seed", "profile", "ignoremanifest", "presplit", "force", "operationcount",
-         "recordcount", "insertstart", "insertcount", "allowmisses"}  # fmt: skip
+         "recordcount", "insertstart", "insertcount", "allowmisses", "batch.size"}  # fmt: skip
 """The properties of records and operations that are not only for the core workload."""
 
 
@@ -50,6 +51,17 @@ class ScenarioConfig(ConfigWithWorkload):
     def table_properties(self) -> Sequence[str]:
         step = self.scenario.load_step
         return [one.name for one in step.arguments if one.name in self.scenario.parameters] if step else []
+
+    def for_command(self, command: Command) -> Config:
+        from ycsbpy.scenario.blocks import block_size
+
+        if not self.scenario.loads_in_blocks:
+            return self
+        if command != "load" and not self.is_default("batch.size"):
+            return self.without("batch.size").with_warning("batch.size: has no effect: it is for the scenario's load")
+        if command == "load" and not self.was_set("batch.size"):
+            return self.with_value("batch.size", str(block_size(self.integer("recordcount"))), _DEFAULT)
+        return self
 
     def make_workload(self, seed: int) -> ScenarioWorkload:
         from ycsbpy.scenario.workload import ScenarioWorkload
@@ -98,7 +110,7 @@ def _with_defaults(config: Config, scenario: Scenario, extra: Sequence[Property]
         values.setdefault("tikv.type", "txn")
     given = config.rank("tikv.type") >= Rank.FILE or "tikv.type" not in values
     if (config.text("tikv.type") if given else values["tikv.type"]) == "txn":
-        values.setdefault("txn.retries", _RETRIES)
+        values.setdefault("txn.retries", RETRIES)
     try:
         defaults = make_config(values, extra=extra)
     except PropertyError as error:
@@ -115,11 +127,11 @@ def _check(config: Config, scenario: Scenario) -> None:
     from ycsbpy.scenario.steps import with_parameters
 
     for name, reason in _REFUSED.items():
-        if not config.is_default(name):
+        if not config.is_default(name) and not (name == "batch.size" and scenario.loads_in_blocks):
             raise config.error(name, reason)
     if scenario.atomic and config.text("tikv.type") != "raw":
         raise config.error("tikv.type", "is txn, but atomic=True and compare-and-swap are only for raw data")
-    for step in filter(None, (scenario.load_step, *scenario.operations.values(), *scenario.checks.values())):
+    for step in scenario.steps:
         with_parameters(step, scenario, config)
 
 

@@ -11,16 +11,17 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from ycsbpy._native.workload import DbCalls
-from ycsbpy.drivers.access import AccessError
-from ycsbpy.errors import UsageError
+from ycsbpy.drivers.access import ISOLATION_LEVELS, AccessError
+from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.ops import Outcome, Result
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine
 
-    from ycsbpy.drivers.access import Access, Pair
+    from ycsbpy._native.channels import Rows
+    from ycsbpy.drivers.access import Pair
 
-__all__ = ["Db", "MissingAwaitError", "Table", "check_calls", "database_failure"]
+__all__ = ["Db", "MissingAwaitError", "Table", "check_calls", "database_failure", "is_mistake"]
 
 Answer = TypeVar("Answer")
 
@@ -42,21 +43,39 @@ class MissingAwaitError(UsageError):
 
 @dataclass(frozen=True, slots=True)
 class Table:
-    """A table, and the rules for its transactions. They are repeated ``retries`` times, for ``seconds`` at most."""
+    """A table, and the rules for its transactions. They are repeated ``retries`` times, for ``seconds`` at most.
 
-    access: Access
+    If it ``has_sessions``, the ``access`` is a ``drivers.sessions.Sessions``. Otherwise it is an ``Access``.
+    """
+
+    access: Any
     is_raw: bool
     has_transactions: bool
     pessimistic: bool
     retries: int
     seconds: float
+    has_sessions: bool = False
+    database: str = ""
+    is_rehearsal: bool = False
+
+    def mode(self, asked: bool | str) -> dict[str, object]:
+        """The arguments of ``begin`` for a transaction: ``True``, a kind of TiKV, or an isolation level."""
+        pessimistic = self.pessimistic if asked is True else asked == "pessimistic"
+        if self.has_sessions:
+            return {"pessimistic": pessimistic, "isolation": "" if asked is True else asked}
+        if asked in ISOLATION_LEVELS and not self.is_rehearsal:
+            raise NotSupportedError(
+                f'{self.database} has no isolation level "{asked}"; write transaction="optimistic" or "pessimistic"'
+            )
+        return {"pessimistic": pessimistic}
 
 
 class Db(DbCalls):
-    """The table, as the functions of a scenario see it. Await each call; ``asyncio.gather`` makes several at once.
+    """The database, as the functions of a scenario see it. Await each call; ``asyncio.gather`` makes several at once.
 
-    Keys and values are ``bytes``, and no key leaves the table. An absent key is an answer. A call that fails raises an
-    exception, and the operation counts as failed even if you catch it.
+    Keys and values are ``bytes``, and no key leaves the table; ``sql`` and ``command`` reach whatever they name. An
+    absent key is an answer. A call that fails raises an exception, and the operation counts as failed even if you catch
+    it.
     """
 
     __slots__ = ()
@@ -102,17 +121,47 @@ class Db(DbCalls):
                 return
             start, end = (start, last) if reverse else (last + b"\0", end)
 
+    def sql(self, text: str, /, *values: object) -> Coroutine[Any, Any, Rows]:
+        """Run a statement on PostgreSQL or MySQL, with ``values`` for its marks ``$1``, ``$2`` and so on. The answer is
+        a list of tuples, whose ``changed`` counts the rows that were inserted, updated or deleted."""
+        try:
+            sql = self._calls.sql
+        except AttributeError:
+            raise NotSupportedError(f"{self._table.database} has no SQL; db.sql needs PostgreSQL or MySQL") from None
+        return self._with_rows(sql(text, values))
+
+    def command(self, *words: object) -> Coroutine[Any, Any, Any]:
+        """Send a command. Redis takes its words, or a list of commands as one pipeline; it answers with ``bytes``,
+        numbers, lists and ``None``. MongoDB takes the command's document, and answers with one."""
+        try:
+            command = self._calls.command
+        except AttributeError:
+            database = self._table.database
+            raise NotSupportedError(f"{database} has no commands; db.command needs Redis or MongoDB") from None
+        return self._with_reply(command(words))
+
     def transaction(
-        self, work: Callable[..., Awaitable[Answer]], /, *arguments: object, pessimistic: bool | None = None
+        self,
+        work: Callable[..., Awaitable[Answer]],
+        /,
+        *arguments: object,
+        pessimistic: bool | None = None,
+        isolation: str = "",
     ) -> Coroutine[Any, Any, Answer]:
         """Call ``work(db, *arguments)`` with the ``db`` of a new transaction, commit, and return its result. After a
-        conflict it is called again. This is for operations that are more than one transaction."""
+        conflict it is called again. This is for operations that are more than one transaction. On an SQL server,
+        ``isolation`` names a level, such as ``"serializable"``."""
         table = self._table
-        if self._calls is not table.access:
+        if hasattr(self._calls, "end_record"):  # a block of a load is one transaction anyway
+            return self._combined(work(self, *arguments), 0)
+        if self._outer is not None:
             raise UsageError("this is a transaction already")
+        if isolation and isolation not in ISOLATION_LEVELS:
+            raise UsageError(f"isolation must be one of {', '.join(ISOLATION_LEVELS)}, not {isolation!r:.40}")
         if not table.is_raw:
-            locks = table.pessimistic if pessimistic is None else pessimistic
-            return self._combined(self._committed(work, arguments, locks), 1)
+            kind = "pessimistic" if pessimistic else "optimistic"
+            mode = table.mode(isolation or pessimistic is None or kind)
+            return self._combined(self._committed(work, arguments, mode), 1)
         if not table.has_transactions:
             raise UsageError("db.transaction needs transactional data; write Scenario(…, transactions=True)")
         return self._combined(work(self, *arguments), 0)
@@ -175,11 +224,19 @@ def check_calls(db: Db) -> None:
         raise db._forgotten
 
 
-def database_failure(db: Db) -> Result | None:
-    """The result of an operation if one of its calls has failed. It is ``UNKNOWN`` if a part may be written."""
-    if db._failure is None:
+def database_failure(db: Db, error: AccessError | None = None) -> Result | None:
+    """The result of an operation if one of its calls has failed, or if its transaction has failed with ``error``. It
+    is ``UNKNOWN`` if a part may be written."""
+    failure = error or db._failure
+    if failure is None:
         return None
-    return db._failure.result._replace(outcome=Outcome.UNKNOWN) if db._writes else db._failure.result
+    has_written = db._writes > 0 or (db._table.has_sessions and db._calls.has_committed)
+    return failure.result._replace(outcome=Outcome.UNKNOWN) if has_written else failure.result
+
+
+def is_mistake(db: Db, error: AccessError | None = None) -> bool:
+    """Whether that failure is a statement or command that the user must correct."""
+    return bool(getattr(error or db._failure, "is_mistake", False))
 
 
 def _check_new_event(event: object, others: int) -> None:

@@ -13,17 +13,23 @@ from ycsbpy.config.masking import remember
 from ycsbpy.config.properties import find_property
 from ycsbpy.config.property_class import Property
 from ycsbpy.config.values import Kind, shown
+from ycsbpy.drivers.access import ISOLATION_LEVELS
 from ycsbpy.errors import UsageError
 from ycsbpy.ops import TOTAL
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-__all__ = ["Function", "Scenario", "Step"]
+__all__ = ["RETRIES", "Function", "Scenario", "Step"]
 
 Function = Callable[..., Coroutine[Any, Any, Any]]
 Decorated = TypeVar("Decorated", bound=Function)
-Mode = bool | Literal["optimistic", "pessimistic"]
+Mode = (
+    bool | Literal["optimistic", "pessimistic", "read uncommitted", "read committed", "repeatable read", "serializable"]
+)
+
+RETRIES = 100
+"""How often a transaction is repeated, unless ``txn.retries`` says otherwise."""
 
 _NAME = re.compile(r"[A-Za-z_][A-Za-z0-9_]{0,39}")
 _KINDS = {bool: Kind.BOOL, int: Kind.INT, float: Kind.FLOAT, str: Kind.TEXT}
@@ -48,6 +54,9 @@ class Scenario:
     a step has ``transaction``, or with ``transactions``; otherwise they are raw. Without ``read_timestamps``, a ``get``
     of transactional data outside a transaction asks PD for no timestamp. ``atomic`` is TiKV's mode for raw data that
     ``compare_and_swap`` needs. ``properties`` are further defaults, such as ``{"threadcount": 64}``.
+
+    ``tables`` names what the schema and the load create with ``db.sql`` or ``db.command``: tables, collections, or
+    prefixes of keys on Redis. ``drop`` deletes nothing else.
     """
 
     def __init__(
@@ -55,12 +64,16 @@ class Scenario:
         name: str,
         *,
         recordcount: int = 1000,
+        tables: Sequence[str] = (),
         transactions: bool = False,
         read_timestamps: bool = True,
         atomic: bool = False,
         properties: Mapping[str, object] | None = None,
     ) -> None:
+        if isinstance(tables, str) or not all(isinstance(table, str) and table for table in tables):
+            raise UsageError(f'tables must be a list of names, such as ["account"], not {tables!r:.40}')
         self.name = name
+        self.tables = tuple(dict.fromkeys(tables))
         self.read_timestamps = read_timestamps
         self.atomic = atomic
         self.properties = {"table": name, "recordcount": recordcount, "operationcount": 1000, **(properties or {})}
@@ -68,6 +81,8 @@ class Scenario:
         self.operations: dict[str, Step] = {}
         self.load_step: Step | None = None
         self.checks: dict[str, Step] = {}
+        self.schema_steps: dict[str, Step] = {}
+        self.lookups: dict[str, Step] = {}
         self._transactions = transactions
 
     def __repr__(self) -> str:
@@ -78,6 +93,17 @@ class Scenario:
         """Whether the scenario is written for transactional data."""
         steps = (self.load_step, *self.operations.values())
         return self._transactions or any(step.transaction for step in steps if step)
+
+    @property
+    def loads_in_blocks(self) -> bool:
+        """Whether an operation of the load has several records, as it has for the tables of a schema."""
+        return bool(self.schema_steps and self.tables)
+
+    @property
+    def steps(self) -> list[Step]:
+        """All functions that were declared."""
+        named = (self.schema_steps, self.lookups, self.operations, self.checks)
+        return [*filter(None, [self.load_step]), *(step for steps in named for step in steps.values())]
 
     def parameter(
         self,
@@ -119,7 +145,8 @@ class Scenario:
         ``-p weight.NAME=N`` changes.
 
         With ``transaction``, the function is one transaction, and is called again with the same draws after a conflict.
-        Write ``"optimistic"``, ``"pessimistic"``, or ``True`` to let ``tikv.pessimistic`` decide.
+        Write ``"optimistic"``, ``"pessimistic"``, or ``True`` to let ``tikv.pessimistic`` decide. With ``db.sql``,
+        write an isolation level such as ``"serializable"``, or ``True`` for the server's default.
         """
 
         def add(function: Function) -> Function:
@@ -152,6 +179,20 @@ class Scenario:
 
         return add if function is None else add(function)
 
+    def schema(self, function: Decorated, /) -> Decorated:
+        """Decorate ``async def NAME(db)``, which creates the scenario's ``tables``. A load calls it first."""
+        _put(self.schema_steps, _step(function, ("db",), "", transaction=False))
+        return function
+
+    def before_run(self, function: Decorated, /) -> Decorated:
+        """Decorate ``async def NAME(db)``, which reads what the operations need, such as the ids of an application's
+        customers. It is called before the clock starts. Each operation with an argument ``NAME`` gets its result."""
+        step = _step(function, ("db",), "", transaction=False)
+        if step.name in self.parameters or find_property(step.name.lower()) is not None:
+            raise UsageError(f"{step.name} is a parameter or a property already; choose another name")
+        _put(self.lookups, step)
+        return function
+
     @overload
     def check(self, function: Decorated, /) -> Decorated: ...
     @overload
@@ -172,8 +213,11 @@ def _step(function: Function, first: tuple[str, ...], name: str, transaction: Mo
     arguments = tuple(inspect.signature(function).parameters.values())
     if not inspect.iscoroutinefunction(function) or len(arguments) < len(first):
         raise UsageError(f"write async def {name}({', '.join(first)})")
-    if transaction not in (False, True, "optimistic", "pessimistic"):
-        raise UsageError(f'{name}: transaction must be True, "optimistic" or "pessimistic", not {transaction!r:.40}')
+    if transaction not in (False, True, "optimistic", "pessimistic", *ISOLATION_LEVELS):
+        raise UsageError(
+            f'{name}: transaction must be True, "optimistic", "pessimistic" or an isolation level such as '
+            f'"serializable", not {transaction!r:.40}'
+        )
     if not isinstance(weight, int | float) or not 0 <= weight < math.inf:
         raise UsageError(f"{name}: weight must be a number, 0 or more, not {weight!r:.40}")
     named = (one for one in arguments[len(first) :] if one.kind not in (one.VAR_POSITIONAL, one.VAR_KEYWORD))

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import textwrap
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config.masking import safe_text
+from ycsbpy.config.values import printable
 from ycsbpy.errors import RunError
 from ycsbpy.ops import Phase
 from ycsbpy.scenario.rehearsal import Rehearsal
@@ -27,32 +29,46 @@ _SHOWN_CALLS = 20
 _SHOWN_KEYS = 5
 _KEY_BYTES = 64
 _VALUE_BYTES = 20
+_TEXT_WIDTH = 66
 
 
 def dry_run_lines(
-    scenario: Scenario, config: Config, workload: Workload, records: range, commands: Collection[str]
+    scenario: Scenario,
+    config: Config,
+    workload: Workload,
+    records: range,
+    commands: Collection[str],
+    calls: Collection[str],
 ) -> Iterator[str]:
-    """The lines for ``load``, ``run`` or both. After the last one, raises ``RunError`` if an operation has failed."""
+    """The lines for ``load``, ``run`` or both. ``calls`` are the kinds of call that the database has. After the
+    last line, raises ``RunError`` if an operation has failed."""
     weights = {name: config.number(f"weight.{name}") for name in scenario.operations}
     data = "raw" if config.text("tikv.type") == "raw" else "transactional"
-    yield f"table    {workload.table}, {data} data"
+    if scenario.tables:
+        yield f"tables   {printable(', '.join(scenario.tables), 400)}"
+    elif "keys" in calls:
+        yield f"table    {workload.table}, {data} data"
     for name, parameter in scenario.parameters.items():
         yield f"-p       {name}={config.everything()[name]}  {parameter.meaning}".rstrip()
     if scenario.checks:
         yield f"checks   {', '.join(scenario.checks)}"
-    rehearsal, shown = Rehearsal(scenario, config, workload.seed or 0), []
+    rehearsal, shown = Rehearsal(scenario, config, workload.seed or 0, calls), []
+    for step in scenario.schema_steps.values():
+        created = rehearsal.perform(step, Phase.LOAD, [0])
+        shown += [(one, "the schema") for one in created if "load" in commands or one.result.outcome]
     if scenario.load_step:
         numbers = records[: _LOADED if "run" in commands else _FIRST_OPERATIONS]
         loaded = rehearsal.perform(scenario.load_step, Phase.LOAD, numbers)
         wanted = _FIRST_OPERATIONS if "load" in commands else 0
         shown += [(one, "the load") for place, one in enumerate(loaded) if place < wanted or one.result.outcome]
-        if "run" in commands:
+        if "run" in commands and any(one.written for one in loaded):
             yield f"answers  from memory, with {len(loaded):,} of {counted(len(records), 'record')}"
     for number, name in _examples(workload) if "run" in commands else ():
         share = f"{100 * weights[name] / sum(weights.values()):.3g}% of the run"
         shown += [(one, share) for one in rehearsal.perform(scenario.operations[name], Phase.RUN, [number])]
     for operation, part in shown:
-        yield f"\n{operation.name} ({part}), number {operation.number}"
+        number_text = "" if part == "the schema" else f", number {operation.number}"
+        yield f"\n{operation.name} ({part}){number_text}"
         yield from _operation_lines(operation)
     yield ""
     if failed := [operation.name for operation, _ in shown if operation.result.outcome]:
@@ -78,6 +94,8 @@ def _operation_lines(operation: Rehearsed) -> Iterator[str]:
             yield f"{'':14}{line}" if place else f"  {call.name:11} {line}".rstrip() + options
     if len(operation.calls) > _SHOWN_CALLS:
         yield f"  and {counted(len(operation.calls) - _SHOWN_CALLS, 'more call')}"
+    if operation.needs_server:
+        yield "  what follows depends on the server's answers"
     if operation.result.outcome:
         yield f"  failed: {safe_text(operation.result.detail or operation.result.error)}"
 
@@ -101,9 +119,29 @@ def _call_lines(call: Call) -> list[str]:
         case "compare_and_swap":
             _, old, new = call.arguments
             lines = [f"{_key(first)} = {_value(new)} if {_value(old)} -> {call.answer[0]}"]
+        case "sql":
+            lines = textwrap.wrap(printable(" ".join(first.split()), 2000), _TEXT_WIDTH)
+            values = ", ".join(f"${number} = {_shown(value)}" for number, value in enumerate(call.arguments[1], 1))
+            return [*lines, *textwrap.wrap(values, _TEXT_WIDTH, max_lines=_SHOWN_KEYS, placeholder=" …")]
+        case "command":
+            is_pipeline = len(first) == 1 and isinstance(first[0], list)
+            commands = first[0] if is_pipeline else [first]
+            lines = [printable(" ".join(map(_word, words)), 2 * _TEXT_WIDTH) for words in commands]
         case _:
             lines = []
     return [*lines[:_SHOWN_KEYS], f"and {len(lines) - _SHOWN_KEYS:,} more"] if lines[_SHOWN_KEYS:] else lines or [""]
+
+
+def _shown(value: object) -> str:
+    """A value for a mark of a statement."""
+    if isinstance(value, str | bytes) and len(value) > _VALUE_BYTES:
+        return f"{value[:_VALUE_BYTES]!r}…"
+    return repr(value) if isinstance(value, str | bytes) else str(value)
+
+
+def _word(word: object) -> str:
+    """A word of a command of Redis, or MongoDB's document."""
+    return word if isinstance(word, str) and len(word) <= _KEY_BYTES and word.split() == [word] else _shown(word)
 
 
 def _key(key: bytes) -> str:

@@ -1,4 +1,7 @@
-"""Does operations of a scenario in memory, and notes their calls: for dry runs, and to see what a load will write."""
+"""Does operations of a scenario in memory, and notes their calls: for dry runs, and to see what a load will write.
+
+Only a server can answer statements and commands. Here they get empty answers, and an operation may end at one.
+"""
 
 from __future__ import annotations
 
@@ -7,26 +10,31 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
 from functools import partial
-from typing import TYPE_CHECKING, Any, NamedTuple, cast
+from typing import TYPE_CHECKING, Any, NamedTuple
 
+from ycsbpy._native.channels import Rows
 from ycsbpy.drivers.access import refusal
 from ycsbpy.drivers.memory import MemoryDriver
+from ycsbpy.errors import NotSupportedError
 from ycsbpy.ops import Operation, Outcome, Result
 from ycsbpy.scenario.awaits import noticing_awaits
 from ycsbpy.scenario.steps import Performer, table_of, with_parameters
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping
+    from collections.abc import Collection, Iterable, Mapping
 
     from ycsbpy.config import Config
-    from ycsbpy.drivers.access import Access
     from ycsbpy.ops import Phase
-    from ycsbpy.scenario.definition import Scenario, Step
+    from ycsbpy.scenario.definition import Function, Scenario, Step
 
-__all__ = ["Call", "Rehearsal", "Rehearsed"]
+__all__ = ["ALL_CALLS", "Call", "Rehearsal", "Rehearsed"]
 
 _SECONDS = 2.0
 _MOST_BYTES = 1 << 26
+_OWN_CALLS = ("sql", "command")
+ALL_CALLS = frozenset({"keys", *_OWN_CALLS})
+_WHATEVER_THE_ANSWER = ("raised_NameError", "raised_MissingAwaitError", "raised_NotSupportedError", "raised_UsageError")
+"""The failures of an operation that no answer of a server causes."""
 
 
 class Call(NamedTuple):
@@ -45,6 +53,8 @@ class Rehearsed(NamedTuple):
     number: int
     calls: list[Call]
     result: Result
+    needs_server: bool = False
+    """Whether it has ended early, because it lacks what only a server can answer. That is no failure."""
 
     @property
     def written(self) -> dict[bytes, bytes]:
@@ -61,11 +71,13 @@ class Rehearsed(NamedTuple):
 class Rehearsal:
     """A table in memory, which keeps its data from one ``perform`` to the next."""
 
-    def __init__(self, scenario: Scenario, config: Config, seed: int) -> None:
+    def __init__(self, scenario: Scenario, config: Config, seed: int, calls: Collection[str] = ALL_CALLS) -> None:
+        """``calls`` are the kinds of call that the database has, as in ``Capabilities.scenario_calls``."""
         self._scenario, self._config, self._seed = scenario, config, seed
         self._calls: list[Call] = []
         table = table_of(scenario, config, MemoryDriver())
-        self._table = replace(table, access=cast("Access", _Noting(table.access, self._calls, table.is_raw)))
+        noting = _Noting(table.access, self._calls, table.is_raw, calls)
+        self._table = replace(table, access=noting, database="this database", is_rehearsal="sql" in calls)
 
     def perform(self, step: Step, phase: Phase, numbers: Iterable[int]) -> list[Rehearsed]:
         """Do operations one after another. This ends early at a failure, after 2 seconds, or after 64 MiB."""
@@ -73,7 +85,11 @@ class Rehearsal:
             return thread.submit(asyncio.run, self._perform(step, phase, numbers)).result()
 
     async def _perform(self, step: Step, phase: Phase, numbers: Iterable[int]) -> list[Rehearsed]:
-        performer = Performer(step, with_parameters(step, self._scenario, self._config), self._table, self._seed, phase)
+        function = with_parameters(step, self._scenario, self._config)
+        if step in self._scenario.schema_steps.values():
+            function = partial(_without_draw, function)
+        performer = Performer(step, function, self._table, self._seed, phase)
+        has_lookups = any(argument.name in self._scenario.lookups for argument in step.arguments)
         done, size, deadline = [], 0, time.monotonic() + _SECONDS
         for number in numbers:
             self._calls.clear()
@@ -83,11 +99,19 @@ class Rehearsal:
                         result = await performer.perform(Operation(number, 0, b""))
             except TimeoutError:
                 result = Result(Outcome.FAILED, error="timeout", detail=f"{step.name} did not end within tikv.timeout")
-            done.append(Rehearsed(step.name, number, self._calls.copy(), result))
+            lacks_answers = has_lookups or any(call.name in _OWN_CALLS for call in self._calls)
+            needs_server = lacks_answers and bool(result.outcome) and result.error not in _WHATEVER_THE_ANSWER
+            if needs_server:
+                result = Result(Outcome.OK)
+            done.append(Rehearsed(step.name, number, self._calls.copy(), result, needs_server))
             size += sum(map(len, done[-1].written.values()))
             if result.outcome or size > _MOST_BYTES or time.monotonic() > deadline:
                 break
         return done
+
+
+async def _without_draw(function: Function, db: object, _draw: object) -> None:
+    await function(db)
 
 
 @dataclass
@@ -97,6 +121,7 @@ class _Noting:
     target: Any
     calls: list[Call]
     is_raw: bool
+    own_calls: Collection[str]
     locks: bool = False
 
     def begin(self, *, pessimistic: bool) -> _Noting:
@@ -104,7 +129,18 @@ class _Noting:
         return replace(self, target=self.target.begin(pessimistic=pessimistic), locks=pessimistic)
 
     def __getattr__(self, name: str) -> Any:
-        return partial(self._call, name)
+        if name not in _OWN_CALLS:
+            if "keys" not in self.own_calls and name.startswith(("get", "put", "delete", "scan", "compare")):
+                instead = " or ".join(f"db.{call}(…)" for call in sorted(self.own_calls))
+                raise NotSupportedError(f"this database has no calls on keys and values; write {instead}")
+            return partial(self._call, name)
+        if name not in self.own_calls:
+            raise AttributeError(name)
+        return partial(self._own_call, name)
+
+    async def _own_call(self, name: str, *arguments: Any) -> Rows | None:
+        self.calls.append(Call(name, arguments, {}))
+        return Rows() if name == "sql" else None
 
     async def _call(self, name: str, *arguments: Any, **options: Any) -> Any:
         if not self.is_raw and (name == "compare_and_swap" or options.get("ttl")):

@@ -127,10 +127,10 @@ def place_of(function: Function) -> str:
     return f"{Path(code.co_filename).name}:{code.co_firstlineno}" if code else repr(function)
 
 
-def located(error: BaseException, file: str) -> str:
-    """An exception in one line, after the last line of ``file`` that led to it."""
+def located(error: BaseException, file: str, message: str = "") -> str:
+    """An exception or its ``message`` in one line, after the last line of ``file`` that led to it."""
     lines = [line for frame, line in traceback.walk_tb(error.__traceback__) if frame.f_code.co_filename == file]
     where = Path(file).name + (f":{lines[-1]}" if lines else "")
-    text = " ".join(safe_data(str(error)).split())
-    kind = "" if text and isinstance(error, YcsbpyError | AssertionError) else type(error).__name__
+    text = " ".join(safe_data(message or str(error)).split())
+    kind = "" if message or (text and isinstance(error, YcsbpyError | AssertionError)) else type(error).__name__
     return printable(": ".join(filter(None, (where, kind, text))), 400)

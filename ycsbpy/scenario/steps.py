@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -9,14 +10,18 @@ from typing import TYPE_CHECKING
 from ycsbpy._native.workload import DrawSource, StepCall
 from ycsbpy.drivers.access import AccessError
 from ycsbpy.drivers.base import Driver
+from ycsbpy.drivers.sessions import Sessions, StatementError
 from ycsbpy.errors import NotSupportedError, UsageError, did_you_mean
 from ycsbpy.ops import Outcome, Phase, Result
 from ycsbpy.scenario.awaits import CLIENT
-from ycsbpy.scenario.db import Db, MissingAwaitError, Table, database_failure
+from ycsbpy.scenario.db import Db, MissingAwaitError, Table, database_failure, is_mistake
+from ycsbpy.scenario.definition import RETRIES
 from ycsbpy.scenario.script import file_of, located, place_of
 from ycsbpy.scenario.unawaited import unawaited_line
 
 if TYPE_CHECKING:
+    from collections.abc import Mapping
+
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.scenario.definition import Function, Scenario, Step
@@ -31,21 +36,35 @@ def table_of(scenario: Scenario, config: Config, driver: DriverBase) -> Table:
     if not isinstance(driver, Driver):
         raise NotSupportedError(f"{driver.name} has no calls on keys and values, which a scenario needs")
     timestamps = config.boolean("scenario.readtimestamps")
-    return Table(
-        driver.access(config.text("table"), atomic=scenario.atomic, read_timestamps=timestamps),
+    access = driver.access(config.text("table"), atomic=scenario.atomic, read_timestamps=timestamps)
+    table = Table(
+        access,
         is_raw=config.text("tikv.type") == "raw",
         has_transactions=scenario.has_transactions,
         pessimistic=config.boolean("tikv.pessimistic"),
         retries=config.integer("txn.retries"),
         seconds=config.number("tikv.timeout"),
+        database="TiKV" if driver.needs_tikv else driver.name,
     )
+    if not isinstance(access, Sessions):
+        return table
+    retries = table.retries if config.was_set("txn.retries") else RETRIES
+    return replace(table, is_raw=False, retries=retries, seconds=access.seconds, has_sessions=True)
 
 
-def with_parameters(step: Step, scenario: Scenario, config: Config) -> Function:
-    """The function of a step, with the values of its parameters. Raises ``UsageError`` for an unknown one."""
+def with_parameters(
+    step: Step, scenario: Scenario, config: Config, found: Mapping[str, object] | None = None
+) -> Function:
+    """The function of a step, with the values of its parameters. ``found`` has the results of the functions of
+    ``before_run``, if they were called. Raises ``UsageError`` for an unknown parameter."""
     values = {}
     for argument in step.arguments:
         name = argument.name
+        if name in scenario.lookups:
+            if step not in scenario.operations.values():
+                raise UsageError(f"{place_of(step.function)}: {step.name}: only operations get the result of {name}")
+            values[name] = (found or {}).get(name)
+            continue
         if name not in scenario.parameters and argument.default is not argument.empty:
             continue
         if name not in config.settings:
@@ -60,20 +79,27 @@ def with_parameters(step: Step, scenario: Scenario, config: Config) -> Function:
 class Performer(StepCall):
     """Does the operations of a step, and counts their calls. ``function`` is that of ``with_parameters``."""
 
-    def __init__(self, step: Step, function: Function, table: Table, seed: int, phase: Phase) -> None:
+    def __init__(
+        self, step: Step, function: Function, table: Table, seed: int, phase: Phase, *, is_block: bool = False
+    ) -> None:
         self._step = step
         self._is_transaction = bool(step.transaction) and not table.is_raw
-        pessimistic = None
-        if self._is_transaction:
-            pessimistic = table.pessimistic if step.transaction is True else step.transaction == "pessimistic"
-        super().__init__(function, table, DrawSource(seed, phase), pessimistic, db_type=Db, client=CLIENT, done=_DONE)
+        mode = table.mode(step.transaction) if self._is_transaction else None
+        if mode is not None and is_block:
+            mode["is_block"] = True
+        super().__init__(function, table, DrawSource(seed, phase), mode, db_type=Db, client=CLIENT, done=_DONE)
+        if table.has_sessions:
+            self.tally.statements = table.access.statements
 
     def _failed(self, db: Db, error: BaseException) -> Result:
-        if self._is_transaction and isinstance(error, AccessError):
-            return error.result
-        return database_failure(db) or Result(
-            Outcome.FAILED, error=f"raised_{type(error).__name__}", detail=exception_text(self._step, error)
-        )
+        of_transaction = error if self._is_transaction and isinstance(error, AccessError) else None
+        failure = database_failure(db, of_transaction)
+        if failure is None:
+            name = f"raised_{type(error).__name__}"
+            return Result(Outcome.FAILED, error=name, detail=exception_text(self._step, error))
+        if is_mistake(db, of_transaction):
+            return failure._replace(detail=exception_text(self._step, of_transaction or db._failure or error))  # noqa: SLF001
+        return failure
 
 
 def exception_text(step: Step, error: BaseException) -> str:
@@ -84,4 +110,8 @@ def exception_text(step: Step, error: BaseException) -> str:
         line = (unawaited_line(step.function) if error.is_of_db else None) or error.line
         place = f"{Path(line[0]).name}:{line[1]}" if line else place_of(step.function)
         return f"{place}: in {step.name}, {error}"
+    if isinstance(error, StatementError) and error.line is not None:
+        return f"{Path(error.line[0]).name}:{error.line[1]}: {error.result.detail}"
+    if isinstance(error, AccessError):
+        return located(error, file_of(step.function), error.result.detail)
     return located(error, file_of(step.function))

@@ -13,10 +13,12 @@ from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.errors import NotSupportedError
 from ycsbpy.ops import KIND_NAMES, Phase
+from ycsbpy.scenario.blocks import Blocks
 from ycsbpy.scenario.checks import run_checks
 from ycsbpy.scenario.dry_run import dry_run_lines
-from ycsbpy.scenario.rehearsal import Rehearsal
+from ycsbpy.scenario.rehearsal import ALL_CALLS, Rehearsal
 from ycsbpy.scenario.steps import Performer, table_of, with_parameters
+from ycsbpy.scenario.unmeasured import call_once
 from ycsbpy.workload.base import Workload
 
 if TYPE_CHECKING:
@@ -41,7 +43,10 @@ class ScenarioWorkload(StepSource, Workload):
     """Each step is a kind of operation. The load step is the last one."""
 
     describes_table = True
+    _ycsbpy_is_scenario = True
     seed: int
+    _calls_of_database = ALL_CALLS
+    """For a dry run; all of them until the database is known."""
 
     def __init__(self, scenario: Scenario, config: Config, seed: int, script: Script | None = None) -> None:
         self.scenario, self.config, self.seed, self.script = scenario, config, seed, script
@@ -53,11 +58,15 @@ class ScenarioWorkload(StepSource, Workload):
         self._first = config.integer("insertstart")
         super().__init__(seed, weights, _FIRST_KIND, len(self.kind_names) - 1, self._first)
         self.needs_load = scenario.load_step is not None
+        self._found: dict[str, object] = {}
+        """The results of the functions of ``before_run``. Workloads with other seeds share them."""
         self.checks_table = bool(scenario.checks)
+        self._blocks = Blocks(self.records, config.integer("batch.size"), seed) if scenario.loads_in_blocks else None
+        self.batches = scenario.loads_in_blocks
 
     def loaded_operations(self) -> int:
         shard = Shard.parse(self.config.text("shard")) if self.config.value("shard") else WHOLE
-        return shard.share(self._loaded_records())
+        return shard.share(self._loaded_records()) * (self._blocks.size if self._blocks else 1)
 
     def operation_names(self, phase: Phase) -> Sequence[str]:
         if phase == Phase.LOAD:
@@ -69,25 +78,64 @@ class ScenarioWorkload(StepSource, Workload):
         calls = {}
         for kind, step in enumerate(self._steps, _FIRST_KIND):
             counted = replace(table, access=table.access.counted_as(kind))
-            function = with_parameters(step, self.scenario, self.config)
-            calls[kind] = Performer(step, function, counted, self.seed, phase).perform
+            function = with_parameters(step, self.scenario, self.config, self._found)
+            if step is self.scenario.load_step and self._blocks is not None:
+                calls[kind] = self._blocks.performer(step, function, counted).perform
+            else:
+                calls[kind] = Performer(step, function, counted, self.seed, phase).perform
         return calls
+
+    async def create_schema(self, driver: DriverBase, say: Callable[[str], None]) -> None:
+        """Raises ``RunError`` for a mistake of the scenario, and ``ClusterError`` if the database fails."""
+        for name, step in self.scenario.schema_steps.items():
+            say(f"creating the schema: {name} …")
+            await call_once(step, self.scenario, self.config, driver, only_reads=False)
+
+    async def _ycsbpy_connect(self, driver: DriverBase, phase: Phase, clients: int) -> bool:
+        own_tables = capabilities_of(driver).own_tables
+        if phase != Phase.LOAD:
+            for name, step in self.scenario.lookups.items():
+                if name not in self._found:
+                    self._found[name] = await call_once(step, self.scenario, self.config, driver, only_reads=True)
+        elif self._blocks is not None and own_tables is not None and not self.config.boolean("ignoremanifest"):
+            self._blocks.log = await own_tables(driver).load_log(self.table)
+        table = table_of(self.scenario, self.config, driver)
+        if table.has_sessions:
+            await table.access.connect(clients)
+        return table.has_sessions
 
     def _ycsbpy_check_driver(self, driver: DriverBase) -> None:
         if not isinstance(driver, Driver) or not capabilities_of(driver).has_access:
             raise NotSupportedError(f"the driver {driver.name} has no calls on keys and values, which scenarios need")
+        self._calls_of_database = capabilities_of(driver).scenario_calls
+        if self.scenario.tables and capabilities_of(driver).own_tables is None and driver.keeps_data:
+            database = "TiKV" if driver.needs_tikv else driver.name
+            raise NotSupportedError(f"{database} has only calls on keys, and this scenario has tables of its own")
         for step in self._steps:
             with_parameters(step, self.scenario, self.config)
+
+    def check_load_calls(self) -> None:
+        """Raise ``NotSupportedError`` if the load of a script begins with a call that the database lacks."""
+        if self.script is None:
+            return
+        scenario = self._stand_in
+        rehearsal = Rehearsal(scenario, self.config, self.seed, self._calls_of_database)
+        for step in filter(None, (*scenario.schema_steps.values(), scenario.load_step)):
+            for done in rehearsal.perform(step, Phase.LOAD, self.records[:1]):
+                if done.result.error == "raised_NotSupportedError":
+                    raise NotSupportedError(done.result.detail)
 
     async def check_table(self, driver: DriverBase, say: Callable[[str], None]) -> str:
         return await run_checks(self.scenario, self.config, driver, say)
 
     def dry_run(self, commands: Collection[str]) -> Iterable[str]:
         yield f"scenario {self.script.path if self.script else self.scenario.name}"
-        yield from dry_run_lines(self.scenario, self.config, self, self.records, commands)
+        yield from dry_run_lines(self.scenario, self.config, self, self.records, commands, self._calls_of_database)
 
     def with_seed(self, seed: int) -> Self:
-        return type(self)(self.scenario, self.config, seed, self.script)
+        other = type(self)(self.scenario, self.config, seed, self.script)
+        other._found = self._found  # noqa: SLF001  of the same class
+        return other
 
     @property
     def records(self) -> range:

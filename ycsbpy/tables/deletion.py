@@ -15,9 +15,10 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.values import printable
 from ycsbpy.errors import ClusterError, UsageError, YcsbpyError
 from ycsbpy.formats import Format
-from ycsbpy.tables.description import DROPPING, Description
+from ycsbpy.tables.description import CREATED, DROPPING, Description
 from ycsbpy.tables.own_records import OwnRecords
 from ycsbpy.tables.scenario_keys import key_pattern
+from ycsbpy.tables.scenario_tables import ScenarioTables
 from ycsbpy.tables.users import Presence, User, using
 from ycsbpy.wording import counted
 
@@ -51,8 +52,12 @@ class Dropped:
     is_whole: bool = False
     remarks: Sequence[str] = ()
     _is_emptied: bool = field(default=False, repr=False)
+    _is_of_scenario: bool = field(default=False, repr=False)
+    """Whether the remarks name the tables, which are a scenario's."""
 
     def __str__(self) -> str:
+        if self._is_of_scenario:
+            return "\n".join(self.remarks)
         table = printable(self.table)
         line = f"there is no table {table}; nothing was deleted"
         if self._is_emptied:
@@ -86,13 +91,17 @@ class Deletion:
             table.keeps_notes, table.notes, stored = False, {}, None  # they are about the table a
         self.all_keys = all_keys
         self.start = _bytes(inner)
-        self.result = Dropped(f"{table.name}:{inner}"[:-1], was_described=stored is not None)
+        has_own_tables = isinstance(table.catalog, ScenarioTables)
+        if CREATED in table.notes and not has_own_tables:
+            raise UsageError(f"{table} stands for the tables of a scenario; name the scenario with -P to drop them")
+        name = f"{table.name}:{inner}"[:-1]
+        self.result = Dropped(name, was_described=stored is not None, _is_of_scenario=has_own_tables)
         named = Description.of(config)
         self._records = OwnRecords(named, stored)
         self._checked = 0
         self._has_rows = not (stored or named).is_scenario
         self._config = config
-        self._pattern = None if all_keys else key_pattern(config, of_load=True)
+        self._pattern = None if all_keys or has_own_tables else key_pattern(config, of_load=True)
         self._knows_operations = False
         self._takes_any = False
         # Without a pattern, a scenario's keys are known only if its load found the table empty.

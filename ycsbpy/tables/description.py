@@ -25,6 +25,7 @@ if TYPE_CHECKING:
     from ycsbpy.errors import UsageError
 
 __all__ = [
+    "CREATED",
     "DELETES",
     "DESCRIPTION",
     "DROPPING",
@@ -39,6 +40,8 @@ __all__ = [
 
 DESCRIPTION, DROPPING, DELETES = "", "drop", "deletes"
 """The names of the notes that a table has only once."""
+CREATED = "created"
+"""The name of the note about the tables that a scenario's load has created."""
 INSERTS = "inserts"
 """The name of the note about the inserts of runs. Further shards add their number."""
 

@@ -9,11 +9,13 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config.settings import is_cache
 from ycsbpy.config.values import printable
-from ycsbpy.drivers.capabilities import catalog_of
+from ycsbpy.drivers.capabilities import capabilities_of, catalog_of
 from ycsbpy.drivers.own_reads import reading_the_leader
 from ycsbpy.errors import ClusterError
+from ycsbpy.scenario.config import ScenarioConfig
 from ycsbpy.tables.description import DELETES, DESCRIPTION, DROPPING, Description
 from ycsbpy.tables.load_parts import Part
+from ycsbpy.tables.scenario_tables import ScenarioTables
 
 if TYPE_CHECKING:
     from ycsbpy.config import Config
@@ -55,6 +57,14 @@ class Table:
         if catalog is None:
             return None
         keeps_notes = not config.boolean("ignoremanifest")
+        capabilities = capabilities_of(driver)
+        if isinstance(config, ScenarioConfig) and capabilities.own_tables is not None:
+            scenario = config.scenario
+            if scenario.load_step is None and not scenario.schema_steps:
+                keeps_notes = False  # its database is an application's
+            if scenario.tables or "keys" not in capabilities.scenario_calls:
+                own = capabilities.own_tables(driver)
+                catalog = ScenarioTables(catalog, own, scenario.tables, keeps_notes=keeps_notes)
         return cls(catalog, name or config.text("table"), keeps_notes=keeps_notes, is_cached=is_cache(config))
 
     def __str__(self) -> str:

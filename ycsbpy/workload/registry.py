@@ -20,6 +20,8 @@ from ycsbpy.workload.namesakes import without_namesakes
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
+    from ycsbpy.config import Command
+
 __all__ = ["CLOSED_ECONOMY", "CORE_NAMES", "ConfigWithWorkload", "make_workload", "workload_names"]
 
 CORE_NAMES = ("core", "site.ycsb.workloads.CoreWorkload", "com.yahoo.ycsb.workloads.CoreWorkload")
@@ -38,6 +40,10 @@ class ConfigWithWorkload(Config, ABC):
     @abstractmethod
     def table_properties(self) -> Sequence[str]:
         """Its own properties that determine what a load writes."""
+
+    @abstractmethod
+    def for_command(self, command: Command) -> Config:
+        """The configuration with the defaults that depend on the command."""
 
 
 def workload_names() -> list[str]:

@@ -1,0 +1,75 @@
+"""Calls the functions of a scenario that run outside of a phase: its schema, what it reads before a run, its checks."""
+
+from __future__ import annotations
+
+from contextlib import contextmanager
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING, Any
+
+from ycsbpy.errors import ClusterError, RunError, UsageError
+from ycsbpy.scenario.awaits import noticing_awaits
+from ycsbpy.scenario.db import Db, check_calls, database_failure, is_mistake
+from ycsbpy.scenario.steps import exception_text, table_of, with_parameters
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from ycsbpy.config import Config
+    from ycsbpy.drivers.base import DriverBase
+    from ycsbpy.scenario.definition import Function, Scenario, Step
+
+__all__ = ["call_once", "call_with", "unmeasured_db"]
+
+
+@contextmanager
+def unmeasured_db(scenario: Scenario, config: Config, driver: DriverBase, *, only_reads: bool) -> Iterator[Db]:
+    """The ``db`` for one function."""
+    table = replace(table_of(scenario, config, driver), pessimistic=False)
+    if not table.has_sessions:
+        access = _ReadOnly(table.access) if only_reads else table.access
+        yield Db(replace(table, access=access), access)
+        return
+    sessions = table.access.unmeasured(only_reads=only_reads)
+    session = sessions.session()
+    try:
+        yield Db(replace(table, access=sessions, seconds=sessions.seconds), session)
+    finally:
+        session.release()
+
+
+async def call_with(db: Db, function: Function) -> Any:
+    """Return the result of ``function(db)``. Raises its exceptions, and those of calls that it has overlooked."""
+    with noticing_awaits() as client:
+        client.db = db
+        answer = await function(db)
+    check_calls(db)
+    if db._table.has_sessions:  # noqa: SLF001  hidden from users
+        db._calls.check_ended()  # noqa: SLF001
+    return answer
+
+
+async def call_once(step: Step, scenario: Scenario, config: Config, driver: DriverBase, *, only_reads: bool) -> Any:
+    """Return the result of a step that takes no ``draw``. Raises ``ClusterError`` if the database fails, and
+    ``RunError`` for a mistake of the scenario."""
+    with unmeasured_db(scenario, config, driver, only_reads=only_reads) as db:
+        try:
+            return await call_with(db, with_parameters(step, scenario, config))
+        except (Exception, SystemExit) as error:
+            if (failure := database_failure(db)) and not is_mistake(db):
+                raise ClusterError(f"{step.name} has failed: {failure.detail or failure.error}") from error
+            raise RunError(f"{step.name} has failed: {exception_text(step, error)}") from error
+
+
+@dataclass
+class _ReadOnly:
+    """Passes on all calls but writes."""
+
+    target: Any
+
+    def begin(self, *, pessimistic: bool) -> _ReadOnly:
+        return _ReadOnly(self.target.begin())
+
+    def __getattr__(self, name: str) -> Any:
+        if name.startswith(("put", "delete", "compare")):
+            raise UsageError("a check cannot write, and neither can a function of before_run")
+        return getattr(self.target, name)

@@ -1,0 +1,194 @@
+"""Creates and drops the tables that a scenario names with ``tables=``, and never touches one of somebody else.
+
+The scenario's notes are those of its property ``table``, which need not exist. The note ``created`` has the identity of
+each table that the scenario's load has created. Only such a table is filled by a load, and deleted by a drop.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import json
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from ycsbpy.config.values import printable
+from ycsbpy.drivers.catalog import Catalog
+from ycsbpy.errors import ClusterError, RunError, UsageError
+from ycsbpy.formats import Format
+from ycsbpy.tables.description import CREATED, DESCRIPTION, Description
+
+if TYPE_CHECKING:
+    from collections.abc import Awaitable, Callable, Mapping, Sequence
+
+    from ycsbpy.drivers.catalog import Selection
+    from ycsbpy.drivers.own_tables import OwnTables
+
+__all__ = ["ScenarioTables"]
+
+FORMAT = Format("note of a scenario's tables", key="format")
+
+_WAIT_S, _PAUSE_S = 120.0, 0.1
+"""How long a part of a load waits for the first part's schema, and how often it looks."""
+
+
+@dataclass(frozen=True, slots=True)
+class _State:
+    """What the note and the database say."""
+
+    created: Mapping[str, str]
+    """The identities in the note."""
+    is_ready: bool
+    """Whether the schema has ended without an error."""
+    present: Mapping[str, str]
+    """The identities of the scenario's tables that exist now."""
+
+    @property
+    def ours(self) -> list[str]:
+        return [name for name, identity in self.present.items() if self.created.get(name) == identity]
+
+    @property
+    def foreign(self) -> list[str]:
+        return [name for name in self.present if name not in self.ours]
+
+
+class ScenarioTables(Catalog):
+    """Takes the place of the database's catalog, so that all commands treat a scenario's tables as one table."""
+
+    _ycsbpy_drops_whole = True
+
+    def __init__(self, catalog: Catalog, own: OwnTables, names: Sequence[str], *, keeps_notes: bool) -> None:
+        self._catalog = catalog
+        self.own = own
+        self._names = names
+        self._keeps_notes = keeps_notes
+        self._kept: dict[str, str] = {}
+        """After a drop: the tables that the load has created, and that the scenario does not name any more."""
+
+    async def notes(self, table: str) -> dict[str, str]:
+        return await self._catalog.notes(table)
+
+    async def write_note(self, table: str, name: str, text: str) -> None:
+        await self._catalog.write_note(table, name, text)
+
+    async def delete_note(self, table: str, name: str) -> None:
+        await self._catalog.delete_note(table, name)
+
+    async def forget(self, table: str) -> None:
+        await self._catalog.forget(table)
+        if self._kept:
+            await self._note(table, self._kept, is_ready=False)
+
+    async def is_empty(self, table: str) -> bool:
+        """Nothing is known about the data of a scenario that names no tables."""
+        for name in self._names:
+            if not await self.own.is_empty(name):
+                return False
+        return bool(self._names)
+
+    async def analyze(self, table: str) -> None:
+        for name in self._names:
+            await self.own.analyze(name)
+
+    async def drop(self, table: str, selection: Selection) -> Sequence[str]:
+        """Not even ``--all-keys`` deletes a table of somebody else."""
+        state = await self._state(table)
+        if state.foreign:
+            raise UsageError(f"{self._foreign(state)}, so nothing is dropped")
+        await self.own.drop(state.ours, selection.say)
+        await self.own.clear_load_log(table)
+        self._kept = await self._unnamed(state)
+        lines = [f"dropped {self._listed(state.ours)}" if state.ours else "the scenario has no data of its own to drop"]
+        if self._kept:
+            lines.append(f"kept {self._listed(list(self._kept))}, which tables= does not name any more")
+        return lines
+
+    # -- for a load
+
+    async def check_load(self, table: str, *, is_first: bool, is_new_load: bool) -> None:
+        """Raise ``UsageError`` if the load would write to a table of somebody else, or repeat an earlier load. Only the
+        part that ``is_first`` can tell, because the others may see its schema half done."""
+        if not is_first:
+            return
+        state = await self._state(table)
+        if state.foreign:
+            advice = "use another database, or run the scenario without a load"
+            raise UsageError(f"{self._foreign(state)}, so nothing is loaded; {advice}")
+        if is_new_load and state.is_ready and state.ours and not await self.is_empty(table):
+            raise UsageError(
+                f"an earlier load has filled {self._listed(state.ours)}; -p dropdata=true loads anew, and --resume "
+                "continues that load"
+            )
+
+    async def create_with(self, table: str, schema: Callable[[], Awaitable[None]], *, is_alone: bool) -> None:
+        """Call the ``schema`` unless its tables are ready, and note what it has created, also if it fails. A load that
+        ``is_alone`` replaces empty tables, because the schema may have changed."""
+        state = await self._state(table)
+        if state.is_ready and state.ours and not (is_alone and await self.is_empty(table)):
+            return
+        kept = await self._unnamed(state)
+        await self._note(table, {**kept, **state.created}, is_ready=False)  # proves that notes can be written
+        await self.own.drop(state.ours, lambda _: None)
+        await self.own.clear_load_log(table)
+        is_ready = False
+        try:
+            await schema()
+            is_ready = True
+        finally:
+            missing = await asyncio.shield(self._claim(table, kept, is_ready=is_ready))
+        if missing:
+            raise RunError(f"tables= names {self._listed(missing)}, which the scenario's schema does not create")
+
+    async def wait_until_created(self, table: str, say: Callable[[str], None]) -> None:
+        """For the parts of a load that are not the first one."""
+        for turn in range(round(_WAIT_S / _PAUSE_S) if self._keeps_notes and self._names else 0):
+            state = await self._state(table)
+            if state.is_ready and not state.foreign and all(name in state.present for name in self._known(state)):
+                return
+            if turn == round(2 / _PAUSE_S):
+                say("waiting for the part of the load that begins with record 0, which creates the tables …")
+            await asyncio.sleep(_PAUSE_S)
+        if self._keeps_notes and self._names:
+            raise ClusterError(
+                f"no part of the load has created its tables within {_WAIT_S:.0f} s; start the first one"
+            )
+
+    def _known(self, state: _State) -> list[str]:
+        """The tables that must exist after the schema. A prefix of keys has no identity, and exists only with keys."""
+        return [name for name in self._names if state.created.get(name) != ""]
+
+    async def _claim(self, table: str, kept: Mapping[str, str], *, is_ready: bool) -> list[str]:
+        """Note the tables that exist after the schema, and return the others."""
+        created = {name: identity for name in self._names if (identity := await self.own.claim(name)) is not None}
+        missing = [name for name in self._names if name not in created]
+        await self._note(table, {**kept, **created}, is_ready=is_ready and not missing)
+        return missing
+
+    async def _note(self, table: str, created: Mapping[str, str], *, is_ready: bool) -> None:
+        if self._keeps_notes and self._names:
+            await self.write_note(table, CREATED, json.dumps({**FORMAT.marker, "tables": created, "ready": is_ready}))
+
+    async def _state(self, table: str) -> _State:
+        present = {name: identity for name in self._names if (identity := await self.own.identity(name)) is not None}
+        notes = await self.notes(table)
+        description = Description.parse(notes.get(DESCRIPTION, ""), table)
+        if description is not None and not description.is_scenario:
+            raise UsageError(f"the table {printable(table)} is that of another workload; name another with --table")
+        try:
+            stored = json.loads(notes.get(CREATED, ""))
+            FORMAT.version_of(stored, f"table {printable(table)}")
+            return _State(dict(stored["tables"]), bool(stored["ready"]), present)
+        except (AttributeError, KeyError, TypeError, ValueError, RecursionError):
+            return _State({}, is_ready=False, present=present)
+
+    async def _unnamed(self, state: _State) -> dict[str, str]:
+        """The tables that an earlier form of the scenario has created, and that still exist."""
+        others = {name: identity for name, identity in state.created.items() if name not in self._names}
+        return {name: identity for name, identity in others.items() if await self.own.identity(name) == identity}
+
+    def _foreign(self, state: _State) -> str:
+        return f"this scenario's load has not created {self._listed(state.foreign)}"
+
+    def _listed(self, names: Sequence[str]) -> str:
+        noun = self.own.noun
+        plural = f"{noun}es" if noun.endswith("x") else f"{noun}s"
+        return f"the {noun if len(names) == 1 else plural} {printable(', '.join(names), 400)}"
