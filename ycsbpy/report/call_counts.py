@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from ycsbpy.config.values import printable
+from ycsbpy.measure.call_counts import OTHER_STATEMENTS
 from ycsbpy.report.why import shown_breakdowns
 from ycsbpy.wording import counted, duration, per_second
 
@@ -13,7 +15,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.call_counts import CallCounts
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["call_lines", "call_rows", "event_rows", "flow_figures", "flow_lines", "flow_text"]
+__all__ = ["call_lines", "call_rows", "event_rows", "flow_figures", "flow_lines", "flow_text", "statement_rows"]
 
 _NOTABLE_SHARE = 0.05
 """Fewer lost swaps or repeated transactions get no line."""
@@ -73,6 +75,19 @@ def event_rows(summary: Summary) -> list[list[str]]:
     ]
 
 
+def statement_rows(summary: Summary) -> list[list[str]]:
+    """A table with its head, and a row for each statement or command, in the order of its first use. The share is
+    that in the time of all statements of its operation. It is empty for a scenario without any."""
+    rows = []
+    for name, counts in sorted(summary.calls.items()):
+        whole_ns = sum(each.sum_ns for each in counts.statements.values())
+        for text, each in counts.statements.items():
+            times = [duration(each.sum_ns / max(1, each.count)), duration(each.max_ns)]
+            share = f"{each.sum_ns / max(1, whole_ns):.0%}"
+            rows.append([name, printable(text, 400), f"{each.count:,}", f"{each.failed:,}", *times, share])
+    return [["Operation", "Statement", "sent", "failed", "mean", "max", "share"], *rows] if rows else []
+
+
 def flow_lines(summary: Summary) -> list[tuple[str, str]]:
     """A title and the ``flow_text`` of each operation that has one."""
     texts = {name: flow_text(counts, summary.seconds) for name, counts in sorted(summary.calls.items())}
@@ -115,6 +130,8 @@ def _remarks(summary: Summary, name: str, counts: CallCounts) -> Iterator[str]:
     if counts.repeated_transactions > _NOTABLE_SHARE * counts.transactions:
         repetitions = counted(counts.repeated_transactions, "repetition")
         yield f"{counted(counts.transactions, 'transaction')} needed {repetitions} after conflicts"
+    if OTHER_STATEMENTS in counts.statements:
+        yield "hundreds of different texts defeat prepared statements; pass values as $1 and $2, not with an f-string"
     service_ns = sum(one.service.sum_ns for key, one in summary.series.items() if key.partition("-")[0] == name)
     own_ns = _mean_own_ns(summary, name)
     is_explained = any(each.operation == name and each.of("scenario") for each in shown_breakdowns(summary))

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.windows import added
-from ycsbpy.report.call_counts import call_lines, call_rows, event_rows
+from ycsbpy.report.call_counts import call_lines, call_rows, event_rows, statement_rows
 from ycsbpy.report.capacity_curve import answer
 from ycsbpy.report.details import details, notes
 from ycsbpy.report.document import write_whole
@@ -153,6 +153,9 @@ def _calls(summary: Summary) -> str:
     head, *rows = cells
     remarks = [f"<p>{escape(text)}.</p>" for title, text in call_lines(summary) if title == "Calls"]
     parts = ["<h2>What the calls did</h2>", *remarks, table(head, rows, kind="operations")]
+    if statements := [[escape(cell) for cell in row] for row in statement_rows(summary)]:
+        parts.append("<p class=soft>Each statement is timed until its answer. The share is within its operation.</p>")
+        parts.append(table(statements[0], statements[1:], kind="statements", texts=2, rare=(3, 5)))
     if events := [[escape(cell) for cell in row] for row in event_rows(summary)]:
         parts.append("<p class=soft>The scenario has counted these events itself.</p>")
         parts.append(table(["Operation", "Event", "Count"], events, texts=2))
