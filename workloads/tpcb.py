@@ -1,0 +1,67 @@
+"""A bank in the style of TPC-B, with the tables and statements of pgbench's default test. For PostgreSQL and MySQL.
+
+recordcount is the number of accounts. Each 100,000 of them have a branch with 10 tellers, so pgbench's -s 10 is
+-p recordcount=1000000. Every payment updates a branch: with fewer branches than clients, they wait for each other.
+"""
+
+from ycsbpy import Db, Draw, Scenario
+
+tpcb = Scenario("tpcb", recordcount=100_000, tables=["tpcb_branches", "tpcb_tellers", "tpcb_accounts", "tpcb_history"])
+
+ACCOUNTS_OF_BRANCH = 100_000
+TELLERS_OF_BRANCH = 10
+
+
+def branches_for(accounts: int) -> int:
+    return (accounts + ACCOUNTS_OF_BRANCH - 1) // ACCOUNTS_OF_BRANCH
+
+
+@tpcb.schema
+async def create_tables(db: Db) -> None:
+    await db.sql("CREATE TABLE tpcb_branches (bid int PRIMARY KEY, bbalance int, filler char(88))")
+    await db.sql("CREATE TABLE tpcb_tellers (tid int PRIMARY KEY, bid int, tbalance int, filler char(84))")
+    await db.sql("CREATE TABLE tpcb_accounts (aid int PRIMARY KEY, bid int, abalance int, filler char(84))")
+    await db.sql("CREATE TABLE tpcb_history (tid int, bid int, aid int, delta int, mtime timestamp, filler char(22))")
+
+
+@tpcb.load
+async def open_account(db: Db, draw: Draw) -> None:
+    earlier_branches, place = divmod(draw.number, ACCOUNTS_OF_BRANCH)
+    branch = earlier_branches + 1
+    if place == 0:
+        await db.sql("INSERT INTO tpcb_branches (bid, bbalance) VALUES ($1, 0)", branch)
+        for number in range(TELLERS_OF_BRANCH):
+            teller = earlier_branches * TELLERS_OF_BRANCH + number + 1
+            await db.sql("INSERT INTO tpcb_tellers (tid, bid, tbalance) VALUES ($1, $2, 0)", teller, branch)
+    await db.sql("INSERT INTO tpcb_accounts VALUES ($1, $2, 0, '')", draw.number + 1, branch)
+
+
+@tpcb.operation(transaction=True)
+async def pay(db: Db, draw: Draw, recordcount: int) -> None:
+    branches = branches_for(recordcount)
+    account, branch = draw.between(1, recordcount), draw.between(1, branches)
+    teller, amount = draw.between(1, branches * TELLERS_OF_BRANCH), draw.between(-5000, 5000)
+    await db.sql("UPDATE tpcb_accounts SET abalance = abalance + $1 WHERE aid = $2", amount, account)
+    balance = await db.sql("SELECT abalance FROM tpcb_accounts WHERE aid = $1", account)
+    assert balance, "an account is missing"
+    await db.sql("UPDATE tpcb_tellers SET tbalance = tbalance + $1 WHERE tid = $2", amount, teller)
+    await db.sql("UPDATE tpcb_branches SET bbalance = bbalance + $1 WHERE bid = $2", amount, branch)
+    await db.sql(
+        "INSERT INTO tpcb_history (tid, bid, aid, delta, mtime) VALUES ($1, $2, $3, $4, CURRENT_TIMESTAMP)",
+        *(teller, branch, account, amount),
+    )
+
+
+@tpcb.check
+async def books_agree(db: Db, recordcount: int) -> str:
+    """One statement sees one moment, so this holds during a run too."""
+    [(accounts, payments, paid, in_accounts, at_tellers, in_branches)] = await db.sql(
+        """SELECT (SELECT COUNT(*) FROM tpcb_accounts WHERE aid <= $1), (SELECT COUNT(*) FROM tpcb_history),
+            (SELECT COALESCE(SUM(delta), 0) FROM tpcb_history), (SELECT SUM(abalance) FROM tpcb_accounts),
+            (SELECT SUM(tbalance) FROM tpcb_tellers), (SELECT SUM(bbalance) FROM tpcb_branches)""",
+        recordcount,
+    )
+    assert accounts == recordcount, f"there are {accounts:,} accounts instead of {recordcount:,}"
+    for holders, total in (("accounts", in_accounts), ("tellers", at_tellers), ("branches", in_branches)):
+        assert total == paid, f"the {holders} have {total}, but the history has {paid}"
+    return f"accounts, tellers and branches agree with {payments:,} payments"
