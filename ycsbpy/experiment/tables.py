@@ -17,6 +17,7 @@ from ycsbpy.jobs.existing_table import is_empty, stored_description
 from ycsbpy.jobs.job import Job
 from ycsbpy.ops import Phase
 from ycsbpy.report.sweep_state import OwnTable
+from ycsbpy.scenario.config import ScenarioConfig
 from ycsbpy.tables.description import Description, is_explicit
 from ycsbpy.workload.core import CoreWorkload
 from ycsbpy.workload.given_table import with_default_table
@@ -78,15 +79,18 @@ class Tables:
         grows = not _KEEP_THE_SIZE.issuperset(case.job.workload.operation_names(Phase.RUN))
         spoils = self._options.reload == "always" or (grows and self._options.reload == "changed")
         config, fits = await asyncio.to_thread(self._like_users_table, database, config)
-        if fits and not spoils and not grows:
+        if fits and (_own_tables(case) or not (spoils or grows)):  # a scenario's own tables can exist only once
             if key not in self._told:
                 self._told.add(key)
-                self._say(f"using your table {printable(config.text('table'))}")
+                self._say(_using_line(case, config))
             return config
         table = self._state.tables.get(key)
         if table and (table.state == "changed" or await asyncio.to_thread(is_empty, database, self._at(config, table))):
             await self.drop(case, config)
         if key not in self._state.tables or self._state.tables[key].state == "loading":
+            for other in self.users.values():
+                if self.key[other] != key and other.server == case.server and _own_tables(other) & _own_tables(case):
+                    await self.drop(other, other.config)
             await self._load(case, config)
         return self._at(config, self._mark(key, "changed" if spoils else "ready"))
 
@@ -150,6 +154,17 @@ class Tables:
 
     def _at(self, config: Config, table: OwnTable) -> Config:
         return with_default_table(config, self._state.table_name(table), _SWEEP)
+
+
+def _own_tables(case: Case) -> set[str]:
+    """The tables that the statements of a scenario name, whatever ``table`` is."""
+    return set(case.config.scenario.tables) if isinstance(case.config, ScenarioConfig) else set()
+
+
+def _using_line(case: Case, config: Config) -> str:
+    if names := sorted(_own_tables(case)):
+        return f"using your {printable(', '.join(names), 400)}; each run finds the changes of those before it"
+    return f"using your table {printable(config.text('table'))}"
 
 
 def _place(case: Case) -> list[object]:
