@@ -7,6 +7,7 @@ load may fill and a drop may delete. Each method has a time limit, and raises ``
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
+from bisect import bisect_right
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, ClassVar
 
@@ -25,6 +26,16 @@ class LoadLog:
     """In order; no two of them touch."""
     entry_for: Callable[[range], tuple[str, Sequence[object]]]
     """The statement that adds a block, and its values."""
+
+    def missing(self, records: range) -> list[range]:
+        """The runs of these records that are in no block."""
+        runs, first = [], records.start
+        for place in range(bisect_right(self.loaded, first, key=lambda run: run.stop), len(self.loaded)):
+            if self.loaded[place].start >= records.stop:
+                break
+            runs.append(range(first, self.loaded[place].start))
+            first = self.loaded[place].stop
+        return [run for run in (*runs, range(first, records.stop)) if run]
 
 
 class OwnTables(ABC):

@@ -7,7 +7,6 @@ On an SQL server a block is also one transaction, which merges its inserts and a
 
 from __future__ import annotations
 
-import bisect
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
@@ -17,8 +16,6 @@ from ycsbpy.scenario.db import check_calls
 from ycsbpy.scenario.steps import Performer
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-
     from ycsbpy._native.workload import Draw
     from ycsbpy.drivers.own_tables import LoadLog
     from ycsbpy.scenario.db import Db, Table
@@ -85,16 +82,10 @@ class Blocks:
         first = (operation - self.records.start) * self.size
         return self.records[first : first + self.size]
 
-    def _missing(self, db: Db, operation: int) -> Iterator[range]:
+    def _missing(self, db: Db, operation: int) -> list[range]:
         """The parts of a block that no earlier load has committed."""
-        block, loaded = self._block(operation), self.log.loaded if self.log else ()
-        first = block.start
-        for place in range(bisect.bisect_right(loaded, first, key=lambda part: part.stop), len(loaded)):
-            if (part := loaded[place]).start >= block.stop:
-                break
-            if part.start > first:
-                yield range(first, part.start)
-            db.count("records that were there already", min(part.stop, block.stop) - max(part.start, first))
-            first = part.stop
-        if first < block.stop:
-            yield range(first, block.stop)
+        block = self._block(operation)
+        missing = [block] if self.log is None else self.log.missing(block)
+        if skipped := len(block) - sum(map(len, missing)):
+            db.count("records that were there already", skipped)
+        return missing

@@ -51,6 +51,7 @@ class LoadCheck:
         self._has_errors = bool(summary.errors)
         self._share_gone = 0.0
         self._holes = Holes()
+        self._has_log = False
         self._why_unchecked = "the command was stopped"
 
     async def perform(self, presence: Presence, say: Callable[[str], None]) -> None:
@@ -87,6 +88,13 @@ class LoadCheck:
         job, keeper, disturbances = self._job, self._keeper, self._keeper.disturbances
         earlier = await kept_records(self._driver, self._table, job.workload, keeper.earlier)
         records = Acknowledged(keeper.part, [*earlier, *disturbances.acknowledged()])
+        if (log := await self._table.load_log()) is not None:
+            self._has_log = True
+            ranks = filter(None, map(records.ranks, log.missing(range(keeper.part.first, keeper.part.end))))
+            for hole in ranks:
+                self._holes.ranges.append(range(records.record(hole[0]), records.record(hole[-1]) + 1))
+                self._holes.missing += len(hole)
+            return
         for _ in range(_MOST_SEARCHES):  # a server that is lost during a search can take records that were just read
             servers_lost = disturbances.servers_lost
             search = HoleSearch(self._driver, job.workload, records, stretch_of(job.settings), say)
@@ -119,7 +127,7 @@ class LoadCheck:
     def _doubt(self) -> Problem | None:
         """A problem if a disturbed load was not searched."""
         text = "connections broke, so acknowledged records may be gone"
-        if not numbers_its_records(self._job.workload):
+        if not numbers_its_records(self._job.workload) and not self._has_log:
             remedy = self._remedy("repeats the steps from there")
             return Problem(NOT_CHECKED, f"{text}, and this workload cannot look them up; {remedy}")
         if not self._why_unchecked:

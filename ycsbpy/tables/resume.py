@@ -125,6 +125,9 @@ async def _start_for_holes(driver: Driver | SyncDriver, table: Table, config: Co
     """
     own, workload = Part.of(config), make_workload(config, 0)
     stretch = stretch_of(RunSettings.from_config(config, "load"))
+    if (log := await table.load_log()) is not None:
+        missing = log.missing(range(own.first, start))
+        return _turn_of(own, missing[0].start) if missing else start
     if not numbers_its_records(workload):  # they cannot be looked up, so those before a lost connection are repeated
         places = stored_suspects(table, stored_parts(table, config)).before(start).places
         places = [place for place in places if place.stop > own.first]

@@ -22,6 +22,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.drivers.catalog import Selection
     from ycsbpy.drivers.own_tables import OwnTables
+    from ycsbpy.scenario.definition import Scenario
 
 __all__ = ["ScenarioTables"]
 
@@ -56,10 +57,11 @@ class ScenarioTables(Catalog):
 
     _ycsbpy_drops_whole = True
 
-    def __init__(self, catalog: Catalog, own: OwnTables, names: Sequence[str], *, keeps_notes: bool) -> None:
+    def __init__(self, catalog: Catalog, own: OwnTables, scenario: Scenario, *, keeps_notes: bool) -> None:
         self._catalog = catalog
         self.own = own
-        self._names = names
+        self.has_blocks = scenario.loads_in_blocks
+        self._names = scenario.tables
         self._keeps_notes = keeps_notes
         self._kept: dict[str, str] = {}
         """After a drop: the tables that the load has created, and that the scenario does not name any more."""

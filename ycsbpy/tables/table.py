@@ -21,6 +21,7 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.drivers.catalog import Catalog
+    from ycsbpy.drivers.own_tables import LoadLog
     from ycsbpy.formats import Format
     from ycsbpy.tables.disturbances import Disturbances
 
@@ -64,7 +65,7 @@ class Table:
                 keeps_notes = False  # its database is an application's
             if scenario.tables or "keys" not in capabilities.scenario_calls:
                 own = capabilities.own_tables(driver)
-                catalog = ScenarioTables(catalog, own, scenario.tables, keeps_notes=keeps_notes)
+                catalog = ScenarioTables(catalog, own, scenario, keeps_notes=keeps_notes)
         return cls(catalog, name or config.text("table"), keeps_notes=keeps_notes, is_cached=is_cache(config))
 
     def __str__(self) -> str:
@@ -122,6 +123,12 @@ class Table:
         self.known.pop(name, None)
         with suppress(ClusterError):
             await self.catalog.delete_note(self.name, name)
+
+    async def load_log(self) -> LoadLog | None:
+        """Which records of a scenario's tables are committed, if the database knows. Raises ``ClusterError``."""
+        if isinstance(self.catalog, ScenarioTables) and self.catalog.has_blocks and self.keeps_notes:
+            return await self.catalog.own.load_log(self.name)
+        return None
 
     async def is_empty(self) -> bool:
         """Raises ``ClusterError`` if the table cannot be read."""
