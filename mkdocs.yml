@@ -57,6 +57,7 @@ nav:
       - transactions.md
       - library.md
       - scenarios.md
+      - own-statements.md
       - plugins.md
       - shell.md
       - commandline.md

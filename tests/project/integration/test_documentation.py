@@ -81,6 +81,7 @@ SHORTER_ON_SERVERS = {
 ELSEWHERE = {
     "docs/databases.md": "it needs database servers; tests/drivers/servers/integration starts them",
     "docs/scenarios.md": "tests/scenario/integration/test_scenario_commands.py runs them",
+    "docs/own-statements.md": "tests/drivers/servers/integration/test_own_sql_models.py runs them",
     "docs/kubernetes.md": "it needs a Kubernetes cluster",
     "docs/machines.md": "it needs machines; tests/fleet/integration/test_workers.py has a scheduler and workers",
 }
