@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import errno
-from contextlib import nullcontext
+from contextlib import contextmanager, nullcontext
 from dataclasses import replace
 from functools import wraps
 from typing import TYPE_CHECKING, Any
@@ -23,6 +23,7 @@ from ycsbpy.cli.options import (
 from ycsbpy.cli.output import output_may_be_lost
 from ycsbpy.cli.printers import printer_for
 from ycsbpy.cli.signals import end_at_once, saving_first, stopped_by_sigterm
+from ycsbpy.errors import ClusterError
 from ycsbpy.jobs.bench import perform, verdict
 from ycsbpy.jobs.conclusion import baseline_of, concluded, with_reports
 from ycsbpy.jobs.described_job import LoadComplete, job_for, resumed_job
@@ -31,7 +32,7 @@ from ycsbpy.report.live import live_line
 from ycsbpy.runner.stop import StopSignal
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Iterator, Sequence
 
     from ycsbpy.config import Command
     from ycsbpy.jobs.baseline import Baseline
@@ -128,6 +129,17 @@ def _dry_run(command: Command, arguments: BenchArguments, how: Perform | None, *
     cmd_explain.dry_run(command, arguments, on_workers=how is not None, **options)
 
 
+@contextmanager
+def _warning_on_failure(warnings: Sequence[str], notify: Callable[[str], None]) -> Iterator[None]:
+    """Print the warnings if the database fails. One may be the cause, such as an unset variable in a password."""
+    try:
+        yield
+    except ClusterError:
+        for warning in warnings:
+            notify(f"warning: {warning}")
+        raise
+
+
 def report(
     job: Job,
     arguments: BenchArguments,
@@ -144,7 +156,10 @@ def report(
     line = live_line()
     printer = printer_for(job, line, verbose=arguments.verbose, summary=arguments.summary)
 
+    untold = list(job.config.warnings)
+
     def begin(complete: Job) -> None:
+        untold.clear()
         printer.follow(complete)
         if first_line is not None:
             printer.notify(first_line(complete))
@@ -165,7 +180,7 @@ def report(
             problems.append(not_written(f"standard output: {error.strerror}"))
 
     with stopped_by_sigterm(), output_may_be_lost(lost):
-        with line or nullcontext():
+        with line or nullcontext(), _warning_on_failure(untold, printer.notify):
             document = perform(job, observer=printer, say=printer.notify, stop=stop, how=how)
         document = checked(document)
         with saving_first():  # before anything else, so that problems with standard output cannot prevent it

@@ -145,7 +145,8 @@ def _unknown(name: str) -> UsageError:
         )
     if hint := database_hint(name):
         return UsageError(f'unknown database "{name}"{hint}')
-    if ":" in name or "@" in name:  # it is not quoted, because it can have a password
+    is_connection_string = "=" in name and " " in name
+    if ":" in name or "@" in name or is_connection_string:  # it is not quoted, because it can have a password
         return UsageError(
             "the database is neither a name nor a URL such as postgres://USER@HOST/DATABASE; "
             "in --vary, a URL with commas stands in double quotes"

@@ -53,6 +53,20 @@ def test_bad_input_is_one_line(words, reason):
     assert "secret" not in result.stderr
 
 
+def test_a_connection_string_of_psql_is_not_repeated():
+    result = CliRunner().invoke(app, ["load", "host=127.0.0.1 password=secret", "-p", "recordcount=1"])
+    assert (result.exit_code, "secret" in result.output) == (2, False)
+    assert "neither a name nor a URL such as postgres://" in result.stderr
+
+
+def test_a_failed_connection_follows_the_warning_about_its_password():
+    with reserved_port() as port:
+        result = CliRunner().invoke(app, f"run pg -P workloada -p pg.port={port} -p pg.password=a${{UNSET_PART}}")
+    warning, error = result.stderr.splitlines()
+    assert "pg.password: ${***} is not set" in warning
+    assert "cannot connect" in error
+
+
 @pytest.mark.parametrize(
     ("host", "address"),
     [("db_1:4000", ("db_1", 4000)), ("[::1]:4000", ("::1", 4000)), ("[::1]", ("::1", 3306)), ("::1", ("::1", 3306))],
