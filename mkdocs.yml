@@ -31,36 +31,41 @@ validation:
   nav: {omitted_files: warn, not_found: warn}
   links: {not_found: warn, anchors: warn}
 nav:
-  - index.md
+  - Start: index.md
   - install.md
-  - tutorial.md
   - Coming from:
       - coming-from-go-ycsb.md
       - coming-from-ycsb.md
-  - How to:
-      - playground.md
+      - coming-from-pgbench.md
+  - Run a benchmark:
       - databases.md
       - tables.md
-      - safety.md
-      - security.md
       - load.md
-      - workloads.md
-      - traces.md
       - machines.md
       - kubernetes.md
+      - security.md
+      - commandline.md
+  - Workloads:
+      - workloads.md
+      - scenarios.md
+      - own-statements.md
+      - traces.md
+  - Results:
       - report.md
       - why.md
       - capacity.md
-      - compare.md
       - sweep.md
+      - compare.md
+  - TiKV:
+      - tutorial.md
+      - playground.md
+      - safety.md
       - consistency.md
       - transactions.md
-      - library.md
-      - scenarios.md
-      - own-statements.md
-      - plugins.md
+  - Tools and Python:
       - shell.md
-      - commandline.md
+      - library.md
+      - plugins.md
   - Reference:
       - glossary.md
       - cli.md

@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import pytest
 from click.testing import CliRunner
-from servers import MariaDB, PostgreSQL
+from servers import MariaDB, PostgreSQL, Redis
 
 from ycsbpy import load
 from ycsbpy.cli.app import app
@@ -68,15 +68,22 @@ INSTEAD = {
 URLS = {
     "postgres://bench@db1/test": (PostgreSQL, "postgres://root@{address}/postgres"),
     "mysql://bench@db2/test": (MariaDB, "mysql://root@{address}/test"),
+    "redis://db3": (Redis, "redis://{address}"),
 }
 """The URLs in the text → the server that is started for each, and its URL."""
 SHORTER_ON_SERVERS = {
     "recordcount=1000000": "recordcount=200",
+    "recordcount=1_000_000": "recordcount=200",
+    "recordcount=10_000": "recordcount=200",
+    "--threads 200": "--threads 4",
     "--threads 64": "--threads 4",
+    "--threads 32": "--threads 4",
     "--duration 1m --repeat 3": "-p operationcount=100",
     "--duration 1m": "-p operationcount=100",
     "ycsbpy capacity": "ycsbpy capacity --help",  # checks the flags; capacity.md's search is run, for half a minute
 }
+PGBENCH_TABLE = "CREATE TABLE pgbench_accounts AS SELECT aid, 0 AS abalance FROM generate_series(1, 200) AS aid"
+"""Stands for ``pgbench -i``."""
 
 ELSEWHERE = {
     "docs/databases.md": "it needs database servers; tests/drivers/servers/integration starts them",
@@ -213,15 +220,25 @@ def test_commands(block: Block, loaded: MiniCluster, folder: Path) -> None:
         assert done.stdout == block.prints
 
 
-@pytest.mark.parametrize("page", sorted({block.page for block in WITH_URLS}))
+def shorter(text):
+    for written, instead in SHORTER_ON_SERVERS.items():
+        text = text.replace(written, instead)
+    return text
+
+
+@pytest.mark.parametrize("page", sorted({block.page for block in WITH_URLS} - {"docs/own-statements.md"}))
 def test_commands_on_database_servers(page, shared_servers, folder):
-    script = "".join(block.text for block in WITH_URLS if block.page == page)
+    to_save = re.compile(r"Save\sthis\sas\s`(\w+\.py)`:\n\n```python\n(.*?)^```$", re.MULTILINE | re.DOTALL)
+    for name, source in to_save.findall((PROJECT / page).read_text()):
+        (folder / name).write_text(shorter(source))
+        if "pgbench_accounts" in source:
+            shared_servers.of(PostgreSQL).sql(PGBENCH_TABLE)
+    script = shorter("".join(block.text for block in WITH_URLS if block.page == page))
     for written, (kind, url) in URLS.items():
         if written in script:
             script = script.replace(written, url.format(address=shared_servers.of(kind).address))
-    for written, instead in SHORTER_ON_SERVERS.items():
-        script = script.replace(written, instead)
-    script = f"export YCSBPY_TABLE={Path(page).stem.lower()}_example\n{script}"  # other tests share the servers
+    table = re.sub(r"\W", "_", page.lower())  # other tests share the servers
+    script = re.sub(r"-P workload\w|--yes", rf"\g<0> --table {table}", script)
     done = subprocess.run(
         [*SHELLS["sh"], script], cwd=folder, env=environment(folder), capture_output=True, text=True, check=False,
         stdin=subprocess.DEVNULL,
