@@ -126,6 +126,17 @@ def test_an_object_gets_its_own_table_back(kind):
     assert tables_of(workload) == {kind.table} == {workload.table}
 
 
+def test_batches_on_threads():
+    class Batches(Tables):
+        batches = True
+
+        def batch_insert(self, table, rows):
+            return [self.insert(table) for _ in rows]
+
+    ycsbpy.run(workload=Carts(), driver=(driver := Batches()), properties={**FEW, "batch.size": 2, "table": "other"})
+    assert driver.used == {"other"}
+
+
 def test_a_file_does_not_change_a_table_of_its_own(tmp_path):
     (file := tmp_path / "common").write_text("table=common\n")
     assert tables_of("Plain", file) == {"common"}
