@@ -8,7 +8,7 @@ import sys
 from importlib.machinery import PathFinder
 from typing import NamedTuple
 
-__all__ = ["SERVER_DRIVERS", "ServerEntry", "aliases", "missing_library"]
+__all__ = ["SERVER_DRIVERS", "ServerEntry", "aliases", "install_command", "missing_library"]
 
 
 class ServerEntry(NamedTuple):
@@ -41,7 +41,12 @@ def missing_library(name: str) -> str:
     missing = [library for library in SERVER_DRIVERS[name].libraries if importlib.util.find_spec(library) is None]
     if not missing:
         return ""
+    return f"{name} needs {' and '.join(missing)}; install with: {install_command(*missing)}"
+
+
+def install_command(*packages: str) -> str:
+    """The command that installs packages for the Python that is running."""
     python = shlex.quote(sys.executable)
     has_pip = PathFinder.find_spec("pip")  # with importlib.util.find_spec, an imported setuptools would warn
     install = f"{python} -m pip install" if has_pip else f"uv pip install --python {python}"
-    return f"{name} needs {' and '.join(missing)}; install with: {install} {' '.join(missing)}"
+    return f"{install} {' '.join(packages)}"

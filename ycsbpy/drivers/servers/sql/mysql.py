@@ -31,6 +31,7 @@ from ycsbpy.drivers.servers.sql.driver import SqlDriver
 from ycsbpy.drivers.servers.sql.layout import Column, Design, KeyIndex
 from ycsbpy.drivers.servers.sql.mysql_counters import read_mysql
 from ycsbpy.drivers.servers.sql.mysql_design import NONCLUSTERED, design_of
+from ycsbpy.drivers.servers.sql.mysql_login import with_remedy
 from ycsbpy.drivers.servers.sql.mysql_session import IN_TRANSACTION, STATE, USUAL_SETUP, corrections, set_up
 from ycsbpy.drivers.servers.sql.native import MysqlPath
 from ycsbpy.drivers.servers.sql.own_statements import MYSQL
@@ -202,9 +203,11 @@ class _Mysql(Dialect):
         )
         try:
             await library.connect()
-        except MySQLError as error:
+        except (MySQLError, RuntimeError) as error:
             if self.tls is not None and not getattr(library, "server_capabilities", CLIENT.SSL) & CLIENT.SSL:
                 raise NoTlsError from error
+            if message := with_remedy(error, self, getattr(library, "server_version", "")):
+                raise ConnectionError(message) from None
             raise
         connection = _Connection(library)
         try:

@@ -1,4 +1,5 @@
-"""The login of the native engine's connections to MySQL, MariaDB and TiDB. asyncmy computes the hashes."""
+"""The login of the native engine's connections to MySQL, MariaDB and TiDB, and the remedies for logins that fail on
+either path. asyncmy computes the hashes."""
 
 from __future__ import annotations
 
@@ -7,16 +8,17 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from asyncmy import auth
-from asyncmy.constants import CLIENT, COMMAND
+from asyncmy.constants import CLIENT, COMMAND, ER
 
 from ycsbpy.drivers.native_path import NeedsPythonError
+from ycsbpy.drivers.servers.names import install_command
 from ycsbpy.drivers.servers.sql.mysql_session import set_up
 
 if TYPE_CHECKING:
     from ycsbpy.drivers.servers.sql.dialect import Dialect
     from ycsbpy.drivers.servers.wire import Wire
 
-__all__ = ["log_in"]
+__all__ = ["log_in", "with_remedy"]
 
 _NEEDED = CLIENT.PROTOCOL_41 | CLIENT.SECURE_CONNECTION | CLIENT.PLUGIN_AUTH | CLIENT.CONNECT_WITH_DB
 _WANTED = CLIENT.LONG_PASSWORD | CLIENT.LONG_FLAG | CLIENT.TRANSACTIONS | CLIENT.FOUND_ROWS
@@ -95,6 +97,19 @@ async def log_in(wire: Wire, dialect: Dialect, host: str) -> None:
 
     _status(reply)  # it must be an OK
     await set_up(partial(_status_after, packets, dialect), dialect.session_setup)
+
+
+def with_remedy(error: Exception, dialect: Dialect, server_version: str) -> str:
+    """The message for a failed login of asyncmy, if its own message hides the remedy; otherwise empty."""
+    if "pynacl" in str(error):
+        return f"the login ed25519 needs pynacl; install with: {install_command('pynacl')}"
+    is_denied = error.args[:1] == (ER.ACCESS_DENIED_ERROR,)
+    if is_denied and "-TiDB-" in server_version and dialect.login.password and dialect.tls is None:
+        # TiDB has no RSA key. It takes the request for one as a wrong password.
+        return (
+            f"{dialect.message(error)}; a user with caching_sha2_password needs TLS in TiDB: set mysql.sslmode=require"
+        )
+    return ""
 
 
 async def _status_after(packets: _Packets, dialect: Dialect, sql: str) -> int:
