@@ -124,6 +124,9 @@ def test_a_pooler_without_free_connections_has_not_stopped(table, engine, tmp_pa
     path, properties = tmp_path / "run.json", {"table": table, **RECORDS}
     with SessionPgBouncer() as pooler:
         invoke(pooler, "load", **properties, threadcount=1)
+        invoke(
+            pooler, "run -P workloadd --threads 2", **properties, operationcount=10, engine=engine
+        )  # with its checks
         properties |= READS | {"threadcount": 8, "target": 0, "operationcount": 100, "pg.timeout": "4s"}
         invoke(pooler, f"run --json {path}", 1, **properties, engine=engine)
     assert_is_alive(path)

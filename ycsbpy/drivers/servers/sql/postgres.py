@@ -340,6 +340,12 @@ class PostgresDriver(SqlDriver):
     def from_config(cls, config: Config) -> Self:
         return cls(Postgres(config), config)
 
+    async def open(self) -> None:
+        """A pooler in session mode lets surplus connections wait for ever, so checks take only one."""
+        await super().open()
+        if self.dialect.has_pooler:
+            self._pool.size = 1
+
     async def reading(self) -> Reading:
         def query(sql: str, *parameters: str) -> Awaitable[Sequence[Sequence[Any]]]:
             return self._rows_if_allowed(self._spare, lambda connection: connection.rows(sql, parameters))
