@@ -21,7 +21,9 @@ _MOST_SPARE = 64
 
 
 class _Range(NamedTuple):
-    """``start <= key < end``, in a direction. ``None`` is the end of the table."""
+    """The keys that a scan asks for.
+
+    ``start <= key < end``, in a direction. ``None`` is the end of the table."""
 
     start: bytes
     end: bytes | None

@@ -41,7 +41,9 @@ class OwnTable:
 
 @dataclass(slots=True)
 class SweepState:
-    """``checksums`` are those of the settings of each report, and ``failures`` say why a report is missing."""
+    """What a sweep has planned and done, so that the same command can continue it.
+
+    ``checksums`` are those of the settings of each report, and ``failures`` say why a report is missing."""
 
     identity: int
     variants: tuple[PlannedVariant, ...] = ()

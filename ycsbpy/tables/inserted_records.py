@@ -54,7 +54,9 @@ class _Rest(NamedTuple):
 
 
 class _Note(NamedTuple):
-    """``end`` is the number after the last record that was acknowledged."""
+    """The stored note about the inserts of runs.
+
+    ``end`` is the number after the last record that was acknowledged."""
 
     shard: int
     gaps: Gaps

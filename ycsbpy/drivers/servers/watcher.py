@@ -64,7 +64,9 @@ class Sample(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Reading:
-    """``samples`` are by address. ``gap`` says what the server could tell, but does not, and why. The other fields are
+    """What a database's servers report at one moment: their counters and settings.
+
+    ``samples`` are by address. ``gap`` says what the server could tell, but does not, and why. The other fields are
     those of ``Counters``; ``requests_per_record`` needs only the operations with more than one.
 
     ``confirm`` is for settings that may not apply to our writes. It gets the setup of a phase and the growth of the

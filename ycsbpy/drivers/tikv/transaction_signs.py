@@ -50,7 +50,9 @@ Bounds = tuple[bytes, bytes]
 
 
 class Signs(NamedTuple):
-    """``found`` describes the first sign. ``unknown`` says why a place that may have such data could not be asked."""
+    """The result of a search for transactional data.
+
+    ``found`` describes the first sign. ``unknown`` says why a place that may have such data could not be asked."""
 
     found: str = ""
     unknown: str = ""

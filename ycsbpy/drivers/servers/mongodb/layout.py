@@ -28,7 +28,9 @@ _DETAILS = ("size", "max", "validationLevel", "validationAction", "pipeline")
 
 @dataclass(frozen=True, slots=True)
 class Layout:
-    """``indexes`` are the names of those besides ``_id``. ``placement`` says where the records are, if a router leads
+    """How a collection is set up, for the result and for what a drop would lose.
+
+    ``indexes`` are the names of those besides ``_id``. ``placement`` says where the records are, if a router leads
     to them."""
 
     options: Document = field(default_factory=dict)

@@ -35,7 +35,9 @@ def count_or_failure(reply: Any) -> int | Result:
 
 
 class Layout(ABC):
-    """``names`` are those of the configured fields. A record that has them all is whole."""
+    """One way to store a record in Redis: it makes the commands, and reads their replies.
+
+    ``names`` are those of the configured fields. A record that has them all is whole."""
 
     def __init__(self, router: Router, fields: Fields, names: Sequence[str]) -> None:
         self._router = router

@@ -63,7 +63,9 @@ class _Copies(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Writes:
-    """``engine`` is that of the table, and ``variables`` are those of our session."""
+    """The settings that decide when a write to one table is acknowledged.
+
+    ``engine`` is that of the table, and ``variables`` are those of our session."""
 
     engine: str
     variables: Mapping[str, str]
