@@ -53,6 +53,7 @@ _REFUSALS = {
     "begin": "transactions need tikv.type=txn",
     "ended": "the transaction has ended; await all of its calls before",
     "ttl": "TiKV has a time to live only for tikv.type=raw",
+    "ttl in sql": "an SQL server has no time to live; leave out ttl, and keep the end in the value",
     "swap": "compare-and-swap needs tikv.type=raw; in a transaction, get the key and put it",
     "atomic": "compare-and-swap needs the atomic mode for all writes; write Scenario(…, atomic=True)",
 }
@@ -72,7 +73,7 @@ class AccessError(Exception):
 
 
 def refusal(what: str) -> NotSupportedError:
-    """The error for a call that is not possible: ``begin``, ``ended``, ``ttl``, ``swap`` or ``atomic``."""
+    """The error for a call that is not possible. ``what`` is a key of ``_REFUSALS``."""
     return NotSupportedError(_REFUSALS[what])
 
 

@@ -111,6 +111,8 @@ class Capabilities:
 
     scenario_calls: frozenset[str] = frozenset({"keys"})
     """Which calls a driver with ``access`` has: those on ``keys``, ``sql`` and ``command``."""
+    locks_keys: bool = True
+    """Whether a pessimistic transaction of a scenario waits for others."""
 
     has_catalog: bool = False
     has_access: bool = False

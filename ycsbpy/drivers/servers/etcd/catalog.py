@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, TypeVar
 
 from ycsbpy.drivers.catalog import Catalog
 from ycsbpy.drivers.rowcodec import table_prefix
@@ -12,12 +12,16 @@ from ycsbpy.drivers.servers.records import from_json
 from ycsbpy.proto.etcdpb_pb2 import DeleteRangeRequest, PutRequest, RangeRequest, RequestOp, TxnRequest
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable, Mapping, Sequence
+    from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
+
+    from google.protobuf.message import Message
 
     from ycsbpy.drivers.catalog import Selection
     from ycsbpy.ops import Row
 
-__all__ = ["MOST_BYTES", "MOST_REQUESTS", "EtcdCatalog"]
+__all__ = ["MOST_BYTES", "MOST_REQUESTS", "EtcdCatalog", "in_parts"]
+
+Request = TypeVar("Request", bound="Message")
 
 MOST_REQUESTS = 127
 """In one transaction. By default etcd allows 128, and a nested transaction counts its own request too."""
@@ -76,6 +80,20 @@ class EtcdCatalog(Catalog):
         for at in range(0, len(requests), MOST_REQUESTS):
             answers += (await self._ask(TxnRequest(success=requests[at : at + MOST_REQUESTS]))).responses
         return answers
+
+
+def in_parts(requests: Sequence[Request]) -> Iterator[list[Request]]:
+    """Divide a batch that one transaction cannot hold."""
+    part: list[Request] = []
+    size = 0
+    for request in requests:
+        if part and (len(part) == MOST_REQUESTS or size + request.ByteSize() > MOST_BYTES):
+            yield part
+            part, size = [], 0
+        part.append(request)
+        size += request.ByteSize()
+    if part:
+        yield part
 
 
 def _end(prefix: bytes) -> bytes:

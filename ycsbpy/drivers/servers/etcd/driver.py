@@ -16,9 +16,10 @@ from ycsbpy.drivers.data_limits import DataLimits
 from ycsbpy.drivers.own_reads import reads_the_leader
 from ycsbpy.drivers.rowcodec import record_key, table_prefix, table_range
 from ycsbpy.drivers.servers.calls import READS, WRITES, Calls
-from ycsbpy.drivers.servers.etcd.catalog import MOST_BYTES, MOST_REQUESTS, EtcdCatalog
+from ycsbpy.drivers.servers.etcd.catalog import EtcdCatalog, in_parts
 from ycsbpy.drivers.servers.etcd.checks import check_intent
 from ycsbpy.drivers.servers.etcd.counters import read_etcd
+from ycsbpy.drivers.servers.etcd.key_calls import EtcdAccess
 from ycsbpy.drivers.servers.etcd.left_out import MemberWatcher
 from ycsbpy.drivers.servers.etcd.members import NO_SUCH_KEY, Channel, Members, refusal
 from ycsbpy.drivers.servers.etcd.native import EtcdPath
@@ -28,7 +29,7 @@ from ycsbpy.ops import Outcome, Result
 from ycsbpy.proto.etcdpb_pb2 import Compare, DeleteRangeRequest, PutRequest, RangeRequest, RequestOp, TxnRequest
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Mapping, Sequence
 
     from ycsbpy.config import Config
     from ycsbpy.drivers.capabilities import Intent
@@ -46,6 +47,7 @@ class EtcdDriver(Driver):
     _ycsbpy_capabilities = Capabilities(
         has_server=True,
         batches=True,
+        locks_keys=False,
         data_limits=DataLimits(record_bytes=3 * 1536 * 1024 // 4),  # base64 needs four bytes for three
         address=lambda driver: ",".join(member.address for member in driver.members.connectors),
         check_job=lambda driver, intent: driver.note_intent(intent),
@@ -93,6 +95,9 @@ class EtcdDriver(Driver):
 
     def catalog(self) -> EtcdCatalog:
         return self._catalog
+
+    def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> EtcdAccess:
+        return EtcdAccess(self._calls, self.members, self.config, table, atomic=atomic)
 
     @property
     def _serializable(self) -> bool:
@@ -184,7 +189,7 @@ class EtcdDriver(Driver):
         if len(requests) == 1:
             return [await self._calls.run(self.members, if_lost, Channel.call, requests[0])]
         answers = []
-        for part in _parts(requests):
+        for part in in_parts(requests):
             request = TxnRequest(success=[RequestOp(**{_NAMES[type(each)]: each}) for each in part])  # type: ignore[arg-type]
             answer = await self._calls.run(self.members, if_lost, Channel.call, request)
             if isinstance(answer, Result):
@@ -209,20 +214,6 @@ def _changed(read: Any, values: Mapping[str, bytes]) -> bytes | Result:
 def _put_unless_missing(key: bytes, value: bytes) -> TxnRequest:
     """For batches, in which ``ignore_lease`` would let one missing record fail all others."""
     return TxnRequest(compare=[Compare(key=key)], failure=[RequestOp(put=PutRequest(key=key, value=value))])
-
-
-def _parts(requests: Sequence[Request]) -> Iterator[list[Request]]:
-    """Divide a batch that one transaction cannot hold."""
-    part: list[Request] = []
-    size = 0
-    for request in requests:
-        if part and (len(part) == MOST_REQUESTS or size + request.ByteSize() > MOST_BYTES):
-            yield part
-            part, size = [], 0
-        part.append(request)
-        size += request.ByteSize()
-    if part:
-        yield part
 
 
 def _deleted(answer: Any) -> Result:

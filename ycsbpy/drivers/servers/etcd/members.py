@@ -37,6 +37,7 @@ _METHODS: dict[Any, tuple[str, Any]] = {
     etcdpb.PutRequest: ("KV/Put", etcdpb.PutResponse),
     etcdpb.DeleteRangeRequest: ("KV/DeleteRange", etcdpb.DeleteRangeResponse),
     etcdpb.TxnRequest: ("KV/Txn", etcdpb.TxnResponse),
+    etcdpb.LeaseGrantRequest: ("Lease/LeaseGrant", etcdpb.LeaseGrantResponse),
     etcdpb.AuthenticateRequest: ("Auth/Authenticate", etcdpb.AuthenticateResponse),
     etcdpb.MemberListRequest: ("Cluster/MemberList", etcdpb.MemberListResponse),
     etcdpb.StatusRequest: ("Maintenance/Status", etcdpb.StatusResponse),

@@ -1,0 +1,118 @@
+"""Transactions that keep their writes until the commit, as those of TiKV do. SQL servers and etcd share this."""
+
+from __future__ import annotations
+
+from abc import abstractmethod
+from typing import TYPE_CHECKING
+
+from ycsbpy.drivers.access import WRITE_CONFLICT, AccessError, OwnWrites, Transaction, refusal
+from ycsbpy.errors import NotSupportedError
+from ycsbpy.ops import Outcome
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping, Sequence
+
+    from ycsbpy.drivers.access import Pair
+
+__all__ = ["BufferedTransaction", "checked_keys", "checked_pairs", "write_conflict"]
+
+
+def checked_keys(keys: Iterable[bytes]) -> list[bytes]:
+    """The different keys, in order. Raises ``TypeError``."""
+    return sorted({_checked(key, "key") for key in keys})
+
+
+def checked_pairs(pairs: Mapping[bytes, bytes]) -> dict[bytes, bytes]:
+    """A copy in the order of the keys. Raises ``TypeError``."""
+    return {key: _checked(pairs[key], "value") for key in checked_keys(pairs)}
+
+
+def write_conflict() -> AccessError:
+    return AccessError(Outcome.FAILED, WRITE_CONFLICT, "another transaction has changed one of its keys")
+
+
+def _checked(data: object, noun: str) -> bytes:
+    if not isinstance(data, bytes):
+        raise TypeError(f"a {noun} must be bytes, not {type(data).__name__}")
+    return data
+
+
+class BufferedTransaction(Transaction):
+    """A database adds how to read its snapshot, how to lock, and how to commit. Keys are passed in their order."""
+
+    def __init__(self, *, pessimistic: bool) -> None:
+        self._pessimistic = pessimistic
+        self._writes: dict[bytes, bytes | None] = {}
+        """``None`` deletes a key."""
+        self._locked: set[bytes] = set()
+        self._known = OwnWrites()
+        """The writes, and the values of the locked keys."""
+        self._has_ended = False
+
+    @abstractmethod
+    async def _read(self, keys: Sequence[bytes]) -> dict[bytes, bytes]:
+        """The values that these keys have in the snapshot."""
+
+    @abstractmethod
+    async def _scan(self, start: bytes, end: bytes, count: int, *, reverse: bool, keys_only: bool) -> list[Pair]:
+        """Like ``scan``, in the snapshot."""
+
+    async def _lock(self, keys: Sequence[bytes]) -> dict[bytes, bytes]:
+        """Lock these keys, absent ones too, and return their values. A database without locks only reads them, and its
+        commit must prove that they are unchanged."""
+        return await self._read(keys)
+
+    @abstractmethod
+    async def _commit(self) -> None: ...
+
+    async def get(self, key: bytes, *, to_write: bool = False) -> bytes | None:
+        return (await self.get_many([key], to_write=to_write)).get(key)
+
+    async def get_many(self, keys: Iterable[bytes], *, to_write: bool = False) -> dict[bytes, bytes]:
+        self._check_open()
+        wanted, known = checked_keys(keys), self._known.values
+        if to_write and self._pessimistic and (unlocked := [key for key in wanted if key not in self._locked]):
+            newest = await self._lock(unlocked)
+            self._locked.update(unlocked)
+            self._known.update({key: newest.get(key) for key in unlocked if key not in known})
+        found = {key: value for key in wanted if (value := known.get(key)) is not None}
+        if unknown := [key for key in wanted if key not in known]:
+            found |= await self._read(unknown)
+        return found
+
+    async def scan(
+        self, start: bytes, end: bytes, count: int, *, reverse: bool = False, keys_only: bool = False
+    ) -> list[Pair]:
+        self._check_open()
+        return await self._known.scan(self._scan, start, end, count, reverse=reverse, keys_only=keys_only)
+
+    async def put(self, key: bytes, value: bytes, *, ttl: int | None = None) -> None:
+        await self.put_many({key: value}, ttl=ttl)
+
+    async def put_many(self, pairs: Mapping[bytes, bytes], *, ttl: int | None = None) -> None:
+        if ttl:
+            raise NotSupportedError("a transaction cannot give a time to live; leave out ttl")
+        self._write(checked_pairs(pairs))
+
+    async def delete(self, key: bytes) -> None:
+        await self.delete_many([key])
+
+    async def delete_many(self, keys: Iterable[bytes]) -> None:
+        self._write(dict.fromkeys(checked_keys(keys)))
+
+    async def commit(self) -> None:
+        self._check_open()
+        self._has_ended = True
+        await self._commit()
+
+    async def rollback(self) -> None:
+        self._has_ended = True
+
+    def _write(self, values: Mapping[bytes, bytes | None]) -> None:
+        self._check_open()
+        self._writes.update(values)
+        self._known.update(values)
+
+    def _check_open(self) -> None:
+        if self._has_ended:
+            raise refusal("ended")
