@@ -63,6 +63,17 @@ class OwnTables(ABC):
     async def analyze(self, name: str) -> None:  # noqa: B027  optional
         """Update the database's statistics after a load."""
 
+    async def create_key_table(self, table: str) -> None:  # noqa: B027  optional
+        """Create the table for a scenario's calls on keys, so that its first call need not. Raises ``UsageError`` if
+        another table has that name."""
+
+    async def has_key_table(self, table: str) -> bool:
+        """Whether that table exists. One with other columns does not count."""
+        return False
+
+    async def drop_key_table(self, table: str) -> None:  # noqa: B027  optional
+        """Delete that table, after ``has_key_table`` has found it."""
+
     async def load_log(self, table: str) -> LoadLog | None:
         """The log of the scenario whose notes are those of ``table``; ``None`` if the database keeps no such logs."""
         return None

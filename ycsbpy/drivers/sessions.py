@@ -20,7 +20,9 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.access import Pair, Transaction
     from ycsbpy.errors import NotSupportedError
 
-__all__ = ["Session", "Sessions", "StatementError", "StatementTally"]
+__all__ = ["NO_KEYS_BESIDE_TABLES", "Session", "Sessions", "StatementError", "StatementTally"]
+
+NO_KEYS_BESIDE_TABLES = "a scenario with tables= has no calls on keys and values; write db.sql(…), or leave out tables="
 
 _MOST_STATEMENTS = 200
 _LONGEST_TEXT = 300
@@ -54,6 +56,13 @@ class Session(Access):
     """The calls of one operation. After the operation, ``check_ended`` is called unless it has failed, and then
     ``release``. A database with SQL adds ``sql(text, values)``, and one with commands ``command(words)``."""
 
+    uses_keys = False
+    """Whether the operation has made a call on keys and values."""
+
+    def _key_calls(self) -> Access:
+        """What answers the calls on keys and values."""
+        raise self._refuse_keys()
+
     def _refuse_keys(self) -> NotSupportedError:
         """The error for a call on keys and values that the database does not have."""
         raise NotImplementedError
@@ -74,32 +83,32 @@ class Session(Access):
         raise self._refuse_keys()
 
     def get(self, key: bytes, *, to_write: bool = False) -> Awaitable[bytes | None]:
-        raise self._refuse_keys()
+        return self._key_calls().get(key, to_write=to_write)
 
     def get_many(self, keys: Iterable[bytes], *, to_write: bool = False) -> Awaitable[dict[bytes, bytes]]:
-        raise self._refuse_keys()
+        return self._key_calls().get_many(keys, to_write=to_write)
 
     def scan(
         self, start: bytes, end: bytes, count: int, *, reverse: bool = False, keys_only: bool = False
     ) -> Awaitable[list[Pair]]:
-        raise self._refuse_keys()
+        return self._key_calls().scan(start, end, count, reverse=reverse, keys_only=keys_only)
 
     def put(self, key: bytes, value: bytes, *, ttl: int | None = None) -> Awaitable[None]:
-        raise self._refuse_keys()
+        return self._key_calls().put(key, value, ttl=ttl)
 
     def put_many(self, pairs: Mapping[bytes, bytes], *, ttl: int | None = None) -> Awaitable[None]:
-        raise self._refuse_keys()
+        return self._key_calls().put_many(pairs, ttl=ttl)
 
     def delete(self, key: bytes) -> Awaitable[None]:
-        raise self._refuse_keys()
+        return self._key_calls().delete(key)
 
     def delete_many(self, keys: Iterable[bytes]) -> Awaitable[None]:
-        raise self._refuse_keys()
+        return self._key_calls().delete_many(keys)
 
     def compare_and_swap(
         self, key: bytes, expected: bytes | None, value: bytes, *, ttl: int | None = None
     ) -> Awaitable[tuple[bool, bytes | None]]:
-        raise self._refuse_keys()
+        return self._key_calls().compare_and_swap(key, expected, value, ttl=ttl)
 
 
 class Sessions(ABC):
@@ -108,6 +117,8 @@ class Sessions(ABC):
     seconds: float
     """The time limit of a call, and of all attempts of a transaction."""
     statements: StatementTally
+    has_own_tables = False
+    """Whether the scenario has ``tables=``. Its notes then describe those, so it cannot have a table of keys too."""
     merges_inserts = False
     """Whether ``begin(is_block=True)`` returns the transaction for a block of a load (``scenario/blocks.py``)."""
 

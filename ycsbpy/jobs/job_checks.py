@@ -12,6 +12,7 @@ from ycsbpy.history.recorder import check_recordable
 from ycsbpy.jobs.database import database_of
 from ycsbpy.jobs.memory_check import check_memory
 from ycsbpy.jobs.plans import phase_plans
+from ycsbpy.jobs.scenario_settings import scenario_warnings
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.runner.batches import check_batches
 from ycsbpy.runner.native_choice import check_python_allowed, not_native, operations_of
@@ -51,6 +52,9 @@ def check_job(job: Job, warn: Say, *, is_local: bool = True, has_client: bool = 
         check_driver(job, driver, intent_of(job, warn, is_new=is_new))
     database.check_job(job, warn)
     _check_dropdata(job, warn)
+    if isinstance(job.workload, ScenarioWorkload):
+        for warning in scenario_warnings(job.workload.scenario, job.config, job.database, capabilities):
+            warn(warning)
     if capabilities.has_server and not capabilities.needs_tikv and job.config.rank("tikv.pd") >= Rank.OPTION:
         place = database.address() or "server that its own properties name"
         warn(f"--pd: has no effect: it is the address of TiKV, and {job.database} uses the {place}")

@@ -6,7 +6,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from ycsbpy.scenario.workload import ScenarioWorkload
-from ycsbpy.tables.scenario_tables import ScenarioTables
+from ycsbpy.tables.scenario_tables import ScenarioKeys, ScenarioTables
 
 if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
@@ -27,6 +27,8 @@ async def create_schema(job: Job, driver: DriverBase, table: Table | None, say: 
     """Do this before a load. Of several load generators, the first one calls the schema, and the others wait."""
     if not isinstance(job.workload, ScenarioWorkload):
         return
+    if table is not None and isinstance(table.catalog, ScenarioKeys) and job.workload.loads_keys:
+        await table.catalog.own.create_key_table(table.name)
     schema = partial(job.workload.create_schema, driver, say)
     if table is None or not isinstance(table.catalog, ScenarioTables):
         if _is_first(job):

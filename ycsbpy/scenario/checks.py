@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import asyncio
+import sys
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
@@ -15,7 +17,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import DriverBase
-    from ycsbpy.scenario.definition import Scenario
+    from ycsbpy.scenario.definition import Function, Scenario
 
 __all__ = ["run_checks"]
 
@@ -32,11 +34,10 @@ async def run_checks(scenario: Scenario, config: Config, driver: DriverBase, say
         say(f"checking {name} …")
         try:
             with unmeasured_db(scenario, config, driver, only_reads=True) as db:
-                if await _is_empty(db):
-                    table = printable(config.text("table"))
-                    errors.append(DataIntegrityError(f"the table {table} is empty; load it first"))
-                    break
-                seen = await call_with(db, with_parameters(step, scenario, config))
+                seen = await _call_unless_empty(db, with_parameters(step, scenario, config))
+        except _EmptyTableError:
+            errors.append(DataIntegrityError(f"the table {printable(config.text('table'))} is empty; load it first"))
+            break
         except (Exception, SystemExit) as error:  # noqa: BLE001  the other checks still run
             if (failure := database_failure(db)) and not is_mistake(db):
                 errors.append(ClusterError(f"{name} could not read the data: {failure.detail or failure.error}"))
@@ -59,5 +60,23 @@ async def run_checks(scenario: Scenario, config: Config, driver: DriverBase, say
     return "; ".join(passed)
 
 
-async def _is_empty(db: Db) -> bool:
-    return not db._table.has_sessions and not await db.scan(limit=1, keys_only=True)  # noqa: SLF001  hidden from users
+class _EmptyTableError(Exception):
+    """The scenario's table has no keys."""
+
+
+async def _call_unless_empty(db: Db, check: Function) -> object:
+    """A database with sessions has other data too, so only the check itself shows whether it is about keys."""
+    if not db._table.has_sessions:  # noqa: SLF001  hidden from users
+        await _require_keys(db)
+        return await call_with(db, check)
+    try:
+        return await call_with(db, check)
+    finally:
+        is_cancelled = isinstance(sys.exception(), asyncio.CancelledError)
+        if db._calls.uses_keys and not is_cancelled and not database_failure(db):  # noqa: SLF001
+            await _require_keys(db)
+
+
+async def _require_keys(db: Db) -> None:
+    if not await db.scan(limit=1, keys_only=True):
+        raise _EmptyTableError

@@ -144,7 +144,4 @@ def _warnings(config: Config, scenario: Scenario) -> list[str]:
         if entry.section in (Section.RECORDS, Section.OPERATIONS) and config.rank(name) >= Rank.FILE
         if name not in used and "insertion_retry" not in name
     ]
-    warnings = [f"the scenario does not use {', '.join(unused)}"] * bool(unused)
-    if scenario.has_transactions and config.text("tikv.type") == "raw":
-        warnings.append("tikv.type=raw: the scenario's transactions run as single calls, neither atomic nor isolated")
-    return warnings
+    return [f"the scenario does not use {', '.join(unused)}"] if unused else []

@@ -9,7 +9,7 @@ from ycsbpy.config.masking import safe_text
 from ycsbpy.config.values import printable
 from ycsbpy.errors import RunError
 from ycsbpy.ops import Phase
-from ycsbpy.scenario.rehearsal import Rehearsal
+from ycsbpy.scenario.rehearsal import ALL_CALLS, Rehearsal
 from ycsbpy.wording import counted
 
 if TYPE_CHECKING:
@@ -46,6 +46,8 @@ def dry_run_lines(
     data = "raw" if config.text("tikv.type") == "raw" else "transactional"
     if scenario.tables:
         yield f"tables   {printable(', '.join(scenario.tables), 400)}"
+    elif "sql" in calls and calls != ALL_CALLS:
+        yield f"table    {workload.table}, created by the first call on keys, if there is one"
     elif "keys" in calls:
         yield f"table    {workload.table}, {data} data"
     for name, parameter in scenario.parameters.items():

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from ycsbpy._native.channels import Rows
 from ycsbpy.drivers.access import refusal
 from ycsbpy.drivers.memory import MemoryDriver
+from ycsbpy.drivers.sessions import NO_KEYS_BESIDE_TABLES
 from ycsbpy.errors import NotSupportedError
 from ycsbpy.ops import Operation, Outcome, Result
 from ycsbpy.scenario.awaits import noticing_awaits
@@ -131,6 +132,8 @@ class _Noting:
     def __getattr__(self, name: str) -> Any:
         if name not in _OWN_CALLS:
             if "keys" not in self.own_calls and name.startswith(("get", "put", "delete", "scan", "compare")):
+                if "sql" in self.own_calls:
+                    raise NotSupportedError(NO_KEYS_BESIDE_TABLES)
                 instead = " or ".join(f"db.{call}(…)" for call in sorted(self.own_calls))
                 raise NotSupportedError(f"this database has no calls on keys and values; write {instead}")
             return partial(self._call, name)
@@ -143,6 +146,8 @@ class _Noting:
         return Rows() if name == "sql" else None
 
     async def _call(self, name: str, *arguments: Any, **options: Any) -> Any:
+        if options.get("ttl") and "sql" in self.own_calls and self.own_calls != ALL_CALLS:
+            raise refusal("ttl in sql")
         if not self.is_raw and (name == "compare_and_swap" or options.get("ttl")):
             raise refusal("swap" if name == "compare_and_swap" else "ttl")
         if name.endswith("_many"):

@@ -43,11 +43,12 @@ def table_of(scenario: Scenario, config: Config, driver: DriverBase) -> Table:
         has_transactions=scenario.has_transactions,
         pessimistic=config.boolean("tikv.pessimistic"),
         retries=config.integer("txn.retries"),
-        seconds=config.number("tikv.timeout"),
+        seconds=getattr(access, "call_seconds", None) or config.number("tikv.timeout"),
         database="TiKV" if driver.needs_tikv else driver.name,
     )
     if not isinstance(access, Sessions):
         return table
+    access.has_own_tables = bool(scenario.tables)
     retries = table.retries if config.was_set("txn.retries") else RETRIES
     return replace(table, is_raw=False, retries=retries, seconds=access.seconds, has_sessions=True)
 

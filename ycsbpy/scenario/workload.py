@@ -108,6 +108,8 @@ class ScenarioWorkload(StepSource, Workload):
         if not isinstance(driver, Driver) or not capabilities_of(driver).has_access:
             raise NotSupportedError(f"the driver {driver.name} has no calls on keys and values, which scenarios need")
         self._calls_of_database = capabilities_of(driver).scenario_calls
+        if self.scenario.tables and capabilities_of(driver).own_tables is not None:
+            self._calls_of_database -= {"keys"}
         if self.scenario.tables and capabilities_of(driver).own_tables is None and driver.keeps_data:
             database = "TiKV" if driver.needs_tikv else driver.name
             raise NotSupportedError(f"{database} has only calls on keys, and this scenario has tables of its own")
@@ -142,6 +144,11 @@ class ScenarioWorkload(StepSource, Workload):
         """The numbers for which a load calls the load step."""
         count = self.config.optional_integer("insertcount")
         return range(self._first, self._first + count if count else self.config.integer("recordcount"))
+
+    @property
+    def loads_keys(self) -> bool:
+        """Whether the load is known to write keys. That is known only of a script."""
+        return any(operation.written for operation in self._small_sample)
 
     def load_keys(self) -> Sequence[bytes]:
         return list({key for operation in self._sample(_SAMPLE_FOR_KEYS) for key in operation.written})

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.own_tables import OwnTables
     from ycsbpy.scenario.definition import Scenario
 
-__all__ = ["ScenarioTables"]
+__all__ = ["ScenarioKeys", "ScenarioTables"]
 
 FORMAT = Format("note of a scenario's tables", key="format")
 
@@ -194,3 +194,24 @@ class ScenarioTables(Catalog):
         noun = self.own.noun
         plural = f"{noun}es" if noun.endswith("x") else f"{noun}s"
         return f"the {noun if len(names) == 1 else plural} {printable(', '.join(names), 400)}"
+
+
+class ScenarioKeys(ScenarioTables):
+    """For a scenario without ``tables=``, on a database that gives it a table when it first makes a call on keys."""
+
+    async def is_empty(self, table: str) -> bool:
+        """A load that has left no table of keys has written its data elsewhere."""
+        if await self.own.has_key_table(table):
+            return await self._catalog.is_empty(table)
+        return self._keeps_notes and DESCRIPTION not in await self.notes(table)
+
+    async def analyze(self, table: str) -> None:
+        if await self.own.has_key_table(table):
+            await self._catalog.analyze(table)
+
+    async def drop(self, table: str, selection: Selection) -> Sequence[str]:
+        lines = await super().drop(table, selection)
+        if not await self.own.has_key_table(table):
+            return lines
+        await self.own.drop_key_table(table)
+        return [f"dropped {self._listed([table])}", *lines[1:]]

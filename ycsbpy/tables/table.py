@@ -15,7 +15,7 @@ from ycsbpy.errors import ClusterError
 from ycsbpy.scenario.config import ScenarioConfig
 from ycsbpy.tables.description import DELETES, DESCRIPTION, DROPPING, Description
 from ycsbpy.tables.load_parts import Part
-from ycsbpy.tables.scenario_tables import ScenarioTables
+from ycsbpy.tables.scenario_tables import ScenarioKeys, ScenarioTables
 
 if TYPE_CHECKING:
     from ycsbpy.config import Config
@@ -63,9 +63,8 @@ class Table:
             scenario = config.scenario
             if scenario.load_step is None and not scenario.schema_steps:
                 keeps_notes = False  # its database is an application's
-            if scenario.tables or "keys" not in capabilities.scenario_calls:
-                own = capabilities.own_tables(driver)
-                catalog = ScenarioTables(catalog, own, scenario, keeps_notes=keeps_notes)
+            kind = ScenarioKeys if "keys" in capabilities.scenario_calls and not scenario.tables else ScenarioTables
+            catalog = kind(catalog, capabilities.own_tables(driver), scenario, keeps_notes=keeps_notes)
         return cls(catalog, name or config.text("table"), keeps_notes=keeps_notes, is_cached=is_cache(config))
 
     def __str__(self) -> str:

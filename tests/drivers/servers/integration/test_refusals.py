@@ -53,7 +53,7 @@ SQL = {"mysql", "pg", "postgresql", "mariadb"}
 WITHOUT_SERVER = [
     (OTHERS, f"{LOAD} --pre-split 4", "presplit: needs the driver native"),
     ({"tikv"}, f"{LOAD} --pre-split 4 -p workload=own:Plain", "which keys it loads"),
-    (OTHERS - {"etcd"}, f"{LOAD} -P scenario.py", "no calls on keys and values"),
+    ({"redis", "mongodb"}, f"{LOAD} -P scenario.py", "no calls on keys and values"),
     (ALL, f"{LOAD} -p workload=own:Plain -p batch.size=2", "draws no batches"),
     (ALL, f"{LOAD} -p dataintegrity=strict -p core_workload_insertion_retry_limit=1", "retries of inserts"),
     (OTHERS, f"{LOAD} --shard 0/2 --seed 1", "would drop the other parts"),

@@ -8,6 +8,7 @@ from urllib.parse import quote
 
 import pytest
 import tikv
+from accesskit import BOUNDS, KEYS, random_call
 from driverkit import made
 from pdhelp import pd_get
 from scripted_cluster import run
@@ -20,8 +21,6 @@ from ycsbpy.ops import Operation, OpKind
 
 pytestmark = pytest.mark.real
 
-BOUNDS = [b"b", b"c" + b"\xff" * 12, b"d", b"d\0"]
-KEYS = [b"", b"\0", b"a", *BOUNDS, b"b\0", b"c", b"c" + b"\xff" * 13, b"e:", b"\xff" * 10]
 TWO_PHASES = {"tikv_one_pc": False, "tikv_async_commit": False}
 OURS = pytest.mark.parametrize("name", ["native", "python"])
 
@@ -55,37 +54,6 @@ def table(clusters, name):
             await driver.close()
 
     return opened
-
-
-async def random_call(calls, model, dice, name):
-    keys, value, to_write = (
-        dice.choices(KEYS, k=dice.randrange(7)),
-        dice.randbytes(dice.choice([0, 3, 300])),
-        dice.random() < 0.5,
-    )
-    key = dice.choice(KEYS)
-    match dice.randrange(9):
-        case 0:
-            assert await calls.get(key, to_write=to_write) == model.get(key)
-        case 1:
-            assert await calls.get_many(iter(keys), to_write=to_write) == {k: model[k] for k in keys if k in model}
-        case 2:
-            await calls.put(key, value)
-            model[key] = value
-        case 3 | 4:
-            await calls.put_many({k: value + k for k in keys})
-            model |= {k: value + k for k in keys}
-        case 5:
-            await asyncio.gather(calls.delete(key), calls.delete_many(keys[:2]))
-            for k in (key, *keys[:2]):
-                model.pop(k, None)
-        case _:
-            start, end = dice.choice([b"", key]), dice.choice([b"", b"", b"d", *KEYS])
-            count, keys_only = dice.choice([0, 1, 3, 2**40]), dice.random() < 0.3
-            reverse = name != "tikv-client" and dice.random() < 0.5
-            inside = sorted((k for k in model if start <= k and (not end or k < end)), reverse=reverse)[:count]
-            found = await calls.scan(start, end, count, reverse=reverse, keys_only=keys_only)
-            assert found == [(k, b"" if keys_only else model[k]) for k in inside]
 
 
 @pytest.mark.parametrize("name", ["native", "python", "tikv-client"])

@@ -83,9 +83,13 @@ class SqlCatalog(Catalog):
 
         if isinstance(await self.ask(write, NO_TABLE), Result):
             columns = f"about {dialect.key_type(64)}, name {dialect.key_type(32)}, note {dialect.note_type}"
-            create = f"CREATE TABLE IF NOT EXISTS {notes} ({columns}, PRIMARY KEY (about, name))"
-            await self.ask(lambda connection: connection.command(create), *_CREATED_MEANWHILE)
+            await self.create_once(f"{notes} ({columns}, PRIMARY KEY (about, name))")
             await self.ask(write)
+
+    async def create_once(self, definition: str) -> None:
+        """Create a table unless it exists. The definition begins with the table's name."""
+        create = f"CREATE TABLE IF NOT EXISTS {definition}"
+        await self.ask(lambda connection: connection.command(create), *_CREATED_MEANWHILE)
 
     async def delete_note(self, table: str, name: str) -> None:
         """A user who may not delete leaves an empty note, which counts as none."""
@@ -119,12 +123,8 @@ class SqlCatalog(Catalog):
         layout = await self.look_at(table)
         if not layout.exists:
             return []
-        columns = layout.columns
-        if not columns:
-            selection.refuse("the user may not see its columns")
-        if KEY.lower() not in columns or len(columns) == 1:
-            selection.refuse(f"it lacks the column {KEY} or fields")
-        selection.check_fields(name for name in columns if name != KEY.lower())
+        if not layout.holds_keys:
+            _check_has_records(layout, selection)
         if table in self._why_replaced:
             return await self._drop_for_load(table, selection, self._why_replaced[table])
         await self._on_whole("DROP TABLE IF EXISTS", table)
@@ -178,6 +178,10 @@ class SqlCatalog(Catalog):
         layout = await self._layout(await self._name(table))
         self._statements.use(table, layout)
         return layout
+
+    def last_layout(self, table: str) -> Layout:
+        """How the table was at the last ``look_at``."""
+        return self._statements.layout(table)
 
     def check_columns(self, table: str, *, writes: bool) -> None:
         """Raise ``UsageError`` if the table, as it was last seen, cannot hold the records."""
@@ -306,3 +310,13 @@ class SqlCatalog(Catalog):
 
         with reading_the_leader():
             return await self._calls.ask(self._spare, attempt)
+
+
+def _check_has_records(layout: Layout, selection: Selection) -> None:
+    """Refuse to drop a table whose columns are not those of a benchmark's records."""
+    columns = layout.columns
+    if not columns:
+        selection.refuse("the user may not see its columns")
+    if KEY.lower() not in columns or len(columns) == 1:
+        selection.refuse(f"it lacks the column {KEY} or fields")
+    selection.check_fields(name for name in columns if name != KEY.lower())

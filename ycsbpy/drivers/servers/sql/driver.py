@@ -8,6 +8,7 @@ import importlib.metadata
 from abc import abstractmethod
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 from typing import TYPE_CHECKING, Any, ClassVar, cast
 
 from ycsbpy.config.values import printable
@@ -64,7 +65,7 @@ class SqlDriver(Driver):
         address=lambda driver: driver.dialect.address,
         check_job=lambda driver, intent: driver.checks(intent).check_records(),
         check_server=lambda driver, intent: driver.checks(intent).perform(),
-        scenario_calls=frozenset({"sql"}),
+        scenario_calls=frozenset({"keys", "sql"}),
         own_tables=lambda driver: driver.own_tables(driver.dialect, driver.catalog()),
         watcher=lambda driver: ServerWatcher(driver.reading_with_layout),
     )
@@ -141,12 +142,15 @@ class SqlDriver(Driver):
     def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> Any:
         """The sessions of scenarios, on connections of the engine."""
         from ycsbpy.drivers.servers.sql.channels import Channels
+        from ycsbpy.drivers.servers.sql.key_calls import KeyCalls
+        from ycsbpy.drivers.servers.sql.key_table import KeyTable
         from ycsbpy.drivers.servers.sql.merged_inserts import BlockTransaction
         from ycsbpy.drivers.servers.sql.sessions import SqlSessions
 
         if self._channels is None:
             self._channels = Pool(Channels(self.dialect, cast("ServerPath", native_path_of(self))))
-        return SqlSessions(self.dialect, self._channels, table, BlockTransaction)
+        key_calls = partial(KeyCalls, table=KeyTable(self.dialect, self._catalog, table), atomic=atomic)
+        return SqlSessions(self.dialect, self._channels, BlockTransaction, key_calls)
 
     def catalog(self) -> SqlCatalog:
         return self._catalog

@@ -8,7 +8,10 @@ from typing import TYPE_CHECKING, NamedTuple
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-__all__ = ["Column", "Design", "KeyIndex", "Layout", "TableName"]
+__all__ = ["VERSION", "Column", "Design", "KeyIndex", "Layout", "TableName"]
+
+VERSION = "ycsbpy_version"
+"""The third column in a table of a scenario's keys and values (``key_table.py``)."""
 
 _OWN_TYPES = frozenset({"varchar", "character varying", "longtext"})
 
@@ -66,9 +69,16 @@ class Layout:
     design: Design = field(default_factory=Design)
 
     @property
+    def holds_keys(self) -> bool:
+        """Whether ycsbpy has created it for a scenario's keys and values."""
+        return self.columns.keys() == {"k", "v", VERSION}
+
+    @property
     def traits(self) -> tuple[str, ...]:
         """In what the table differs from one that ycsbpy creates, as far as that can change the figures."""
         types = {column.type.partition("(")[0] for column in self.columns.values()} - _OWN_TYPES
+        if self.holds_keys:
+            return self.design.traits
         traits = list(self.design.traits)
         if not self.key.is_primary:
             traits.append("another primary key, or none")

@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.own_tables import LoadLog, OwnTables
 from ycsbpy.drivers.servers.sql.dialect import NO_TABLE, NOT_ALLOWED
+from ycsbpy.drivers.servers.sql.key_table import KeyTable
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.ops import Result
 
@@ -71,6 +72,17 @@ class _SqlTables(OwnTables):
     async def analyze(self, name: str) -> None:
         if await self._kinds_of([name]) == {name: "TABLE"}:
             await self._catalog.command_on_whole(f"{self._dialect.analyze} {self._quoted(name)}")
+
+    async def create_key_table(self, table: str) -> None:
+        await KeyTable(self._dialect, self._catalog, table).create()
+
+    async def has_key_table(self, table: str) -> bool:
+        return (await self._catalog.look_at(table)).holds_keys
+
+    async def drop_key_table(self, table: str) -> None:
+        name = self._dialect.qualified(self._catalog.last_layout(table).name)
+        await self._catalog.command_on_whole(f"DROP TABLE IF EXISTS {name}")
+        await self._catalog.look_at(table)
 
     async def load_log(self, table: str) -> LoadLog:
         notes, about = await self._place_of_log(table)

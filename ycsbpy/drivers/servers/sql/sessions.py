@@ -15,15 +15,15 @@ from ycsbpy._native.channels import Guard, SqlStatement
 from ycsbpy.drivers.access import ISOLATION_LEVELS, AccessError, refusal
 from ycsbpy.drivers.servers.calls import take_connection
 from ycsbpy.drivers.servers.sql.own_statements import Effect, parse
-from ycsbpy.drivers.sessions import Session, Sessions, StatementError, StatementTally
+from ycsbpy.drivers.sessions import NO_KEYS_BESIDE_TABLES, Session, Sessions, StatementError, StatementTally
 from ycsbpy.errors import ClusterError, NotSupportedError, UsageError
 from ycsbpy.ops import Outcome
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Sequence
+    from collections.abc import Awaitable, Callable, Sequence
 
     from ycsbpy._native.channels import Request, Rows, SqlChannel
-    from ycsbpy.drivers.access import Transaction
+    from ycsbpy.drivers.access import Access, Transaction
     from ycsbpy.drivers.servers.connections import Pool
     from ycsbpy.drivers.servers.sql.dialect import Dialect
 
@@ -31,19 +31,26 @@ __all__ = ["SqlSession", "SqlSessions", "SqlTransaction"]
 
 _UNMEASURED_S = 3600.0
 _MOST_TEXTS = 1000
+_MIXED = "a transaction has either calls on keys or db.sql; write two transactions"
 
 
 class SqlSessions(Sessions):
     merges_inserts = True
 
-    def __init__(self, dialect: Dialect, pool: Pool[SqlChannel], table: str, for_blocks: type[SqlTransaction]) -> None:
-        self.dialect, self.pool, self.table, self.for_blocks = dialect, pool, table, for_blocks
+    def __init__(
+        self,
+        dialect: Dialect,
+        pool: Pool[SqlChannel],
+        for_blocks: type[SqlTransaction],
+        key_calls: Callable[[SqlSession], Access],
+    ) -> None:
+        self.dialect, self.pool, self.for_blocks, self.key_calls = dialect, pool, for_blocks, key_calls
         self.seconds = self.connect_seconds = dialect.login.seconds
         self.statements = StatementTally()
         self.known: dict[str, SqlStatement] = {}
         self.merged: dict[tuple[str, int], SqlStatement] = {}
         """The inserts of a load, by their texts and their numbers of rows."""
-        self._only_reads = False
+        self.only_reads = False
 
     def session(self) -> SqlSession:
         return SqlSession(self)
@@ -55,7 +62,7 @@ class SqlSessions(Sessions):
 
     def unmeasured(self, *, only_reads: bool) -> Self:
         other = self.counted_as(0)
-        other.seconds, other._only_reads = max(self.seconds, _UNMEASURED_S), only_reads
+        other.seconds, other.only_reads = max(self.seconds, _UNMEASURED_S), only_reads
         return other
 
     async def connect(self, clients: int) -> None:
@@ -68,7 +75,7 @@ class SqlSessions(Sessions):
             raise TypeError(f"a statement must be a str, not {type(text).__name__}")
         syntax = self.dialect.syntax
         parsed = parse(text, syntax)
-        if self._only_reads and parsed.effect in (Effect.WRITES, Effect.UNKNOWN):
+        if self.only_reads and parsed.effect in (Effect.WRITES, Effect.UNKNOWN):
             raise UsageError("a check cannot write, and neither can a function of before_run")
         if len(self.known) >= _MOST_TEXTS:
             self.known.clear()
@@ -107,11 +114,15 @@ class SqlSession(Session):
 
     def begin(self, *, pessimistic: bool = False, isolation: str = "", is_block: bool = False) -> Transaction:
         transaction = (self.sessions.for_blocks if is_block else SqlTransaction)(self, isolation)
+        transaction.is_pessimistic = pessimistic
         self._transactions = [*(each for each in self._transactions if not each.has_ended), transaction]
         return cast("Transaction", transaction)
 
-    def _refuse_keys(self) -> NotSupportedError:
-        return NotSupportedError("an SQL server has no calls on keys and values; write db.sql(…)")
+    def _key_calls(self) -> Access:
+        if self.sessions.has_own_tables:
+            raise NotSupportedError(NO_KEYS_BESIDE_TABLES)
+        self.uses_keys = True
+        return self.sessions.key_calls(self)
 
     @property
     def has_committed(self) -> bool:
@@ -170,9 +181,12 @@ class SqlSession(Session):
 
 
 class SqlTransaction(SqlSession):
-    """It begins with its first statement."""
+    """It begins with its first statement. If its first call is one on keys, it only passes all calls on to a
+    transaction of ``key_calls.py``."""
 
     has_ended = False
+    is_pessimistic = False
+    _on_keys: Transaction | None = None
     _has_begun = False
 
     def __init__(self, outer: SqlSession, isolation: str) -> None:
@@ -188,11 +202,28 @@ class SqlTransaction(SqlSession):
             self._begin()
         return super().submit(statement, values)
 
+    def _key_calls(self) -> Access:
+        if self.has_ended:
+            raise refusal("ended")
+        if self._on_keys is None:
+            single_calls = self._outer._key_calls()
+            if self._has_begun:
+                raise NotSupportedError(_MIXED)
+            if self.isolation in ISOLATION_LEVELS:
+                raise NotSupportedError(
+                    f'transaction="{self.isolation}" is for db.sql; with calls on keys, write "optimistic" or '
+                    '"pessimistic"'
+                )
+            self._on_keys = single_calls.begin(pessimistic=self.is_pessimistic)
+        return cast("Access", self._on_keys)  # a swap goes to the operation's own session
+
     def _steer(self, text: str) -> Awaitable[Rows]:
         """Send a statement that begins or ends the transaction."""
         return super().submit(self.sessions.known.get(text) or self.sessions.statement(text), ())
 
     def _begin(self) -> None:
+        if self._on_keys is not None:
+            raise NotSupportedError(_MIXED)
         statements: Sequence[str] = ["BEGIN"]
         if self.isolation in ISOLATION_LEVELS:
             statements = self.sessions.dialect.begin_statements(self.isolation.upper())
@@ -214,6 +245,8 @@ class SqlTransaction(SqlSession):
         self.has_ended = True
         if self._has_begun:
             await self._steer("COMMIT")
+        elif self._on_keys is not None:
+            await self._on_keys.commit()
         self.release()
 
     async def rollback(self) -> None:
@@ -221,7 +254,9 @@ class SqlTransaction(SqlSession):
         self.has_ended, self.guard = True, None
         channel = self._channel
         try:
-            if channel is not None and channel.is_open and not channel.is_busy and channel.is_in_transaction:
+            if self._on_keys is not None:
+                await self._on_keys.rollback()
+            elif channel is not None and channel.is_open and not channel.is_busy and channel.is_in_transaction:
                 with suppress(AccessError):
                     await self._steer("ROLLBACK")
         finally:
