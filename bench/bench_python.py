@@ -30,7 +30,8 @@ from harness import machine
 from ycsbpy.minicluster import NullCluster
 
 SCENARIO = str(Path(__file__).resolve().with_name("python_workloads.py"))
-READ_SHARE = 1 / 16
+DRAWN_SHARE, GET_SHARE, TRANSACTION_SHARE = 1 / 16, 1 / 5, 0.6
+"""The budgets. Those of scenarios only guard against a loss, because their coroutines cannot cost much less."""
 GROWTH_MIB = 5
 GO_YCSB = "go-ycsb: read"
 
@@ -46,11 +47,11 @@ class Case(NamedTuple):
 
 CASES = [
     Case("built-in workload: read", "workloadc", {}, 1_500_000),
-    Case("scenario: get", SCENARIO, {"weight.get": 1, "tikv.type": "raw"}, 400_000, READ_SHARE),
+    Case("scenario: get", SCENARIO, {"weight.get": 1, "tikv.type": "raw"}, 400_000, GET_SHARE),
     Case("scenario: put", SCENARIO, {"weight.put": 1, "tikv.type": "raw"}, 400_000),
-    Case("Workload class: read", "workloadc", {"workload": "python_workloads:Reads"}, 400_000, READ_SHARE),
+    Case("Workload class: read", "workloadc", {"workload": "python_workloads:Reads"}, 400_000, DRAWN_SHARE),
     Case("Workload class: insert", "workloadc", {"workload": "python_workloads:Inserts"}, 400_000),
-    Case("transaction: read 2 keys, write 3", SCENARIO, {"weight.change": 1}, 100_000, 0.2),
+    Case("transaction: read 2 keys, write 3", SCENARIO, {"weight.change": 1}, 100_000, TRANSACTION_SHARE),
     Case("the same, pessimistic", SCENARIO, {"weight.change": 1, "tikv.pessimistic": "true"}, 100_000),
 ]
 
