@@ -14,7 +14,7 @@ from ycsbpy.tables.deleted_records import deletes
 from ycsbpy.tables.insert_position import first_free, missing_share
 from ycsbpy.tables.loaded_records import NOT_FOUND, may_miss
 from ycsbpy.tables.users import LOST_TABLE
-from ycsbpy.workload.core import CoreWorkload, next_to_delete, records_of
+from ycsbpy.workload.core import CoreWorkload, insert_results, next_to_delete, records_of
 
 if TYPE_CHECKING:
     from ycsbpy.drivers.base import Driver, SyncDriver
@@ -68,18 +68,29 @@ def _rows(summary: Summary, kind: OpKind) -> int:
     return sum(ended.done for name, ended in summary.by_kind.items() if name in names) * summary.batch
 
 
+def _misses_in_gaps(workload: CoreWorkload) -> int:
+    """How many operations have asked for a record whose insert this run saw fail. Deletes pass through such a gap, and
+    other operations choose it if hardly any other record is left."""
+    results = insert_results(workload)
+    results.update()
+    passed_gaps = results.own_gaps().within(range(next_to_delete(workload)))
+    return workload.source.chosen_holes + sum(gap.most_missing for gap in passed_gaps)
+
+
 async def _beside_deletes(
     job: Work, driver: Driver | SyncDriver, workload: CoreWorkload, summary: Summary
 ) -> Problem | None:
     """A delete can overtake the operations of the other clients, which then miss its record. That explains misses
     only if there were enough deletes, and if the records that remain are all there."""
     ended = asking(summary.by_kind)
-    if may_miss(job, ended.not_found, ended.done):
+    misses = ended.not_found - _misses_in_gaps(workload)
+    if may_miss(job, misses, ended.done):
         return None
     overtaken = _rows(summary, OpKind.DELETE) * (summary.clients - 1)
-    if may_miss(job, ended.not_found - overtaken, ended.done):
+    if may_miss(job, misses - overtaken, ended.done):
         oldest, end = next_to_delete(workload), records_of(workload).stop
-        if oldest >= end and not summary.errors:  # failed inserts leave gaps
+        may_have_unknown_gaps = bool(summary.errors) and job.settings.shard.count > 1  # those of the other shards
+        if oldest >= end and not may_have_unknown_gaps:
             end = await first_free(driver, workload, oldest)
         if not await missing_share(driver, workload, range(oldest, end), _LARGE_SAMPLE):
             return None

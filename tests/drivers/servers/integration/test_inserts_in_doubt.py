@@ -26,7 +26,7 @@ def loaded(server, table):
     said(server, "load --threads 4", table=table, dataintegrity=True, **SHAPE)
 
 
-def run_with_failures(server, table, failed, unknown=(), command="run", **properties):
+def run_with_failures(server, table, failed, unknown=(), exit_code=0, **properties):
     """The ``failed`` inserts do not reach the server. The ``unknown`` ones do, and lose their answers."""
     is_tikv = server.database == "tikv"
     driver = TikvPythonDriver if is_tikv else driver_class(server.database)
@@ -42,7 +42,7 @@ def run_with_failures(server, table, failed, unknown=(), command="run", **proper
     in_python = {"tikv.driver" if is_tikv else "engine": "python"}
     with pytest.MonkeyPatch.context() as patched:
         patched.setattr(driver, "insert", insert_or_fail)
-        said(server, command, table=table, allowerrors="100%", **{**INSERTS, **in_python, **properties})
+        return said(server, "run", exit_code, table=table, allowerrors="100%", **{**INSERTS, **in_python, **properties})
 
 
 @on(TIKV, *FIVE_DATABASES)
@@ -68,6 +68,15 @@ def test_runs_delete_their_way_through_a_gap(server, table, engine):
         assert f"{left} of {left} records are there" in said(server, "verify data", table=table, engine=engine)
     lose(server, table, [1199])
     assert "1 missing" in said(server, "verify data", 3, table=table, engine=engine)
+
+
+@on(Redis)
+@pytest.mark.parametrize(("lost", "exit_code"), [((), 0), (range(50, 90), 1)], ids=["no loss", "a loss"])
+def test_a_run_that_meets_its_own_gap_reports_only_a_real_loss(server, table, lost, exit_code):
+    lose(server, table, lost)
+    output = run_with_failures(server, table, range(100, 1000), (), exit_code, operationcount=600, seed=1, **MIX)
+    assert " not found" in output
+    assert ("the run's deletes do not explain that" in output) == bool(lost)
 
 
 @on(Redis)
