@@ -30,6 +30,7 @@ class Disturbances:
         self._part, self._workload, self._silent_s = part, workload, silent_s
         self.suspects = Suspects()
         self.servers_lost = 0
+        self.has_lost_notes = False
         self._positions = deque([part.first], maxlen=_WINDOWS_TO_NOTICE)
         """Where the load was at the end of its last windows."""
         self._window_s = math.inf
@@ -49,6 +50,7 @@ class Disturbances:
 
     def notes_went_back(self) -> None:
         """The database has lost a recent write of a note, and so probably the records of that time."""
+        self.has_lost_notes = True
         lately = [range(self._positions[0], self._position() + 1)]
         self.suspects += Suspects(stalls=lately) if self.servers_lost else Suspects(places=lately)
 

@@ -112,14 +112,15 @@ class LoadCheck:
         job, table, part = self._job, self._table, self._keeper.part
         if table.is_lost or expires(job.config, job.workload):
             return None
-        is_disturbed = self._keeper.disturbances.servers_lost > 0
+        disturbances = self._keeper.disturbances
+        is_disturbed = disturbances.servers_lost > 0 or disturbances.has_lost_notes
         if self._holes:
             self._holes.is_exact &= not self._why_unchecked
             text = f"{self._holes}; {self._remedy('writes what is missing')}"
             is_allowed = self._is_allowed(self._holes.missing, part.offset_of(part.end))
             exit_code = 0 if is_allowed else RunError.exit_code
             return Problem(LOST, text if is_disturbed else f"{text}; {FOR_A_CACHE}", exit_code)
-        if self._share_gone and (table.is_cached or self._why_unchecked):
+        if self._share_gone and (table.is_cached or (self._why_unchecked and not is_disturbed)):
             text = f"{self._share_gone:.0%} of a sample of the acknowledged records are gone; load the table again"
             return Problem(LOST, f"{text}, or {FOR_A_CACHE}", RunError.exit_code)
         return self._doubt() if is_disturbed and not table.is_cached else None
