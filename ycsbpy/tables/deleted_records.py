@@ -18,6 +18,7 @@ from ycsbpy.formats import Format
 from ycsbpy.ops import OpKind
 from ycsbpy.tables.description import DELETES
 from ycsbpy.tables.insert_position import GAP, exist, first_existing, first_free, missing_share
+from ycsbpy.tables.suspects import joined
 from ycsbpy.tables.users import each_second, users_of
 from ycsbpy.wording import counted
 from ycsbpy.workload.core import CoreWorkload, known_gaps, next_to_delete, records_of
@@ -88,13 +89,7 @@ class _Unfinished(NamedTuple):
 
 
 def _join_ranges(parts: Iterable[range]) -> tuple[range, ...]:
-    joined: list[range] = []
-    for part in sorted(filter(None, parts), key=lambda part: part.start):
-        if joined and part.start <= joined[-1].stop:
-            joined[-1] = range(joined[-1].start, max(joined[-1].stop, part.stop))
-        else:
-            joined.append(part)
-    return tuple(joined)
+    return tuple(joined(filter(None, parts)))
 
 
 async def deleted_records(driver: Driver | SyncDriver, table: Table | None, workload: CoreWorkload) -> Deleted:
