@@ -192,7 +192,10 @@ class OwnStatements final : public sql::StatementCodec {
         ended(reader.little_endian(2));
     }
 
+    /// A procedure can have several results, and the reply is the last one with columns.
     void result_begins(Reader reader) {
+        reply.clear();
+        _columns.clear();
         _definitions = read_length(reader);
         expect(_definitions != 0 && _definitions <= kMostColumns && reader.empty(),
                "a result has no number of columns");
@@ -225,7 +228,10 @@ class OwnStatements final : public sql::StatementCodec {
     }
 
     void ended(std::uint64_t status) {
-        expect((status & kMoreResults) == 0, "a statement has several results");
+        if ((status & kMoreResults) != 0) {
+            _next = Next::result;
+            return;
+        }
         reply.is_in_transaction = (status & kInTransaction) != 0;
         reply.is_complete = true;
         _next = Next::nothing;

@@ -1,67 +1,44 @@
 // Prepared statements in the protocol of MySQL, MariaDB and TiDB.
 //
-// The login asks for neither CLIENT_DEPRECATE_EOF nor several results, so all servers and proxies answer in one way:
+// The login does not ask for CLIENT_DEPRECATE_EOF, so all servers and proxies answer in one way:
 //
 //     COM_STMT_PREPARE   an error, or: OK, the parameters and EOF, the columns and EOF (each if there are any)
 //     COM_STMT_EXECUTE   an error, OK, or: the number of columns, the columns, EOF, the rows, and EOF or an error
 #pragma once
 
-#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
 #include <string>
 #include <string_view>
 
+#include "mysql/packets.hpp"
 #include "sql/sql_session.hpp"
 
 namespace ycsbpy::mysql {
-
-using servers::expect;
-using servers::Reader;
 
 class Session final : public sql::SqlSession {
   public:
     Session(sql::Statements& statements, const servers::Words&) : SqlSession(statements) {}
 
     [[nodiscard]] std::size_t receive(std::string_view bytes, std::int64_t) override {
-        Reader packets(bytes);
-        while (packets.rest().size() >= kHeader) {
-            Reader next = packets;
-            const std::uint64_t size = next.little_endian(3);
-            const std::uint8_t sequence = next.byte();
-            if (next.rest().size() < size) {
-                break;
-            }
-            packet(next.bytes(size), sequence);
-            packets = next;
-        }
-        return bytes.size() - packets.rest().size();
+        return _packets.each_message(bytes, settings().longest_message, [this](Reader reader) { message(reader); });
     }
 
-    void leave() override { end_request(begin_request(kQuit)); }
+    void leave() override { _packets.request(out, kQuit); }
 
   private:
     enum class Next : std::uint8_t { nothing, prepared, parameters, prepared_columns, result, columns, rows };
 
-    static constexpr std::size_t kHeader = 4;
-    static constexpr std::size_t kFullPacket = 0xFFFFFF;  ///< a message goes on after a packet of this size
-    static constexpr std::uint8_t kQuit = 0x01, kPrepare = 0x16, kExecute = 0x17, kClose = 0x19;
-    static constexpr std::uint8_t kOk = 0x00, kEof = 0xFE, kError = 0xFF;
     static constexpr std::uint8_t kNull = 6, kLongLong = 8, kVarchar = 15, kFirstText = 245, kVarString = 253;
-    static constexpr std::uint64_t kInTransaction = 1, kMoreResults = 8;
 
     // ---- requests
 
     void prepare() override {
         if (const auto oldest = make_room()) {
-            const std::size_t start = begin_request(kClose);  // it has no reply
-            out.little_endian(oldest->handle, 4);
-            end_request(start);
+            _packets.close_statement(out, oldest->handle);
         }
-        const std::size_t start = begin_request(kPrepare);
-        out.bytes(statement().text);
-        end_request(start);
+        _packets.request(out, kPrepare, statement().text);
         _next = Next::prepared;
     }
 
@@ -71,7 +48,7 @@ class Session final : public sql::SqlSession {
             return prepare();
         }
         const std::size_t parameters = statement().parameters;
-        const std::size_t start = begin_request(kExecute);
+        const std::size_t start = Packets::begin_request(out, kExecute);
         out.little_endian(prepared->handle, 4);
         out.byte(0);                           // no cursor
         out.little_endian(1, 4);               // once
@@ -83,7 +60,7 @@ class Session final : public sql::SqlSession {
         }
         std::size_t written = 0;
         const auto length = [&](std::uint64_t size) {
-            write_length(size);
+            write_length(out, size);
             ++written;
         };
         const auto null = [&] {
@@ -91,62 +68,11 @@ class Session final : public sql::SqlSession {
             ++written;
         };
         write_parameters(length, null, [this](std::uint64_t limit) { out.little_endian(limit, 8); });
-        end_request(start);
+        _packets.end_request(out, start);
         _next = Next::result;
     }
 
-    void write_length(std::uint64_t size) {
-        if (size < 0xFB) {
-            out.byte(size);
-        } else if (size <= 0xFFFF) {
-            out.little_endian(size << 8 | 0xFC, 3);
-        } else if (size <= 0xFFFFFF) {
-            out.little_endian(size << 8 | 0xFD, 4);
-        } else {
-            out.byte(0xFE);
-            out.little_endian(size, 8);
-        }
-    }
-
-    [[nodiscard]] std::size_t begin_request(std::uint8_t command) {
-        const std::size_t start = out.size();
-        out.little_endian(0, kHeader);
-        out.byte(command);
-        return start;
-    }
-
-    /// Divide the message into packets, from the last to the first.
-    void end_request(std::size_t start) {
-        const std::size_t size = out.size() - start - kHeader;
-        const std::size_t last = size / kFullPacket;
-        static_cast<void>(out.room(last * kHeader));
-        for (std::size_t number = last + 1; number-- != 0;) {
-            const std::size_t part = std::min(kFullPacket, size - number * kFullPacket);
-            char* const header = out.at(start + number * (kHeader + kFullPacket));
-            if (number != 0) {
-                std::memmove(header + kHeader, out.at(start + kHeader + number * kFullPacket), part);
-            }
-            servers::Output::set_little_endian(header, number << 24 | part, kHeader);
-        }
-        _sequence = static_cast<std::uint8_t>(last + 1);
-    }
-
     // ---- replies
-
-    void packet(std::string_view payload, std::uint8_t sequence) {
-        // A server that ends the connection does not count its last packet.
-        const bool is_error = _long.empty() && payload.starts_with(static_cast<char>(kError));
-        expect(is_error || sequence == _sequence, "packets are out of order");
-        ++_sequence;
-        if (payload.size() < kFullPacket && _long.empty()) [[likely]] {
-            return message(Reader(payload));
-        }
-        expect(_long.size() + payload.size() <= settings().longest_message, "a message is too long");
-        _long.append(payload);
-        if (payload.size() < kFullPacket) {
-            message(Reader(std::exchange(_long, {})));
-        }
-    }
 
     void message(Reader reader) {
         const std::uint8_t first = Reader(reader).byte();
@@ -168,16 +94,12 @@ class Session final : public sql::SqlSession {
                 if (first != kEof) {
                     return row(reader);
                 }
-                return result_ended(eof(reader), 0);
+                return result_ended(read_eof(reader), 0);
         }
     }
 
     void error(Reader reader) {
-        reader.byte();
-        std::string code = std::to_string(reader.little_endian(2)) + "/";
-        if (reader.rest().starts_with('#')) {
-            code += reader.bytes(6).substr(1);
-        }
+        const std::string code = read_error_code(reader);
         if (std::exchange(_next, Next::nothing) == Next::nothing) {
             throw servers::Lost("the server ended the connection with error " + code);
         }
@@ -195,14 +117,14 @@ class Session final : public sql::SqlSession {
 
     void result(Reader reader) {
         if (statement().columns() != 0) {
-            _definitions = length(reader);
+            _definitions = read_length(reader);
             expect(_definitions == statement().columns() && reader.empty(), "a result has other columns");
             _next = Next::columns;
             return;
         }
         expect(reader.byte() == kOk, "a write has a result");
-        const std::uint64_t matched = length(reader);
-        length(reader);  // the last inserted id
+        const std::uint64_t matched = read_length(reader);
+        read_length(reader);  // the last inserted id
         result_ended(reader.little_endian(2), matched);
     }
 
@@ -225,7 +147,7 @@ class Session final : public sql::SqlSession {
     }
 
     void definitions_ended(Reader reader) {
-        eof(reader);
+        read_eof(reader);
         if (_next == Next::columns) {
             _next = Next::rows;
         } else if (_next == Next::parameters && _prepared_columns != 0) {
@@ -245,34 +167,17 @@ class Session final : public sql::SqlSession {
         _columns.resize(count);
         for (std::size_t i = 0; i < count; ++i) {
             const bool is_null = (nulls[(i + 2) / 8] >> (i + 2) % 8 & 1) != 0;
-            _columns[i] = is_null ? sql::Column() : reader.bytes(length(reader));
+            _columns[i] = is_null ? sql::Column() : reader.bytes(read_length(reader));
         }
         expect(reader.empty(), "a row is longer than its columns");
         row_arrived();
     }
 
-    /// Returns the server's status.
-    static std::uint64_t eof(Reader reader) {
-        expect(reader.rest().size() == 5 && reader.byte() == kEof, "a list does not end");
-        reader.bytes(2);  // warnings
-        return reader.little_endian(2);
-    }
-
-    static std::uint64_t length(Reader& reader) {
-        const std::uint8_t first = reader.byte();
-        if (first < 0xFB) [[likely]] {
-            return first;
-        }
-        expect(first >= 0xFC && first <= 0xFE, "a length is not a number");
-        return reader.little_endian(first == 0xFE ? 8 : first - 0xFAU);
-    }
-
+    Packets _packets;
     Next _next = Next::nothing;
-    std::uint8_t _sequence = 0;  ///< of the next packet
-    std::uint32_t _handle = 0;   ///< of the statement that is being prepared
+    std::uint32_t _handle = 0;  ///< of the statement that is being prepared
     std::uint64_t _prepared_columns = 0;
     std::uint64_t _definitions = 0;  ///< that are still to come
-    std::string _long;               ///< the first packets of a long message
 };
 
 }  // namespace ycsbpy::mysql

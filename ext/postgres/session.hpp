@@ -10,12 +10,10 @@
 #include <string>
 #include <string_view>
 
+#include "postgres/messages.hpp"
 #include "sql/sql_session.hpp"
 
 namespace ycsbpy::postgres {
-
-using servers::expect;
-using servers::Reader;
 
 class Session final : public sql::SqlSession {
   public:
@@ -23,23 +21,11 @@ class Session final : public sql::SqlSession {
     Session(sql::Statements& statements, const servers::Words& login) : SqlSession(statements), _prefix(login.at(0)) {}
 
     [[nodiscard]] std::size_t receive(std::string_view bytes, std::int64_t) override {
-        Reader messages(bytes);
-        while (messages.rest().size() >= 5) {
-            Reader next = messages;
-            const std::uint8_t type = next.byte();
-            const std::uint64_t size = next.big_endian(4);
-            expect(kTypes.find(static_cast<char>(type)) != kTypes.npos, "a message has an unknown type");
-            expect(size >= 4 && size <= settings().longest_message, "a message has an impossible length");
-            if (next.rest().size() < size - 4) {
-                break;
-            }
-            message(type, Reader(next.bytes(size - 4)));
-            messages = next;
-        }
-        return bytes.size() - messages.rest().size();
+        return each_message(bytes, kTypes, settings().longest_message,
+                            [this](std::uint8_t type, Reader reader) { message(type, reader); });
     }
 
-    void leave() override { end_message(begin_message('X')); }
+    void leave() override { empty_message(out, 'X'); }
 
   private:
     enum class Next : std::uint8_t { nothing, parsed, bound, rows, ready };
@@ -50,7 +36,7 @@ class Session final : public sql::SqlSession {
 
     void prepare() override {
         parse();
-        end_message(begin_message('S'));
+        empty_message(out, 'S');
     }
 
     void execute() override {
@@ -60,49 +46,37 @@ class Session final : public sql::SqlSession {
         } else {
             parse();
         }
-        std::size_t start = begin_message('B');
+        const std::size_t start = begin_message(out, 'B');
         out.text("");  // the portal
-        write_name(_handle);
+        write_name(out, prefix(), _handle);
         all_binary();
         out.big_endian(statement().parameters, 2);
         write_parameters([this](std::uint64_t size) { out.big_endian(size, 4); },
-                         [this] { out.big_endian(0xFFFF'FFFF, 4); },  // the length of NULL is -1
+                         [this] { out.big_endian(kNullSize, 4); },
                          [this](std::uint64_t limit) {
                              out.big_endian(8, 4);
                              out.big_endian(limit, 8);
                          });
         all_binary();
-        end_message(start);
-        start = begin_message('E');
-        out.text("");
-        out.big_endian(0, 4);  // all rows
-        end_message(start);
-        end_message(begin_message('S'));
+        end_message(out, start);
+        execute_and_sync(out);
     }
 
     void parse() {
         if (const auto oldest = make_room()) {
-            const std::size_t start = begin_message('C');
-            out.byte('S');
-            write_name(oldest->handle);
-            end_message(start);
+            close_statement(out, prefix(), oldest->handle);
         }
         _handle = ++_last_handle;
-        const std::size_t start = begin_message('P');
-        write_name(_handle);
+        const std::size_t start = begin_message(out, 'P');
+        write_name(out, prefix(), _handle);
         out.text(statement().text);
         out.big_endian(0, 2);  // the server infers the types
-        end_message(start);
+        end_message(out, start);
         _next = Next::parsed;
     }
 
-    void write_name(std::uint32_t handle) {
-        if (settings().most_prepared != 0) {
-            char digits[16];
-            out.bytes(_prefix);
-            out.bytes({digits, std::to_chars(digits, digits + sizeof digits, handle).ptr});
-        }
-        out.byte(0);
+    [[nodiscard]] std::string_view prefix() const noexcept {
+        return settings().most_prepared == 0 ? std::string_view() : _prefix;
     }
 
     void all_binary() {
@@ -110,20 +84,12 @@ class Session final : public sql::SqlSession {
         out.big_endian(1, 2);
     }
 
-    [[nodiscard]] std::size_t begin_message(char type) {
-        out.byte(static_cast<std::uint8_t>(type));
-        out.big_endian(0, 4);
-        return out.size() - 4;
-    }
-
-    void end_message(std::size_t start) { servers::Output::set_big_endian(out.at(start), out.size() - start, 4); }
-
     // ---- replies
 
     void message(std::uint8_t type, Reader reader) {
         switch (type) {
             case 'E':
-                return error(reader);
+                return error(read_error(reader));
             case '3':  // CloseComplete
                 return go_on(Next::parsed, Next::parsed);
             case '1':
@@ -160,11 +126,10 @@ class Session final : public sql::SqlSession {
     }
 
     void row(Reader reader) {
-        static constexpr std::uint64_t kNull = 0xFFFFFFFF;
         _columns.resize(reader.big_endian(2));
         for (sql::Column& column : _columns) {
             const std::uint64_t size = reader.big_endian(4);
-            column = size == kNull ? sql::Column() : reader.bytes(size);
+            column = size == kNullSize ? sql::Column() : reader.bytes(size);
         }
         expect(reader.empty(), "a row is longer than its columns");
         row_arrived();
@@ -178,23 +143,12 @@ class Session final : public sql::SqlSession {
         expect(tag.substr(0, 7) == std::string_view(statement().text).substr(0, 7), "another statement has ended");
     }
 
-    void error(Reader reader) {
-        bool is_fatal = false;
-        _code = "0/";
-        _text.clear();
-        for (std::uint8_t field = reader.byte(); field != 0; field = reader.byte()) {
-            const std::string_view value = reader.text();
-            if (field == 'C') {
-                _code.append(value);
-            } else if (field == 'M') {
-                _text = value;
-            } else if (field == 'S' || field == 'V') {  // the first can be translated, and poolers send only that
-                is_fatal = is_fatal || value == "FATAL" || value == "PANIC";
-            }
+    void error(Error found) {
+        if (found.is_fatal || _next == Next::nothing) {
+            throw servers::Lost(found.text.substr(0, 500));
         }
-        if (is_fatal || _next == Next::nothing) {
-            throw servers::Lost(_text.substr(0, 500));
-        }
+        _code = std::move(found.code);
+        _text = std::move(found.text);
         _next = Next::ready;
     }
 
@@ -202,9 +156,7 @@ class Session final : public sql::SqlSession {
         if (_code.empty()) {
             return has_call() ? finished(_matched) : prepare_next();
         }
-        // The table has other columns now, or the server has forgotten the statement.
-        if (const auto stale = find_prepared();
-            stale != _prepared.end() && (_code == "0/0A000" || _code == "0/26000")) {
+        if (const auto stale = find_prepared(); stale != _prepared.end() && is_stale(_code)) {
             _prepared.erase(stale);
         }
         refused(std::exchange(_code, {}), _text);

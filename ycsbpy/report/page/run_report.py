@@ -152,14 +152,19 @@ def _calls(summary: Summary) -> str:
         cells = [list(column) for column in zip(*cells, strict=True)]
     head, *rows = cells
     remarks = [f"<p>{escape(text)}.</p>" for title, text in call_lines(summary) if title == "Calls"]
-    parts = ["<h2>What the calls did</h2>", *remarks, table(head, rows, kind="operations")]
-    if statements := [[escape(cell) for cell in row] for row in statement_rows(summary)]:
-        parts.append("<p class=soft>Each statement is timed until its answer. The share is within its operation.</p>")
-        parts.append(table(statements[0], statements[1:], kind="statements", texts=2, rare=(3, 5)))
+    parts = [*_statements(summary), "<h2>What the calls did</h2>", *remarks, table(head, rows, kind="operations")]
     if events := [[escape(cell) for cell in row] for row in event_rows(summary)]:
         parts.append("<p class=soft>The scenario has counted these events itself.</p>")
         parts.append(table(["Operation", "Event", "Count"], events, texts=2))
     return "\n".join(parts)
+
+
+def _statements(summary: Summary) -> list[str]:
+    cells = [[escape(cell) for cell in row] for row in statement_rows(summary)]
+    if not cells:
+        return []
+    remark = "<p class=soft>Each is timed until its answer. The share is that in the time of its operation.</p>"
+    return ["<h2>Statements</h2>", remark, table(cells[0], cells[1:], kind="statements", texts=2, rare=(3, 5))]
 
 
 _REQUESTS = '<p class="soft">A failed request is repeated if possible, so its operation can still succeed.</p>'

@@ -11,6 +11,7 @@ from servers import MariaDB, PostgreSQL
 from shared_servers import on
 
 import ycsbpy
+from ycsbpy.report.call_counts import call_lines
 
 pytestmark = on(MariaDB, PostgreSQL)
 
@@ -196,3 +197,31 @@ def test_each_statement_is_counted(server, counters):
     statements = perform(server, twice, transaction=True, operationcount=3)[0].calls["single"].statements
     counts = {text: each.count for text, each in statements.items()}
     assert counts == {"BEGIN": 3, f"SELECT n FROM {counters} WHERE id = $1": 6, "COMMIT": 3}
+
+
+def test_values_in_the_text_get_a_warning(server):
+    async def pasted(db):
+        for number in range(300):
+            await db.sql(f"SELECT {number}")
+
+    summary, _ = perform(server, pasted)
+    assert summary.accounting.ok == 1
+    assert len(summary.calls["single"].statements) == 201
+    assert "not with an f-string" in call_lines(summary)[0][1]
+
+
+def test_a_result_has_a_limit(server, monkeypatch):
+    monkeypatch.setattr("ycsbpy.drivers.servers.sql.channels._MOST_BYTES", 1 << 20)
+    summary, _ = perform(server, lambda db: db.sql("SELECT REPEAT('x', 2000000)"), transaction=True)
+    assert [(error.error, summary.accounting.failed) for error in summary.errors] == [("result_too_large", 1)]
+
+
+def test_a_procedure_returns_its_last_result(server, table):
+    async def call(db):
+        if server.database == "mysql":
+            await db.sql(f"CREATE PROCEDURE {table}(n int) BEGIN SELECT 'first', 'result'; SELECT n + 1; END")
+        else:
+            await db.sql(f"CREATE PROCEDURE {table}(INOUT int) AS $$ SELECT $1 + 1 $$ LANGUAGE sql")
+        return [await db.sql(f"CALL {table}($1)", number) for number in (1, 2)]
+
+    assert answer_of(server, call) == [[(2,)], [(3,)]]

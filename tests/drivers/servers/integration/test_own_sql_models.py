@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 from click.testing import CliRunner
+from pgbouncer import PgBouncer
 from processes import until
 from scenariokit import answer_of
 from serverkit import invoke, started
@@ -30,6 +31,23 @@ def test_a_model_keeps_its_check_under_contention(server, model):
     answer_of(server, lambda db: db.sql(DAMAGE[model]))
     assert "does not hold" in invoke(server, f"verify data -P {model}", 3).output
     invoke(server, f"drop --yes -P {model}")
+
+
+def use_tpcb(server):
+    invoke(server, "load -P tpcb --threads 4", recordcount=30, dropdata=True)
+    invoke(server, "run -P tpcb --threads 8", operationcount=40, diagnosis=False)
+    assert "agree with 40 payments" in invoke(server, "verify data -P tpcb").output
+    invoke(server, "drop --yes -P tpcb")
+
+
+@on(PgBouncer)
+def test_statements_go_through_a_pooler(server):
+    use_tpcb(server)
+
+
+@on(MariaDB, PostgreSQL, fixture="secured")
+def test_statements_go_through_tls(secured):
+    use_tpcb(secured)
 
 
 @pytest.mark.parametrize("kind", [MariaDB, PostgreSQL], ids=lambda kind: kind.name)

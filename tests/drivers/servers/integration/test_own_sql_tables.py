@@ -152,3 +152,24 @@ def test_a_dry_run_shows_statements_and_sends_nothing(server, table, shop):
     assert f"INSERT INTO {table}_order VALUES ($1, $2)" in invoke(server, f"load {shop()} --dry-run").output
     assert "depends on the server's answers" in invoke(server, f"run {shop()} --dry-run").output
     assert tables_like(server, table) == []
+
+
+@on(PostgreSQL)
+def test_resume_loads_a_block_that_the_server_has_lost(server, table, shop):
+    """A crash takes a block together with its entry in the log, while the progress may be stored afterwards."""
+    invoke(server, f"load {shop()}", **{"batch.size": 37})
+    server.sql("DELETE FROM ycsbpy_notes WHERE about LIKE 'blocks of %' AND name = '74' AND note = '111'")
+    server.sql(";".join(f"DELETE FROM {table}_{name} WHERE id BETWEEN 74 AND 110" for name in ("line", "order")))
+    invoke(server, f"load {shop()} --resume")
+    assert (count(server, f"{table}_order"), count(server, f"{table}_line")) == (600, 600)
+
+
+@on(PostgreSQL)
+def test_a_sweep_replaces_its_own_tables_and_keeps_those_of_the_user(server, table, shop, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    sweep = f"sweep {shop()} --repeat 1 -p operationcount=5"
+    invoke(server, f"{sweep} --vary recordcount=3,4")
+    assert tables_like(server, table) == []
+    invoke(server, f"load {shop()}", recordcount=5)
+    assert f"using your {table}_line, " in invoke(server, f"{sweep} --vary threadcount=1,2").output
+    assert count(server, f"{table}_order") == 5
