@@ -75,21 +75,27 @@ class Tables:
 
     async def prepared(self, case: Case, config: Config) -> Config:
         """Return the configuration of a run with its table, which is loaded. Raises ``YcsbpyError``."""
+        if _own_tables(config) and not case.job.workload.needs_load:  # they are an application's
+            return config
         database, key = case.database, self.key[case]
         grows = not _KEEP_THE_SIZE.issuperset(case.job.workload.operation_names(Phase.RUN))
         spoils = self._options.reload == "always" or (grows and self._options.reload == "changed")
         config, fits = await asyncio.to_thread(self._like_users_table, database, config)
-        if fits and (_own_tables(case) or not (spoils or grows)):  # a scenario's own tables can exist only once
+        if fits and (_own_tables(config) or not (spoils or grows)):  # a scenario's own tables can exist only once
             if key not in self._told:
                 self._told.add(key)
-                self._say(_using_line(case, config))
+                self._say(_using_line(config))
             return config
         table = self._state.tables.get(key)
         if table and (table.state == "changed" or await asyncio.to_thread(is_empty, database, self._at(config, table))):
             await self.drop(case, config)
         if key not in self._state.tables or self._state.tables[key].state == "loading":
             for other in self.users.values():
-                if self.key[other] != key and other.server == case.server and _own_tables(other) & _own_tables(case):
+                if (
+                    self.key[other] != key
+                    and other.server == case.server
+                    and _own_tables(other.config) & _own_tables(config)
+                ):
                     await self.drop(other, other.config)
             await self._load(case, config)
         return self._at(config, self._mark(key, "changed" if spoils else "ready"))
@@ -118,6 +124,7 @@ class Tables:
         stored = stored_description(database, config)
         if stored is None or not stored.applies_to(config):
             fits = stored is None and (config.was_set("table") or config.boolean("ignoremanifest"))
+            fits = fits and not _own_tables(config)  # they may be those that this sweep has loaded
         else:
             values = {**stored.properties, **stored.of_load}
             given = config.everything()
@@ -156,13 +163,13 @@ class Tables:
         return with_default_table(config, self._state.table_name(table), _SWEEP)
 
 
-def _own_tables(case: Case) -> set[str]:
+def _own_tables(config: Config) -> set[str]:
     """The tables that the statements of a scenario name, whatever ``table`` is."""
-    return set(case.config.scenario.tables) if isinstance(case.config, ScenarioConfig) else set()
+    return set(config.scenario.tables) if isinstance(config, ScenarioConfig) else set()
 
 
-def _using_line(case: Case, config: Config) -> str:
-    if names := sorted(_own_tables(case)):
+def _using_line(config: Config) -> str:
+    if names := sorted(_own_tables(config)):
         return f"using your {printable(', '.join(names), 400)}; each run finds the changes of those before it"
     return f"using your table {printable(config.text('table'))}"
 

@@ -168,7 +168,8 @@ def test_resume_loads_a_block_that_the_server_has_lost(server, table, shop):
 def test_a_sweep_replaces_its_own_tables_and_keeps_those_of_the_user(server, table, shop, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     sweep = f"sweep {shop()} --repeat 1 -p operationcount=5"
-    invoke(server, f"{sweep} --vary recordcount=3,4")
+    for varied in ("recordcount=3,4", "threadcount=1,2"):
+        assert "using your" not in invoke(server, f"{sweep} --vary {varied}", recordcount=4).output
     assert tables_like(server, table) == []
     invoke(server, f"load {shop()}", recordcount=5)
     assert f"using your {table}_line, " in invoke(server, f"{sweep} --vary threadcount=1,2").output
