@@ -71,6 +71,8 @@ class Intent:
     """In bytes; 0 if that is not known."""
     is_scenario: bool = False
     """Whether the workload makes its own calls, so that the table has no records with fields."""
+    own_tables: Sequence[str] = ()
+    """Those that a scenario names with ``tables=``."""
     verifies: bool = False
     """Whether the job counts what is missing, so that a missing table is no reason to refuse it."""
     database: str = ""

@@ -10,6 +10,7 @@ from abc import ABC, abstractmethod
 from typing import TYPE_CHECKING, Self
 
 from ycsbpy._native.channels import Statement
+from ycsbpy.config.masking import safe_data
 from ycsbpy.drivers.access import Access, AccessError
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS
 from ycsbpy.ops import Outcome
@@ -44,7 +45,7 @@ class StatementTally(dict[str, Statement]):
     """The counts of the statements of one kind of operation, by their texts. All beyond the first 200 share one."""
 
     def counts_of(self, text: str) -> Statement:
-        name = " ".join(text.split())
+        name = safe_data(" ".join(text.split()))
         if len(name) > _LONGEST_TEXT:
             name = f"{name[:_LONGEST_TEXT]}…"
         if name not in self and len(self) >= _MOST_STATEMENTS:

@@ -103,6 +103,7 @@ def intent_of(job: Job, warn: Say, *, is_new: bool) -> Intent:
         warn=warn,
         longest_key=_longest_key(settings) if settings else 0,
         is_scenario=job.workload._ycsbpy_is_scenario,  # noqa: SLF001  ours
+        own_tables=job.workload.scenario.tables if isinstance(job.workload, ScenarioWorkload) else (),
         verifies=job.existing_data,
         database=job.database,
     )

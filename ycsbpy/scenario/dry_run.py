@@ -91,6 +91,8 @@ def _examples(workload: Workload) -> Iterator[tuple[int, str]]:
 
 def _operation_lines(operation: Rehearsed) -> Iterator[str]:
     for call in operation.calls[:_SHOWN_CALLS]:
+        if call.name == "rollback" and operation.needs_server:  # only the dry run has ended it
+            continue
         options = "".join(f", {name}" if on is True else f", {name} {on}" for name, on in call.options.items() if on)
         for place, line in enumerate(_call_lines(call)):
             yield f"{'':14}{line}" if place else f"  {call.name:11} {line}".rstrip() + options

@@ -26,7 +26,7 @@ DAMAGE = {
 @pytest.mark.parametrize("model", DAMAGE)
 def test_a_model_keeps_its_check_under_contention(server, model):
     invoke(server, f"load -P {model}", recordcount=30, dropdata=True)
-    invoke(server, f"run -P {model} --threads 4", operationcount=40, diagnosis=False)
+    assert "acknowledged before a sync" in invoke(server, f"run -P {model} --threads 4", operationcount=40).output
     assert "holds" in invoke(server, f"verify data -P {model}").output
     answer_of(server, lambda db: db.sql(DAMAGE[model]))
     assert "does not hold" in invoke(server, f"verify data -P {model}", 3).output

@@ -22,6 +22,7 @@ from ycsbpy.drivers.servers.connections import Pool
 from ycsbpy.drivers.servers.sql.catalog import SqlCatalog
 from ycsbpy.drivers.servers.sql.checks import Checks
 from ycsbpy.drivers.servers.sql.dialect import NO_TABLE, NotCommittedError
+from ycsbpy.drivers.servers.sql.layout import Layout, TableName
 from ycsbpy.drivers.servers.sql.settings import KEY_LENGTH, check_names, value_length
 from ycsbpy.drivers.servers.sql.statements import Statements
 from ycsbpy.drivers.servers.watcher import Reading, ServerWatcher
@@ -83,6 +84,7 @@ class SqlDriver(Driver):
         self._length = value_length(config)
         self._catalog = SqlCatalog(dialect, self._calls, self._spare, self._pool, self.statements, self._length)
         self._table = config.text("table")
+        self._own_tables: Sequence[str] = ()
         self._channels: Pool[SqlChannel] | None = None
         self._server = ""
         self._has_clients = False
@@ -156,6 +158,7 @@ class SqlDriver(Driver):
         return self._catalog
 
     def checks(self, intent: Intent) -> Checks:
+        self._own_tables = intent.own_tables
         return Checks(self.dialect, self._catalog, self.statements, intent, is_open=bool(self._server))
 
     @abstractmethod
@@ -164,9 +167,24 @@ class SqlDriver(Driver):
 
     async def reading_with_layout(self) -> Reading:
         reading = await self.reading()
-        if traits := self.statements.layout(self._table).traits:
+        if not self._own_tables and (traits := self.statements.layout(self._table).traits):
             return replace(reading, setup=replace(reading.setup or Setup(), layout=printable(", ".join(traits), 400)))
         return reading
+
+    async def _written_table(self) -> Layout:
+        """The table that decides what a write costs. One of a scenario's tables stands for all, if they are stored in
+        the same way. Otherwise this is a table that does not exist, and the cost is unknown."""
+        usual = self.statements.layout(self._table)
+        if usual.exists and not self._own_tables:
+            return usual
+        layouts = [await self._catalog.look_at(name) for name in self._own_tables or [self._table]]
+        storage = {(each.exists, each.design.engine, "UNLOGGED" in each.design.traits) for each in layouts}
+        return layouts[0] if len(storage) == 1 else Layout(TableName("ycsbpy: several tables"))
+
+    async def _tell_idle_sessions(self, sql: str) -> None:
+        """Send a statement on each connection of a scenario that is not in use. Errors do not matter."""
+        if self._channels is not None:
+            await self.access(self._table).send_on_idle(sql)
 
     async def _rows_if_allowed(
         self, pool: Pool[SqlConnection], query: Callable[[SqlConnection], Awaitable[Sequence[Sequence[Any]]]]

@@ -501,4 +501,4 @@ class MysqlDriver(SqlDriver):
         def query(sql: str) -> Awaitable[Sequence[Sequence[Any]]]:
             return self._rows_if_allowed(self._spare, lambda connection: _texts(connection, sql))
 
-        return await read_mysql(query, self.dialect.address, self.statements.layout(self._table).design.engine)
+        return await read_mysql(query, self.dialect.address, (await self._written_table()).design.engine)

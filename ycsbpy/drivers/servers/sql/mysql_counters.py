@@ -42,7 +42,7 @@ _STATUS = (*_COUNTERS, *mysql_writes.STATUS)
 
 
 async def read_mysql(query: Query, address: str, engine: str) -> Reading:
-    """``engine`` is that of the table."""
+    """``engine`` is that of the table, and empty if it is not known."""
     variables, status = (
         await _show_values(query, "VARIABLES", _VARIABLES),
         await _show_values(query, "GLOBAL STATUS", _STATUS),
@@ -55,7 +55,7 @@ async def read_mysql(query: Query, address: str, engine: str) -> Reading:
     sizes = {name: size_text(variables.get(name)) for name in _SIZES}
     setup = replace(writes.setup(), settings=chosen(_SETTINGS, {**variables, **sizes}))
     gap = "the server's counters (only those of InnoDB are known)"
-    if engine == "InnoDB":
+    if engine in ("InnoDB", ""):
         files = await _file_counters(query) if variables.get("performance_schema") == "ON" else {}
         counters = translated(_COUNTERS, status | files)
         gap = "" if "sync_s" in counters or setup.syncs is False else _why_no_sync_time(variables.get("version", ""))

@@ -354,7 +354,7 @@ class PostgresDriver(SqlDriver):
         is_postgres = self._server.startswith("PostgreSQL") and "-YB-" not in self._server
         if is_postgres and not dialect.has_pooler and re.match(r"PostgreSQL (1[5-9]|[2-9][0-9])", self._server):
             await self._publish_counts()
-        table = dialect.qualified(self.statements.layout(self._table).name)
+        table = dialect.qualified((await self._written_table()).name)
         return await read_postgres(
             query, dialect.address, table, is_postgres=is_postgres, has_pooler=dialect.has_pooler
         )
@@ -370,3 +370,4 @@ class PostgresDriver(SqlDriver):
         for connection in idle:
             self._pool.give_back(connection)
         await asyncio.gather(*(self._rows_if_allowed(self._pool, publish) for _ in idle), return_exceptions=True)
+        await self._tell_idle_sessions(PUBLISH)

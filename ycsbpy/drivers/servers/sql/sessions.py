@@ -69,6 +69,15 @@ class SqlSessions(Sessions):
         await self.pool.fill(self.dialect.connections_for(clients))
         self.pool.size = max(self.pool.size, 2 * clients)  # an operation may use a transaction beside its own calls
 
+    async def send_on_idle(self, text: str) -> None:
+        channels = list(iter(self.pool.take_idle, None))
+        sessions = [SqlSession(self, channel) for channel in channels]
+        try:
+            await asyncio.gather(*(session.sql(text) for session in sessions), return_exceptions=True)
+        finally:
+            for session in sessions:
+                session.release()
+
     def statement(self, text: str, *, counted_as: str = "") -> SqlStatement:
         """Prepare a text that is not among the ``known`` ones."""
         if not isinstance(text, str):
@@ -89,13 +98,13 @@ class SqlSession(Session):
     """Each statement commits by itself."""
 
     guard: Guard | None = None
-    _channel: SqlChannel | None = None
     _connecting: asyncio.Task[None] | None = None
     _has_committed = False
     _is_released = False
 
-    def __init__(self, sessions: SqlSessions) -> None:
+    def __init__(self, sessions: SqlSessions, channel: SqlChannel | None = None) -> None:
         self.sessions = sessions
+        self._channel = channel
         self._waiting: list[Request] = []
         self._transactions: list[SqlTransaction] = []
 
@@ -194,6 +203,11 @@ class SqlTransaction(SqlSession):
         self.guard = Guard()
         self.isolation = isolation
         self._outer = outer
+
+    def sql(self, text: str, values: Sequence[object] = ()) -> Awaitable[Rows]:
+        if not self._has_begun and not self.has_ended:
+            self._begin()  # so that results list BEGIN first
+        return self.submit(self.sessions.known.get(text) or self.sessions.statement(text), values)
 
     def submit(self, statement: SqlStatement, values: Sequence[object]) -> Awaitable[Rows]:
         if self.has_ended:
