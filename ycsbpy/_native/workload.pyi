@@ -329,7 +329,7 @@ class Turns:
     shard: Any
     schedule: Any
     deadline_ns: Final[int | None]
-    taken: Final[int]
+    taken: int
     begun: int
     given_up: int
     """Operations that were not begun because they were late."""

@@ -183,7 +183,7 @@ class _PhaseRun:
         """Run the operations after those that the engine has taken."""
         self._collect_counts()
         self._engine, self._counting, self._where = None, None, "mixed"
-        self._dispenser.taken = self._dispenser.begun + self._dispenser.given_up  # type: ignore[misc]
+        self._dispenser.taken = self._dispenser.begun + self._dispenser.given_up
         await self._connected.use_python(reason)
         self._counting = await self._connected.serving_engine()
         self._state.draw_in_python(self._connected.workload)
