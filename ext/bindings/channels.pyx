@@ -32,6 +32,10 @@ cdef class Statement:
     cdef public uint64_t failed
     cdef public int64_t sum_ns
     cdef public int64_t max_ns
+    cdef public uint64_t keys_found
+    cdef public uint64_t keys_absent
+    cdef public uint64_t bytes_read
+    cdef public uint64_t bytes_written
 
     cpdef note(self, int64_t ns, bint has_failed):
         self.count += 1
@@ -181,3 +185,4 @@ cdef class Channel:
 
 
 include "sql_channel.pxi"
+include "redis_channel.pxi"

@@ -16,6 +16,9 @@ cdef extern from "servers/bytes.hpp" namespace "ycsbpy::servers" nogil:
         size_t size()
         char* at(size_t)
         void drop_front(size_t)
+        void bytes(string_view) except +
+        void clear()
+        void shrink(size_t)
 
 
 cdef extern from "sql/own_statements.hpp" namespace "ycsbpy::sql" nogil:
@@ -72,3 +75,26 @@ cdef extern from "postgres/own_statements.hpp" nogil:
 cdef extern from "mysql/own_statements.hpp" nogil:
     cdef cppclass MysqlStatements "ycsbpy::mysql::OwnStatements"(StatementCodec):
         MysqlStatements(size_t) except +
+
+
+cdef extern from "redis/own_replies.hpp" namespace "ycsbpy::redis" nogil:
+    cdef enum class ReplyKind "ycsbpy::redis::Reply::Kind"(char):
+        status
+        error
+        integer
+        text
+        array
+        nil
+
+    cdef cppclass OwnReplies:
+        size_t most_bytes
+        ReplyKind kind
+        string_view text
+        int64_t number
+        size_t depth
+        void begin_result()
+        bool has_ended()
+        bool take(string_view&) except +
+
+    void write_head(Output&, char, size_t) except +
+    void write_word(Output&, string_view) except +

@@ -1,6 +1,6 @@
 """Connections of the engine that carry users' own statements and commands, on the event loop that has made them."""
 
-from collections.abc import Callable, Generator, Sequence
+from collections.abc import Callable, Generator, Iterable, Sequence
 from typing import Any, Self, final
 
 from ycsbpy._native.engine import Link
@@ -12,6 +12,12 @@ class Statement:
     failed: int
     sum_ns: int
     max_ns: int
+    keys_found: int
+    keys_absent: int
+    bytes_read: int
+    bytes_written: int
+    """These four are added to the operation's ``CallCounts``. A session fills them for commands, because ``Db`` cannot
+    tell what their replies mean."""
     def note(self, ns: int, has_failed: bool) -> None: ...
 
 class Channel:
@@ -95,3 +101,33 @@ class SqlChannel(Channel):
     def submit(self, request: Request) -> None: ...
     def leave(self) -> None:
         """Say goodbye, and close."""
+
+def command_word(word: object) -> bytes:
+    """A word of a command as Redis gets it. Raises ``TypeError`` unless it is a text, bytes or a number."""
+
+def packed_command(words: Iterable[object]) -> bytes:
+    """A command in the protocol of Redis. Raises ``TypeError`` as ``command_word`` does."""
+
+@final
+class Exchange:
+    """Commands that were asked together. Awaiting it gives one reply for each, or raises if the connection is lost."""
+
+    def __await__(self) -> Generator[Any, None, list[Any]]: ...
+    @property
+    def has_errors(self) -> bool:
+        """Whether an error is among the replies, or inside of one."""
+
+    @property
+    def bytes_read(self) -> int:
+        """Of all texts in the replies."""
+
+@final
+class RedisChannel(Channel):
+    """Sends what is asked in one turn of the event loop with one write. The replies to one exchange may take
+    ``seconds`` and have ``most_bytes``. ``errors`` makes the exceptions; see ``drivers/servers/redis/channels.py``."""
+
+    def __init__(self, link: Link, fd: int, server: str, *, seconds: float, most_bytes: int, errors: Any) -> None: ...
+    def ask(self, commands: bytes, count: int) -> Exchange:
+        """``commands`` are ``count`` packed commands, at least one."""
+
+    def close_when_answered(self) -> None: ...
