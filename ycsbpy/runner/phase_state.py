@@ -7,7 +7,7 @@ C++. They import this module. ``phases`` imports them, selects one, and turns it
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.call_counts import CallCounts, StatementCounts
@@ -107,7 +107,7 @@ class PhaseState:
     def call_counts(self) -> dict[str, CallCounts]:
         """The tallies so far, of the operations that have occurred."""
         return {
-            name: CallCounts(**tally.sums, events=dict(tally.events), statements=_statements_of(tally))
+            name: CallCounts(**_sums_of(tally), events=dict(tally.events), statements=_statements_of(tally))
             for name, tally in self.tallies.items()
             if any(tally.sums.values())
         }
@@ -119,6 +119,14 @@ class PhaseState:
         if operation.kind == OpKind.READ_MODIFY_WRITE:
             self.inner_recorder.record_dropped(OpKind.READ, due_ns, now_ns)
             self.inner_recorder.record_dropped(OpKind.UPDATE, due_ns, now_ns)
+
+
+def _sums_of(tally: Tally) -> dict[str, Any]:
+    """What ``Db`` has counted, and what the sessions have counted for commands."""
+    sums = dict(tally.sums)
+    for name in ("keys_found", "keys_absent", "bytes_read", "bytes_written"):
+        sums[name] += sum(getattr(counts, name) for counts in tally.statements.values())
+    return sums
 
 
 def _statements_of(tally: Tally) -> dict[str, StatementCounts]:

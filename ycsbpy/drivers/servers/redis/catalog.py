@@ -53,8 +53,8 @@ class RedisCatalog(Catalog):
         await self._for_each(WRITES, "HDEL", [notes_key(table)], name)
 
     async def is_empty(self, table: str) -> bool:
-        await check_can_list(self._router)
-        async with aclosing(self._pages(record_key(table, b""))) as pages:
+        await self.check_can_list()
+        async with aclosing(self.pages(record_key(table, b""))) as pages:
             async for page in pages:
                 if page:
                     return False
@@ -63,12 +63,19 @@ class RedisCatalog(Catalog):
     async def drop(self, table: str, selection: Selection) -> Sequence[str]:
         await check_can_drop(self._router, table, self._keyprefix)
         prefix = record_key(table, b"")
-        async for page in self._pages(prefix + selection.start):
+        async for page in self.pages(prefix + selection.start):
             chosen = await selection.choose([key[len(prefix) :] for key in page], partial(self._rows, prefix))
             await self._for_each(WRITES, "DEL", [prefix + key for key in chosen])
         return ()
 
-    async def _pages(self, prefix: bytes) -> AsyncGenerator[list[bytes]]:
+    async def check_can_list(self) -> None:
+        await check_can_list(self._router)
+
+    async def unlink(self, keys: Sequence[bytes]) -> None:
+        """Delete keys that may be large. The server frees their memory in the background."""
+        await self._for_each(WRITES, "UNLINK", keys)
+
+    async def pages(self, prefix: bytes) -> AsyncGenerator[list[bytes]]:
         """Redis has no index of prefixes, so this visits all keys of all masters. Many pages may be empty."""
         pattern = re.sub(rb"([][*?\\])", rb"\\\1", prefix) + b"*"
         for master in self._router.masters():

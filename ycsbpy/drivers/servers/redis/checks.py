@@ -41,11 +41,8 @@ _JSON_OF_FIELD = 10
 async def check_intent(router: Router, intent: Intent, info: Mapping[str, str]) -> None:
     """``info`` is the server's ``INFO``. Raises ``NotSupportedError``."""
     config = intent.config
-    await _check_size(router, intent)
-    for command in _commands(intent):
-        await _check_allowed(router, command, intent.table, config.text("keyprefix"))
-    if intent.drops:
-        await check_can_drop(router, intent.table, config.text("keyprefix"))
+    if not intent.is_scenario:  # whose commands and keys are not known
+        await _check_records(router, intent)
     if intent.writes and (master := master_of(info)):
         intent.warn(
             f"{router.masters()[0].connector.place} is a replica of {master}: what it accepts reaches no other server, "
@@ -59,6 +56,15 @@ async def check_intent(router: Router, intent: Intent, info: Mapping[str, str]) 
                 "the user may not read the keys ycsbpy.tables/*, so the table has no description, and commands do not "
                 "notice each other"
             )
+
+
+async def _check_records(router: Router, intent: Intent) -> None:
+    keyprefix = intent.config.text("keyprefix")
+    await _check_size(router, intent)
+    for command in _commands(intent):
+        await _check_allowed(router, command, intent.table, keyprefix)
+    if intent.drops:
+        await check_can_drop(router, intent.table, keyprefix)
 
 
 async def check_can_drop(router: Router, table: str, keyprefix: str) -> None:

@@ -101,7 +101,7 @@ class RedisConnector(Connector[Connection]):
     def __init__(self, settings: RedisSettings, address: Address, renewals: Renewals) -> None:
         self._settings = settings
         self.renewals = renewals
-        self.node = address
+        self.node, self.tls = address, settings.tls
         self.host, self._port = address
         self.address = address_text(*address) if self._port else self.host
         self.place = f"redis at {self.address}"

@@ -48,7 +48,7 @@ async def info_of(router: Router, server: Server, *sections: str) -> dict[str, s
         return {}
 
 
-async def read_redis(router: Router, *, has_info: bool, has_hashes: bool) -> Reading:
+async def read_redis(router: Router, *, has_info: bool, has_hashes: bool, is_scenario: bool = False) -> Reading:
     if not has_info:  # twemproxy would close the connection, which the notes need
         return Reading(gap=f"{EVERYTHING} (a proxy or an ACL refuses INFO)")
     masters = router.masters()
@@ -70,7 +70,7 @@ async def read_redis(router: Router, *, has_info: bool, has_hashes: bool) -> Rea
         copies=1,  # Redis waits for replicas only after WAIT, which we do not send; min-replicas-to-write only refuses
         write_settings=syncs.settings,
         settings=_merge_settings(_other_settings(*answer) for answer in answers),
-        layout=_layout(router, first_info, has_hashes=has_hashes),
+        layout=_layout(router, first_info, has_hashes=has_hashes, is_scenario=is_scenario),
     )
     return Reading(samples, setup, syncs.gap, requests_per_record=requests)
 
@@ -142,11 +142,13 @@ def _merge_settings(masters: Iterable[Mapping[str, str]]) -> dict[str, str]:
     return {name: " or ".join(sorted(found)) for name, found in values.items()}
 
 
-def _layout(router: Router, info: Mapping[str, str], *, has_hashes: bool) -> str:
+def _layout(router: Router, info: Mapping[str, str], *, has_hashes: bool, is_scenario: bool) -> str:
     records = "hashes" if has_hashes else "strings with JSON"
+    if is_scenario:
+        records = "keys"
     if router.is_cluster:
         count = len(router.masters())
         return f"{records} in a cluster with {count:,} {'master' if count == 1 else 'masters'}"
     if master := master_of(info):
         return f"{records} on a replica of {master}"
-    return "" if has_hashes else records
+    return "" if has_hashes or is_scenario else records

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import TYPE_CHECKING, Self
+from typing import TYPE_CHECKING, Any, Self
 
 import hiredis
 
@@ -20,13 +20,16 @@ from ycsbpy.drivers.servers.redis.counters import info_of
 from ycsbpy.drivers.servers.redis.hashes import Hashes
 from ycsbpy.drivers.servers.redis.layouts import count_or_failure, record_key
 from ycsbpy.drivers.servers.redis.native import RedisPath
+from ycsbpy.drivers.servers.redis.own_commands import CommandTable
+from ycsbpy.drivers.servers.redis.own_tables import RedisPrefixes
 from ycsbpy.drivers.servers.redis.properties import PROPERTIES, RedisSettings, settings_without_effect
 from ycsbpy.drivers.servers.redis.roles import info_without_login, master_of, refuse_sentinel
 from ycsbpy.drivers.servers.redis.router import WRONG_SERVER, Router
+from ycsbpy.drivers.servers.redis.sessions import NO_TRANSACTIONS, RedisSessions
 from ycsbpy.drivers.servers.redis.strings import Strings
 from ycsbpy.drivers.servers.redis.watcher import RedisWatcher
 from ycsbpy.drivers.servers.renewals import Renewals
-from ycsbpy.errors import ClusterError
+from ycsbpy.errors import ClusterError, NotSupportedError
 from ycsbpy.ops import Outcome, Result
 
 if TYPE_CHECKING:
@@ -59,6 +62,8 @@ class RedisDriver(Driver):
         self._layout = layout(self._router, fields, field_names(config))
         self._server = "unknown"
         self._info: Mapping[str, str] = {}
+        self._sessions: RedisSessions | None = None
+        self._runs_scenario = False
 
     @classmethod
     def from_config(cls, config: Config) -> Self:
@@ -92,6 +97,8 @@ class RedisDriver(Driver):
         await self._router.expect_clients(count)
 
     async def close(self) -> None:
+        if self._sessions is not None:
+            self._sessions.close()
         await self._router.close()
         await self._for_catalog.close()
 
@@ -104,12 +111,22 @@ class RedisDriver(Driver):
             "connections": "one for each client",
             "writes": "plain commands",
         }
-        if size == 0:
+        if self._runs_scenario:
+            facts["connections"] = f"{size or 1:,} to each server, shared by the clients"
+            del facts["writes"]
+        elif size == 0:
             facts["connections"] = "shared by all clients"
             facts["remark"] = "all clients share one pipeline (redis.pool_size=0), which is less work for Redis"
         elif size is not None:
             facts["connections"] = f"up to {size:,} to each server"
         return facts
+
+    def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> Any:
+        """The sessions of scenarios, on connections of the engine."""
+        if self._sessions is None:
+            commands = CommandTable(self._for_catalog, may_ask=self._server != "unknown")
+            self._sessions = RedisSessions(self._settings, self._router, commands)
+        return self._sessions
 
     def catalog(self) -> RedisCatalog:
         return self._catalog
@@ -169,6 +186,9 @@ class RedisDriver(Driver):
         return ",".join(master.connector.place.removeprefix("redis at ") for master in self._router.masters())
 
     def _check_job(self, intent: Intent) -> None:
+        self._runs_scenario = intent.is_scenario
+        if intent.is_scenario and intent.config.text("tikv.type") == "txn":  # so it is if a step has transaction=
+            raise NotSupportedError(NO_TRANSACTIONS)
         for warning in settings_without_effect(self._config):
             intent.warn(warning)
 
@@ -177,7 +197,10 @@ class RedisDriver(Driver):
 
     def _watcher(self) -> RedisWatcher:
         has_hashes = isinstance(self._layout, Hashes)
-        return RedisWatcher(self._for_catalog, has_info=self._server != "unknown", has_hashes=has_hashes)
+        has_info = self._server != "unknown"
+        return RedisWatcher(
+            self._for_catalog, has_info=has_info, has_hashes=has_hashes, is_scenario=self._runs_scenario
+        )
 
     def _native_path(self) -> RedisPath:
         return RedisPath(self._config, self._settings, self._router)
@@ -189,6 +212,8 @@ class RedisDriver(Driver):
         address=_address,
         check_job=_check_job,
         check_server=_check_server,
+        scenario_calls=frozenset({"command"}),
+        own_tables=lambda driver: RedisPrefixes(driver.catalog()),
         watcher=_watcher,
         native=_native_path,
     )

@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.servers.wire import Wire
     from ycsbpy.ops import Operation, Result
 
-__all__ = ["RedisPath"]
+__all__ = ["RedisPath", "log_in"]
 
 _LONGEST_LINE = 4096
 
@@ -88,19 +88,10 @@ class RedisPath(ServerPath):
         self._loop, self._context = asyncio.get_running_loop(), copy_context()
 
     async def log_in(self, wire: Wire, pool: int, number: int) -> Words:
-        (host, port), tls = self._addresses[pool], self._settings.tls
-        connector = RedisConnector(self._settings, (host, port), self.renewals)
+        connector = RedisConnector(self._settings, self._addresses[pool], self.renewals)
         if pool not in self._used:
             raise ClusterError(f"{connector.place} is no longer a master")
-        try:
-            await wire.connect((host, port) if port else host)
-            if tls is not None:
-                await wire.start_tls(tls, host)
-            for command in connector.login():
-                await wire.send(command)
-                check_login(command, await _status(wire))
-        except (OSError, ReplyError) as error:
-            raise ClusterError(f"cannot connect to {connector.place}: {connector.why_not(error)}") from None
+        await log_in(wire, connector)
         return [pool]
 
     def meaning(self, code: str, message: str) -> Result | None:
@@ -150,6 +141,20 @@ class RedisPath(ServerPath):
         if address not in self._addresses:
             self._addresses.append(address)
         return self._addresses.index(address)
+
+
+async def log_in(wire: Wire, connector: RedisConnector) -> None:
+    """Connect the wire to the connector's server, and log in. Raises ``ClusterError``."""
+    host, port = connector.node
+    try:
+        await wire.connect((host, port) if port else host)
+        if connector.tls is not None:
+            await wire.start_tls(connector.tls, host)
+        for command in connector.login():
+            await wire.send(command)
+            check_login(command, await _status(wire))
+    except (OSError, ReplyError) as error:
+        raise ClusterError(f"cannot connect to {connector.place}: {connector.why_not(error)}") from None
 
 
 async def _status(wire: Wire) -> bytes | ReplyError:

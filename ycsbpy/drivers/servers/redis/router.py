@@ -7,7 +7,7 @@ import re
 from binascii import crc_hqx
 from contextlib import suppress
 from itertools import groupby
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from hiredis import ReplyError
 
@@ -40,7 +40,7 @@ _LEAST_CLIENTS = 8
 """Outside of a phase, as in ``verify data``."""
 _ASKING = packed(("ASKING",))
 _FAILURES = (ReplyError, Result)
-_REDIRECT = re.compile(r"(?P<kind>MOVED|ASK) \d+ (?P<node>\S+)")
+_REDIRECT = re.compile(r"(?P<kind>MOVED|ASK) (?P<slot>[0-9]{1,5}) (?P<node>\S+)")
 _NODE = re.compile(r"\[?(?P<host>\S*?)\]?:(?P<port>[1-9][0-9]{0,4})")
 _NOT_DONE = re.compile(r"(?!ERR )[A-Z]+ |ERR .*(unknown command|Protocol error)")
 """Errors of Redis itself. Others may come from a proxy that has lost the answer."""
@@ -73,6 +73,12 @@ def refusal(error: Exception) -> Result | None:
     outcome = Outcome.FAILED if _NOT_DONE.match(text) else Outcome.UNKNOWN
     name = code.lower() if code.isalpha() and code.isupper() else "err"
     return Result(outcome, error=name, detail=f"{text} ({_HINTS[code]})" if code in _HINTS else text)
+
+
+class Redirect(NamedTuple):
+    server: Server
+    needs_asking: bool
+    """Whether the slot is still moving there, so that ``ASKING`` must come before the command."""
 
 
 class Router:
@@ -172,6 +178,25 @@ class Router:
     def owner(self, key: bytes) -> Server:
         return self._owners[slot_of(key) if self._settings.is_cluster else 0]
 
+    def redirect(self, server: Server, reply: object) -> Redirect | None:
+        """Where a reply of this server sends a command; ``None`` for any other reply. A moved slot is noted."""
+        if not isinstance(reply, ReplyError) or not (redirect := _REDIRECT.fullmatch(str(reply))):
+            return None
+        address, slot = named_address(redirect["node"], _address_of(server)), int(redirect["slot"])
+        if address is None or slot >= _SLOTS:
+            return None
+        target = self._server(address)
+        if redirect["kind"] == "MOVED" and self._owners[slot] is not target:
+            self._owners[slot] = target
+            connection_log().disturbed()
+            self.refresh_soon()
+        return Redirect(target, needs_asking=redirect["kind"] == "ASK")
+
+    def suspect_failover(self) -> None:
+        """A node has not answered, so a replica may have taken over."""
+        if self._settings.is_cluster:
+            self.refresh_soon()
+
     def _server(self, address: Address) -> Server:
         if address not in self._servers:
             connector, size = RedisConnector(self._settings, address, self.renewals), self._settings.pool_size
@@ -186,26 +211,20 @@ class Router:
 
     async def _redirected(self, if_lost: Outcome, command: Command, server: Server, reply: Any) -> Any:
         """A node that redirects a command has not executed it, so it can be sent again."""
-        key, data = command
+        _, data = command
         for _ in range(self._settings.redirects if self._settings.is_cluster else 0):
-            if not isinstance(reply, ReplyError) or not (redirect := _REDIRECT.fullmatch(str(reply))):
+            if (redirect := self.redirect(server, reply)) is None:
                 break
-            if (address := named_address(redirect["node"], _address_of(server))) is None:
-                break
-            server = self._server(address)
-            if redirect["kind"] == "MOVED":
-                self._owners[slot_of(key)] = server
-                connection_log().disturbed()
-                self.refresh_soon()
-            pipeline = [_ASKING, data] if redirect["kind"] == "ASK" else [data]
+            server = redirect.server
+            pipeline = [_ASKING, data] if redirect.needs_asking else [data]
             answer = await self._calls.run(server, if_lost, Connection.ask_all, pipeline)
             reply = answer if isinstance(answer, Result) else answer[-1]
         if isinstance(reply, ReplyError) and (failure := refusal(reply)):
             if self.renewals.is_sign(failure):
                 self.renewals.note_sign(server.connector.place, failure.detail)
             return failure._replace(outcome=min(failure.outcome, if_lost))
-        if isinstance(reply, Result) and self._settings.is_cluster:
-            self.refresh_soon()  # a replica may have taken over
+        if isinstance(reply, Result):
+            self.suspect_failover()
         return reply
 
     def refresh_soon(self, then: Callable[[], None] = lambda: None) -> None:

@@ -23,9 +23,9 @@ _CAREFUL = Problem(
 
 
 class RedisWatcher(ServerWatcher):
-    def __init__(self, router: Router, *, has_info: bool, has_hashes: bool) -> None:
-        super().__init__(partial(read_redis, router, has_info=has_info, has_hashes=has_hashes))
-        self._has_hashes = has_hashes
+    def __init__(self, router: Router, *, has_info: bool, has_hashes: bool, is_scenario: bool) -> None:
+        super().__init__(partial(read_redis, router, has_info=has_info, has_hashes=has_hashes, is_scenario=is_scenario))
+        self._has_hashes = has_hashes and not is_scenario
 
     async def end(self, summary: Summary) -> Summary:
         if self._has_hashes and _has_missed_updates(summary):

@@ -1,0 +1,71 @@
+"""The leaderboards of a game on Redis, with a rate limiter in front of them.
+
+recordcount is the number of players. Each 1,000 of them are a league, whose keys have the same tag in braces. So a
+cluster keeps them on one node, where MULTI can change a player and the league's ranking together.
+"""
+
+from ycsbpy import Db, Draw, Scenario
+
+leaderboard = Scenario("leaderboard", recordcount=10_000, tables=["leaderboard:"])
+leaderboard.parameter("games", 10, "The games that a player may report in a second.", minimum=0)
+leaderboard.parameter("skew", 0.8, "The Zipf exponent of the players.", minimum=0)
+
+LEAGUE = 1000
+COUNT_FOR_A_SECOND = """
+local count = redis.call('INCR', KEYS[1])
+if count == 1 then redis.call('EXPIRE', KEYS[1], 1) end
+return count
+"""
+
+
+def ranking_of(player: int) -> str:
+    return f"leaderboard:{{{player // LEAGUE}}}:ranking"
+
+
+def profile_of(player: int) -> str:
+    return f"leaderboard:{{{player // LEAGUE}}}:player:{player}"
+
+
+@leaderboard.load
+async def sign_up(db: Db, draw: Draw) -> None:
+    player, points = draw.number, draw.uniform(1000)
+    profile = ("HSET", profile_of(player), "name", draw.bytes(12), "points", points)
+    await db.command([profile, ("ZADD", ranking_of(player), points, player)])
+
+
+@leaderboard.operation(weight=40)
+async def report_game(db: Db, draw: Draw, recordcount: int, skew: float, games: int) -> None:
+    player, points = draw.zipfian(recordcount, skew, scattered=True), draw.between(1, 100)
+    if await db.command("EVAL", COUNT_FOR_A_SECOND, 1, f"leaderboard:games:{player}") > games:
+        db.count("over the limit")
+        return
+    in_profile = ("HINCRBY", profile_of(player), "points", points)
+    await db.command([("MULTI",), in_profile, ("ZINCRBY", ranking_of(player), points, player), ("EXEC",)])
+
+
+@leaderboard.operation(weight=50)
+async def own_rank(db: Db, draw: Draw, recordcount: int, skew: float) -> None:
+    player = draw.zipfian(recordcount, skew, scattered=True)
+    rank = await db.command("ZREVRANK", ranking_of(player), player)
+    assert rank is not None, "a player is missing"
+
+
+@leaderboard.operation(weight=10)
+async def top_ten(db: Db, draw: Draw, recordcount: int) -> None:
+    best = await db.command("ZREVRANGE", ranking_of(draw.uniform(recordcount)), 0, 9)
+    await db.command([("HGET", profile_of(int(player)), "name") for player in best])
+
+
+@leaderboard.check
+async def rankings_match_profiles(db: Db, recordcount: int) -> str:
+    """Each league is read at one moment, so this holds during a run too."""
+    for first in range(0, recordcount, LEAGUE):
+        players = range(first, min(first + LEAGUE, recordcount))
+        reads = [("ZRANGE", ranking_of(first), 0, -1, "WITHSCORES")]
+        of_profiles = [("HGET", profile_of(player), "points") for player in players]
+        *_, (ranking, *all_points) = await db.command([("MULTI",), *reads, *of_profiles, ("EXEC",)])
+        scores = {int(player): int(score) for player, score in zip(ranking[::2], ranking[1::2], strict=True)}
+        for player, points in zip(players, all_points, strict=True):
+            assert points is not None, f"player {player} is missing"
+            assert scores.get(player) == int(points), f"player {player} has other points than in the ranking"
+    return f"{recordcount:,} players have the points of their rankings"

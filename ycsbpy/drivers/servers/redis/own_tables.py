@@ -1,0 +1,63 @@
+"""The ``tables`` of a scenario on Redis are prefixes of keys. One exists while a key begins with it."""
+
+from __future__ import annotations
+
+from contextlib import aclosing
+from time import monotonic
+from typing import TYPE_CHECKING
+
+from ycsbpy.config.values import printable
+from ycsbpy.drivers.own_tables import OwnTables
+from ycsbpy.drivers.servers.redis.layouts import notes_key
+from ycsbpy.errors import UsageError
+from ycsbpy.wording import counted
+
+if TYPE_CHECKING:
+    from collections.abc import AsyncGenerator, Callable, Sequence
+
+    from ycsbpy.drivers.servers.redis.catalog import RedisCatalog
+
+__all__ = ["RedisPrefixes"]
+
+_NOTES = notes_key("")
+_PROGRESS_S = 2.0
+
+
+class RedisPrefixes(OwnTables):
+    noun = "prefix"
+
+    def __init__(self, catalog: RedisCatalog) -> None:
+        self._catalog = catalog
+
+    async def identity(self, name: str) -> str | None:
+        return None if await self.is_empty(name) else ""
+
+    async def claim(self, name: str) -> str | None:
+        return ""
+
+    async def is_empty(self, name: str) -> bool:
+        await self._catalog.check_can_list()
+        async with aclosing(self._pages(name)) as pages:
+            async for keys in pages:
+                if keys:
+                    return False
+        return True
+
+    async def drop(self, names: Sequence[str], say: Callable[[str], None]) -> None:
+        deleted, said_s = 0, monotonic()
+        for name in names:
+            async for keys in self._pages(name):
+                await self._catalog.unlink(keys)
+                deleted += len(keys)
+                if monotonic() - said_s >= _PROGRESS_S:
+                    said_s = monotonic()
+                    say(f"deleted {counted(deleted, 'key')} so far, now with the prefix {printable(name)} …")
+
+    async def _pages(self, name: str) -> AsyncGenerator[list[bytes]]:
+        """The keys with a prefix. A short one such as ``y`` does not get the notes of ycsbpy."""
+        prefix = name.encode(errors="surrogateescape")
+        if prefix.startswith(_NOTES):
+            raise UsageError(f"tables= cannot name {printable(name)}, because ycsbpy keeps its notes there")
+        async with aclosing(self._catalog.pages(prefix)) as pages:
+            async for keys in pages:
+                yield [key for key in keys if not key.startswith(_NOTES)]

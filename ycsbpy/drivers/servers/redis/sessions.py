@@ -1,0 +1,346 @@
+"""The commands of a scenario on Redis.
+
+All clients share a connection to each server, and the commands of one call are never mixed with others on it. In a
+cluster, a pipeline is divided into parts, which go to the masters of their keys. Only what a node has redirected is
+sent twice.
+"""
+
+from __future__ import annotations
+
+import copy
+import itertools
+from dataclasses import dataclass
+from time import monotonic_ns
+from typing import TYPE_CHECKING, Any, Self
+
+from ycsbpy._native.channels import command_word, packed_command
+from ycsbpy.drivers.servers.calls import take_connection
+from ycsbpy.drivers.servers.redis.channels import Lane, failure_of
+from ycsbpy.drivers.servers.redis.own_commands import ATOMIC_ADVICE, check_pipeline
+from ycsbpy.drivers.servers.redis.router import refusal, slot_of
+from ycsbpy.drivers.sessions import Session, Sessions, StatementError, StatementTally
+from ycsbpy.errors import ClusterError, NotSupportedError, UsageError
+from ycsbpy.ops import Outcome
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from ycsbpy._native.channels import RedisChannel, Statement
+    from ycsbpy.drivers.access import Transaction
+    from ycsbpy.drivers.servers.redis.own_commands import CommandInfo, CommandTable, Words
+    from ycsbpy.drivers.servers.redis.properties import RedisSettings
+    from ycsbpy.drivers.servers.redis.router import Router, Server
+
+__all__ = ["NO_TRANSACTIONS", "RedisSessions"]
+
+NO_TRANSACTIONS = f"Redis cannot roll a transaction back; leave out transaction=, and {ATOMIC_ADVICE}"
+
+_UNMEASURED_S = 3600.0
+_MOST_KNOWN = 1000
+_ASKING = packed_command(["ASKING"])
+_FOR_ALL_MASTERS = frozenset(
+    {"DBSIZE", "KEYS", "SCAN", "FLUSHALL", "FLUSHDB", "CONFIG SET", "SCRIPT LOAD", "SCRIPT FLUSH"}
+    | {"FUNCTION LOAD", "FUNCTION DELETE", "FUNCTION FLUSH"}
+)
+"""One node of a cluster would do only its share of these."""
+
+
+@dataclass(frozen=True, slots=True)
+class _Command:
+    """A command, whatever its keys and values are."""
+
+    info: CommandInfo
+    counts: Statement
+    writes: int
+    """1 if it may write, else 0."""
+
+
+@dataclass(slots=True)
+class _Part:
+    """Commands that go to one server together."""
+
+    server: Server
+    commands: Sequence[_Command]
+    data: bytes
+
+
+class RedisSessions(Sessions):
+    def __init__(self, settings: RedisSettings, router: Router, table: CommandTable) -> None:
+        self.router, self.table = router, table
+        self.is_cluster, self.redirects = settings.is_cluster, settings.redirects
+        self.seconds = self.connect_seconds = settings.call_seconds
+        self.statements = StatementTally()
+        self.known: dict[object, _Command] = {}
+        """By the first word, as the user has written it."""
+        self._most_lanes = settings.pool_size or 1
+        self.lanes = [Lane(router, self.seconds)]
+        self._turns = itertools.count()
+        self.free_lanes: list[Lane] = []
+        """With ``redis.pool_size``: those that no operation uses."""
+        self._unmeasured_lane = Lane(router, max(self.seconds, _UNMEASURED_S))
+        self.only_reads = False
+
+    def session(self) -> RedisSession:
+        if self.free_lanes:
+            return RedisSession(self, self.free_lanes.pop(0), is_its_own=True)
+        return RedisSession(self, self.lanes[next(self._turns) % len(self.lanes)], is_its_own=False)
+
+    def counted_as(self, kind: int) -> Self:
+        other = copy.copy(self)
+        other.statements, other.known = StatementTally(), {}
+        return other
+
+    def unmeasured(self, *, only_reads: bool) -> Self:
+        other = self.counted_as(0)
+        other.seconds, other.only_reads = max(self.seconds, _UNMEASURED_S), only_reads
+        other.lanes, other.free_lanes = [self._unmeasured_lane], []
+        return other
+
+    async def connect(self, clients: int) -> None:
+        await self.table.read()
+        while len(self.lanes) < min(clients, self._most_lanes):
+            self.lanes.append(Lane(self.router, self.seconds))
+        self.free_lanes[:] = self.lanes if len(self.lanes) > 1 else []
+        for lane, master in itertools.product(self.lanes, self.router.masters()):
+            await lane[master].open()
+
+    def close(self) -> None:
+        for lane in (*self.lanes, self._unmeasured_lane):
+            lane.close()
+
+    def find(self, words: Words) -> _Command:
+        """Look up a command that is not among the ``known`` ones. Raises ``UsageError`` if it is not allowed."""
+        info = self.table.find(words)
+        if self.only_reads and not info.only_reads:
+            advice = f"write {info.name}_RO" if info.is_script else f"{info.name} is not known to only read"
+            raise UsageError(f"a check cannot write, and neither can a function of before_run; {advice}")
+        command = _Command(info, self.statements.counts_of(info.name), int(not info.only_reads))
+        if info.is_known_by_first_word and info.name not in ("MULTI", "EXEC") and len(self.known) < _MOST_KNOWN:
+            self.known[words[0]] = command
+        return command
+
+
+class RedisSession(Session):
+    def __init__(self, sessions: RedisSessions, lane: Lane, *, is_its_own: bool) -> None:
+        self._sessions, self._lane, self._has_own_lane = sessions, lane, is_its_own
+        self._writes = 0
+        """The commands that may have written something."""
+
+    async def command(self, words: Words) -> Any:
+        sessions = self._sessions
+        if not sessions.table.was_read:
+            await sessions.table.read()
+        if len(words) == 1 and isinstance(words[0], list):
+            return await self._perform(self._parts_of(words[0]))
+        if not words:
+            raise UsageError('db.command needs the words of a command, as in db.command("GET", key)')
+        data = packed_command(words)
+        command = sessions.known.get(words[0])
+        if command is None:
+            command = sessions.find(words)
+            check_pipeline([command.info.name])
+        if sessions.is_cluster and command.info.name in _FOR_ALL_MASTERS:
+            return await self._on_all_masters(command, words)
+        key = command.info.key_of(words) if sessions.is_cluster else None
+        [reply] = await self._perform([_Part(sessions.router.owner(key or b""), [command], data)])
+        return reply
+
+    @property
+    def has_committed(self) -> bool:
+        return self._writes > 0
+
+    def release(self) -> None:
+        if self._has_own_lane:
+            self._has_own_lane = False
+            self._sessions.free_lanes.append(self._lane)
+
+    def begin(self, *, pessimistic: bool = False, isolation: str = "") -> Transaction:
+        raise NotSupportedError(NO_TRANSACTIONS)
+
+    def _refuse_keys(self) -> NotSupportedError:
+        return NotSupportedError('Redis has no calls on keys and values; write db.command("GET", key) and the like')
+
+    # -- where commands go
+
+    def _parts_of(self, pipeline: Sequence[Any]) -> list[_Part]:
+        sessions = self._sessions
+        commands, packed = [], []
+        for words in pipeline:
+            if not isinstance(words, tuple | list) or not words:
+                raise UsageError(
+                    'a list is a pipeline of commands, such as [("GET", key), ("TTL", key)]; for one command, write '
+                    "db.command(*words)"
+                )
+            packed.append(packed_command(words))
+            commands.append(sessions.known.get(words[0]) or sessions.find(words))
+        names = [command.info.name for command in commands]
+        if "MULTI" in names or "EXEC" in names:
+            check_pipeline(names)
+        if not sessions.is_cluster:
+            return [_Part(sessions.router.owner(b""), commands, b"".join(packed))] if commands else []
+        if not _FOR_ALL_MASTERS.isdisjoint(names):
+            name = min(_FOR_ALL_MASTERS.intersection(names))
+            raise NotSupportedError(f"{name} goes to all masters of a cluster; send it alone, not in a pipeline")
+        keys = [command.info.key_of(words) for command, words in zip(commands, pipeline, strict=True)]
+        return [
+            _Part(sessions.router.owner(_common_key(keys[unit])), commands[unit], b"".join(packed[unit]))
+            for unit in _units(names)
+        ]
+
+    async def _on_all_masters(self, command: _Command, words: Words) -> Any:
+        """The answer is what a single server would give."""
+        masters, name = self._sessions.router.masters(), command.info.name
+        if name == "SCAN":
+            return await self._scan(command, words, masters)
+        replies = await self._perform([_Part(master, [command], packed_command(words)) for master in masters])
+        if name == "DBSIZE":
+            return sum(replies)
+        return [key for keys in replies for key in keys] if name == "KEYS" else replies[0]
+
+    async def _scan(self, command: _Command, words: Words, masters: Sequence[Server]) -> Any:
+        """The user's cursor holds the number of a master, and that master's own cursor."""
+        if len(words) < 2 or not command_word(words[1]).isdigit():
+            raise UsageError("SCAN needs a cursor: 0, or the one of its last answer")
+        cursor, number = divmod(int(command_word(words[1])), len(masters))
+        data = packed_command([words[0], cursor, *words[2:]])
+        [(next_cursor, keys)] = await self._perform([_Part(masters[number], [command], data)])
+        if int(next_cursor) == 0:
+            number = (number + 1) % len(masters)
+        return [b"%d" % (int(next_cursor) * len(masters) + number), keys]
+
+    # -- sending
+
+    async def _perform(self, parts: Sequence[_Part]) -> list[Any]:
+        """Return the replies of all commands, or raise the first failure."""
+        began_ns = monotonic_ns()
+        channels = []
+        for part in parts:  # nothing is sent before all servers are reached
+            channels.append(self._lane[part.server].take_idle() or await self._connect(part))  # noqa: PERF401  awaits
+        exchanges = []
+        for part, channel in zip(parts, channels, strict=True):
+            exchanges.append(channel.ask(part.data, len(part.commands)))
+            for command in part.commands:
+                self._writes += command.writes
+        replies: list[Any] = []
+        failures: list[StatementError] = []
+        for part, exchange in zip(parts, exchanges, strict=True):
+            try:
+                answer = await exchange
+            except StatementError as lost:
+                answer = self._note_loss(part, lost)
+                failures += self._failures_in(part, answer)
+            else:
+                if exchange.has_errors:
+                    answer = await self._follow_redirects(part, answer)
+                    failures += self._failures_in(part, answer)
+                part.commands[0].counts.bytes_read += exchange.bytes_read
+            replies += answer
+        _count(parts, replies, monotonic_ns() - began_ns, has_failed=bool(failures))
+        if failures:
+            raise failures[0]
+        return replies
+
+    async def _connect(self, part: _Part) -> RedisChannel:
+        try:
+            return await take_connection(self._lane[part.server], self._sessions.connect_seconds)
+        except ClusterError as error:
+            raise StatementError(Outcome.FAILED, "no_connection", str(error)) from None
+
+    def _note_loss(self, part: _Part, error: StatementError) -> list[Any]:
+        """Return the error in the place of each reply."""
+        self._lane[part.server].take_idle()  # counts the lost connection, also if no further call needs one
+        self._sessions.router.suspect_failover()
+        return [error] * len(part.commands)
+
+    async def _follow_redirects(self, part: _Part, replies: list[Any]) -> list[Any]:
+        """A node that redirects a command has not executed it, nor any other of its ``MULTI``."""
+        sessions = self._sessions
+        for _ in range(sessions.redirects if sessions.is_cluster else 0):
+            was_skipped = isinstance(replies[-1], Exception) and (len(replies) == 1 or replies[0] == b"OK")
+            redirect = sessions.router.redirect(part.server, _first_error(replies)) if was_skipped else None
+            if redirect is None:
+                break
+            part.server = redirect.server
+            first = [_ASKING] if redirect.needs_asking else []
+            try:
+                channel = await self._connect(part)
+                answer = await channel.ask(b"".join([*first, part.data]), len(first) + len(part.commands))
+            except StatementError as lost:
+                return self._note_loss(part, lost)
+            replies = answer[len(first) :]
+        return replies
+
+    def _failures_in(self, part: _Part, replies: Sequence[Any]) -> list[StatementError]:
+        """Count the commands that have failed. Return their failures, each cause before its consequences."""
+        sessions, failures = self._sessions, []
+        results = _with_results_of_exec([command.info.name for command in part.commands], replies)
+        for command, result in zip(part.commands, results, strict=True):
+            if (error := _first_error(result)) is None:
+                continue
+            failure = failure_of(command.info, error, is_from_redis=sessions.table.is_of_server)
+            failures.append(failure)
+            command.counts.failed += 1
+            if failure.result.outcome is Outcome.FAILED and error is result:  # else it has done the rest of its work
+                self._writes -= command.writes
+            if (refused := refusal(error)) is not None and sessions.router.renewals.is_sign(refused):
+                sessions.router.renewals.note_sign(part.server.connector.place, refused.detail)
+        return sorted(failures, key=lambda failure: failure.result.error == "execabort")
+
+
+def _count(parts: Sequence[_Part], replies: Sequence[Any], ns: int, *, has_failed: bool) -> None:
+    """The commands of a call share its time. A read has found its key unless its reply is nil or an empty list."""
+    each_reply = iter(replies)
+    for part in parts:
+        writer = None
+        for command, reply in zip(part.commands, each_reply, strict=False):
+            counts = command.counts
+            counts.note(ns // len(replies), False)  # failures are counted apart
+            if command.writes:
+                writer = counts
+            elif has_failed or not command.info.key_place or reply == b"QUEUED":
+                continue
+            elif reply is None or reply == []:
+                counts.keys_absent += 1
+            else:
+                counts.keys_found += 1
+        if writer is not None and not has_failed:
+            writer.bytes_written += len(part.data)
+
+
+def _units(names: Sequence[str]) -> Iterator[slice]:
+    """The parts of a pipeline that cannot be divided: one command, or all from ``MULTI`` to ``EXEC``."""
+    first = 0
+    while first < len(names):
+        last = names.index("EXEC", first) if names[first] == "MULTI" else first
+        yield slice(first, last + 1)
+        first = last + 1
+
+
+def _common_key(keys: Sequence[bytes | None]) -> bytes:
+    """One of the keys of a unit, which must be in the same slot."""
+    present = [key for key in keys if key is not None]
+    if len(present) > 1 and len(set(map(slot_of, present))) > 1:
+        raise UsageError("in a cluster, the keys from MULTI to EXEC need the same tag in braces, as in {user7}:name")
+    return present[0] if present else b""
+
+
+def _with_results_of_exec(names: Sequence[str], replies: Sequence[Any]) -> list[Any]:
+    """The replies, with what has become of each queued command in the place of its ``QUEUED``."""
+    results = list(replies)
+    for unit in _units(names):
+        queued = [place for place in range(unit.start + 1, unit.stop - 1) if replies[place] == b"QUEUED"]
+        of_exec = replies[unit.stop - 1]
+        if queued and isinstance(of_exec, list) and len(of_exec) == len(queued):
+            results[unit.stop - 1] = None
+            for place, result in zip(queued, of_exec, strict=True):
+                results[place] = result
+        elif isinstance(of_exec, Exception):
+            for place in queued:
+                results[place] = of_exec
+    return results
+
+
+def _first_error(reply: object) -> Exception | None:
+    if isinstance(reply, list):
+        return next(filter(None, map(_first_error, reply)), None)
+    return reply if isinstance(reply, Exception) else None
