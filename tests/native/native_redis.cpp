@@ -2,6 +2,7 @@
 #include <cstdio>
 #include <string>
 
+#include "own_replies_cases.hpp"
 #include "redis_kit.hpp"
 
 using namespace kit;
@@ -204,5 +205,7 @@ int main() {
     strings();
     a_batch_keeps_its_own_changes();
     redirections();
+    own_replies::known_replies();
+    own_replies::damaged_replies();
     std::puts("ok");
 }

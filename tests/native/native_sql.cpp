@@ -2,6 +2,7 @@
 #include <cstdio>
 #include <string>
 
+#include "own_statements_cases.hpp"
 #include "sql_kit.hpp"
 
 using namespace kit;
@@ -185,5 +186,7 @@ int main() {
     postgres_results();
     postgres_prepares_once_unless_it_is_behind_a_pooler();
     postgres_prepares_a_stale_statement_again();
+    own_statements::fuzz_protocol(own_statements::postgres_protocol());
+    own_statements::fuzz_protocol(own_statements::mysql_protocol());
     std::puts("ok");
 }
