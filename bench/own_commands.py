@@ -1,0 +1,28 @@
+"""The scenario of ``bench_own_commands.py``. A weight selects one operation."""
+
+from ycsbpy import Db, Draw, Scenario
+
+commands = Scenario("commands")
+
+KEYS = 10_000
+SCRIPT = "return redis.call('INCR', KEYS[1])"
+
+
+@commands.operation(weight=0)
+async def get(db: Db, draw: Draw) -> None:
+    await db.command("GET", b"key:%012d" % draw.uniform(KEYS))
+
+
+@commands.operation(weight=0)
+async def top_ten(db: Db, _draw: Draw) -> None:
+    await db.command("ZREVRANGE", "ranking", 0, 9, "WITHSCORES")
+
+
+@commands.operation(weight=0)
+async def script(db: Db, draw: Draw) -> None:
+    await db.command("EVAL", SCRIPT, 1, b"count:%012d" % draw.uniform(KEYS))
+
+
+@commands.operation(weight=0)
+async def ten_gets(db: Db, draw: Draw) -> None:
+    await db.command([("GET", b"key:%012d" % draw.uniform(KEYS)) for _ in range(10)])
