@@ -55,12 +55,18 @@ def primary_of(members: list[Member]) -> Member:
     return next(member for member, role in zip(members, roles(), strict=True) if role["isWritablePrimary"])
 
 
-class _ConfigServer(Member):
-    options = (*Member.options, "--configsvr")
+class SetOfOne(Member):
+    """The smallest server with transactions."""
+
+    name = "mongodb-set"
 
     def set_up(self) -> None:
         self.command("replSetInitiate", {"_id": "set", "members": [{"_id": 0, "host": self.address}]})
         assert until(lambda: self.command("hello")["isWritablePrimary"], UP_S)
+
+
+class _ConfigServer(SetOfOne):
+    options = (*Member.options, "--configsvr")
 
 
 class Router(MongoDB):

@@ -73,6 +73,8 @@ class Intent:
     """Whether the workload makes its own calls, so that the table has no records with fields."""
     own_tables: Sequence[str] = ()
     """Those that a scenario names with ``tables=``."""
+    resumes: bool = False
+    """Whether the job continues a load (``--resume``), and so may write some records again."""
     verifies: bool = False
     """Whether the job counts what is missing, so that a missing table is no reason to refuse it."""
     database: str = ""

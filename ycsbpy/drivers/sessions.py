@@ -126,6 +126,10 @@ class Sessions(ABC):
     @abstractmethod
     def session(self) -> Session: ...
 
+    def check_transaction(self, isolation: str) -> None:  # noqa: B027  optional
+        """Raise ``NotSupportedError`` if the server has no transactions, or none of this kind. This is called before a
+        job writes anything, and ``isolation`` is that of ``Session.begin``."""
+
     @abstractmethod
     def counted_as(self, kind: int) -> Self:
         """A copy with the same connections, and with ``statements`` of its own."""

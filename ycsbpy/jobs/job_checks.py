@@ -17,6 +17,7 @@ from ycsbpy.ops import OpKind, Phase
 from ycsbpy.runner.batches import check_batches
 from ycsbpy.runner.native_choice import check_python_allowed, not_native, operations_of
 from ycsbpy.scenario.workload import ScenarioWorkload
+from ycsbpy.tables.load_progress import RESUME
 from ycsbpy.workload.namesakes import settings_of
 
 if TYPE_CHECKING:
@@ -104,6 +105,7 @@ def intent_of(job: Job, warn: Say, *, is_new: bool) -> Intent:
         longest_key=_longest_key(settings) if settings else 0,
         is_scenario=job.workload._ycsbpy_is_scenario,  # noqa: SLF001  ours
         own_tables=job.workload.scenario.tables if isinstance(job.workload, ScenarioWorkload) else (),
+        resumes=job.config.origin("insertstart") == RESUME,
         verifies=job.existing_data,
         database=job.database,
     )

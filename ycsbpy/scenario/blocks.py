@@ -8,7 +8,7 @@ On an SQL server a block is also one transaction, which merges its inserts and a
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Protocol, runtime_checkable
 
 from ycsbpy._native.workload import DrawSource
 from ycsbpy.ops import Phase
@@ -30,6 +30,29 @@ _FEWEST_BLOCKS = 256
 def block_size(recordcount: int) -> int:
     """A load of few records may have large ones, such as whole warehouses, and all clients need work."""
     return max(1, min(_MOST_RECORDS, recordcount // _FEWEST_BLOCKS))
+
+
+@runtime_checkable
+class _MergingSession(Protocol):
+    """A session that merges inserts without a transaction, as that of MongoDB does."""
+
+    def merge_inserts(self) -> None: ...
+
+    async def send_merged(self) -> None: ...
+
+
+def _merging(load_block: Function) -> Function:
+    """Let a session that can do so merge the inserts of the block."""
+
+    async def with_merged_inserts(db: Db, draw: Draw) -> None:
+        if not isinstance(session := db._calls, _MergingSession):
+            await load_block(db, draw)
+            return
+        session.merge_inserts()
+        await load_block(db, draw)
+        await db._combined(session.send_merged(), 0)
+
+    return with_merged_inserts
 
 
 @dataclass(slots=True)
@@ -74,7 +97,7 @@ class Blocks:
             await function(db, source.draw(number))
 
         if not (table.has_sessions and table.access.merges_inserts):
-            return Performer(replace(step, transaction=False), one_by_one, table, self.seed, Phase.LOAD)
+            return Performer(replace(step, transaction=False), _merging(one_by_one), table, self.seed, Phase.LOAD)
         step = replace(step, transaction=step.transaction or True)
         return Performer(step, in_one_transaction, table, self.seed, Phase.LOAD, is_block=True)
 

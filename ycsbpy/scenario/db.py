@@ -62,7 +62,9 @@ class Table:
         """The arguments of ``begin`` for a transaction: ``True``, a kind of TiKV, or an isolation level."""
         pessimistic = self.pessimistic if asked is True else asked == "pessimistic"
         if self.has_sessions:
-            return {"pessimistic": pessimistic, "isolation": "" if asked is True else asked}
+            isolation = "" if asked is True else asked
+            self.access.check_transaction(isolation)
+            return {"pessimistic": pessimistic, "isolation": isolation}
         if asked in ISOLATION_LEVELS and not self.is_rehearsal:
             raise NotSupportedError(
                 f'{self.database} has no isolation level "{asked}"; write transaction="optimistic" or "pessimistic"'

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import textwrap
+from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config.masking import safe_text
@@ -127,6 +128,9 @@ def _call_lines(call: Call) -> list[str]:
             lines = textwrap.wrap(printable(" ".join(first.split()), 2000), _TEXT_WIDTH)
             values = ", ".join(f"${number} = {_shown(value)}" for number, value in enumerate(call.arguments[1], 1))
             return [*lines, *textwrap.wrap(values, _TEXT_WIDTH, max_lines=_SHOWN_KEYS, placeholder=" …")]
+        case "command" if first and isinstance(first[0], Mapping):
+            text = printable(repr(_shortened(first[0])), 2000)
+            return textwrap.wrap(text, _TEXT_WIDTH, max_lines=_SHOWN_KEYS, placeholder=" …")
         case "command":
             is_pipeline = len(first) == 1 and isinstance(first[0], list)
             commands = first[0] if is_pipeline else [first]
@@ -143,8 +147,19 @@ def _shown(value: object) -> str:
     return repr(value) if isinstance(value, str | bytes) else str(value)
 
 
+def _shortened(part: object) -> object:
+    """A document of MongoDB with only the beginnings of its long values, so that there is room for all fields."""
+    if isinstance(part, Mapping):
+        return {name: _shortened(value) for name, value in part.items()}
+    if isinstance(part, list):
+        return [_shortened(value) for value in part]
+    if isinstance(part, str) and len(part) > _KEY_BYTES:
+        return f"{part[:_VALUE_BYTES]}…"
+    return f"{len(part):,} bytes" if isinstance(part, bytes) and len(part) > _VALUE_BYTES else part
+
+
 def _word(word: object) -> str:
-    """A word of a command of Redis, or MongoDB's document."""
+    """A word of a command of Redis."""
     return word if isinstance(word, str) and len(word) <= _KEY_BYTES and word.split() == [word] else _shown(word)
 
 

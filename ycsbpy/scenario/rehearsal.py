@@ -78,7 +78,8 @@ class Rehearsal:
         self._calls: list[Call] = []
         table = table_of(scenario, config, MemoryDriver())
         noting = _Noting(table.access, self._calls, table.is_raw, calls)
-        self._table = replace(table, access=noting, database="this database", is_rehearsal="sql" in calls)
+        has_own_calls = any(call in calls for call in _OWN_CALLS)
+        self._table = replace(table, access=noting, database="this database", is_rehearsal=has_own_calls)
 
     def perform(self, step: Step, phase: Phase, numbers: Iterable[int]) -> list[Rehearsed]:
         """Do operations one after another. This ends early at a failure, after 2 seconds, or after 64 MiB."""

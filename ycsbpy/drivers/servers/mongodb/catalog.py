@@ -27,13 +27,13 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.servers.mongodb.sessions import Document
     from ycsbpy.ops import Row
 
-__all__ = ["MongoCatalog", "fields_of"]
+__all__ = ["WHOLE_TABLE_S", "MongoCatalog", "fields_of"]
 
 T = TypeVar("T")
 
 _PAGE = 10_000
 _OF_APPLICATIONS = ("validator", "viewOn", "timeseries", "encryptedFields")
-_DROP_S = 600.0
+WHOLE_TABLE_S = 600.0
 _ILLEGAL_OPERATION = 20
 
 
@@ -57,7 +57,7 @@ class MongoCatalog(Catalog):
 
     async def notes(self, table: str) -> dict[str, str]:
         try:
-            notes = await self._ask(self._notes(table).find({"_id.table": table}).to_list)
+            notes = await self.ask(self._notes(table).find({"_id.table": table}).to_list)
         except _NotAllowedError:  # go-ycsb needs rights only on the table
             return {}
         return {str(note["_id"].get("name")): str(note.get("text")) for note in notes}
@@ -71,14 +71,14 @@ class MongoCatalog(Catalog):
 
     async def is_empty(self, table: str) -> bool:
         try:
-            return await self._ask(partial(self._collection(table).find_one, {}, ["_id"])) is None
+            return await self.ask(partial(self._collection(table).find_one, {}, ["_id"])) is None
         except _NotAllowedError:  # a load needs only the privilege to insert
             return False
 
     async def check_access(self, table: str) -> None:
         """Raise ``UsageError`` unless the workload can read the table. That may need no primary."""
         try:
-            await self._ask(partial(self._databases.home_of(table).as_workload[table].find_one, {}, ["_id"]))
+            await self.ask(partial(self._databases.home_of(table).as_workload[table].find_one, {}, ["_id"]))
         except _NotAllowedError as error:
             raise UsageError(f"{error}; name a user with a role in mongodb.username and mongodb.password") from None
 
@@ -96,7 +96,7 @@ class MongoCatalog(Catalog):
     async def drop(self, table: str, selection: Selection) -> Sequence[str]:
         home = self._databases.home_of(table)
         listing = _names_only(table) if selection.all_keys else {"listCollections": 1, "filter": {"name": table}}
-        found = documents_of(await self._ask(lambda: home.on_primary.command(listing)))
+        found = documents_of(await self.ask(lambda: home.on_primary.command(listing)))
         if not found:
             return ()
         if not selection.all_keys:
@@ -113,10 +113,10 @@ class MongoCatalog(Catalog):
                 if not layout.is_plain:
                     remarks = [f"warning: lost with the table: {layout}", f"it could not stay, because {obstacle}"]
         if home.name == ADMIN and is_router(await self.command_if_allowed(ADMIN, {"isMaster": 1})):
-            await self._ask(partial(self._collection(table).delete_many, {}), _DROP_S)
+            await self.ask(partial(self._collection(table).delete_many, {}), WHOLE_TABLE_S)
             selection.emptied_whole()
             return ["a sharded cluster cannot drop a collection in admin"]
-        await self._ask(lambda: home.on_primary.drop_collection(table), _DROP_S)
+        await self.ask(lambda: home.on_primary.drop_collection(table), WHOLE_TABLE_S)
         selection.dropped_whole()
         return remarks
 
@@ -134,13 +134,13 @@ class MongoCatalog(Catalog):
                 return reason_of(error)
             return ""
 
-        return await self._ask(delete_nothing)
+        return await self.ask(delete_nothing)
 
     async def _empty(self, table: str, selection: Selection) -> None:
         """MongoDB cannot truncate, and a collection that is created again would lack its chunks and zones."""
         async for page in self._pages(table):
             chosen = [key.decode() for key in await selection.choose(page, partial(self._rows, table))]
-            await self._ask(partial(self._collection(table).delete_many, {"_id": {"$in": chosen}}), _DROP_S)
+            await self.ask(partial(self._collection(table).delete_many, {"_id": {"$in": chosen}}), WHOLE_TABLE_S)
         selection.emptied_whole()
 
     async def _check_rules(self, table: str, description: Document, selection: Selection) -> None:
@@ -148,12 +148,12 @@ class MongoCatalog(Catalog):
         for option in _OF_APPLICATIONS:
             if description.get("options", {}).get(option):
                 selection.refuse(f"it has the option {option}")
-        indexes = await self._ask(self._collection(table).index_information)
+        indexes = await self.ask(self._collection(table).index_information)
         selection.check_fields(field for index in indexes.values() for field, _ in index["key"] if field != "_id")
 
     async def _check_records(self, table: str, selection: Selection) -> None:
         for direction in (1, -1):  # other types than strings are at the ends of the index
-            end = await self._ask(partial(self._collection(table).find_one, {}, ["_id"], sort=[("_id", direction)]))
+            end = await self.ask(partial(self._collection(table).find_one, {}, ["_id"], sort=[("_id", direction)]))
             if end is not None and type(end["_id"]) is not str:
                 selection.refuse("it has an _id that is no string")
         async for page in self._pages(table):
@@ -163,12 +163,12 @@ class MongoCatalog(Catalog):
         """All keys that are strings, in their order."""
         collection = self._collection(table)
         after: Document = {"$gte": ""}
-        while page := await self._ask(collection.find({"_id": after}, ["_id"], sort=["_id"], limit=_PAGE).to_list):
+        while page := await self.ask(collection.find({"_id": after}, ["_id"], sort=["_id"], limit=_PAGE).to_list):
             yield [document["_id"].encode() for document in page]
             after = {"$gt": page[-1]["_id"]}
 
     async def _rows(self, table: str, keys: Sequence[bytes]) -> Mapping[bytes, Row | None]:
-        documents = await self._ask(
+        documents = await self.ask(
             self._collection(table).find({"_id": {"$in": [key.decode() for key in keys]}}).to_list
         )
         return {document["_id"].encode(): fields_of(document) for document in documents}
@@ -182,9 +182,9 @@ class MongoCatalog(Catalog):
             except OperationFailure:
                 return {}
 
-        return await self._ask(ask)
+        return await self.ask(ask)
 
-    async def _ask(self, work: Callable[[], Awaitable[T]], seconds: float = 0.0) -> T:
+    async def ask(self, work: Callable[[], Awaitable[T]], seconds: float = 0.0) -> T:
         """A missing privilege is a ``UsageError``, because nothing was changed and repeating does not help."""
 
         async def attempt(_session: AsyncClientSession) -> T:

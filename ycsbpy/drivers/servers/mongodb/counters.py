@@ -10,7 +10,6 @@ from ycsbpy.drivers.servers.mongodb.write_concern import is_router, write_setup
 from ycsbpy.drivers.servers.watcher import Reading, Sample, Table, chosen, size_text, translated
 
 if TYPE_CHECKING:
-    from ycsbpy.drivers.servers.mongodb.layout import Layout
     from ycsbpy.drivers.servers.mongodb.sessions import Document
     from ycsbpy.drivers.servers.mongodb.write_concern import Ask
 
@@ -35,11 +34,11 @@ _COUNTERS: Table = {
 }
 
 
-async def read_mongodb(ask: Ask, address: str, concern: Document, database: str, layout: Layout) -> Reading:
+async def read_mongodb(ask: Ask, address: str, concern: Document, database: str, layout: str) -> Reading:
     """``concern`` is the write concern of our writes, which go to a table in ``database`` with this layout."""
     hello, status = await ask({"isMaster": 1}), _flat(await ask({"serverStatus": 1}))
     cache = {"WiredTiger's cache": size_text(status.get("wiredTiger.cache.maximum bytes configured"))}
-    setup = replace(await write_setup(ask, hello, concern, database), settings=chosen(cache, cache), layout=str(layout))
+    setup = replace(await write_setup(ask, hello, concern, database), settings=chosen(cache, cache), layout=layout)
     if status.get("storageEngine.persistent") is False:
         setup = replace(setup, syncs=False)
     if not status:

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any, Self
 import pymongo
 from pymongo.errors import InvalidName, OperationFailure
 
+from ycsbpy.config.values import printable
 from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.capabilities import Capabilities
 from ycsbpy.drivers.data_limits import DataLimits
@@ -24,8 +25,9 @@ from ycsbpy.drivers.servers.mongodb import checks
 from ycsbpy.drivers.servers.mongodb.catalog import MongoCatalog, fields_of
 from ycsbpy.drivers.servers.mongodb.counters import read_mongodb
 from ycsbpy.drivers.servers.mongodb.databases import ADMIN, Databases, privileges_of
-from ycsbpy.drivers.servers.mongodb.layout import Layout
 from ycsbpy.drivers.servers.mongodb.native import MongoPath, is_plain_name
+from ycsbpy.drivers.servers.mongodb.own_sessions import CommandCalls, MongoSessions
+from ycsbpy.drivers.servers.mongodb.own_tables import MongoTables
 from ycsbpy.drivers.servers.mongodb.sessions import PROPERTIES, MongoConnector, failure, refusal
 from ycsbpy.drivers.servers.mongodb.unused_settings import unused_settings
 from ycsbpy.drivers.servers.records import DONE, MISSING, NO_RECORD, Fields
@@ -71,6 +73,8 @@ class MongoDriver(Driver):
         check_server=lambda driver, intent: driver.check_server(intent),
         watcher=lambda driver: ServerWatcher(driver.reading),
         native=lambda driver: MongoPath(driver.config, driver.connector, driver.databases),
+        scenario_calls=frozenset({"command"}),
+        own_tables=lambda driver: MongoTables(driver.catalog(), driver.databases.home_of(driver.config.text("table"))),
     )
 
     def __init__(self, config: Config) -> None:
@@ -89,7 +93,9 @@ class MongoDriver(Driver):
         self._calls = Calls(config.number("mongodb.timeout"), refusal)
         self._fields = Fields(config)
         self._catalog = MongoCatalog(self.databases, self._calls, self._sessions)
-        self._layout = Layout()
+        self._own_tables: Sequence[str] = ()
+        self._layout = ""
+        self._commands = CommandCalls(self._sessions, self._calls.seconds, self.expect_clients)
         self._write_concern = _option("writeConcern", self._client.write_concern.document)
         self._version = "unknown"
 
@@ -112,6 +118,11 @@ class MongoDriver(Driver):
         database = self.databases.home_of(table).name
         if remark := self.databases.why_in_admin(table):
             intent.warn(remark)
+        if intent.is_scenario:  # only its commands tell what it needs
+            self._commands.resumes_load, self._own_tables = intent.resumes, intent.own_tables
+            if intent.loads:
+                await self._check_writes(intent, database)
+            return
         if privileges := privileges_of(await self._ask_if_known({"connectionStatus": 1, "showPrivileges": True})):
             checks.check_privileges(intent, database, privileges, self.databases.unused_database())
         else:
@@ -132,10 +143,16 @@ class MongoDriver(Driver):
         """The server's settings and counters."""
         with suppress(ClusterError, TimeoutError):  # a lock or a dead shard must not cost the counters
             async with asyncio.timeout(_LAYOUT_S):
-                self._layout = await self._catalog.layout(self._table)
+                self._layout = await self._layout_text()
         ask = partial(self._catalog.command_if_allowed, ADMIN)
         concern, database = self._client.write_concern.document, self.databases.home_of(self._table).name
         return await read_mongodb(ask, self.connector.address, concern, database, self._layout)
+
+    async def _layout_text(self) -> str:
+        if not self._own_tables:
+            return str(await self._catalog.layout(self._table))
+        layouts = {name: await self._catalog.layout(name) for name in self._own_tables}
+        return printable(", ".join(f"{name} ({layout})" for name, layout in layouts.items() if str(layout)), 400)
 
     async def _ask(self, command: Document) -> Document:
         return await self._calls.ask(self._sessions, self._read_command, self._table, command)
@@ -158,6 +175,7 @@ class MongoDriver(Driver):
 
     async def close(self) -> None:
         self._calls.close()
+        self._commands.close()
         self._sessions.close()
         with pymongo.timeout(_GOODBYE_S):  # PyMongo would wait for a dead server, to end its sessions
             await self._client.close()
@@ -169,6 +187,10 @@ class MongoDriver(Driver):
             "address": self.connector.address,
             "connections": "one for each client",
         }
+
+    def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> Any:
+        """The sessions of scenarios."""
+        return MongoSessions(self._commands, self.databases.home_of(table))
 
     def catalog(self) -> MongoCatalog:
         return self._catalog

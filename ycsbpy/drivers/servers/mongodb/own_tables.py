@@ -1,0 +1,61 @@
+"""The collections and views that a scenario creates on MongoDB. A collection's UUID tells it from an earlier one."""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import TYPE_CHECKING
+
+from pymongo.errors import InvalidName
+
+from ycsbpy.config.values import printable
+from ycsbpy.drivers.own_tables import OwnTables
+from ycsbpy.drivers.servers.connections import one_line
+from ycsbpy.drivers.servers.mongodb.catalog import WHOLE_TABLE_S
+from ycsbpy.drivers.servers.mongodb.databases import NOTES, documents_of
+from ycsbpy.errors import UsageError
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Sequence
+
+    from pymongo.asynchronous.collection import AsyncCollection
+
+    from ycsbpy.drivers.servers.mongodb.catalog import MongoCatalog
+    from ycsbpy.drivers.servers.mongodb.databases import Home
+    from ycsbpy.drivers.servers.mongodb.sessions import Document
+
+__all__ = ["MongoTables"]
+
+
+class MongoTables(OwnTables):
+    noun = "collection"
+
+    def __init__(self, catalog: MongoCatalog, home: Home) -> None:
+        self._catalog, self._database = catalog, home.on_primary
+
+    async def identity(self, name: str) -> str | None:
+        """A view has no UUID."""
+        listing = {"listCollections": 1, "filter": {"name": self._collection(name).name}}
+        for found in documents_of(await self._catalog.ask(partial(self._database.command, listing))):
+            return bytes(found.get("info", {}).get("uuid", b"")).hex()
+        return None
+
+    async def claim(self, name: str) -> str | None:
+        """MongoDB would create the collection at the first insert, when nobody notes that any more."""
+        if await self.identity(name) is None:
+            await self._catalog.ask(partial(self._database.command, {"create": name}))
+        return await self.identity(name)
+
+    async def is_empty(self, name: str) -> bool:
+        return await self._catalog.ask(partial(self._collection(name).find_one, {}, ["_id"])) is None
+
+    async def drop(self, names: Sequence[str], say: Callable[[str], None]) -> None:
+        for name in names:
+            await self._catalog.ask(self._collection(name).drop, WHOLE_TABLE_S)
+
+    def _collection(self, name: str) -> AsyncCollection[Document]:
+        if name == NOTES or name.startswith("system."):
+            raise UsageError(f"tables: the name {printable(name)} is reserved")
+        try:
+            return self._database[name]
+        except InvalidName as error:
+            raise UsageError(f"tables: {printable(name)}: {one_line(error)}") from None
