@@ -202,7 +202,9 @@ class _MongoSession(Session):
             if command.has_cursor:
                 return await _all_documents(database, document, source, session, counts)
             options = database.codec_options
-            answer = await database.command(document, read_preference=source, codec_options=options, session=session)
+            answer: Document = await database.command(
+                document, read_preference=source, codec_options=options, session=session
+            )
         except OperationFailure as error:
             return error_of(command, error.details or {}, in_transaction=self.is_transaction)
         except InvalidBSON as error:
