@@ -2,13 +2,15 @@
 
 import asyncio
 import re
+import signal
 from decimal import Decimal
 from pathlib import Path
 
 import pytest
-from redis_servers import Twemproxy
+from processes import until
+from redis_servers import RedisWithReplica, Twemproxy
 from scenariokit import answer_of, perform, run
-from serverkit import said
+from serverkit import said, started
 from servers import Redis, RedisCluster
 from shared_servers import on
 
@@ -77,10 +79,11 @@ def test_clients_share_connections_and_get_their_own_replies(server, table, pool
 def test_keys_and_bytes_are_counted(server, table):
     async def work(db):
         await db.command("SET", table, "x" * 100)
-        await db.command([("GET", table), ("get", f"{table}:absent"), ("HGETALL", f"{table}:absent"), ("PING",)])
+        misses = [(name, f"{table}:absent") for name in ("get", "HGETALL", "MGET", "EXISTS", "TTL")]
+        await db.command([("GET", table), *misses, ("PING",)])
 
     calls = perform(server, work)[0].calls["single"]
-    assert (calls.calls, calls.keys_found, calls.keys_absent, calls.bytes_read) == (2, 1, 2, 100)
+    assert (calls.calls, calls.keys_found, calls.keys_absent, calls.bytes_read) == (2, 1, 5, 100)
     assert (calls.statements["GET"].count, calls.bytes_written // 100) == (2, 1)
 
 
@@ -245,6 +248,48 @@ def test_commands_follow_a_slot_that_moves(server, table):
         return [*answers, await db.command(pipeline)]
 
     assert answer_of(server, work) == [[2 * turn - 1, b"OK", b"QUEUED", [2 * turn], turn] for turn in (1, 2, 3)]
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    "fault", [signal.SIGKILL, pytest.param(signal.SIGSTOP, marks=pytest.mark.release)], ids=["killed", "frozen"]
+)
+def test_a_run_goes_on_when_a_replica_takes_over(fault):
+    RedisCluster.require()
+    with RedisWithReplica() as cluster:
+        said(cluster, "load -P leaderboard --threads 8", recordcount=4000)
+        cluster.wait_for_replica()
+
+        def ranks_on_replica():
+            return "cmdstat_zrevrank:calls=" in cluster.cli("info", "commandstats", port=cluster.replica)
+
+        command = "run -P leaderboard --threads 16 --target 200 --duration 5m"
+        with started(cluster, command, giveupafter=0, **cluster.impatient) as running:
+            assert until(lambda: "TOTAL" in running.stdout.readline())
+            cluster.processes()[0].send_signal(fault)
+            assert until(lambda: "role:master" in cluster.cli("info", "replication", port=cluster.replica))
+            assert until(ranks_on_replica)
+            running.send_signal(signal.SIGINT)
+            assert "broke or timed out" in " ".join(running.communicate()[0].split())
+        assert "holds" in said(cluster, "verify data -P leaderboard", **{"redis.addr": f"127.0.0.1:{cluster.replica}"})
+
+
+@on_one
+def test_a_user_without_dangerous_commands_can_check(server, table):
+    server.cli("acl", "setuser", table, "on", ">secret", "~*", "+@all", "-@dangerous")
+    scenario = ycsbpy.Scenario("rights")
+
+    @scenario.before_run
+    async def bits(db):
+        return await db.command("BITCOUNT", table)
+
+    @scenario.operation
+    async def list_keys(db, draw, bits):
+        await db.command("KEYS", bits)
+
+    [error] = run(server, scenario, **{"redis.username": table, "redis.password": "secret"}).errors
+    assert (error.outcome, error.error) == ("FAILED", "noperm")
+    server.cli("acl", "deluser", table)
 
 
 def test_commands_run_through_twemproxy(table):

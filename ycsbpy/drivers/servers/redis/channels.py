@@ -39,6 +39,7 @@ _SCRIPT_NOT_BEGUN = re.compile(
 _HINTS = {
     "moved": "for a cluster, set redis.mode=cluster, or a higher redis.max_redirects",
     "crossslot": "give its keys the same tag in braces, as in {user7}:name",
+    "tryagain": "its slot is moving, and only some of its keys have arrived",
     "noscript": "a server forgets scripts at a restart or failover; EVAL always works",
 }
 

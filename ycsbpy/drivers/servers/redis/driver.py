@@ -20,7 +20,6 @@ from ycsbpy.drivers.servers.redis.counters import info_of
 from ycsbpy.drivers.servers.redis.hashes import Hashes
 from ycsbpy.drivers.servers.redis.layouts import count_or_failure, record_key
 from ycsbpy.drivers.servers.redis.native import RedisPath
-from ycsbpy.drivers.servers.redis.own_commands import CommandTable
 from ycsbpy.drivers.servers.redis.own_tables import RedisPrefixes
 from ycsbpy.drivers.servers.redis.properties import PROPERTIES, RedisSettings, settings_without_effect
 from ycsbpy.drivers.servers.redis.roles import info_without_login, master_of, refuse_sentinel
@@ -124,8 +123,7 @@ class RedisDriver(Driver):
     def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> Any:
         """The sessions of scenarios, on connections of the engine."""
         if self._sessions is None:
-            commands = CommandTable(self._for_catalog, may_ask=self._server != "unknown")
-            self._sessions = RedisSessions(self._settings, self._router, commands)
+            self._sessions = RedisSessions(self._settings, self._router)
         return self._sessions
 
     def catalog(self) -> RedisCatalog:

@@ -5,9 +5,12 @@ The server's answer to ``COMMAND`` says most of this, also for the commands of m
 
 from __future__ import annotations
 
+import asyncio
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any
+
+from hiredis import ReplyError
 
 from ycsbpy._native.channels import command_word
 from ycsbpy.config.values import printable
@@ -16,7 +19,7 @@ from ycsbpy.errors import ClusterError, NotSupportedError, UsageError
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ycsbpy.drivers.servers.redis.router import Router
+    from ycsbpy.drivers.servers.redis.router import Server
 
 __all__ = ["ATOMIC_ADVICE", "CommandInfo", "CommandTable", "Words", "check_pipeline"]
 
@@ -28,6 +31,8 @@ _SCRIPTS = ("EVAL", "EVALSHA", "FCALL", "EVAL_RO", "EVALSHA_RO", "FCALL_RO")
 _WITH_SUBCOMMANDS = ("CLIENT", "CONFIG", "FUNCTION", "SCRIPT")
 _STREAM_READS = ("XREAD", "XREADGROUP")
 """They block only with the option ``BLOCK``."""
+_POSITIONS = ("ZRANK", "ZREVRANK", "LPOS", "BITPOS")
+"""For these reads, 0 is something that was found."""
 _CHANGE_NOTHING = frozenset(
     {"MULTI", "EXEC", "PING", "ECHO", "TIME", "INFO", "ROLE", "CONFIG GET", "SCRIPT EXISTS", "FUNCTION LIST"}
     | {"CLIENT ID", "CLIENT INFO", "CLIENT LIST", "CLUSTER INFO", "CLUSTER KEYSLOT", "MEMORY STATS", "SLOWLOG GET"}
@@ -77,6 +82,12 @@ class CommandInfo:
         """Whether its further words cannot make it another command, or one that is refused."""
         return " " not in self.name and self.name not in (*_WITH_SUBCOMMANDS, *_STREAM_READS)
 
+    def has_found(self, reply: object) -> bool:
+        """Whether the reply to a read shows that its key, field or member exists. ``TTL`` denies that with -2."""
+        if type(reply) is list:
+            return reply.count(None) < len(reply)
+        return reply is not None and (reply not in (0, -2) or self.name in _POSITIONS)
+
     def key_of(self, words: Words) -> bytes | None:
         """The first key, which decides about the node of a cluster."""
         place = self.key_place
@@ -91,12 +102,10 @@ class CommandInfo:
 
 
 class CommandTable:
-    """The commands of the server. Call ``read`` before ``find``."""
+    """The commands of the server. Until ``read`` has an answer, each one but the usual reads counts as a write."""
 
-    def __init__(self, router: Router, *, may_ask: bool) -> None:
-        """twemproxy closes the connection for ``COMMAND``, so ``may_ask`` is false behind a proxy."""
+    def __init__(self) -> None:
         self.was_read = False
-        self._router, self._may_ask = router, may_ask
         self._infos: dict[str, CommandInfo] = {}
         self._with_subcommands = set(_WITH_SUBCOMMANDS)
 
@@ -105,12 +114,12 @@ class CommandTable:
         """Whether the server has listed its commands, as a proxy does not."""
         return bool(self._infos)
 
-    async def read(self) -> None:
-        """Ask the masters in turn. Without an answer, each command but the usual reads counts as a write."""
-        for master in self._router.masters() if self._may_ask else ():
+    async def read(self, masters: Sequence[Server]) -> None:
+        """Ask the masters in turn, until one lists its commands."""
+        for master in masters:
             if not self._infos:
-                with suppress(ClusterError, AttributeError, IndexError, KeyError, TypeError, ValueError):
-                    self._add(await self._router.demand(master, "COMMAND"))
+                with suppress(AttributeError, IndexError, KeyError, TypeError, ValueError):  # it has another form
+                    self._add(await _listed_commands(master))
         self.was_read = True
 
     def find(self, words: Words) -> CommandInfo:
@@ -147,6 +156,18 @@ def check_pipeline(names: Sequence[str]) -> None:
     marks = [name for name in names if name in ("MULTI", "EXEC")]
     if marks != ["MULTI", "EXEC"] * (len(marks) // 2):
         raise NotSupportedError(f"MULTI and EXEC must be in one call, as clients share a connection; {ATOMIC_ADVICE}")
+
+
+async def _listed_commands(server: Server) -> Sequence[Any]:
+    """The answer to ``COMMAND``, or nothing. It has a connection of its own, because twemproxy closes that."""
+    with suppress(ClusterError, OSError, ReplyError):
+        connection = await server.connector.connected()
+        try:
+            async with asyncio.timeout(server.connector.seconds):
+                return list(await connection.demand("COMMAND"))
+        finally:
+            connection.abort()
+    return []
 
 
 def _check_harmless(info: CommandInfo, words: Words) -> None:

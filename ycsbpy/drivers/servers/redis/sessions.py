@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, Self
 from ycsbpy._native.channels import command_word, packed_command
 from ycsbpy.drivers.servers.calls import take_connection
 from ycsbpy.drivers.servers.redis.channels import Lane, failure_of
-from ycsbpy.drivers.servers.redis.own_commands import ATOMIC_ADVICE, check_pipeline
+from ycsbpy.drivers.servers.redis.own_commands import ATOMIC_ADVICE, CommandTable, check_pipeline
 from ycsbpy.drivers.servers.redis.router import refusal, slot_of
 from ycsbpy.drivers.sessions import Session, Sessions, StatementError, StatementTally
 from ycsbpy.errors import ClusterError, NotSupportedError, UsageError
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
     from ycsbpy._native.channels import RedisChannel, Statement
     from ycsbpy.drivers.access import Transaction
-    from ycsbpy.drivers.servers.redis.own_commands import CommandInfo, CommandTable, Words
+    from ycsbpy.drivers.servers.redis.own_commands import CommandInfo, Words
     from ycsbpy.drivers.servers.redis.properties import RedisSettings
     from ycsbpy.drivers.servers.redis.router import Router, Server
 
@@ -53,6 +53,7 @@ class _Command:
     counts: Statement
     writes: int
     """1 if it may write, else 0."""
+    reads_key: bool
 
 
 @dataclass(slots=True)
@@ -65,8 +66,8 @@ class _Part:
 
 
 class RedisSessions(Sessions):
-    def __init__(self, settings: RedisSettings, router: Router, table: CommandTable) -> None:
-        self.router, self.table = router, table
+    def __init__(self, settings: RedisSettings, router: Router) -> None:
+        self.router, self.table = router, CommandTable()
         self.is_cluster, self.redirects = settings.is_cluster, settings.redirects
         self.seconds = self.connect_seconds = settings.call_seconds
         self.statements = StatementTally()
@@ -97,7 +98,7 @@ class RedisSessions(Sessions):
         return other
 
     async def connect(self, clients: int) -> None:
-        await self.table.read()
+        await self.table.read(self.router.masters())
         while len(self.lanes) < min(clients, self._most_lanes):
             self.lanes.append(Lane(self.router, self.seconds))
         self.free_lanes[:] = self.lanes if len(self.lanes) > 1 else []
@@ -114,7 +115,8 @@ class RedisSessions(Sessions):
         if self.only_reads and not info.only_reads:
             advice = f"write {info.name}_RO" if info.is_script else f"{info.name} is not known to only read"
             raise UsageError(f"a check cannot write, and neither can a function of before_run; {advice}")
-        command = _Command(info, self.statements.counts_of(info.name), int(not info.only_reads))
+        reads_key = info.only_reads and info.key_place > 0 and not info.is_script
+        command = _Command(info, self.statements.counts_of(info.name), int(not info.only_reads), reads_key)
         if info.is_known_by_first_word and info.name not in ("MULTI", "EXEC") and len(self.known) < _MOST_KNOWN:
             self.known[words[0]] = command
         return command
@@ -129,7 +131,7 @@ class RedisSession(Session):
     async def command(self, words: Words) -> Any:
         sessions = self._sessions
         if not sessions.table.was_read:
-            await sessions.table.read()
+            await sessions.table.read(sessions.router.masters())
         if len(words) == 1 and isinstance(words[0], list):
             return await self._perform(self._parts_of(words[0]))
         if not words:
@@ -288,7 +290,7 @@ class RedisSession(Session):
 
 
 def _count(parts: Sequence[_Part], replies: Sequence[Any], ns: int, *, has_failed: bool) -> None:
-    """The commands of a call share its time. A read has found its key unless its reply is nil or an empty list."""
+    """The commands of a call share its time. Each read of a key, unless a script does it, is a hit or a miss."""
     each_reply = iter(replies)
     for part in parts:
         writer = None
@@ -297,12 +299,12 @@ def _count(parts: Sequence[_Part], replies: Sequence[Any], ns: int, *, has_faile
             counts.note(ns // len(replies), False)  # failures are counted apart
             if command.writes:
                 writer = counts
-            elif has_failed or not command.info.key_place or reply == b"QUEUED":
+            elif has_failed or not command.reads_key or (len(replies) > 1 and reply == b"QUEUED"):
                 continue
-            elif reply is None or reply == []:
-                counts.keys_absent += 1
-            else:
+            elif command.info.has_found(reply):
                 counts.keys_found += 1
+            else:
+                counts.keys_absent += 1
         if writer is not None and not has_failed:
             writer.bytes_written += len(part.data)
 
