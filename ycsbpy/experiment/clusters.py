@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import asyncio
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from ycsbpy.config import Rank
 from ycsbpy.errors import ClusterError
 from ycsbpy.jobs.database import Database, database_of
 from ycsbpy.jobs.existing_table import is_empty
@@ -26,9 +28,11 @@ class Clusters:
     def __init__(self, stack: AsyncExitStack, say: Say) -> None:
         self._stack, self._say = stack, say
         self._found: dict[tuple[object, ...], Database] = {}
+        self._has_tikv = False
 
     async def check(self, cases: Sequence[Case], *, may_be_down: bool) -> None:
         """Raise ``UsageError`` if a variant would harm its cluster, and ``ClusterError`` if no cluster answers."""
+        self._has_tikv = any(not case.server for case in cases)
         places, errors = {_place(case): case for case in cases}, []
         for place, case in places.items():
             database = database_of(case.database, case.config)
@@ -53,7 +57,11 @@ class Clusters:
     def config(self, case: Case) -> Config:
         """The configuration of a variant, with the address of its cluster."""
         database = self._found.get(_place(case))
-        return case.config if database is None else database.placed(case.config)
+        config = case.config if database is None else database.placed(case.config)
+        if case.server and self._has_tikv and config.rank("tikv.pd") > Rank.FILE:
+            as_in_file = replace(config.settings["tikv.pd"], rank=Rank.FILE)  # so no run warns: TiKV's variants use it
+            return replace(config, settings={**config.settings, "tikv.pd": as_in_file})
+        return config
 
     def ends_with_sweep(self, case: Case) -> bool:
         """Whether the cluster of a variant was started for this sweep."""
