@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import json
 import random
 
 import pytest
@@ -15,6 +16,7 @@ from shared_servers import on
 from ycsbpy.drivers.access import AccessError
 from ycsbpy.drivers.sessions import Sessions
 from ycsbpy.errors import NotSupportedError
+from ycsbpy.ops import Outcome
 
 MYSQL = pytest.param(MySQL, marks=pytest.mark.release, id=MySQL.name)
 WITH_KEYS = on(MariaDB, PostgreSQL, Etcd, MYSQL)
@@ -133,6 +135,40 @@ def test_pessimistic_transactions_wait_for_each_other_also_for_an_absent_key(wit
         assert await transaction.get(b"present", to_write=True) == b"newest"
         await transaction.put(b"present", b"mine")
         assert not await has_conflict(transaction)
+
+    with_access(test)
+
+
+@on(PostgreSQL)
+def test_a_read_whose_connection_is_lost_has_failed_and_is_not_unknown(with_access, table):
+    async def test(access):
+        assert await access.get(b"a") is None
+        other = access.sessions.session()
+        await other.sql("BEGIN")
+        await other.sql(f"LOCK TABLE {table}")
+        read = asyncio.ensure_future(access.get(b"a"))
+        waiting = f"SELECT pg_terminate_backend(pid) FROM pg_locks WHERE NOT granted AND relation = '{table}'::regclass"
+        while not await other.sql(waiting) and not read.done():  # noqa: ASYNC110  only the server knows
+            await asyncio.sleep(0.01)
+        with pytest.raises(AccessError, match="connection_lost") as caught:
+            await read
+        other.release()
+        assert (caught.value.result.outcome, access.has_committed) == (Outcome.FAILED, False)
+
+    with_access(test)
+
+
+@on(Etcd)
+def test_a_transaction_whose_snapshot_was_compacted_has_a_conflict(with_access, server):
+    async def test(access):
+        transaction = access.begin()
+        await transaction.get(b"a")
+        await access.put(b"b", b"newer")
+        revision = json.loads(server.cli("get", "any", "--write-out", "json"))["header"]["revision"]
+        server.cli("compact", revision)
+        with pytest.raises(AccessError, match="compacted") as caught:
+            await transaction.get(b"b")
+        assert caught.value.is_conflict
 
     with_access(test)
 

@@ -1,5 +1,7 @@
 """The table of a scenario's keys on SQL servers and etcd: when it is created and dropped, and what is refused."""
 
+import json
+
 import pytest
 from scenariokit import answer_of, perform
 from serverkit import said
@@ -132,3 +134,14 @@ def test_settings_for_tikv_are_honoured_or_named(server, table):
     raw, pessimistic = warnings(**{"tikv.type": "raw"}), warnings(**{"tikv.pessimistic": True})
     assert ("neither atomic nor isolated" in raw, "tikv.type: has no effect" in raw) == (is_etcd, not is_etcd)
     assert ("has no locks" in pessimistic, "has no effect" in pessimistic) == (is_etcd, False)
+
+
+@on(PostgreSQL)
+def test_a_sweep_runs_one_scenario_on_tikv_and_on_a_server(server, tikv_clusters, tmp_path):
+    with tikv_clusters.shared("txn") as cluster:
+        sweep = f"sweep -P filesystem --vary database=tikv,pg --pd {cluster.pd_address} --out {tmp_path}"
+        told = said(server, sweep, recordcount=4, directories=2, operationcount=20, diagnosis=False)
+    assert "has no effect" not in told
+    assert " and PostgreSQL " in (tmp_path / "sweep.html").read_text()
+    calls = json.loads((tmp_path / "database=pg.1.json").read_text())["phases"][-1]["calls"]
+    assert any(next(iter(each["statements"])).startswith("BEGIN") for each in calls.values() if each["transactions"])

@@ -46,7 +46,8 @@ class KeyCalls(AutoCommit):
         return _Optimistic(self._session, self._table, pessimistic=False)
 
     async def get(self, key: bytes, *, to_write: bool = False) -> bytes | None:
-        return (await self.get_many([key])).get(key)
+        checked_keys([key])
+        return await self._repeated(lambda: self._table.value(self._session, key))
 
     async def get_many(self, keys: Iterable[bytes], *, to_write: bool = False) -> dict[bytes, bytes]:
         wanted = checked_keys(keys)

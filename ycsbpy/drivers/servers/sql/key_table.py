@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import asyncio
 import secrets
+from functools import cache, lru_cache
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy._native.channels import Rows
@@ -96,15 +97,20 @@ class KeyTable:
     async def _send(self, session: SqlSession, text: str, values: Sequence[object], marks: str = "") -> Rows:
         """``text`` has the places ``{table}`` and ``{marks}``. Statements that differ in the marks count as one."""
         if not self._quoted and not await self._exists(session):
-            session.sessions.statement(text.format(table="missing", marks=marks))  # refuses a write
+            session.sessions.statement(_filled_in(text, "missing", marks))  # refuses a write
             return Rows()
-        sessions, whole = session.sessions, text.format(table=self._quoted, marks=marks)
-        statement = sessions.known.get(whole)
+        whole = _filled_in(text, self._quoted, marks)
+        statement = session.sessions.known.get(whole)
         if statement is None:
-            statement = sessions.statement(whole, counted_as=text.format(table=self._quoted, marks="(…)"))
+            statement = session.statement_on_keys(whole, counted_as=_filled_in(text, self._quoted, "(…)"))
         return await session.submit(statement, values)
 
     # -- reads
+
+    async def value(self, session: SqlSession, key: bytes) -> bytes | None:
+        """For the most frequent call, which needs no version."""
+        rows = await self._send(session, "SELECT v FROM {table} WHERE k = $1", (key,))
+        return rows[0][0] if rows else None
 
     async def read(self, session: SqlSession, keys: Sequence[bytes], *, locks: bool = False) -> list[Stored]:
         """The rows of those keys that exist."""
@@ -159,8 +165,8 @@ class KeyTable:
         text = f"INSERT INTO {{table}} (k, v, {VERSION}) VALUES {{marks}} {on_conflict}"
         version = _new_version()
         for keys in _parts(values):
-            marks = ", ".join(f"(${2 * row + 2}, ${2 * row + 3}, $1)" for row in range(len(keys)))
-            await self._send(session, text, [version, *(each for key in keys for each in (key, values[key]))], marks)
+            parameters = [version, *(each for key in keys for each in (key, values[key]))]
+            await self._send(session, text, parameters, _marks_for_rows(len(keys)))
 
     async def _send_for_keys(self, session: SqlSession, text: str, keys: Sequence[bytes]) -> Rows:
         """The last key is repeated up to a power of two, so that few statements are prepared."""
@@ -168,8 +174,7 @@ class KeyTable:
         for first in range(0, len(keys), _MOST_ROWS):
             part = list(keys[first : first + _MOST_ROWS])
             part += part[-1:] * ((1 << (len(part) - 1).bit_length()) - len(part))
-            marks = ", ".join(f"${number + 1}" for number in range(len(part)))
-            rows += await self._send(session, text, part, f"({marks})")
+            rows += await self._send(session, text, part, _marks_for_keys(len(part)))
         return rows
 
 
@@ -190,6 +195,22 @@ def _parts(values: Mapping[bytes, bytes | None]) -> Iterator[list[bytes]]:
         part_bytes += row_bytes
     if part:
         yield part
+
+
+@lru_cache(maxsize=1000)
+def _filled_in(text: str, table: str, marks: str) -> str:
+    return text.format(table=table, marks=marks)
+
+
+@cache
+def _marks_for_keys(count: int) -> str:
+    return "(" + ", ".join(f"${number + 1}" for number in range(count)) + ")"
+
+
+@cache
+def _marks_for_rows(count: int) -> str:
+    """The first mark is the version of all rows."""
+    return ", ".join(f"(${2 * row + 2}, ${2 * row + 3}, $1)" for row in range(count))
 
 
 def _new_version() -> int:

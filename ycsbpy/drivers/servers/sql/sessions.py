@@ -78,14 +78,17 @@ class SqlSessions(Sessions):
             for session in sessions:
                 session.release()
 
-    def statement(self, text: str, *, counted_as: str = "") -> SqlStatement:
-        """Prepare a text that is not among the ``known`` ones."""
+    def statement(self, text: str, *, counted_as: str = "", is_on_keys: bool = False) -> SqlStatement:
+        """Prepare a text that is not among the ``known`` ones. A query that ``is_on_keys`` is ycsbpy's, so it
+        calls no function that writes."""
         if not isinstance(text, str):
             raise TypeError(f"a statement must be a str, not {type(text).__name__}")
         syntax = self.dialect.syntax
         parsed = parse(text, syntax)
         if self.only_reads and parsed.effect in (Effect.WRITES, Effect.UNKNOWN):
             raise UsageError("a check cannot write, and neither can a function of before_run")
+        if is_on_keys and parsed.effect is Effect.READS:
+            parsed = parsed._replace(effect=Effect.STEERS)  # the one effect whose lost answer is a plain failure
         if len(self.known) >= _MOST_TEXTS:
             self.known.clear()
             self.merged.clear()
@@ -111,6 +114,10 @@ class SqlSession(Session):
     def sql(self, text: str, values: Sequence[object] = ()) -> Awaitable[Rows]:
         sessions = self.sessions
         return self.submit(sessions.known.get(text) or sessions.statement(text), values)
+
+    def statement_on_keys(self, text: str, *, counted_as: str) -> SqlStatement:
+        """Prepare a statement of a call on keys, which this session submits next."""
+        return self.sessions.statement(text, counted_as=counted_as, is_on_keys=True)
 
     def submit(self, statement: SqlStatement, values: Sequence[object]) -> Awaitable[Rows]:
         request = statement.request(values, self.sessions.seconds, self.guard)
@@ -208,6 +215,11 @@ class SqlTransaction(SqlSession):
         if not self._has_begun and not self.has_ended:
             self._begin()  # so that results list BEGIN first
         return self.submit(self.sessions.known.get(text) or self.sessions.statement(text), values)
+
+    def statement_on_keys(self, text: str, *, counted_as: str) -> SqlStatement:
+        if not self._has_begun and not self.has_ended:
+            self._begin()  # as in sql
+        return super().statement_on_keys(text, counted_as=counted_as)
 
     def submit(self, statement: SqlStatement, values: Sequence[object]) -> Awaitable[Rows]:
         if self.has_ended:
