@@ -13,6 +13,7 @@ import ycsbpy
 from ycsbpy import Scenario
 from ycsbpy.cli.app import app
 from ycsbpy.config.shipped_workloads import shipped_models
+from ycsbpy.scenario.config import configured
 
 
 def invoke(line, code=0):
@@ -60,6 +61,7 @@ def test_the_calls(cluster, monkeypatch, driver, mode):
     )
 
 
+MODELS_ON_KEYS = [model for model in shipped_models() if not configured([model]).scenario.tables]
 DAMAGE = {
     "economy": (b"account0000000001", b"99999", "instead of 40,000"),
     "filesystem": (b"A" + bytes(8) + b"Dorphan", b"Amissing!", "does not exist"),
@@ -81,7 +83,7 @@ def model_cluster(request, tikv_clusters, model, api):
 @pytest.mark.parametrize(
     ("model", "api"),
     [
-        *((model, "V1TTL" if model == "sessions" else "V1") for model in shipped_models()),
+        *((model, "V1TTL" if model == "sessions" else "V1") for model in MODELS_ON_KEYS),
         *(pytest.param(model, "V2", marks=pytest.mark.real(only=True)) for model in ("indexed", "sessions")),
     ],
 )
