@@ -128,13 +128,17 @@ class LoadCheck:
     def _doubt(self) -> Problem | None:
         """A problem if a disturbed load was not searched."""
         text = "connections broke, so acknowledged records may be gone"
+        exit_code = RunError.exit_code if self._is_complete else 0  # or the load has failed already
         if not numbers_its_records(self._job.workload) and not self._has_log:
+            first = self._keeper.part.record_at(0)
+            if all(place.stop <= first + 1 for place in self._keeper.disturbances.suspects.places):
+                return None  # nothing had been acknowledged yet
             remedy = self._remedy("repeats the steps from there")
-            return Problem(NOT_CHECKED, f"{text}, and this workload cannot look them up; {remedy}")
+            return Problem(NOT_CHECKED, f"{text}, and this workload cannot look them up; {remedy}", exit_code)
         if not self._why_unchecked:
             return None
         text = f"{text}, and they were not read ({self._why_unchecked}); {self._remedy('looks for them')}"
-        return Problem(NOT_CHECKED, text, RunError.exit_code if self._is_complete else 0)  # or it has failed already
+        return Problem(NOT_CHECKED, text, exit_code)
 
     def _remedy(self, what_resume_does: str) -> str:
         return f"load --resume {what_resume_does}" if self._table.keeps_notes else "load the table again"

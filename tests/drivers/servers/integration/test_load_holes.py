@@ -93,6 +93,34 @@ def test_a_disturbed_load_that_cannot_be_read_is_no_success(server, table, losin
     assert is_whole(server, table)
 
 
+SCENARIO = """
+import ycsbpy
+
+items = ycsbpy.Scenario("TABLE", recordcount=400, tables=["TABLE/"])
+
+@items.load
+async def add(db, draw):
+    await db.command("SET", f"TABLE/user{draw.number}", 1)
+
+@items.operation
+async def view(db, draw):
+    await db.command("GET", "TABLE/user0")
+"""
+
+
+@on(Redis)
+def test_resume_repeats_the_steps_of_a_scenario_before_a_lost_connection(server, table, losing, tmp_path):
+    def keys():
+        return len(server.cli("keys", f"{table}/*").split())
+
+    (path := tmp_path / "items.py").write_text(SCENARIO.replace("TABLE", table))
+    assert "Load not checked: connections broke" in said(server, f"load -P {path}", 1, table=table)
+    assert keys() == 397
+    assert "the load begins at record 178" in said(server, f"load -P {path} --resume", table=table)
+    assert keys() == 400
+    assert "the load is complete" in said(server, f"load -P {path} --resume", table=table)
+
+
 @on(TIKV)
 @pytest.mark.parametrize("integrity", ["true", "strict"])
 def test_resume_searches_before_a_note_that_has_outlived_its_records(server, table, integrity):
