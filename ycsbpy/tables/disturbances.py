@@ -7,6 +7,7 @@ from collections import deque
 from time import monotonic
 from typing import TYPE_CHECKING, TypeGuard
 
+from ycsbpy.tables.holes import numbers_its_records
 from ycsbpy.tables.suspects import Suspects
 from ycsbpy.workload.core import CoreWorkload
 
@@ -39,7 +40,11 @@ class Disturbances:
     def server_lost(self) -> None:
         """A connection has broken, or a server has changed its role."""
         self.servers_lost += 1
-        self.suspects += Suspects.at(self._position())
+        part, position = self._part, self._position()
+        start = position
+        if not numbers_its_records(self._workload):  # no search can find where the hole begins
+            start = max(part.first, min(self._positions[0], position - part.batch * part.shards))
+        self.suspects += Suspects([range(start, position + 1)])
 
     def window_ended(self, window: Window | None) -> None:
         position = self._position()
