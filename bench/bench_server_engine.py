@@ -6,6 +6,7 @@
 It runs workload C on a server of the tests. The exit code is 1 if a figure misses its limit:
 
 - Two threads against one, with 256 clients, in turns. The CPU time is counted as in ``contestants.py``.
+- On Redis, one thread against ``bare_redis.cpp``, with 32 clients, in turns.
 - 4,096 clients, each with its connection. All operations must succeed.
 - The most memory of a run, against one that is ten times as long.
 - The sends and receives of an operation, if ``strace`` is in ``PATH``.
@@ -21,14 +22,15 @@ import re
 import shutil
 import subprocess
 import sys
+import tempfile
 from pathlib import Path
 from statistics import median
 from typing import Any
 
 sys.path.insert(0, str(Path(__file__).parents[1] / "tests" / "support"))
 
-from contestants import Result, ycsbpy
-from database_tools import DATABASES, RECORDS
+from contestants import Result, without_start, ycsbpy
+from database_tools import DATABASES, READ_KEYS, READ_TABLE, RECORDS
 from harness import machine
 from slow_proxy import Proxy
 
@@ -40,7 +42,8 @@ OPERATIONS = 100_000
 class Runs:
     def __init__(self, server: Any) -> None:
         self.server = server
-        self.properties = {**server.properties, "recordcount": RECORDS, "engine": "native"}
+        self.properties = {**server.properties, **READ_KEYS, "table": READ_TABLE, "recordcount": RECORDS}
+        self.properties |= {"engine": "native", "requestdistribution": "uniform"}
         ycsbpy("", "load", self.properties | {"threadcount": 8}, database=server.database, subtract_start=False)
 
     def measured(self, clients: int, count: int, more: dict[str, object]) -> Result:
@@ -58,6 +61,20 @@ class Runs:
 
         return median(cpu_us(2) / cpu_us(1) for _ in range(5))
 
+    def against_bare_client(self) -> float:
+        with tempfile.TemporaryDirectory() as folder:
+            program, source = Path(folder) / "bare_redis", Path(__file__).with_name("bare_redis.cpp")
+            subprocess.run([os.environ.get("CXX", "c++"), "-std=c++20", "-O2", source, "-o", program], check=True)
+
+            def command(count: int) -> list[object]:
+                return [program, self.server.port, 32, count, RECORDS, f"{READ_TABLE}/{READ_KEYS['keyprefix']}"]
+
+            def ratio() -> float:
+                bare, _ = without_start(command, 2 * OPERATIONS, 32)
+                return self.measured(32, 2 * OPERATIONS, {"native.threads": 1}).cpu_us / bare.cpu_us
+
+            return median(ratio() for _ in range(5))
+
     def many_clients(self) -> float:
         return self.measured(4096, 4 * OPERATIONS, {}).cpu_us / self.measured(256, 4 * OPERATIONS, {}).cpu_us
 
@@ -69,7 +86,7 @@ class Runs:
         return usage.ru_maxrss / 1024
 
     def sends_and_receives(self, count: int) -> int:
-        strace = ["strace", "-f", "-c", "-e", "trace=sendmsg,recvfrom"]
+        strace = ["strace", "-f", "-c", "-e", "trace=sendto,sendmsg,recvfrom"]
         table = subprocess.run([*strace, *self.command(count)], capture_output=True, text=True, check=True).stderr
         return int(re.findall(r"^\S+ +\S+ +\d+ +(\d+) .*total$", table, re.MULTILINE)[0])
 
@@ -99,6 +116,8 @@ def main() -> int:
         runs = Runs(server)
         show("CPU per operation with two threads, as a multiple of that with one", runs.second_thread(), 1.15)
         show("the same with 4,096 clients, against 256", runs.many_clients())
+        if server.database == "redis":
+            show("the same with one thread, against a bare client", runs.against_bare_client(), 1.15)
         more_mib = runs.most_mib(20 * OPERATIONS) - runs.most_mib(2 * OPERATIONS)
         show("more memory in a run that is ten times as long, MiB", more_mib, 2)
         if shutil.which("strace"):

@@ -109,7 +109,9 @@ struct Endpoint {
     message.msg_iov = places.data();
     message.msg_iovlen = static_cast<decltype(message.msg_iovlen)>(places.size());
     for (;;) {
-        const auto count = ::sendmsg(fd, &message, kSendFlags);
+        // For a single place, `send` saves the kernel copying the message's head and its list of places.
+        const auto count = places.size() == 1 ? ::send(fd, places[0].iov_base, places[0].iov_len, kSendFlags)
+                                              : ::sendmsg(fd, &message, kSendFlags);
         if (count >= 0) {
             return count;
         }

@@ -28,7 +28,13 @@ thread_local bool is_store = false;
 
 }  // namespace
 
-/// Replaces the function of the C library. The engine uses no other function to write.
+// These replace the functions of the C library. The engine uses no others to write.
+
+extern "C" ssize_t send(int fd, const void* bytes, size_t size, int flags) {
+    writes.fetch_add(is_store ? 0 : 1, std::memory_order_relaxed);
+    return syscall(SYS_sendto, fd, bytes, size, flags, nullptr, 0);
+}
+
 extern "C" ssize_t sendmsg(int fd, const msghdr* message, int flags) {
     writes.fetch_add(is_store ? 0 : 1, std::memory_order_relaxed);
     return syscall(SYS_sendmsg, fd, message, flags);

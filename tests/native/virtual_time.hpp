@@ -259,6 +259,12 @@ ssize_t sendmsg(int fd, const msghdr* message, int flags) {
     return count;
 }
 
+ssize_t send(int fd, const void* bytes, size_t size, int flags) {
+    const auto count = syscall(SYS_sendto, fd, bytes, size, flags, nullptr, 0);
+    ycsbpy::virtual_time::traffic.sent(fd, std::max<std::int64_t>(count, 0));
+    return count;
+}
+
 ssize_t recv(int fd, void* room, size_t size, int flags) {
     const auto count = syscall(SYS_recvfrom, fd, room, size, flags, nullptr, nullptr);
     ycsbpy::virtual_time::traffic.received(fd, std::max<std::int64_t>(count, 0));
