@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import os
 import re
-import sys
 from importlib import import_module
 from itertools import pairwise
-from typing import IO, TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 import click
 
+from ycsbpy.cli.echo import ShownError
 from ycsbpy.cli.help_pages import SHORT, group_flags
 from ycsbpy.cli.variables import name_variables
 from ycsbpy.errors import DriverError, Interrupted, UsageError, YcsbpyError
@@ -62,19 +62,6 @@ _GROUPS = {
     "Look at a workload or a table": ("explain", "properties", "trace", "shell"),
     "Set up this machine": ("doctor", "ceiling", "completion"),
 }
-
-
-class ShownError(click.ClickException):
-    """Shows a ``YcsbpyError`` as one line on standard error and exits with its exit code."""
-
-    def __init__(self, error: YcsbpyError) -> None:
-        super().__init__(str(error))
-        self.exit_code = error.exit_code  # type: ignore[misc]  # click declares it as a class attribute
-
-    def show(self, file: IO[Any] | None = None) -> None:
-        from ycsbpy.config.masking import safe_text
-
-        click.echo(f"ycsbpy: {safe_text(self.message)}", file=file or sys.stderr)
 
 
 class LazyGroup(click.Group):

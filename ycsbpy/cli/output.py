@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any, TextIO
 
 import click
 
-from ycsbpy.cli.app import ShownError
+from ycsbpy.cli.echo import ShownError
 from ycsbpy.errors import RunError
 from ycsbpy.report.writing_thread import WritingThread
 
