@@ -29,9 +29,9 @@ from ycsbpy.commands.replay import replay_job
 from ycsbpy.commands.verify_data import Verification
 from ycsbpy.commands.verify_data import verify_data as verified
 from ycsbpy.config import Config, Placed
-from ycsbpy.config.database_url import split_database
 from ycsbpy.drivers.base import Driver, SyncDriver
 from ycsbpy.drivers.capabilities import capabilities_of
+from ycsbpy.drivers.database_names import split_database
 from ycsbpy.drivers.registry import DATABASE_TIKV, driver_properties, own_properties
 from ycsbpy.errors import Interrupted, UsageError
 from ycsbpy.jobs.bench import perform, perform_async

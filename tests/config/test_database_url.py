@@ -6,8 +6,8 @@ from click.testing import CliRunner
 import ycsbpy
 from ycsbpy.cli.app import app
 from ycsbpy.config import load_config
-from ycsbpy.config.database_url import split_database
 from ycsbpy.config.masking import masked_arguments
+from ycsbpy.drivers.database_names import split_database
 from ycsbpy.drivers.registry import driver_properties
 from ycsbpy.errors import UsageError
 
@@ -108,6 +108,10 @@ def test_a_sweep_shows_its_urls_without_passwords(tmp_path):
         ("pg -p db.user=u", '"pg.user"'),
         ("pg -p postgresql.host=db", '"pg.host"'),
         ("redis -p redis.host=db", "redis.addr=HOST:PORT"),
+        ("redis -p valkey.port=1", "redis.addr=HOST:PORT"),
+        ("etcd -p etcd.url=db", "etcd.endpoints=http://"),
+        ("mongodb -p mongo.dsn=db", "in place of the database's name"),
+        ("mariadb://db", "write mysql, or mysql://"),
         ("redis -p redis.cluster=true", "redis.mode=cluster"),
         ("mongodb -p mongodb.writeConcern=majority", "?w=majority"),
         ("mongodb -p mongodb.database=x", '"mongodb.db"'),

@@ -5,7 +5,7 @@ from click.testing import CliRunner
 
 from ycsbpy.cli.app import app
 from ycsbpy.config import load_config
-from ycsbpy.config.database_url import split_database
+from ycsbpy.drivers.database_names import split_database
 from ycsbpy.drivers.registry import driver_class, driver_properties
 from ycsbpy.errors import UsageError
 

@@ -163,7 +163,7 @@ def record_options(command: Callable[..., None]) -> Callable[..., None]:
         force: bool = False,
         **rest: Any,
     ) -> None:
-        from ycsbpy.config.database_url import split_database
+        from ycsbpy.drivers.database_names import split_database
 
         database, flags = split_database(database)
         if _is_scenario(database):

@@ -22,7 +22,7 @@ from ycsbpy.config.masking import MASK, is_secret, masked, masked_unless_name, r
 from ycsbpy.config.properties import MAX_COUNT, PROPERTY_TABLE, find_property
 from ycsbpy.config.propsfile import read_properties
 from ycsbpy.config.shipped_workloads import shipped_workload, shipped_workloads
-from ycsbpy.config.unknown_names import hint_for
+from ycsbpy.config.unknown_names import Misnomer, hint_for
 from ycsbpy.config.values import AllowedErrors, Kind, MeasurementInterval, Value, printable, shown
 from ycsbpy.errors import DriverError, NotSupportedError, PropertyError, UsageError, did_you_mean
 
@@ -435,7 +435,7 @@ def _build(written: Sequence[_Written], notes: list[str], *, lenient: bool, extr
             if name.partition(".")[0] in foreign:
                 notes.append(f"{item.where}: {printable(item.name)}: has no effect: it is for another database")
             elif name not in variables:
-                notes.append(_unknown(item, table, lenient=lenient, with_hint=len(notes) < _MOST_WARNINGS))
+                notes.append(_unknown(item, table, extra, lenient=lenient, with_hint=len(notes) < _MOST_WARNINGS))
         elif entry.ignored:
             notes.extend(_note_on_ignored(entry, item))
         else:
@@ -469,10 +469,12 @@ def _value_of(name: str, last: Mapping[str, _Written]) -> str:
     return _expanded(_Written(name, f"${{{name}}}", "", Rank.DEFAULT), last)[0].text
 
 
-def _unknown(item: _Written, table: Mapping[str, Property], *, lenient: bool, with_hint: bool) -> str:
+def _unknown(
+    item: _Written, table: Mapping[str, Property], extra: Sequence[Property], *, lenient: bool, with_hint: bool
+) -> str:
     """Raise the error for an unknown property, or return it as a warning."""
     name = printable(item.name)
-    hint = hint_for(name, table) if with_hint or not lenient else ""
+    hint = hint_for(name, table, extra) if with_hint or not lenient else ""
     if not hint and not lenient and (item.rank is Rank.FILE or item.where == IN_URL):  # it may serve other programs too
         hint = "; --lenient ignores it"
     error = PropertyError(name, f"unknown property{hint}", item.where)
@@ -514,6 +516,8 @@ def _with_note_on_shipped(config: Config) -> Config:
 def _table_with(extra: Sequence[Property]) -> dict[str, Property]:
     table = dict(PROPERTY_TABLE)
     for entry in extra:
+        if isinstance(entry, Misnomer):
+            continue
         known = table.get(entry.name)
         grown = known is not None and known.extensible and set(known.choices) <= set(entry.choices)
         if known is not None and known != entry and not grown:

@@ -1,18 +1,18 @@
-"""Says which property or database somebody meant by a name that does not exist."""
+"""Says which property somebody meant by a name that does not exist."""
 
 from __future__ import annotations
 
 import re
+from collections import Counter
 from typing import TYPE_CHECKING
 
+from ycsbpy.config.property_class import Property, Section
 from ycsbpy.errors import did_you_mean
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Mapping, Sequence
 
-    from ycsbpy.config.property_class import Property
-
-__all__ = ["database_hint", "hint_for"]
+__all__ = ["Misnomer", "hint_for"]
 
 _OTHER_WORDS = {
     "threadcount": ("thread", "clients", "concurrency", "numthreads"),
@@ -30,24 +30,6 @@ _OTHER_WORDS = {
 }
 _SEPARATOR = re.compile(r"[._-]")
 
-_SQL_URL = "mysql://USER@HOST/DATABASE or postgres://USER@HOST/DATABASE"
-_OTHER_DATABASES = {
-    "mysql or pg, or a URL: " + _SQL_URL: ("jdbc", "sql"),
-    "pg, or postgres://USER@HOST/DATABASE": (
-        "postgres", "postgresql", "postgrenosql", "psql", "pgsql", "cockroach", "cockroachdb", "yugabyte", "yugabytedb",
-    ),
-    "mysql, or mysql://USER@HOST/DATABASE": ("mariadb", "tidb", "percona", "vitess"),
-    "redis, or redis://HOST:PORT": ("valkey", "valkeys", "dragonfly", "keydb", "kvrocks", "garnet"),
-    "mongodb, or mongodb://HOST/DATABASE": ("mongo", "mongodb-async", "documentdb", "ferretdb"),
-}  # fmt: skip
-"""What to write for the names in Java YCSB, and for servers that speak the protocol of one of ours."""
-_OTHER_PREFIXES = {
-    **dict.fromkeys(("postgres", "postgresql", "postgrenosql", "cockroach", "db"), "pg"),
-    "mariadb": "mysql",
-    "tidb": "mysql",
-    "valkey": "redis",
-    "mongo": "mongodb",
-}
 _OTHER_ENDINGS = {
     "passwd": ("password",),
     "user": ("username",),
@@ -64,33 +46,21 @@ _IN_JAVA_YCSB = {
     "jdbc.batchupdateapi": "write batch.size",
     "jdbc.autocommit": "leave it out, because each statement commits by itself",
     "jdbc.fetchsize": "leave it out, because a scan gets all its rows at once",
-    "redis.host": "write redis.addr=HOST:PORT",
-    "redis.port": "write redis.addr=HOST:PORT",
-    "redis.cluster": "write redis.mode=cluster",
-    "mongodb.writeconcern": "write it into the URL, as in mongodb://HOST/DATABASE?w=majority",
-    "mongodb.readpreference": "write it into the URL, as in mongodb://HOST/DATABASE?readPreference=secondary",
-    "mongodb.host": "write mongodb.url=mongodb://HOST:PORT",
-    "mongodb.port": "write mongodb.url=mongodb://HOST:PORT",
-    "mongodb.maxconnections": "leave it out, because each client has a connection",
-    "mongodb.upsert": "leave it out, because an insert always replaces its record",
-    "etcd.host": "write etcd.endpoints=HOST:PORT",
-    "etcd.port": "write etcd.endpoints=HOST:PORT",
-    "etcd.url": "write etcd.endpoints=http://HOST:PORT",
 }
-_URL_NAME = re.compile(r"(db|jdbc|mysql|pg|redis)\.(url|uri|dsn)")
+_JDBC_PREFIXES = ("db", "jdbc")
 
 
-def database_hint(name: str) -> str:
-    """``'; write …'`` for another name of a database that we have, or an empty string."""
-    return next((f"; write {text}" for text, names in _OTHER_DATABASES.items() if name.lower() in names), "")
+class Misnomer(Property):
+    """A name that only other tools have for a property of the chosen database. It stays unknown, and its ``meaning``
+    says what to write instead."""
 
 
-def hint_for(name: str, table: Mapping[str, Property]) -> str:
+def hint_for(name: str, table: Mapping[str, Property], extra: Sequence[Property]) -> str:
     """``'; did you mean "…"?'``, or an empty string. Names of flags and usual words for a property come before
-    similar spellings."""
+    similar spellings. ``extra`` is the argument of ``load_config``."""
     if name.startswith((";", "//", "[")):
         return "; a comment begins with #"
-    if hint := _hint_for_database(name.lower(), table):
+    if hint := _hint_for_database(name.lower(), table, extra):
         return hint
     known = [entry for entry in table.values() if not entry.name.endswith(".*")]
     effective = [entry for entry in known if not entry.ignored]
@@ -108,19 +78,23 @@ def hint_for(name: str, table: Mapping[str, Property]) -> str:
     return did_you_mean(name, [entry.name for entry in known])
 
 
-def _hint_for_database(name: str, table: Mapping[str, Property]) -> str:
-    """For what Java YCSB and other clients call the properties of a database."""
-    prefix, _, ending = name.partition(".")
-    if prefix == "db" and "mysql.host" in table:
-        prefix = "mysql"
-    prefix = _OTHER_PREFIXES.get(prefix, prefix)
-    if advice := _IN_JAVA_YCSB.get(name) or _IN_JAVA_YCSB.get(f"{prefix}.{ending}"):
+def _hint_for_database(name: str, table: Mapping[str, Property], extra: Sequence[Property]) -> str:
+    """For what Java YCSB and other clients call the properties of the database that has the ``extra`` properties."""
+    if advice := _IN_JAVA_YCSB.get(name):
         return f"; {advice}"
-    if _URL_NAME.fullmatch(f"{prefix}.{ending}"):
-        return '; write the URL, without "jdbc:", in place of the database\'s name'
+    prefix, _, ending = name.partition(".")
+    is_jdbc = prefix in _JDBC_PREFIXES
+    own_prefixes = Counter(entry.name.partition(".")[0] for entry in extra if entry.section is Section.DRIVER)
+    if own_prefixes and not any(known.startswith(f"{prefix}.") for known in table):  # such as postgres. for pg.
+        [(prefix, _)] = own_prefixes.most_common(1)
+    for entry in extra:
+        if isinstance(entry, Misnomer) and entry.name == f"{prefix}.{ending}":
+            return f"; {entry.meaning}"
     for meant in (f"{prefix}.{each}" for each in (ending, *_OTHER_ENDINGS.get(ending, ()))):
         if meant in table:
             return f'; did you mean "{meant}"?'
+    if ending in ("url", "uri", "dsn") and (is_jdbc or prefix in own_prefixes):
+        return '; write the URL, without "jdbc:", in place of the database\'s name'
     return ""
 
 

@@ -19,7 +19,7 @@ from ycsbpy.config.describe import kind_text, known_to, missing, tools_text
 from ycsbpy.config.properties import PROPERTIES
 from ycsbpy.config.property_class import Section
 from ycsbpy.config.propsfile import format_properties
-from ycsbpy.drivers.servers.names import SERVER_DRIVERS
+from ycsbpy.drivers.servers.names import SERVERS
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
@@ -47,14 +47,6 @@ Later values override earlier ones. `-P workloada` reads the file of that name. 
 that comes with ycsbpy. An unknown property is an error (a warning with `--lenient`), and so is an invalid value. The
 last column tells whether go-ycsb and Java YCSB have the same property.
 """
-_SERVERS = {
-    "mysql": "MySQL, MariaDB and TiDB",
-    "pg": "PostgreSQL and CockroachDB",
-    "redis": "Redis",
-    "etcd": "etcd",
-    "mongodb": "MongoDB",
-}
-"""The name of a driver → the heading of its properties."""
 
 
 def workload_template() -> str:
@@ -73,9 +65,9 @@ def properties_page() -> str:
     """The text of ``docs/properties.md``."""
     sections = {section.value: entries for section, entries in _by_section()}
     ignored = sections.pop(Section.PEERS.value)
-    for name, heading in _SERVERS.items():
-        declared = pkgutil.resolve_name(SERVER_DRIVERS[name].driver).properties
-        sections[heading] = [entry for entry in declared if not entry.ignored]
+    for server in SERVERS:
+        declared = pkgutil.resolve_name(server.driver).properties
+        sections[server.title] = [entry for entry in declared if not entry.ignored]
         ignored += [entry for entry in declared if entry.ignored]
     parts = [_PAGE_HEAD]
     for heading, entries in sections.items():

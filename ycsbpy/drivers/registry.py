@@ -18,10 +18,12 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy.config import PROPERTY_TABLE, TikvSettings
 from ycsbpy.config.go_ycsb import ONLY_IN_GO_YCSB
-from ycsbpy.config.unknown_names import database_hint
+from ycsbpy.config.property_class import Kind
+from ycsbpy.config.unknown_names import Misnomer
 from ycsbpy.deprecated import OLD_DRIVERS, current_driver
 from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver
 from ycsbpy.drivers.capabilities import capabilities_of
+from ycsbpy.drivers.database_names import database_hint
 from ycsbpy.drivers.servers.names import SERVER_DRIVERS, missing_library
 from ycsbpy.errors import DriverError, NotSupportedError, UsageError, did_you_mean
 
@@ -120,7 +122,7 @@ def driver_properties(database: str, tikv_driver: str | None = None) -> list[Pro
     errors of ``driver_class``.
     """
     if database != DATABASE_TIKV:
-        return own_properties(driver_class(database))
+        return [*own_properties(driver_class(database)), *_misnomers(database)]
     others = sorted(_entry_points())
     if not others:
         return []
@@ -134,6 +136,13 @@ def own_properties(driver: DriverBase | type[DriverBase]) -> list[Property]:
     capabilities = capabilities_of(driver)
     declared = (driver if isinstance(driver, type) else type(driver)).properties
     return [*declared, _DROPDATA] if capabilities.has_catalog and not capabilities.needs_tikv else [*declared]
+
+
+def _misnomers(database: str) -> list[Misnomer]:
+    if (server := SERVER_DRIVERS.get(database)) is None:
+        return []
+    others = server.other_properties.items()
+    return [Misnomer(f"{server.name}.{name}", Kind.TEXT, None, advice) for name, advice in others]
 
 
 def _unknown(name: str) -> UsageError:

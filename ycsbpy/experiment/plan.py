@@ -16,10 +16,10 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy.commands.find_capacity import capacity_search, search_job
 from ycsbpy.config import Config, Placed
-from ycsbpy.config.database_url import split_database
 from ycsbpy.config.masking import MASK, masked, remember, trace_of
 from ycsbpy.config.shipped_workloads import shipped_workload
 from ycsbpy.config.values import printable
+from ycsbpy.drivers.database_names import split_database
 from ycsbpy.drivers.registry import driver_properties
 from ycsbpy.errors import UsageError
 from ycsbpy.jobs.database import database_of

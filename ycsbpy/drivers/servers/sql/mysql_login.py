@@ -11,7 +11,7 @@ from asyncmy import auth
 from asyncmy.constants import CLIENT, COMMAND, ER
 
 from ycsbpy.drivers.native_path import NeedsPythonError
-from ycsbpy.drivers.servers.names import install_command
+from ycsbpy.drivers.servers.entry import install_command
 from ycsbpy.drivers.servers.sql.mysql_session import set_up
 
 if TYPE_CHECKING:

@@ -1,0 +1,52 @@
+"""Turns what a user writes for a database into its name and properties, so that nothing else has to know URLs.
+
+>>> split_database("postgres://ann@db:6432/bench?sslmode=require")
+('pg', {'pg.host': 'db', 'pg.port': '6432', 'pg.user': 'ann', 'pg.db': 'bench', 'pg.sslmode': 'require'})
+"""
+
+from __future__ import annotations
+
+from ycsbpy.config.config import IN_URL, Placed
+from ycsbpy.config.database_url import DatabaseUrl, is_url, scheme_of
+from ycsbpy.config.masking import remember
+from ycsbpy.drivers.servers.names import SERVERS
+from ycsbpy.errors import UsageError
+
+__all__ = ["database_hint", "split_database"]
+
+
+def split_database(text: str) -> tuple[str, dict[str, str]]:
+    """Return the name of the database that a name or a URL stands for, and the URL's properties as ``flags`` for
+    ``load_config``. Raises ``UsageError``."""
+    if not is_url(text):
+        return text, {}
+    remember("database", text)
+    scheme = scheme_of(text)
+    for server in SERVERS:
+        if server.url is not None and scheme in server.url.schemes:
+            values = server.url.read(DatabaseUrl(text))
+            return server.name, {f"{server.name}.{name}": Placed(value, IN_URL) for name, value in values.items()}
+    raise UsageError(f"{scheme}:// is not the URL of a database{_scheme_hint(scheme)}")
+
+
+def database_hint(name: str) -> str:
+    """``'; write …'`` for another name of a database that we have, or an empty string."""
+    meant = [server for server in SERVERS if name.lower() in (*server.aliases, *server.other_names)]
+    if not meant:
+        return ""
+    hint = "; write " + " or ".join(server.name for server in meant)
+    if examples := [server.url.example for server in meant if server.url is not None]:
+        hint += ", or " + " or ".join(examples)
+    return hint
+
+
+def _scheme_hint(scheme: str) -> str:
+    known = [each for server in SERVERS if server.url is not None for each in server.url.schemes]
+    if scheme.removeprefix("jdbc:") in known:
+        return '; leave out "jdbc:"'
+    if scheme in ("tikv", "pd"):
+        return "; for TiKV, write --pd HOST:PORT"
+    for server in SERVERS:
+        if advice := server.other_schemes.get(scheme):
+            return f"; {advice}"
+    return database_hint(scheme.removeprefix("jdbc:")) or f"; write one of {'://, '.join(known)}://"
