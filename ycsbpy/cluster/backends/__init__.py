@@ -30,9 +30,9 @@ WHICH_TIKV: dict[str, tuple[str, tuple[str, ...]]] = {
 chooses a backend that supports all given flags."""
 
 WHERE = {
-    "tiup": "tiup:TiupBackend",
-    "binaries": "binaries:BinariesBackend",
-    "minicluster": "minicluster:MiniClusterBackend",
+    "tiup": "ycsbpy.cluster.backends.tiup:TiupBackend",
+    "binaries": "ycsbpy.cluster.backends.binaries:BinariesBackend",
+    "minicluster": "ycsbpy.cluster.backends.minicluster:MiniClusterBackend",
 }
 
 
@@ -73,4 +73,4 @@ def make(name: str, context: BackendContext) -> Backend:
 
 def _class(name: str) -> Any:
     module, _, attribute = WHERE[name].partition(":")
-    return getattr(import_module(f"{__name__}.{module}"), attribute)
+    return getattr(import_module(module), attribute)
