@@ -140,7 +140,7 @@ def _cpus() -> float:
 
 
 def pytest_collection(session: pytest.Session) -> None:
-    """Import every n-th test module first, where n is the number of workers.
+    """Import every n-th of the chosen test modules first, where n is the number of workers.
 
     pytest rewrites the assertions of each module at its first import, which takes half of the time of the collection.
     In this way each worker rewrites a part of the modules, and finds the others in the cache.
@@ -149,7 +149,9 @@ def pytest_collection(session: pytest.Session) -> None:
     if worker is None:
         return
     gc.disable()  # collecting the tests makes hardly any garbage
-    files = sorted(Path(__file__).parent.rglob("test_*.py"))
+    chosen = [Path(argument.partition("::")[0]).resolve() for argument in session.config.args]
+    files = sorted(Path(__file__).resolve().parent.rglob("test_*.py"))
+    files = [file for file in files if any(map(file.is_relative_to, chosen))]
     if _only_quick(session.config):
         files = list(filter(_is_quick, files))
     for path in files[int(worker["workerid"].removeprefix("gw")) :: worker["workercount"]]:
