@@ -118,15 +118,15 @@ def test_workers_share_a_run(stores: NullCluster, dask: DaskCluster) -> None:
     assert "Started late" not in [problem.title for problem in document.headlines]
 
 
-@pytest.mark.parametrize("count", [300, 4500])
-def test_a_log_has_all_operations(stores: NullCluster, dask: DaskCluster, tmp_path: Path, count: int) -> None:
-    """Also those after the last full second."""
-    file = tmp_path / "run.hlog"
-    document = run(stores, dask.address, operationcount=count, **{"measurement.hlog": str(file)})
-    assert document.phases[0].accounting.ok == count
-    lines = [line.split(",") for line in file.read_text().splitlines()]
-    logged = [HdrHistogram.decode(line[-1]) for line in lines if line[0] in ("Tag=READ", "Tag=UPDATE")]
-    assert sum(histogram.get_total_count() for histogram in logged) == count
+def test_a_log_has_all_operations(stores: NullCluster, dask: DaskCluster, tmp_path: Path) -> None:
+    """Also those after the last full second, and those of a run that has no full second."""
+    for count in (300, 4500):
+        file = tmp_path / f"{count}.hlog"
+        document = run(stores, dask.address, operationcount=count, **{"measurement.hlog": str(file)})
+        assert document.phases[0].accounting.ok == count
+        lines = [line.split(",") for line in file.read_text().splitlines()]
+        logged = [HdrHistogram.decode(line[-1]) for line in lines if line[0] in ("Tag=READ", "Tag=UPDATE")]
+        assert sum(histogram.get_total_count() for histogram in logged) == count
 
 
 def test_the_others_continue_if_a_worker_dies(stores: NullCluster, dask: DaskCluster) -> None:

@@ -6,6 +6,7 @@ The disk is a small tmpfs, which needs root and mount. Otherwise the tests are s
 from __future__ import annotations
 
 import os
+import shutil
 import subprocess
 from typing import TYPE_CHECKING, Any
 
@@ -40,7 +41,7 @@ class Disk:
         subprocess.run(command, check=True, capture_output=True)
 
     def resize(self, mib: int) -> None:
-        """Change the size of the disk, as if other files had been deleted."""
+        """Change the size of the disk, as if other files had been added or deleted."""
         subprocess.run(["mount", "-o", f"remount,size={mib}m", str(self.folder)], check=True, capture_output=True)
 
     def unmount(self) -> None:
@@ -77,9 +78,11 @@ def put(client: RawClient, key: bytes, value: bytes) -> tuple[str, Any]:
 
 def test_writes_are_refused_before_the_disk_is_full(disk: Disk, tmp_path: Path) -> None:
     """The store reserves space for entries that are already committed and for its own files."""
-    flags = [f"--reserve-space={160 << 20}"]
+    reserved_mib = 160
+    flags = [f"--reserve-space={reserved_mib << 20}"]
     with MiniCluster(data_dir=tmp_path, store_flags=flags, region_heartbeat_s=1.0, election_s=5.0) as cluster:
         lead_from_the_small_disk(cluster)
+        disk.resize((shutil.disk_usage(disk.folder).used >> 20) + reserved_mib + 16)  # the writers need few seconds
         full = cluster.stores[SMALL]
         with RawClient(cluster.pd_address) as client, Writers(cluster, clients=2, value_bytes=20_000) as writers:
             (region,) = pd_get(cluster.pd_address, "/regions")["regions"]

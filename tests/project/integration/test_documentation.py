@@ -165,7 +165,9 @@ def folder(tmp_path: Path) -> Iterator[Path]:
         program.chmod(0o755)
     (tmp_path / ".config" / "fish" / "completions").mkdir(parents=True)
     yield tmp_path
-    subprocess.run([tmp_path / "bin" / "ycsbpy", "clean", "--all"], env=environment(tmp_path), check=False, timeout=120)
+    if any(tmp_path.glob("state/ycsbpy/playgrounds/*")):
+        clean = [tmp_path / "bin" / "ycsbpy", "clean", "--all"]
+        subprocess.run(clean, env=environment(tmp_path), check=False, timeout=120)
 
 
 @pytest.fixture(scope="module")
