@@ -24,7 +24,7 @@ pytestmark = pytest.mark.long
 
 FUZZ = Path(__file__).parent / "fuzz"
 TARGETS = sorted(path.stem.removeprefix("fuzz_") for path in FUZZ.glob("fuzz_*.cpp"))
-IN_CI = ("grpc", "hpack", "http2")
+IN_CI = ("hpack",)
 """The others take long to compile. Their code has other tests under sanitizers in CI."""
 
 

@@ -127,11 +127,12 @@ def test_an_interruption_after_a_first_rate_that_is_much_too_high() -> None:
 
 @pytest.mark.long
 @pytest.mark.parametrize("limit", [2, pytest.param(20, marks=pytest.mark.release)])
-def test_finds_the_exact_capacity_of_a_queue(limit: int) -> None:
-    """Ten searches with other seeds and first rates: each is right within 3 % and takes at most 3 minutes."""
-    for seed in range(10):
-        queue = SimulatedQueue(servers=8, limit=limit, seed=seed)
-        answer = queue.search(CapacitySearch([0.01], queue.capacity / (5 + seed)))
-        assert abs(answer.rate / queue.capacity - 1) < 0.03, seed
-        assert queue.seconds <= 180, seed
-        assert not answer.stalls, seed
+@pytest.mark.parametrize("seed", range(10))
+@pytest.mark.in_ci_with(seed=[0, 9])
+def test_finds_the_exact_capacity_of_a_queue(limit: int, seed: int) -> None:
+    """Searches with other seeds and first rates: each is right within 3 % and takes at most 3 minutes."""
+    queue = SimulatedQueue(servers=8, limit=limit, seed=seed)
+    answer = queue.search(CapacitySearch([0.01], queue.capacity / (5 + seed)))
+    assert abs(answer.rate / queue.capacity - 1) < 0.03
+    assert queue.seconds <= 180
+    assert not answer.stalls

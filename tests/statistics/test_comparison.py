@@ -53,6 +53,7 @@ def test_the_gate_on_a_calm_cluster() -> None:
 
 @pytest.mark.long
 @pytest.mark.parametrize("noise", NOISES)
+@pytest.mark.in_ci_with(noise=["a busy laptop"])
 def test_error_rates_of_the_gate(noise: str) -> None:
     shares = failed_gates(noise, 300, 60)
     print(noise, {design: [f"{share:.1%}" for share in each] for design, each in shares.items()})

@@ -1,7 +1,8 @@
 """A plugin of pytest for slow tests that repeat one rule for each combination of their parameters.
 
 Of a test that is marked ``each_value_once``, ``.ci/run`` runs just enough cases that each value of each parameter
-occurs: each server, each driver, each fault. ``.ci/release`` runs the other combinations.
+occurs: each server, each driver, each fault. Of a test that is marked ``in_ci_with(server=[MariaDB, Redis])``,
+it runs only the cases in which the parameter has one of these values. ``.ci/release`` runs the other cases.
 """
 
 from collections import defaultdict
@@ -11,12 +12,15 @@ import pytest
 
 def pytest_configure(config):
     config.addinivalue_line("markers", "each_value_once: CI runs each value of each parameter, not each combination")
+    config.addinivalue_line("markers", "in_ci_with(**values): CI runs only the cases with these values of parameters")
 
 
 @pytest.hookimpl(tryfirst=True)  # before pytest chooses tests by their marks
 def pytest_collection_modifyitems(items):
     cases_of = defaultdict(list)
     for item in items:
+        if not all(has_values(item.callspec.params, mark.kwargs) for mark in item.iter_markers("in_ci_with")):
+            leave_to_release(item)
         is_in_ci = not any(map(item.get_closest_marker, ("release", "ondemand")))
         if is_in_ci and item.get_closest_marker("each_value_once") and hasattr(item, "callspec"):
             cases_of[item.function].append(item)
@@ -25,8 +29,21 @@ def pytest_collection_modifyitems(items):
         chosen = covering(values)
         for number, case in enumerate(cases):
             if number not in chosen:
-                case.add_marker(pytest.mark.long)
-                case.add_marker(pytest.mark.release)
+                leave_to_release(case)
+
+
+def leave_to_release(case):
+    case.add_marker(pytest.mark.long)
+    case.add_marker(pytest.mark.release)
+
+
+def has_values(parameters, wanted):
+    """Whether each parameter that ``wanted`` names has one of its wanted values. These may be ``pytest.param``s."""
+    return all(parameters[name] in map(_plain, values) for name, values in wanted.items())
+
+
+def _plain(value):
+    return value.values[0] if isinstance(value, type(pytest.param(None))) else value
 
 
 def covering(sets):

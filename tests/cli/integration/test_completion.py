@@ -42,7 +42,7 @@ def folder(tmp_path: Path) -> Path:
     return tmp_path
 
 
-@pytest.fixture(params=["bash", *(pytest.param(name, marks=pytest.mark.long) for name in ("zsh", "fish"))])
+@pytest.fixture
 def shell(request: pytest.FixtureRequest, folder: Path) -> Iterator[Terminal]:
     """An interactive shell with the completion script."""
     name = request.param
@@ -81,10 +81,20 @@ TYPED = {
         ["playground", "--backend", "minicluster", "scale-out"],
     ),
 }
+DEPENDS_ON_THE_SHELL = ("property and value", "file with a blank")
+"""Shells split words at "=" and quote blanks in their own ways. The other cases only ask for other candidates."""
+
+
+def marks_of(shell: str, name: str) -> list[pytest.MarkDecorator]:
+    if shell == "bash":
+        return [] if name in ("flag", "property and value") else [pytest.mark.long]
+    return [pytest.mark.long] if name in DEPENDS_ON_THE_SHELL else [pytest.mark.long, pytest.mark.release]
 
 
 @pytest.mark.parametrize(
-    "name", [*list(TYPED)[:2], *(pytest.param(n, marks=pytest.mark.long) for n in list(TYPED)[2:])]
+    ("shell", "name"),
+    [pytest.param(shell, name, marks=marks_of(shell, name)) for shell in START for name in TYPED],
+    indirect=["shell"],
 )
 def test_tab(shell: Terminal, name: str) -> None:
     typed, expected = TYPED[name]

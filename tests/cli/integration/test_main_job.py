@@ -65,6 +65,7 @@ def run(cluster: MiniCluster, workload: str, clients: int, operations: int) -> S
     ("clients", "operations"), [(1, 200), (256, 1000), pytest.param(16, 10_000, marks=pytest.mark.long)]
 )
 @pytest.mark.parametrize("letter", "abcdef")
+@pytest.mark.in_ci_with(clients=[1, 256])
 def test_all_succeed_and_every_key_is_there(loaded: MiniCluster, letter: str, clients: int, operations: int) -> None:
     summary = run(loaded, f"workload{letter}", clients, operations)
     assert summary.accounting == ycsbpy.Accounting(planned=operations, ok=operations)

@@ -213,6 +213,7 @@ def test_it_ends_with_its_parent(state: Path, stage: str) -> None:
 @pytest.mark.long
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGKILL])
 @pytest.mark.parametrize("stage", ["uses", "Start pd", "Start tikv"])
+@pytest.mark.each_value_once
 def test_a_signal_while_it_starts(flags: list[str], state: Path, stage: str, number: int) -> None:
     running = Foreground(*flags, "--kv", "2", "-T", "t1")
     running.until(stage if "tiup" not in flags or stage == "uses" else "Start tiup")

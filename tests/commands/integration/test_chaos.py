@@ -18,6 +18,7 @@ if TYPE_CHECKING:
 @pytest.mark.long
 @pytest.mark.parametrize("seed", [pytest.param(1, marks=pytest.mark.real), pytest.param(2, marks=pytest.mark.release)])
 @pytest.mark.parametrize("more", [[], ["--transactions"]])
+@pytest.mark.in_ci_with(more=[["--transactions"]])
 def test_all_answers_are_consistent_while_stores_fail(
     seed: int, more: list[str], tmp_path: Path, playground_flags: list[str]
 ) -> None:
@@ -33,3 +34,13 @@ def test_all_answers_are_consistent_while_stores_fail(
     assert len(written["proofs"]) == (4 if more else 3)
     faults = [event["text"] for event in written["events"] if event["kind"] == "fault"]
     assert faults == re.findall("^chaos: .*$", result.stderr, re.MULTILINE)
+
+
+@pytest.mark.long
+def test_raw_calls_are_checked_too(tmp_path: Path) -> None:
+    """A short run, because only a release runs the long one without transactions."""
+    report = tmp_path / "report.json"
+    flags = ["--backend", "minicluster", "--seconds", "5", "--records", "100", "--threads", "4", "--seed", "1"]
+    result = CliRunner().invoke(app, ["chaos", *flags, "--json", str(report)])
+    assert result.exit_code == 0, result.output
+    assert len(json.loads(report.read_text())["proofs"]) == 3

@@ -136,6 +136,7 @@ def check_report(report: Path, facts: dict[str, Any], folder: Path) -> None:
 
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGKILL])
+@pytest.mark.in_ci_with(number=[signal.SIGTERM, signal.SIGKILL])
 def test_a_signal_in_the_middle_leaves_nothing(number: int) -> None:
     running = subprocess.Popen(
         command(*SMALL, "--more-records", "10000000"), stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
@@ -215,6 +216,7 @@ def test_a_balance_that_does_not_last_is_a_failure(monkeypatch: pytest.MonkeyPat
 @pytest.mark.parametrize(
     ("after", "fails"), [("start", "load"), ("load", "replication"), ("replication again", "scale out")]
 )
+@pytest.mark.in_ci_with(after=["load"])
 def test_pd_dies(monkeypatch: pytest.MonkeyPatch, after: str, fails: str) -> None:
     """The step that needs PD fails and is the last one. All processes are stopped."""
     pids: dict[int, str] = {}

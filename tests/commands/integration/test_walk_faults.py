@@ -86,6 +86,7 @@ ALWAYS = {
         for number in (signal.SIGINT, signal.SIGKILL)
     ],
 )
+@pytest.mark.in_ci_with(step=["start", "load", "clean up"])
 def test_a_signal_as_a_step_begins(step: str, number: int, tmp_path: Path) -> None:
     note = tmp_path / "pids"
     flags = ["--backend", "minicluster", "--records", "50", "--more-records", "5000", "--region-split-size", "1MB"]

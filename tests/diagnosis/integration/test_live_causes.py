@@ -104,6 +104,7 @@ class Once(Silent):
 
 @pytest.mark.long
 @pytest.mark.parametrize("fault", [signal.SIGSTOP, signal.SIGKILL])
+@pytest.mark.in_ci_with(fault=[signal.SIGSTOP])
 def test_each_operation_that_waits_for_a_lost_store_counts_once(fault):
     with MiniCluster() as cluster:
         cluster.wait_replicated()

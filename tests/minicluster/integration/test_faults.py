@@ -56,6 +56,7 @@ def healed(cluster: MiniCluster, writers: Writers) -> None:
 
 
 @pytest.mark.parametrize("who", ["leader", pytest.param("follower", marks=pytest.mark.long)])
+@pytest.mark.in_ci_with(who=["leader"])
 def test_a_store_is_killed_and_comes_back(three: MiniCluster, who: str) -> None:
     with Writers(three) as writers:
         writers.go_on()

@@ -28,6 +28,7 @@ def test_a_thousand_seeds(hundred: int) -> None:
 
 
 @pytest.mark.long
+@pytest.mark.release
 def test_worlds_are_eventful() -> None:
     """All kinds of faults occur. Otherwise the simulation would prove little."""
     worlds = [run(seed) for seed in range(1000, 1006)]

@@ -13,7 +13,8 @@ from ycsbpy.processes.child import python_environment
 
 PROJECT = Path(__file__).parents[3]
 EXAMPLES = sorted((PROJECT / "examples").glob("*.py"))
-
+FOR_RELEASE = [pytest.mark.long, pytest.mark.release]
+"""CI grows a cluster with the first release's version of this example."""
 
 SAYS = {
     "grow_a_cluster.py": r"10000 records in \d+ Regions: replicated\n.*Adding 2 stores\n(store \d+: [1-9]\d* Regions, "
@@ -33,7 +34,7 @@ def run(source: str, *arguments: str) -> str:
 @pytest.mark.parametrize(
     "path",
     [
-        pytest.param(path, id=path.name, marks=[pytest.mark.long] if path.name == "grow_a_cluster.py" else [])
+        pytest.param(path, id=path.name, marks=FOR_RELEASE if path.name == "grow_a_cluster.py" else [])
         for path in EXAMPLES
     ],
 )

@@ -61,6 +61,7 @@ def test_programs(release, name, tmp_path):
 
 
 @pytest.mark.parametrize("release", releases_with_a_new_plugin())
+@pytest.mark.in_ci_with(release=RELEASES[:1])
 def test_the_plugin(release, tmp_path):
     plugin = unpacked(release, "examples", tmp_path) / "examples" / "plugin"
     python(tmp_path, "-m", "pip", "install", "--no-deps", "--no-index", "--no-build-isolation", "--target=site", plugin)

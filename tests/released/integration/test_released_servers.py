@@ -106,6 +106,7 @@ def test_the_settings_of_a_sweep_are_recognised(server, files):
     assert "1 of 2 runs" in CliRunner().invoke(app, words).output
 
 
+@pytest.mark.in_ci_with(server=[MariaDB, Redis])
 def test_a_sweep_leaves_no_table_of_its_beginning(server, tmp_path, monkeypatch):
     """The key of a table changes when its driver gets another property."""
     monkeypatch.chdir(tmp_path)

@@ -11,7 +11,7 @@ import pytest
 from pgbouncer import SessionPgBouncer
 from serverkit import invoke, session_on, started
 from servers import MariaDB, PostgreSQL, RedisCluster
-from shared_servers import on
+from shared_servers import FIVE_DATABASES, on
 
 from ycsbpy.drivers.connection_log import ConnectionLog, logging_to
 from ycsbpy.drivers.servers.sql.settings import NOTES
@@ -54,6 +54,7 @@ def problems_after_interrupt(run, path):
 
 
 @both_paths
+@pytest.mark.in_ci_with(server=[*FIVE_DATABASES, RedisCluster])
 def test_a_healthy_run_has_lost_no_connection(server, table, engine):
     properties = {"table": table, "engine": engine, **RECORDS}
     output = invoke(server, "load", threadcount=4, **properties).output
@@ -62,6 +63,7 @@ def test_a_healthy_run_has_lost_no_connection(server, table, engine):
 
 
 @both_paths
+@pytest.mark.in_ci_with(server=FIVE_DATABASES)
 def test_a_frozen_server_is_no_queue(server, table, engine, tmp_path):
     path = tmp_path / "run.json"
     with reading(server, table, engine, path, giveupafter=5, **server.impatient) as run, server.frozen():
@@ -132,6 +134,7 @@ def test_a_pooler_without_free_connections_has_not_stopped(table, engine, tmp_pa
     assert_is_alive(path)
 
 
+@pytest.mark.in_ci_with(server=FIVE_DATABASES)
 def test_a_server_that_stays_dead_has_lost_its_connections(server, table, tmp_path):
     path = tmp_path / "run.json"
     with reading(server, table, "auto", path, giveupafter=3) as run, server.killed():
@@ -143,6 +146,7 @@ def test_a_server_that_stays_dead_has_lost_its_connections(server, table, tmp_pa
 
 
 @both_paths
+@pytest.mark.in_ci_with(server=FIVE_DATABASES)
 def test_operations_that_the_user_gives_up_lose_no_connection(server, table, engine, tmp_path):
     path = tmp_path / "run.json"
     with reading(server, table, engine, path, target=0, operationcount=10**9) as run:
@@ -155,6 +159,7 @@ def test_operations_that_the_user_gives_up_lose_no_connection(server, table, eng
 
 
 @both_paths
+@pytest.mark.in_ci_with(server=[*FIVE_DATABASES, RedisCluster])
 def test_connections_that_were_made_again_are_counted(server, table, engine, tmp_path):
     path = tmp_path / "run.json"
     with reading(server, table, engine, path, giveupafter=0) as run:
@@ -168,6 +173,7 @@ def test_connections_that_were_made_again_are_counted(server, table, engine, tmp
 
 @both_paths
 @pytest.mark.parametrize("target", [400, 20])
+@pytest.mark.in_ci_with(target=[20])
 def test_an_instance_that_dies_is_named(table, engine, target, tmp_path):
     """At the low rate, the other instance's connections are enough, so no call asks for a new one."""
     MariaDB.require()

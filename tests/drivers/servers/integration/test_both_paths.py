@@ -5,7 +5,7 @@ from base64 import b64encode
 import pytest
 from mysql_family import FAMILY
 from serverkit import invoke, session_on
-from servers import SERVERS, RedisCluster
+from servers import SERVERS, MariaDB, Redis, RedisCluster
 from shared_servers import on
 from slow_proxy import Proxy
 
@@ -80,6 +80,7 @@ def test_one_seed_gives_the_same_outcomes_and_the_same_table(server, table, sett
 
 @pytest.mark.parametrize("engine", PATHS)
 @on_each_with("batch", single={}, batches={"batch.size": 4})
+@pytest.mark.in_ci_with(server=SERVERS, engine=["native"])  # in Python, one check serves all drivers
 def test_wrong_and_missing_records_are_found(server, table, engine, batch):
     work(ycsbpy.load, server, table, engine, dataintegrity=True, **batch)
     remove(server, table, [30])
@@ -138,6 +139,7 @@ def test_a_reply_that_is_not_understood_is_no_success_and_costs_its_connection(s
 
 
 @on_each
+@pytest.mark.in_ci_with(server=[MariaDB, Redis])
 def test_the_engine_is_the_default_and_the_result_says_why_it_did_not_run(server, table):
     assert "in the native engine" in invoke(server, "load", table=table, recordcount=5).stderr
     retries = {"table": table, "recordcount": 5, "core_workload_insertion_retry_limit": 1}
@@ -148,6 +150,7 @@ def test_the_engine_is_the_default_and_the_result_says_why_it_did_not_run(server
 
 @pytest.mark.parametrize("engine", ["native", "python"])
 @on_each
+@pytest.mark.each_value_once
 def test_a_report_names_the_client_that_was_measured(server, table, engine, tmp_path):
     invoke(server, f"load --json {tmp_path}/r.json", table=table, recordcount=5, engine=engine)
     client = ycsbpy.read_document(tmp_path / "r.json").driver["client"]

@@ -58,6 +58,7 @@ def running(etcd, folder, **properties):
 
 
 @pytest.mark.parametrize("threads", [1, 2])
+@pytest.mark.each_value_once
 def test_members_get_even_load(members, table, engine, threads):
     properties = {**on_all(members, table), "engine": engine, "native.threads": threads}
     invoke(members[0], "load", **properties)

@@ -24,14 +24,6 @@ SHAPE = {"recordcount": 100, "insertorder": "ordered", "fieldcount": 1}
 on_all = on(TIKV, *FIVE_DATABASES)
 
 
-def in_ci_on(*kinds):
-    """For a rule that is the same in all databases. Only a release tests it on the others."""
-    later = [pytest.mark.long, pytest.mark.release]
-    others = [pytest.param(kind, marks=later, id=kind.name) for kind in FIVE_DATABASES if kind not in kinds]
-    tikv = TIKV if TIKV in kinds else pytest.param(None, marks=[*TIKV.marks, *later], id="tikv")
-    return on(tikv, *(kind for kind in kinds if kind is not TIKV), *others)
-
-
 @pytest.fixture
 def loaded(server, table):
     invoke(server, "load --threads 4", table=table, **SHAPE)
@@ -49,7 +41,8 @@ def test_a_delete_excuses_only_its_own_record(server, loaded):
     assert ", 89 missing" in said(server, "verify data", 3, table=loaded)
 
 
-@in_ci_on(Redis, MariaDB)
+@on_all
+@pytest.mark.in_ci_with(server=[Redis, MariaDB])
 def test_deletes_that_did_not_begin_excuse_nothing(server, loaded):
     properties = {**server.properties, **DELETES, "table": loaded, "threadcount": 16, "operationcount": 50}
     done = ycsbpy.run(database=server.database, properties=properties, target=4, duration=0.4).accounting.ok
@@ -57,7 +50,8 @@ def test_deletes_that_did_not_begin_excuse_nothing(server, loaded):
     assert f"of {100 - done} records are there, 1 missing" in said(server, "verify data", 3, table=loaded)
 
 
-@in_ci_on(Etcd)
+@on_all
+@pytest.mark.in_ci_with(server=[Etcd])
 def test_deletes_in_a_range_excuse_no_record_before_it(server, loaded):
     invoke(server, "run", table=loaded, insertstart=10, insertcount=70, operationcount=70, **DELETES)
     assert ycsbpy.verify_data(database=server.database, properties=server.properties, table=loaded).records == 30
@@ -65,7 +59,8 @@ def test_deletes_in_a_range_excuse_no_record_before_it(server, loaded):
     assert "9 of 10 records are there, 1 missing" in said(server, "verify data", 3, table=loaded)
 
 
-@in_ci_on(Redis, PostgreSQL)
+@on_all
+@pytest.mark.in_ci_with(server=[Redis, PostgreSQL])
 @pytest.mark.parametrize("threads", [1, 16])
 @pytest.mark.each_value_once
 def test_a_run_that_deletes_still_notices_missing_records(server, loaded, threads):
@@ -75,7 +70,8 @@ def test_a_run_that_deletes_still_notices_missing_records(server, loaded, thread
     assert "found no record" in said(server, f"run --threads {threads}", 1, table=loaded, **mix)
 
 
-@in_ci_on(Redis)
+@on_all
+@pytest.mark.in_ci_with(server=[Redis])
 def test_what_a_killed_run_may_have_deleted_is_in_doubt(server, loaded):
     with started(server, "run --target 4", table=loaded, operationcount=90, **DELETES):
         assert until(lambda: json.loads(notes(server, loaded).get("deletes", "{}")).get("oldest", 0) > 1)
@@ -88,7 +84,8 @@ def test_what_a_killed_run_may_have_deleted_is_in_doubt(server, loaded):
     assert f"deleted {95 - noted} records, now in doubt; 4 of 4" in said(server, "verify data", 1, table=loaded)
 
 
-@in_ci_on(TIKV, Redis)
+@on_all
+@pytest.mark.in_ci_with(server=[TIKV, Redis])
 @pytest.mark.parametrize("was_killed", [False, True])
 @pytest.mark.each_value_once
 def test_the_note_of_an_earlier_release_excuses_no_loss(server, loaded, was_killed):
@@ -103,7 +100,8 @@ def test_the_note_of_an_earlier_release_excuses_no_loss(server, loaded, was_kill
     assert expected in said(server, "verify data", 1 if was_killed else 3, table=loaded)
 
 
-@in_ci_on(TIKV, MariaDB, Redis)
+@on_all
+@pytest.mark.in_ci_with(server=[TIKV, MariaDB, Redis])
 @pytest.mark.parametrize("other", ["drop --yes", "load -p dropdata=true -p fieldcount=2 -p recordcount=5"])
 @pytest.mark.each_value_once
 def test_a_load_that_stood_still_stops_if_its_table_was_taken(server, table, other, monkeypatch):
@@ -146,7 +144,8 @@ def test_a_load_tells_if_the_database_loses_its_notes(server, table, loss, exit_
     assert why in said(server, "load", exit_code, table=table, recordcount=5)
 
 
-@in_ci_on(MongoDB)
+@on_all
+@pytest.mark.in_ci_with(server=[MongoDB])
 def test_a_load_without_notes_looks_at_its_records(server, table, monkeypatch):
     async def look_after_loss(driver, *arguments):
         await driver.delete(table, b"user0")
@@ -161,6 +160,7 @@ def test_a_load_without_notes_looks_at_its_records(server, table, monkeypatch):
 
 @on_all
 @pytest.mark.parametrize("step", ["listing", "deleting"])
+@pytest.mark.each_value_once
 def test_a_drop_that_deleted_nothing_leaves_the_table_usable(server, loaded, step, monkeypatch):
     async def refuse(*_):
         raise ClusterError("not allowed")
@@ -183,7 +183,8 @@ def test_a_drop_that_deleted_nothing_leaves_the_table_usable(server, loaded, ste
     assert "100 of 100 records are there" in said(server, "verify data", table=loaded)
 
 
-@in_ci_on(MariaDB, MongoDB)
+@on_all
+@pytest.mark.in_ci_with(server=[MariaDB, MongoDB])
 def test_a_repeated_seed_still_changes_the_records(server, loaded):
     async def read(driver, _):
         return (await driver.read(loaded, b"user0", ["field0"])).row["field0"]
@@ -202,7 +203,8 @@ def test_the_result_says_if_the_server_skips_updates(server, table):
     assert ("Equal values: with dataintegrity=true" in output) == (server.database in ("mysql", "mongodb"))
 
 
-@in_ci_on(Redis)
+@on_all
+@pytest.mark.in_ci_with(server=[Redis])
 def test_a_cache_may_evict_records_and_notes(server, table, monkeypatch):
     async def end_with_eviction(keeper, summary):
         await end(keeper, summary)
@@ -218,7 +220,8 @@ def test_a_cache_may_evict_records_and_notes(server, table, monkeypatch):
     assert "25 missing" in said(server, "verify data", 3, table=table, allowmisses="100%")
 
 
-@in_ci_on(PostgreSQL)
+@on_all
+@pytest.mark.in_ci_with(server=[PostgreSQL])
 def test_only_the_last_shard_updates_the_statistics_and_shows_that(server, table, monkeypatch):
     async def catalog_class(_, opened):
         return type(opened.catalog)

@@ -150,6 +150,7 @@ def test_refusals_that_read_the_server(loaded, monkeypatch):
 
 
 @on_all
+@pytest.mark.in_ci_with(server=[TIKV, MariaDB])
 def test_a_table_in_use_gets_no_note(loaded, monkeypatch):
     with started(loaded, "run -P shape -p operationcount=0 --target 5 --duration 200s"):
         assert until(lambda: any('"is_admitted": true' in text for text in contents(loaded)[0].values()))
@@ -160,6 +161,7 @@ def test_a_table_in_use_gets_no_note(loaded, monkeypatch):
 
 
 @on_all
+@pytest.mark.in_ci_with(server=[Etcd])
 def test_the_note_of_a_killed_command_is_deleted_only_by_a_job_that_writes(loaded, monkeypatch):
     killed = json.dumps({**users.FORMAT.marker, **asdict(users.User("drop", is_admitted=True))})
     config = make_config(loaded.properties, extra=driver_properties(loaded.database))

@@ -5,6 +5,7 @@ import re
 
 import pytest
 from serverkit import invoke, session_on, started
+from servers import Etcd, MariaDB, MongoDB, PostgreSQL, Redis, RedisCluster
 
 import ycsbpy
 from ycsbpy.ops import Outcome
@@ -69,6 +70,7 @@ def test_drop_deletes_one_table(server, table):
     load(server, table, fieldcount=3)  # the description is gone too
 
 
+@pytest.mark.in_ci_with(server=[MariaDB, PostgreSQL, RedisCluster, Etcd, MongoDB])
 def test_dropdata_drops_one_table_and_only_before_a_load(server, table):
     for name in (table, f"{table}0"):
         load(server, name)
@@ -79,6 +81,7 @@ def test_dropdata_drops_one_table_and_only_before_a_load(server, table):
 
 
 @pytest.mark.long
+@pytest.mark.in_ci_with(server=[PostgreSQL, Redis])
 def test_a_killed_load_is_resumed(server, table):
     properties = {"table": table, "recordcount": 1000, "fieldcount": 1}
     with started(server, "load --threads 4 --target 100", **properties) as killed:
@@ -90,6 +93,7 @@ def test_a_killed_load_is_resumed(server, table):
     assert "1,000 of 1,000 records are there" in invoke(server, "verify data --threads 8", table=table).stdout
 
 
+@pytest.mark.in_ci_with(server=[MariaDB, Etcd])
 def test_a_sweep_over_databases_loads_and_drops_its_table(server, tmp_path, capsys):
     arguments = {"properties": server.properties, "recordcount": 20, "operationcount": 50, "out": tmp_path}
     result = ycsbpy.sweep("workloada", vary={"database": ["memory", server.database]}, repeat=2, **arguments)

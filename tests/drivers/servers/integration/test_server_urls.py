@@ -75,7 +75,7 @@ def test_the_commands_take_a_url(secured, table, command, tmp_path):
     assert_no_password(tmp_path, *outputs)
 
 
-@on_each
+@on_one
 def test_python_takes_a_url(secured, table, tmp_path):
     place = {"database": url_of(secured), "table": table}
     assert ycsbpy.load("workloada", recordcount=20, **place).accounting.ok == 20

@@ -277,7 +277,7 @@ def test_instances_get_even_load(server, table, clients):
     [
         "--threads 48",
         pytest.param("--threads 6 --workers 3", marks=pytest.mark.long),
-        pytest.param("--threads 6 --workers 3 -p engine=python", marks=pytest.mark.long),
+        pytest.param("--threads 6 --workers 3 -p engine=python", marks=[pytest.mark.long, pytest.mark.release]),
     ],
 )
 @pytest.mark.each_value_once

@@ -50,6 +50,7 @@ async def stored(cluster: MiniCluster | RealCluster, table: str) -> int:
 
 
 @pytest.mark.parametrize(("workload", "clients", "batch"), CASES)
+@pytest.mark.each_value_once
 def test_no_operation_fails_and_no_record_is_missing(
     cluster: MiniCluster | RealCluster, workload: str, clients: int, batch: int
 ) -> None:
