@@ -73,6 +73,8 @@ class Intent:
     """Whether the workload makes its own calls, so that the table has no records with fields."""
     own_tables: Sequence[str] = ()
     """Those that a scenario names with ``tables=``."""
+    has_transaction_steps: bool = False
+    """Whether a function of a scenario is declared with ``transaction=``."""
     resumes: bool = False
     """Whether the job continues a load (``--resume``), and so may write some records again."""
     verifies: bool = False
@@ -134,6 +136,8 @@ class Capabilities:
     """Raises ``UsageError`` for a job that cannot work. The driver is not open."""
     check_server: Callable[[Any, Intent], Awaitable[None]] | None = None
     """The same for what only the server can tell. The driver is open, and nothing may be written."""
+    check_command: Callable[[Any, tuple[object, ...]], None] | None = None
+    """Raises for the arguments of ``db.command`` that no server would get. A dry run asks this."""
     own_tables: Callable[[Any], OwnTables] | None = None
     """For a database whose scenarios can name ``tables``."""
     watcher: Callable[[Any], Watcher] | None = None

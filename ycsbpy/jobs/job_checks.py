@@ -92,6 +92,7 @@ def intent_of(job: Job, warn: Say, *, is_new: bool) -> Intent:
     if loads:
         operations |= operations_of(job.workload, Phase.LOAD)
     settings = settings_of(job.workload)
+    scenario = job.workload.scenario if isinstance(job.workload, ScenarioWorkload) else None
     return Intent(
         command=job.command,
         config=job.config,
@@ -104,7 +105,8 @@ def intent_of(job: Job, warn: Say, *, is_new: bool) -> Intent:
         warn=warn,
         longest_key=_longest_key(settings) if settings else 0,
         is_scenario=job.workload._ycsbpy_is_scenario,  # noqa: SLF001  ours
-        own_tables=job.workload.scenario.tables if isinstance(job.workload, ScenarioWorkload) else (),
+        own_tables=scenario.tables if scenario else (),
+        has_transaction_steps=scenario is not None and any(step.transaction for step in scenario.steps),
         resumes=job.config.origin("insertstart") == RESUME,
         verifies=job.existing_data,
         database=job.database,

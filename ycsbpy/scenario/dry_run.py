@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.scenario.definition import Scenario
-    from ycsbpy.scenario.rehearsal import Call, Rehearsed
+    from ycsbpy.scenario.rehearsal import Call, CommandCheck, Rehearsed
     from ycsbpy.workload.base import Workload
 
 __all__ = ["dry_run_lines"]
@@ -40,6 +40,7 @@ def dry_run_lines(
     records: range,
     commands: Collection[str],
     calls: Collection[str],
+    check_command: CommandCheck | None,
 ) -> Iterator[str]:
     """The lines for ``load``, ``run`` or both. ``calls`` are the kinds of call that the database has. After the
     last line, raises ``RunError`` if an operation has failed."""
@@ -55,7 +56,7 @@ def dry_run_lines(
         yield f"-p       {name}={config.everything()[name]}  {parameter.meaning}".rstrip()
     if scenario.checks:
         yield f"checks   {', '.join(scenario.checks)}"
-    rehearsal, shown = Rehearsal(scenario, config, workload.seed or 0, calls), []
+    rehearsal, shown = Rehearsal(scenario, config, workload.seed or 0, calls, check_command), []
     for step in scenario.schema_steps.values():
         created = rehearsal.perform(step, Phase.LOAD, [0])
         shown += [(one, "the schema") for one in created if "load" in commands or one.result.outcome]

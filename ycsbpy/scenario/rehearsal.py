@@ -22,11 +22,13 @@ from ycsbpy.scenario.awaits import noticing_awaits
 from ycsbpy.scenario.steps import Performer, table_of, with_parameters
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable, Mapping
+    from collections.abc import Callable, Collection, Iterable, Mapping
 
     from ycsbpy.config import Config
     from ycsbpy.ops import Phase
     from ycsbpy.scenario.definition import Function, Scenario, Step
+
+    CommandCheck = Callable[[tuple[object, ...]], None]
 
 __all__ = ["ALL_CALLS", "Call", "Rehearsal", "Rehearsed"]
 
@@ -72,12 +74,19 @@ class Rehearsed(NamedTuple):
 class Rehearsal:
     """A table in memory, which keeps its data from one ``perform`` to the next."""
 
-    def __init__(self, scenario: Scenario, config: Config, seed: int, calls: Collection[str] = ALL_CALLS) -> None:
+    def __init__(
+        self,
+        scenario: Scenario,
+        config: Config,
+        seed: int,
+        calls: Collection[str] = ALL_CALLS,
+        check_command: CommandCheck | None = None,
+    ) -> None:
         """``calls`` are the kinds of call that the database has, as in ``Capabilities.scenario_calls``."""
         self._scenario, self._config, self._seed = scenario, config, seed
         self._calls: list[Call] = []
         table = table_of(scenario, config, MemoryDriver())
-        noting = _Noting(table.access, self._calls, table.is_raw, calls)
+        noting = _Noting(table.access, self._calls, table.is_raw, calls, check_command)
         has_own_calls = any(call in calls for call in _OWN_CALLS)
         self._table = replace(table, access=noting, database="this database", is_rehearsal=has_own_calls)
 
@@ -124,6 +133,7 @@ class _Noting:
     calls: list[Call]
     is_raw: bool
     own_calls: Collection[str]
+    check_command: CommandCheck | None
     locks: bool = False
 
     def begin(self, *, pessimistic: bool) -> _Noting:
@@ -143,6 +153,8 @@ class _Noting:
         return partial(self._own_call, name)
 
     async def _own_call(self, name: str, *arguments: Any) -> Rows | None:
+        if name == "command" and self.check_command is not None:
+            self.check_command(*arguments)
         self.calls.append(Call(name, arguments, {}))
         return Rows() if name == "sql" else None
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import random
 from dataclasses import replace
-from functools import cached_property
+from functools import cached_property, partial
 from typing import TYPE_CHECKING
 
 from ycsbpy._native.workload import StepSource
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.ops import Operation, Result
     from ycsbpy.scenario.definition import Scenario
-    from ycsbpy.scenario.rehearsal import Rehearsed
+    from ycsbpy.scenario.rehearsal import CommandCheck, Rehearsed
     from ycsbpy.scenario.script import Script
 
 __all__ = ["ScenarioWorkload"]
@@ -47,6 +47,7 @@ class ScenarioWorkload(StepSource, Workload):
     seed: int
     _calls_of_database = ALL_CALLS
     """For a dry run; all of them until the database is known."""
+    _check_command: CommandCheck | None = None
 
     def __init__(self, scenario: Scenario, config: Config, seed: int, script: Script | None = None) -> None:
         self.scenario, self.config, self.seed, self.script = scenario, config, seed, script
@@ -108,6 +109,8 @@ class ScenarioWorkload(StepSource, Workload):
         if not isinstance(driver, Driver) or not capabilities_of(driver).has_access:
             raise NotSupportedError(f"the driver {driver.name} has no calls on keys and values, which scenarios need")
         self._calls_of_database = capabilities_of(driver).scenario_calls
+        if check_command := capabilities_of(driver).check_command:
+            self._check_command = partial(check_command, driver)
         if self.scenario.tables and capabilities_of(driver).own_tables is not None:
             self._calls_of_database -= {"keys"}
         if self.scenario.tables and capabilities_of(driver).own_tables is None and driver.keeps_data:
@@ -121,7 +124,7 @@ class ScenarioWorkload(StepSource, Workload):
         if self.script is None:
             return
         scenario = self._stand_in
-        rehearsal = Rehearsal(scenario, self.config, self.seed, self._calls_of_database)
+        rehearsal = Rehearsal(scenario, self.config, self.seed, self._calls_of_database, self._check_command)
         for step in filter(None, (*scenario.schema_steps.values(), scenario.load_step)):
             for done in rehearsal.perform(step, Phase.LOAD, self.records[:1]):
                 if done.result.error == "raised_NotSupportedError":
@@ -132,7 +135,9 @@ class ScenarioWorkload(StepSource, Workload):
 
     def dry_run(self, commands: Collection[str]) -> Iterable[str]:
         yield f"scenario {self.script.path if self.script else self.scenario.name}"
-        yield from dry_run_lines(self.scenario, self.config, self, self.records, commands, self._calls_of_database)
+        yield from dry_run_lines(
+            self.scenario, self.config, self, self.records, commands, self._calls_of_database, self._check_command
+        )
 
     def with_seed(self, seed: int) -> Self:
         other = type(self)(self.scenario, self.config, seed, self.script)

@@ -301,7 +301,6 @@ def test_commands_run_through_twemproxy(table):
 
 SHOP = """
 import ycsbpy
-from ycsbpy.errors import UsageError
 
 shop = ycsbpy.Scenario("NAME", recordcount=40, tables=["NAME[a]*", "ycsbpy.table"])
 
@@ -336,6 +335,15 @@ def test_only_the_prefixes_of_a_load_are_dropped(server, table, tmp_path):
     assert "a check cannot write" in said(server, f"verify data {shop}", 1)
     assert f"dropped the prefix {table}[a]*" in said(server, f"drop --yes {shop}")
     assert command("KEYS", f"*{table}*") == [others.encode()]
+
+
+@on_one
+def test_a_dry_run_refuses_what_a_run_would(server, table, tmp_path):
+    shop = tmp_path / "shop.py"
+    shop.write_text(SHOP.replace("NAME", table).replace('"GET"', '"BLPOP"'))
+    assert "shop.py:12: BLPOP would block" in said(server, f"run -P {shop} --dry-run", 1)
+    shop.write_text(SHOP.replace("NAME", table).replace("@shop.operation", "@shop.operation(transaction=True)"))
+    assert "leave out transaction=" in said(server, f"load -P {shop} --dry-run", 2)
 
 
 @on_both

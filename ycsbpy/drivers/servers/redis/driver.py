@@ -20,6 +20,7 @@ from ycsbpy.drivers.servers.redis.counters import info_of
 from ycsbpy.drivers.servers.redis.hashes import Hashes
 from ycsbpy.drivers.servers.redis.layouts import count_or_failure, record_key
 from ycsbpy.drivers.servers.redis.native import RedisPath
+from ycsbpy.drivers.servers.redis.own_commands import check_call
 from ycsbpy.drivers.servers.redis.own_tables import RedisPrefixes
 from ycsbpy.drivers.servers.redis.properties import PROPERTIES, RedisSettings, settings_without_effect
 from ycsbpy.drivers.servers.redis.roles import info_without_login, master_of, refuse_sentinel
@@ -185,7 +186,7 @@ class RedisDriver(Driver):
 
     def _check_job(self, intent: Intent) -> None:
         self._runs_scenario = intent.is_scenario
-        if intent.is_scenario and intent.config.text("tikv.type") == "txn":  # so it is if a step has transaction=
+        if intent.has_transaction_steps:
             raise NotSupportedError(NO_TRANSACTIONS)
         for warning in settings_without_effect(self._config):
             intent.warn(warning)
@@ -211,6 +212,7 @@ class RedisDriver(Driver):
         check_job=_check_job,
         check_server=_check_server,
         scenario_calls=frozenset({"command"}),
+        check_command=lambda _, arguments: check_call(arguments),
         own_tables=lambda driver: RedisPrefixes(driver.catalog()),
         watcher=_watcher,
         native=_native_path,

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 from hiredis import ReplyError
 
-from ycsbpy._native.channels import command_word
+from ycsbpy._native.channels import command_word, packed_command
 from ycsbpy.config.values import printable
 from ycsbpy.errors import ClusterError, NotSupportedError, UsageError
 
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.drivers.servers.redis.router import Server
 
-__all__ = ["ATOMIC_ADVICE", "CommandInfo", "CommandTable", "Words", "check_pipeline"]
+__all__ = ["ATOMIC_ADVICE", "CommandInfo", "CommandTable", "Words", "check_call", "check_multi", "check_words"]
 
 Words = tuple[object, ...] | list[object]
 
@@ -151,7 +151,27 @@ class CommandTable:
                 self._add(details[2])
 
 
-def check_pipeline(names: Sequence[str]) -> None:
+def check_call(arguments: Words) -> None:
+    """Raise what ``db.command`` would raise on any server for these arguments. This is for dry runs."""
+    pipeline = arguments[0] if len(arguments) == 1 and isinstance(arguments[0], list) else [arguments]
+    for words in pipeline:
+        check_words(words)
+        packed_command(words)
+    check_multi([CommandTable().find(words).name for words in pipeline])
+
+
+def check_words(words: object) -> None:
+    """Raise ``UsageError`` unless this has the form of a command."""
+    if not isinstance(words, tuple | list):
+        raise UsageError(
+            'a list is a pipeline of commands, such as [("GET", key), ("TTL", key)]; for one command, write '
+            "db.command(*words)"
+        )
+    if not words:
+        raise UsageError('db.command needs the words of a command, as in db.command("GET", key)')
+
+
+def check_multi(names: Sequence[str]) -> None:
     """Raise ``UsageError`` unless each ``MULTI`` has its ``EXEC``. The commands of other clients would be queued."""
     marks = [name for name in names if name in ("MULTI", "EXEC")]
     if marks != ["MULTI", "EXEC"] * (len(marks) // 2):

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, Self
 from ycsbpy._native.channels import command_word, packed_command
 from ycsbpy.drivers.servers.calls import take_connection
 from ycsbpy.drivers.servers.redis.channels import Lane, failure_of
-from ycsbpy.drivers.servers.redis.own_commands import ATOMIC_ADVICE, CommandTable, check_pipeline
+from ycsbpy.drivers.servers.redis.own_commands import ATOMIC_ADVICE, CommandTable, check_multi, check_words
 from ycsbpy.drivers.servers.redis.router import refusal, slot_of
 from ycsbpy.drivers.sessions import Session, Sessions, StatementError, StatementTally
 from ycsbpy.errors import ClusterError, NotSupportedError, UsageError
@@ -26,7 +26,6 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
     from ycsbpy._native.channels import RedisChannel, Statement
-    from ycsbpy.drivers.access import Transaction
     from ycsbpy.drivers.servers.redis.own_commands import CommandInfo, Words
     from ycsbpy.drivers.servers.redis.properties import RedisSettings
     from ycsbpy.drivers.servers.redis.router import Router, Server
@@ -86,6 +85,9 @@ class RedisSessions(Sessions):
             return RedisSession(self, self.free_lanes.pop(0), is_its_own=True)
         return RedisSession(self, self.lanes[next(self._turns) % len(self.lanes)], is_its_own=False)
 
+    def check_transaction(self, isolation: str) -> None:
+        raise NotSupportedError(NO_TRANSACTIONS)
+
     def counted_as(self, kind: int) -> Self:
         other = copy.copy(self)
         other.statements, other.known = StatementTally(), {}
@@ -134,13 +136,12 @@ class RedisSession(Session):
             await sessions.table.read(sessions.router.masters())
         if len(words) == 1 and isinstance(words[0], list):
             return await self._perform(self._parts_of(words[0]))
-        if not words:
-            raise UsageError('db.command needs the words of a command, as in db.command("GET", key)')
+        check_words(words)
         data = packed_command(words)
         command = sessions.known.get(words[0])
         if command is None:
             command = sessions.find(words)
-            check_pipeline([command.info.name])
+            check_multi([command.info.name])
         if sessions.is_cluster and command.info.name in _FOR_ALL_MASTERS:
             return await self._on_all_masters(command, words)
         key = command.info.key_of(words) if sessions.is_cluster else None
@@ -156,9 +157,6 @@ class RedisSession(Session):
             self._has_own_lane = False
             self._sessions.free_lanes.append(self._lane)
 
-    def begin(self, *, pessimistic: bool = False, isolation: str = "") -> Transaction:
-        raise NotSupportedError(NO_TRANSACTIONS)
-
     def _refuse_keys(self) -> NotSupportedError:
         return NotSupportedError('Redis has no calls on keys and values; write db.command("GET", key) and the like')
 
@@ -168,16 +166,12 @@ class RedisSession(Session):
         sessions = self._sessions
         commands, packed = [], []
         for words in pipeline:
-            if not isinstance(words, tuple | list) or not words:
-                raise UsageError(
-                    'a list is a pipeline of commands, such as [("GET", key), ("TTL", key)]; for one command, write '
-                    "db.command(*words)"
-                )
+            check_words(words)
             packed.append(packed_command(words))
             commands.append(sessions.known.get(words[0]) or sessions.find(words))
         names = [command.info.name for command in commands]
         if "MULTI" in names or "EXEC" in names:
-            check_pipeline(names)
+            check_multi(names)
         if not sessions.is_cluster:
             return [_Part(sessions.router.owner(b""), commands, b"".join(packed))] if commands else []
         if not _FOR_ALL_MASTERS.isdisjoint(names):
