@@ -148,8 +148,9 @@ class ServerWatcher:
         setup = _common_setup(first.reading.setup, last.reading.setup)
         if setup is not None and (confirm := last.reading.confirm or first.reading.confirm):
             setup = confirm(setup, counters.growth)
-        if last.reading.gap and not last.reading.samples:
-            gap = ""  # the reading says why no server has answered
+        is_named = f"{gap.partition(' (')[0]} (" in last.reading.gap
+        if last.reading.gap and (is_named or not last.reading.samples):
+            gap = ""  # the reading says why the server has not answered
         gap = ", and ".join(filter(None, [last.reading.gap or first.reading.gap, gap]))
         return replace(summary, diagnosis=Diagnosis(summary.throughput, gap=gap, setup=setup, _counters=counters))
 
