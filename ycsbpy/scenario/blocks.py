@@ -50,7 +50,7 @@ def _merging(load_block: Function) -> Function:
             return
         session.merge_inserts()
         await load_block(db, draw)
-        await db._combined(session.send_merged(), 0)
+        await db._with_reply(session.send_merged())
 
     return with_merged_inserts
 
@@ -79,7 +79,7 @@ class Blocks:
                         await function(db, source.draw(number))
                         check_calls(db)
                         transaction.end_record()
-                await db._combined(transaction.send_rest(), 0)
+                await db._with_reply(transaction.send_rest())
             except Exception as error:
                 transaction.name_caller(db._failure or error)
                 raise

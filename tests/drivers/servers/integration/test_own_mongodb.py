@@ -176,6 +176,7 @@ def test_the_inserts_of_a_block_are_merged_and_a_mistake_names_its_line(server, 
 
     summary = load(server, scenario, **{"batch.size": 10})
     assert summary.calls["item"].statements[f"insert {table}"].count == 4
+    assert summary.calls["item"].calls == 30 + 1 + 3, "the wait at the end of a block is no time of the scenario's code"
     assert (summary.accounting.ok, summary.accounting.unknown) == (2, 1)
     line = scenario.load_step.function.__code__.co_firstlineno + 2
     assert summary.errors[0].example.startswith(f"test_own_mongodb.py:{line}: E11000")
