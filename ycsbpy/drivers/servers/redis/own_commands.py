@@ -84,6 +84,8 @@ class CommandInfo:
 
     def has_found(self, reply: object) -> bool:
         """Whether the reply to a read shows that its key, field or member exists. ``TTL`` denies that with -2."""
+        if type(reply) is bytes:
+            return True
         if type(reply) is list:
             return reply.count(None) < len(reply)
         return reply is not None and (reply not in (0, -2) or self.name in _POSITIONS)
@@ -162,7 +164,7 @@ def check_call(arguments: Words) -> None:
 
 def check_words(words: object) -> None:
     """Raise ``UsageError`` unless this has the form of a command."""
-    if not isinstance(words, tuple | list):
+    if not isinstance(words, (tuple, list)):
         raise UsageError(
             'a list is a pipeline of commands, such as [("GET", key), ("TTL", key)]; for one command, write '
             "db.command(*words)"

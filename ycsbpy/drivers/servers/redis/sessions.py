@@ -25,7 +25,7 @@ from ycsbpy.ops import Outcome
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from ycsbpy._native.channels import RedisChannel, Statement
+    from ycsbpy._native.channels import Exchange, RedisChannel, Statement
     from ycsbpy.drivers.servers.redis.own_commands import CommandInfo, Words
     from ycsbpy.drivers.servers.redis.properties import RedisSettings
     from ycsbpy.drivers.servers.redis.router import Router, Server
@@ -53,6 +53,14 @@ class _Command:
     writes: int
     """1 if it may write, else 0."""
     reads_key: bool
+    """Whether its reply is a hit or a miss. That of a script is neither."""
+
+    def count_success(self, reply: object, ns: int) -> None:
+        self.counts.note(ns, False)
+        if self.reads_key and self.info.has_found(reply):
+            self.counts.keys_found += 1
+        elif self.reads_key:
+            self.counts.keys_absent += 1
 
 
 @dataclass(slots=True)
@@ -71,7 +79,9 @@ class RedisSessions(Sessions):
         self.seconds = self.connect_seconds = settings.call_seconds
         self.statements = StatementTally()
         self.known: dict[object, _Command] = {}
-        """By the first word, as the user has written it."""
+        """The commands that need no further look, by their first word as the user has written it."""
+        self.known_marks: dict[object, _Command] = {}
+        """The same for ``MULTI`` and ``EXEC``, which are right only in a pipeline and without further words."""
         self._most_lanes = settings.pool_size or 1
         self.lanes = [Lane(router, self.seconds)]
         self._turns = itertools.count()
@@ -90,7 +100,7 @@ class RedisSessions(Sessions):
 
     def counted_as(self, kind: int) -> Self:
         other = copy.copy(self)
-        other.statements, other.known = StatementTally(), {}
+        other.statements, other.known, other.known_marks = StatementTally(), {}, {}
         return other
 
     def unmeasured(self, *, only_reads: bool) -> Self:
@@ -119,7 +129,13 @@ class RedisSessions(Sessions):
             raise UsageError(f"a check cannot write, and neither can a function of before_run; {advice}")
         reads_key = info.only_reads and info.key_place > 0 and not info.is_script
         command = _Command(info, self.statements.counts_of(info.name), int(not info.only_reads), reads_key)
-        if info.is_known_by_first_word and info.name not in ("MULTI", "EXEC") and len(self.known) < _MOST_KNOWN:
+        if info.name in ("MULTI", "EXEC"):
+            self.known_marks[words[0]] = command
+        elif (
+            len(self.known) < _MOST_KNOWN
+            and info.is_known_by_first_word
+            and not (self.is_cluster and info.name in _FOR_ALL_MASTERS)
+        ):
             self.known[words[0]] = command
         return command
 
@@ -131,21 +147,44 @@ class RedisSession(Session):
         """The commands that may have written something."""
 
     async def command(self, words: Words) -> Any:
+        """One command that succeeds on an open connection is the usual call, so this does all of it."""
+        sessions = self._sessions
+        command = sessions.known.get(words[0]) if words and type(words[0]) in (str, bytes) else None
+        if command is None:
+            return await self._rare_call(words)
+        data = packed_command(words)
+        server = sessions.router.owner((sessions.is_cluster and command.info.key_of(words)) or b"")
+        channel = self._lane[server].take_idle()
+        if channel is None:
+            return await self._rare_call(words)
+        began_ns = monotonic_ns()
+        exchange = channel.ask(data, 1)
+        self._writes += command.writes
+        try:
+            [reply] = await exchange
+        except StatementError:
+            pass  # _collect gets it again
+        else:
+            if not exchange.has_errors:
+                command.count_success(reply, monotonic_ns() - began_ns)
+                command.counts.bytes_read += exchange.bytes_read
+                command.counts.bytes_written += len(data) if command.writes else 0
+                return reply
+        [reply] = await self._collect([_Part(server, [command], data)], [exchange], began_ns)
+        return reply
+
+    async def _rare_call(self, words: Words) -> Any:
+        """A pipeline, or a command that must be looked up, needs a connection, or goes to all masters."""
         sessions = self._sessions
         if not sessions.table.was_read:
             await sessions.table.read(sessions.router.masters())
         if len(words) == 1 and isinstance(words[0], list):
             return await self._perform(self._parts_of(words[0]))
         check_words(words)
-        data = packed_command(words)
-        command = sessions.known.get(words[0])
-        if command is None:
-            command = sessions.find(words)
-            check_multi([command.info.name])
+        command = sessions.find(words)
         if sessions.is_cluster and command.info.name in _FOR_ALL_MASTERS:
             return await self._on_all_masters(command, words)
-        key = command.info.key_of(words) if sessions.is_cluster else None
-        [reply] = await self._perform([_Part(sessions.router.owner(key or b""), [command], data)])
+        [reply] = await self._perform(self._parts_of([words]))
         return reply
 
     @property
@@ -168,7 +207,8 @@ class RedisSession(Session):
         for words in pipeline:
             check_words(words)
             packed.append(packed_command(words))
-            commands.append(sessions.known.get(words[0]) or sessions.find(words))
+            mark = sessions.known_marks.get(words[0]) if len(words) == 1 else None
+            commands.append(mark or sessions.known.get(words[0]) or sessions.find(words))
         names = [command.info.name for command in commands]
         if "MULTI" in names or "EXEC" in names:
             check_multi(names)
@@ -217,6 +257,10 @@ class RedisSession(Session):
             exchanges.append(channel.ask(part.data, len(part.commands)))
             for command in part.commands:
                 self._writes += command.writes
+        return await self._collect(parts, exchanges, began_ns)
+
+    async def _collect(self, parts: Sequence[_Part], exchanges: Sequence[Exchange], began_ns: int) -> list[Any]:
+        """Wait for the parts that were sent, follow their redirects, and count their commands."""
         replies: list[Any] = []
         failures: list[StatementError] = []
         for part, exchange in zip(parts, exchanges, strict=True):
@@ -284,23 +328,20 @@ class RedisSession(Session):
 
 
 def _count(parts: Sequence[_Part], replies: Sequence[Any], ns: int, *, has_failed: bool) -> None:
-    """The commands of a call share its time. Each read of a key, unless a script does it, is a hit or a miss."""
-    each_reply = iter(replies)
+    """The commands of a call share its time."""
+    each_reply, share_ns = iter(replies), ns // max(1, len(replies))
     for part in parts:
         writer = None
-        for command, reply in zip(part.commands, each_reply, strict=False):
-            counts = command.counts
-            counts.note(ns // len(replies), False)  # failures are counted apart
-            if command.writes:
-                writer = counts
-            elif has_failed or not command.reads_key or (len(replies) > 1 and reply == b"QUEUED"):
-                continue
-            elif command.info.has_found(reply):
-                counts.keys_found += 1
+        for command in part.commands:
+            reply = next(each_reply)
+            if has_failed or (len(part.commands) > 1 and reply == b"QUEUED"):
+                command.counts.note(share_ns, False)  # failures are counted apart
             else:
-                counts.keys_absent += 1
+                command.count_success(reply, share_ns)
+            if command.writes:
+                writer = command
         if writer is not None and not has_failed:
-            writer.bytes_written += len(part.data)
+            writer.counts.bytes_written += len(part.data)
 
 
 def _units(names: Sequence[str]) -> Iterator[slice]:
