@@ -172,7 +172,7 @@ def test_a_server_that_restarts_with_older_data(engine, has_snapshot):
     RedisWithoutLog.require()
     with RedisWithoutLog() as server, ThreadPoolExecutor() as threads:
         given = {"database": "redis", "properties": {**server.properties, "engine": engine}}
-        load = threads.submit(ycsbpy.load, **given, **{**SHAPE, "recordcount": 900}, target=300)
+        load = threads.submit(ycsbpy.load, **given, **{**SHAPE, "recordcount": 600}, target=100)
         assert until(lambda: keys() > 20)
         if has_snapshot:
             assert server.cli("save") == "OK"
@@ -184,4 +184,4 @@ def test_a_server_that_restarts_with_older_data(engine, has_snapshot):
         lost = summary.accounting.ok - len(server.cli("keys", "usertable/*").split())
         assert f"Records lost: {lost} acknowledged records are gone" in "".join(map(str, summary.problems))
         assert ycsbpy.load(**given, resume=True).accounting.failed == 0
-        assert is_whole(server, "usertable", 900)
+        assert is_whole(server, "usertable", 600)
