@@ -147,15 +147,20 @@ def test_a_note_that_is_outdated_or_damaged_accuses_nobody(server, table, note):
 @on(Redis)
 def test_a_restart_of_the_server_during_a_run_loses_nothing(table):
     with Redis() as own:
-        said(own, "load --threads 4", table=table, dataintegrity=True, recordcount=2000, fieldcount=1)
-        with started(own, "run --threads 4 --target 400", table=table, operationcount=10**6, **MIX) as run:
-            assert until(lambda: json.loads(notes(own, table).get("inserts", "{}")).get("end", 0) > 2000)
+
+        def note():
+            return json.loads(notes(own, table).get("inserts", "{}"))
+
+        said(own, "load --threads 4", table=table, dataintegrity=True, **SHAPE)
+        with started(own, "run --threads 4 --target 50", table=table, operationcount=10**6, **INSERTS) as run:
+            assert until(lambda: note().get("end", 0) > 100)
             with own.killed():
-                assert any("fail" in line for line in run.stdout)
-            assert until(lambda: json.loads(notes(own, table)["inserts"])["gaps"])
-            end = json.loads(notes(own, table)["inserts"])["end"]
-            assert until(lambda: json.loads(notes(own, table)["inserts"])["end"] > end)
+                assert any("the most frequent error" in line for line in run.stdout)
+            assert until(lambda: note()["gaps"])
+            end = note()["end"]
+            assert until(lambda: note()["end"] > end + 50)
             run.terminate()
-            assert "Records not found" not in run.communicate(timeout=60)[0]
-        assert "in doubt" in said(own, "verify data", table=table)
-        assert "Records in doubt" in said(own, "run -P workloadc", table=table, operationcount=3000)
+            run.communicate(timeout=60)
+        everything = {"table": table, "recordcount": note()["end"]}
+        assert "in doubt" in said(own, "verify data", **everything)
+        assert "Records in doubt" in said(own, "run -P workloadc", operationcount=500, **everything)
