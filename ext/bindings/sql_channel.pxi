@@ -12,7 +12,9 @@ from cxx_channels cimport Cell, MysqlStatements, Parameter, PostgresStatements, 
 from collections import deque as _deque
 from decimal import Decimal as _Decimal
 
-cdef object get_running_loop = _asyncio.get_running_loop
+
+cdef extern from "Python.h":
+    void PyObject_GC_UnTrack(void*)
 
 
 cdef enum:  # `Effect` in ycsbpy/drivers/servers/sql/own_statements.py
@@ -46,11 +48,13 @@ cdef class SqlStatement:
     cdef vector[Py_ssize_t] order
     cdef bint returns_changed
     cdef object plain_value
+    cdef object loop  # asyncio makes a system call to find it
 
     def __cinit__(
         self, *, bytes text not None, uint64_t id, int effect, order, bint returns_changed, plain_value,
         Statement counts not None,
     ):
+        self.loop = _asyncio.get_running_loop()
         self.counts = counts
         self.text = text
         self.id = id
@@ -65,7 +69,7 @@ cdef class SqlStatement:
             raise TypeError(f"the statement has {self.marks} marks such as $1, but the values are {len(values)}")
         cdef Request request = Request.__new__(Request)
         cdef size_t place
-        request._loop = get_running_loop()
+        request._loop = self.loop
         request.statement = self
         request.limit_ns = <int64_t> (seconds * 1e9)
         request.guard = guard
@@ -157,6 +161,7 @@ cdef Rows rows_of(Reply* reply):
             value = value_of(reply, &reply.cells[number * reply.columns + column])
             Py_INCREF(value)
             PyTuple_SET_ITEM(row, column, value)
+        PyObject_GC_UnTrack(<void*> row)  # its values refer to nothing, so the collector need not visit it
         (<list> rows).append(row)
     rows.changed = reply.changed
     rows._bytes_read = reply.value_bytes()

@@ -30,13 +30,12 @@ bool Wire::handshake() {
 }
 
 std::string Wire::read(std::size_t count) {
-    std::string bytes(count, '\0');
-    const std::ptrdiff_t size = _link->read(std::as_writable_bytes(std::span(bytes)));
+    const auto room = std::make_unique_for_overwrite<char[]>(count);  // most replies are far shorter
+    const std::ptrdiff_t size = _link->read(std::as_writable_bytes(std::span(room.get(), count)));
     if (size == 0 || size == -2) {
         throw std::runtime_error(why_lost(*_link, size));
     }
-    bytes.resize(size < 0 ? 0 : static_cast<std::size_t>(size));
-    return bytes;
+    return {room.get(), size < 0 ? 0 : static_cast<std::size_t>(size)};
 }
 
 std::size_t Wire::write(const std::string& bytes) {
