@@ -144,4 +144,7 @@ def _warnings(config: Config, scenario: Scenario) -> list[str]:
         if entry.section in (Section.RECORDS, Section.OPERATIONS) and config.rank(name) >= Rank.FILE
         if name not in used and "insertion_retry" not in name
     ]
-    return [f"the scenario does not use {', '.join(unused)}"] if unused else []
+    warnings = [f"the scenario does not use {', '.join(unused)}"] if unused else []
+    if scenario.schema_steps and not scenario.tables:
+        warnings.append("the scenario has a schema but no tables=[…], so drop and dropdata leave its tables alone")
+    return warnings

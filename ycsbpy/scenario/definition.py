@@ -47,6 +47,14 @@ class Step:
     weight: float = 1
 
 
+async def _write_nothing(_db: object, _draw: object) -> None:
+    pass
+
+
+_ONLY_SCHEMA = Step("no_load_step", _write_nothing, ())
+"""Stands in for the load step of a scenario whose tables begin empty, so that a load creates them."""
+
+
 class Scenario:
     """The workload of your application: named operations, a load step, parameters and checks.
 
@@ -172,7 +180,7 @@ class Scenario:
         def add(function: Function) -> Function:
             step = _step(function, ("db", "draw"), "", transaction)
             _check_name(step.name, "a load step")
-            if self.load_step is not None and self.load_step.name != step.name:
+            if self.load_step is not None and self.load_step.name not in (step.name, _ONLY_SCHEMA.name):
                 raise UsageError(f"{step.name}: there is one load step, {self.load_step.name}; let it write all keys")
             self.load_step = step
             return function
@@ -182,6 +190,7 @@ class Scenario:
     def schema(self, function: Decorated, /) -> Decorated:
         """Decorate ``async def NAME(db)``, which creates the scenario's ``tables``. A load calls it first."""
         _put(self.schema_steps, _step(function, ("db",), "", transaction=False))
+        self.load_step = self.load_step or _ONLY_SCHEMA
         return function
 
     def before_run(self, function: Decorated, /) -> Decorated:

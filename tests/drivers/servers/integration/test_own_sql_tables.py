@@ -1,7 +1,7 @@
 """The tables of a scenario on SQL servers: who may fill and drop them, and loads in blocks."""
 
 import pytest
-from scenariokit import answer_of, load
+from scenariokit import answer_of, load, run
 from serverkit import invoke
 from servers import MariaDB, PostgreSQL
 from shared_servers import on
@@ -174,3 +174,19 @@ def test_a_sweep_replaces_its_own_tables_and_keeps_those_of_the_user(server, tab
     invoke(server, f"load {shop()}", recordcount=5)
     assert f"using your {table}_line, " in invoke(server, f"{sweep} --vary threadcount=1,2").output
     assert count(server, f"{table}_order") == 5
+
+
+@on(PostgreSQL)
+def test_a_schema_needs_no_load_step(server, table):
+    scenario = ycsbpy.Scenario(table, recordcount=1, tables=[table])
+
+    @scenario.schema
+    async def create(db):
+        await db.sql(f"CREATE TABLE {table} (id int)")
+
+    @scenario.operation
+    async def add(db, draw):
+        await db.sql(f"INSERT INTO {table} VALUES ($1)", draw.number)
+
+    load(server, scenario)
+    assert run(server, scenario, operationcount=3).accounting.ok == count(server, table) == 3
