@@ -237,6 +237,15 @@ def test_a_sweep_says_what_a_write_costs_on_each_server() -> None:
         assert text in page
 
 
+def test_the_terminal_names_servers_as_the_page_does() -> None:
+    found = swept(on_server(1, "postgres://a/x", "PostgreSQL 15", None), on_server(3, "redis://b", "Redis 8", None))
+    assert "Best rate: Redis 8" in str(found)
+    assert "://" not in str(found)
+    assert "postgres://a/x" in found.to_csv()
+    alike = swept(on_server(1, "redis://a", "Redis 8", None), on_server(3, "redis://b", "Redis 8", None))
+    assert "Best rate: database=redis://b" in str(alike)
+
+
 def test_servers_that_are_alike_are_not_named() -> None:
     setups = Setup(True, 1, 1, {"fsync": "on"}), Setup(True, 1, 0, {"appendfsync": "always"}), Setup(None, 1)
     assert not swept(*(on_server(1, f"db{at}", "any", setup) for at, setup in enumerate(setups))).problems

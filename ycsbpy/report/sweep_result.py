@@ -6,9 +6,10 @@ import csv
 import io
 import math
 import re
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from functools import cached_property
+from itertools import starmap
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -34,7 +35,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.report.sweep_state import SweepState
 
-__all__ = ["SweepResult", "flows_of"]
+__all__ = ["SweepResult", "flows_of", "with_names_of_servers"]
 
 _NUMBER = re.compile(r"(0|[1-9][0-9]{0,14})(\.[0-9]{0,8}[1-9])?")
 _NOT_KEPT = re.compile(r"\s*[=+\-@].*|(?!(\d+\.){3})[\d.][\d\s.,:/eE%+-]*")
@@ -132,6 +133,9 @@ class SweepResult:
         return text if text.isascii() else "\N{BYTE ORDER MARK}" + text
 
     def __repr__(self) -> str:
+        return with_names_of_servers(self)._text()  # noqa: SLF001  of this class
+
+    def _text(self) -> str:
         texts = [*(f"{'✗' if each.exit_code else '!'} {each}" for each in self.problems), *self.verdicts]
         texts += [f"note: {note}" for note in self.notes]
         rows = [[*row[:-1], printable(row[-1], 30)] for row in self.table()]
@@ -215,6 +219,26 @@ class SweepResult:
                 }
             records.append(record | _figures(row))
         return records
+
+
+def with_names_of_servers(result: SweepResult) -> SweepResult:
+    """The result for readers, with names such as ``MariaDB 10.11`` in place of drivers and URLs. Nothing changes if two
+    servers have the same name."""
+    pairs = {
+        (variant.values.get("database", ""), point.subject.database)
+        for variant in result.variants
+        for point in variant.points
+        if point.subject and point.figures
+    }
+    servers = dict(pairs)
+    if "" in servers or len(pairs) < 2 or not len(pairs) == len(servers) == len(set(servers.values())):
+        return result
+
+    def renamed(name: str, value: str) -> tuple[str, str]:
+        return (SERVER, servers.get(value, value)) if name == "database" else (name, value)
+
+    variants = (replace(each, values=dict(starmap(renamed, each.values.items()))) for each in result.variants)
+    return replace(result, variants=tuple(variants))
 
 
 def flows_of(rows: Sequence[Variant]) -> list[tuple[str, str]]:

@@ -3,10 +3,8 @@
 from __future__ import annotations
 
 import math
-from dataclasses import replace
 from datetime import UTC, datetime
 from html import escape
-from itertools import starmap
 from typing import TYPE_CHECKING
 
 from ycsbpy.measure.server_facts import Setup
@@ -17,7 +15,7 @@ from ycsbpy.report.page.parts import heading, page_title, table, verdict_list
 from ycsbpy.report.page.setup_section import setup_section
 from ycsbpy.report.page.template import file_page
 from ycsbpy.report.subject import listed, subject_text
-from ycsbpy.report.sweep_result import flows_of
+from ycsbpy.report.sweep_result import flows_of, with_names_of_servers
 from ycsbpy.report.variants import SERVER, WORKLOAD, Variant, facts_of, name_of
 from ycsbpy.report.winner import deciding_figure
 from ycsbpy.report.write_cost import layout_text, settings_text, short_text, write_text
@@ -47,7 +45,7 @@ _COLOURS = (0, 1, 2, 3, 4, 6, 7, 5)
 
 def sweep_report(result: SweepResult) -> str:
     """The HTML document."""
-    result = _with_names_of_servers(result)
+    result = with_names_of_servers(result)
     size = counted(len(result.points), "run")
     if not result.is_trend:
         size += f" of {counted(len(result.variants), 'variant')}"
@@ -86,25 +84,6 @@ def sweep_report(result: SweepResult) -> str:
             parts.append(_over_dates(result.variants))
     parts.append(_setup(result))
     return file_page(page_title(subject, answer, kind), "\n".join(filter(None, parts)))
-
-
-def _with_names_of_servers(result: SweepResult) -> SweepResult:
-    """Readers know ``MariaDB 10.11``, not the driver ``mysql``. Nothing changes if two have the same name."""
-    pairs = {
-        (variant.values.get("database", ""), point.subject.database)
-        for variant in result.variants
-        for point in variant.points
-        if point.subject and point.figures
-    }
-    servers = dict(pairs)
-    if "" in servers or len(pairs) < 2 or not len(pairs) == len(servers) == len(set(servers.values())):
-        return result
-
-    def renamed(name: str, value: str) -> tuple[str, str]:
-        return (SERVER, servers.get(value, value)) if name == "database" else (name, value)
-
-    variants = (replace(each, values=dict(starmap(renamed, each.values.items()))) for each in result.variants)
-    return replace(result, variants=tuple(variants))
 
 
 def _subject(result: SweepResult) -> str:
