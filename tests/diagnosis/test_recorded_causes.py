@@ -9,6 +9,7 @@ from recordings import recorded
 from ycsbpy.diagnosis.conclusion import diagnose
 from ycsbpy.diagnosis.keys import KeySamples
 from ycsbpy.measure.diagnosis import IN_STORES
+from ycsbpy.measure.server_facts import Setup
 from ycsbpy.measure.store_facts import differences
 from ycsbpy.report.compare_documents import compare_documents
 from ycsbpy.report.document import from_json, to_json
@@ -115,6 +116,17 @@ def test_the_document_and_the_page_have_all_of_it():
     for part in ("Slow disks", '<rect class="part-sync"', "CPU of each store", "Mean sync", "&lt;img&gt;", "9.0.0"):
         assert part in page
     assert "<img>" not in page
+
+
+def test_a_page_has_no_bar_of_one_part_and_has_the_settings_at_its_end():
+    summary = phase("slow-sync")
+    whole = replace(summary.diagnosis.breakdowns[0], parts_ns={"server": 1000})
+    diagnosis = replace(summary.diagnosis, breakdowns=(whole,), setup=Setup(settings={"cache": "1 GiB"}))
+    page = run_report(replace(recorded("slow-sync"), phases=(replace(summary, diagnosis=diagnosis),)))
+    results, setup = page.split("<h2>What was run</h2>")
+    assert '<figure class="parts">' not in results
+    for text in ("cache=1 GiB", "settings of the stores"):
+        assert (text in results, text in setup) == (False, True)
 
 
 def test_what_differs_between_two_clusters():

@@ -21,6 +21,7 @@ from ycsbpy.report.page.why_section import key_map_section, store_settings, why_
 from ycsbpy.report.run_facts import client_setup
 from ycsbpy.report.stages import stage_rows
 from ycsbpy.report.subject import Subject, subject_text
+from ycsbpy.report.write_cost import settings_text, setup_of
 from ycsbpy.wording import clock, counted, duration
 
 if TYPE_CHECKING:
@@ -114,7 +115,7 @@ def _phase(summary: Summary, events: Sequence[ClusterEvent], number: int) -> str
         parts.append(f"<h2>Stages</h2>\n{table(rows[0], rows[1:], kind='operations')}")
     if chart := time_figure(f"time{name}", summary, events):
         parts.append(f"<h2>Over time</h2>\n{_time_notes(summary)}\n{chart}\n{_events(summary, events)}")
-    parts += [key_map_section(summary), _stores(summary), store_settings(summary), _errors(summary)]
+    parts += [key_map_section(summary), _stores(summary), _errors(summary)]
     if chart := spectrum_figure(f"spectrum{name}", summary):
         parts.append(f"<h2>Latency spectrum</h2>\n<p class=soft>{_SPECTRUM}</p>\n{chart}")
     return "\n".join(["<section>", *filter(None, parts), "</section>"])
@@ -226,4 +227,7 @@ def environment_section(document: Document) -> str:
     """What was run where, with which versions and settings, and how to repeat it."""
     pairs = [*(pair for summary in document.phases for pair in details(summary)), *notes(document)]
     pairs = [pair for pair in pairs if pair[0] not in _SHOWN_ABOVE]
-    return setup_section([*pairs, *client_setup(document)], document.config, "all have their default values")
+    setups = [setup for summary in document.phases if (setup := setup_of(summary)) is not None]
+    pairs += [("Server settings", text) for text in dict.fromkeys(settings_text(setup.settings) for setup in setups)]
+    stores = "".join(dict.fromkeys(map(store_settings, document.phases)))
+    return setup_section([*pairs, *client_setup(document)], document.config, "all have their default values", stores)

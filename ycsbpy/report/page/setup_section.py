@@ -11,8 +11,9 @@ if TYPE_CHECKING:
 __all__ = ["setup_section"]
 
 
-def setup_section(pairs: Iterable[tuple[str, str]], properties: Mapping[str, str], without: str) -> str:
-    """``pairs`` are titles and texts. ``without`` is shown if there are no ``properties``."""
+def setup_section(pairs: Iterable[tuple[str, str]], properties: Mapping[str, str], without: str, more: str = "") -> str:
+    """``pairs`` are titles and texts. ``without`` is shown if there are no ``properties``. ``more`` is HTML
+    that follows them."""
     items = []
     for name, text in pairs:
         if text:
@@ -20,4 +21,4 @@ def setup_section(pairs: Iterable[tuple[str, str]], properties: Mapping[str, str
             items.append(f"<dt>{escape(name)}</dt><dd>{shown}</dd>")
     settings = " ".join(f"<code>{escape(name)}={escape(value)}</code>" for name, value in properties.items())
     items.append(f"<dt>Properties</dt><dd>{settings or without}</dd>")
-    return f"<section>\n<h2>What was run</h2>\n<dl>{''.join(items)}</dl>\n</section>"
+    return f"<section>\n<h2>What was run</h2>\n<dl>{''.join(items)}</dl>{more}\n</section>"

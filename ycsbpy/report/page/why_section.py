@@ -11,7 +11,6 @@ from ycsbpy.measure.diagnosis import PARTS
 from ycsbpy.measure.store_facts import overview
 from ycsbpy.report.page.parts import table
 from ycsbpy.report.why import shown_findings, where_time_went
-from ycsbpy.report.write_cost import settings_text
 from ycsbpy.wording import clock, counted, duration, per_second
 
 if TYPE_CHECKING:
@@ -40,9 +39,13 @@ def why_section(summary: Summary) -> str:
         f"<h2>Why</h2>\n<p>{escape(lead)}</p>",
         findings and f'<ol class="findings">{findings}</ol>',
         diagnosis.gap and f'<p class="warn">Not measured: {escape(diagnosis.gap)}.</p>',
-        *(_bar(each) for each in bars.values() if each.mean_ns),
+        *(_bar(each) for each in bars.values() if _has_several_parts(each)),
     ]
     return "\n".join(filter(None, parts))
+
+
+def _has_several_parts(breakdown: Breakdown) -> bool:
+    return sum(ns > 0 for ns in breakdown.parts_ns.values()) > 1
 
 
 def _bar(breakdown: Breakdown) -> str:
@@ -103,14 +106,9 @@ def _short(key: str) -> str:
 
 
 def store_settings(summary: Summary) -> str:
-    """The stores' versions, cores, labels and settings, closed at first; of other servers, the few that are known."""
-    if summary.diagnosis is None:
+    """The stores' versions, cores, labels and settings, closed at first."""
+    if summary.diagnosis is None or not summary.diagnosis.stores:
         return ""
-    if not summary.diagnosis.stores:
-        setup = summary.diagnosis.setup
-        if setup is None or not setup.settings:
-            return ""
-        return f'<p class="soft">Settings of the server: {escape(settings_text(setup.settings))}.</p>'
     rows = [[escape(name), escape(text)] for name, text in overview(summary.diagnosis.stores).items()]
     listed = table(["Name", "Value"], rows, kind="settings", texts=2)
     return f"<details><summary>Versions, labels and settings of the stores</summary>\n{listed}</details>"
