@@ -149,7 +149,7 @@ class Tables:
                 job = await asyncio.to_thread(resumed_job, database, config)
             else:
                 job = Job.of("load", database, config)
-            self._say(f"loading {job.settings.operations or 0:,} records into the table {config.text('table')}")
+            self._say(f"loading {job.settings.operations or 0:,} records into the table {job.workload.table}")
             if (error := verdict(await self._perform(job))) is not None:
                 raise type(error)(f"its table was not loaded: {error}")
 
