@@ -167,6 +167,19 @@ def test_a_lost_answer_is_unknown_only_for_a_write(table, command, outcome):
         assert failure_of(server, work, **{"redis.read_timeout": "1s"}) == (outcome, "no answer within 1 s")
 
 
+def test_a_script_that_a_replica_refuses_has_failed_and_renews_the_connection(table):
+    Redis.require()
+    with Redis() as server:
+
+        async def work(db):
+            server.cli("replicaof", "127.0.0.1", server.reserve_port())
+            await db.command("EVAL", "return redis.call('INCR', KEYS[1])", 1, table)
+
+        summary, _ = perform(server, work)
+    assert [(error.outcome, error.error) for error in summary.errors] == [("FAILED", "readonly")]
+    assert any("leads to another server" in problem.text for problem in summary.problems)
+
+
 @on_one
 def test_a_lost_connection_is_counted_and_made_again(server):
     scenario = ycsbpy.Scenario("cut")

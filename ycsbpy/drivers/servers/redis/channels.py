@@ -30,12 +30,12 @@ _MISTAKES = ("err", "wrongtype", "noscript", "crossslot", "noperm", "nogroup", "
 _WRONG_WORDS = re.compile(r"ERR (unknown (sub)?command|wrong number of arguments|syntax error|value is not)")
 _OF_PROXY = re.compile(r"connection|timed? ?out|upstream|backend", re.IGNORECASE)
 """A proxy that has lost the server's answer reports this with ``ERR`` too."""
-_SCRIPT_NOT_BEGUN = re.compile(
-    r"(NOSCRIPT|MOVED|ASK|CROSSSLOT|TRYAGAIN|CLUSTERDOWN|MASTERDOWN|LOADING|BUSY|EXECABORT) "
+_BEFORE_ANY_WRITE = re.compile(
+    r"(NOSCRIPT|MOVED|ASK|CROSSSLOT|TRYAGAIN|CLUSTERDOWN|MASTERDOWN|LOADING|BUSY|EXECABORT|READONLY|OOM) "
     r"|NOPERM .*'(eval|evalsha|fcall)' command"
     r"|ERR (Error compiling|Function not found|Number of keys|wrong number of arguments for '(eval|fcall))"
 )
-"""After any other error, a script may have written something before it has ended."""
+"""The errors of a script that has written nothing. Redis says ``OOM`` only to a script's first write."""
 _HINTS = {
     "moved": "for a cluster, set redis.mode=cluster, or a higher redis.max_redirects",
     "crossslot": "give its keys the same tag in braces, as in {user7}:name",
@@ -107,7 +107,7 @@ def failure_of(info: CommandInfo, error: Exception, *, is_from_redis: bool) -> S
     assert result is not None
     outcome, is_mistake = result.outcome, result.error in _MISTAKES
     if info.is_script:
-        outcome = Outcome.FAILED if _SCRIPT_NOT_BEGUN.match(text) else Outcome.UNKNOWN
+        outcome = Outcome.FAILED if _BEFORE_ANY_WRITE.match(text) else Outcome.UNKNOWN
     elif outcome is Outcome.UNKNOWN:
         is_mistake = bool(_WRONG_WORDS.match(text)) or (is_from_redis and not _OF_PROXY.search(text))
         outcome = Outcome.FAILED if is_mistake else Outcome.UNKNOWN
