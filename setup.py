@@ -144,7 +144,7 @@ def extension(
     name: str, *folders: str, native: tuple[str, ...] = (), tls: bool = False, zlib: bool = False
 ) -> Extension:
     """The module ``ycsbpy._native.<name>``, rebuilt when a header in one of the folders of ``ext/`` changes."""
-    headers = [header for folder in folders for header in ROOT.glob(f"ext/{folder}/*.hpp")]
+    headers = [header for folder in folders for header in ROOT.glob(f"ext/{folder}/**/*.hpp")]
     headers += ROOT.glob("ext/bindings/*.px[di]")
     return Extension(
         f"ycsbpy._native.{name}",
@@ -200,21 +200,21 @@ class BuildPy(build_py):
 extensions = [  # those that take longest first
     extension(
         "engine",
-        *(folder.name for folder in ROOT.glob("ext/*") if folder.name != "nullstore"),
+        *("common", "network", "servers", "tikv"),
         native=(
-            "ext/engine/engine.cpp",
-            "ext/servers/codecs.cpp",
-            "ext/servers/server_engine.cpp",
-            "ext/phase/phase_engine.cpp",
+            "ext/tikv/worker/engine.cpp",
+            "ext/servers/worker/codecs.cpp",
+            "ext/servers/worker/server_engine.cpp",
+            "ext/common/phase/phase_engine.cpp",
         ),
         tls=bool(BUILDS) and check_compiler(),
         zlib=bool(BUILDS) and has_zlib(),
     ),
-    extension("workload", "generators", "integrity", "pacing"),
-    extension("calls", "engine", "loop", "phase"),
-    extension("channels", "http2", "loop", "mysql", "postgres", "redis", "servers", "sql"),
-    extension("nullstore", "generators", "grpc", "http2", "kvproto", "loop", "nullstore", "recording"),
-    extension("recording", "recording"),
+    extension("workload", "common"),
+    extension("calls", "common", "network", "tikv"),
+    extension("channels", "network", "servers"),
+    extension("nullstore", "common", "network", "tikv"),
+    extension("recording", "common/recording"),
 ]
 
 setup(

@@ -18,8 +18,8 @@
 #include <thread>
 #include <vector>
 
-#include "loop/reactor.hpp"
-#include "loop/socket.hpp"
+#include "network/loop/reactor.hpp"
+#include "network/loop/socket.hpp"
 
 using namespace ycsbpy::loop;
 

@@ -15,8 +15,8 @@
 #include <utility>
 #include <vector>
 
-#include "generators/rng.hpp"
-#include "tikv/region_map.hpp"
+#include "common/generators/rng.hpp"
+#include "tikv/regions/region_map.hpp"
 
 using namespace ycsbpy;
 

@@ -22,8 +22,8 @@ TOTAL = "TOTAL"
 
 
 class OpKind(enum.IntEnum):
-    """What is asked of the database; the numbers are those of ``ext/generators/operation.hpp``, and behind them those
-    of batches: one call for several records, by go-ycsb's names."""
+    """What is asked of the database; the numbers are those of ``ext/common/generators/operation.hpp``, and behind them
+    those of batches: one call for several records, by go-ycsb's names."""
 
     READ = 0
     UPDATE = 1
@@ -50,7 +50,7 @@ READING_KINDS = frozenset({OpKind.READ.name, OpKind.SCAN.name, OpKind.BATCH_READ
 
 
 class Outcome(enum.IntEnum):
-    """How an operation that was started ended. The numbers are those of ``ext/recording/recorder.hpp``."""
+    """How an operation that was started ended. The numbers are those of ``ext/common/recording/recorder.hpp``."""
 
     OK = 0
     NOT_FOUND = 1  # an answer, not a failure: there is no such record
@@ -76,7 +76,8 @@ class Result(NamedTuple):
 
 class Phase(enum.IntEnum):
     """A load inserts the records, a run is measured, and a warm-up is a run that is not measured. Each phase has its
-    own random numbers (``ext/generators/drawing.md`` 1), so a warm-up does not change the operations of the run."""
+    own random numbers (``ext/common/generators/drawing.md`` 1), so a warm-up does not change the operations of the
+    run."""
 
     LOAD = DOMAIN_LOAD
     RUN = DOMAIN_RUN

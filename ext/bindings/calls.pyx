@@ -1,6 +1,6 @@
 # cython: language_level=3
 # cython: binding=False, auto_pickle=False
-"""Python's side of ``ext/engine/calls.hpp``. Types and docstrings are in ``calls.pyi``."""
+"""Python's side of ``ext/tikv/worker/calls.hpp``. Types and docstrings are in ``calls.pyi``."""
 
 cimport cython
 from cpython.bytes cimport PyBytes_AS_STRING, PyBytes_FromStringAndSize, PyBytes_GET_SIZE

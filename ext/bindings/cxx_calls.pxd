@@ -1,4 +1,4 @@
-# Cython declarations of ext/engine/calls.hpp. They generate no code.
+# Cython declarations of ext/tikv/worker/calls.hpp. They generate no code.
 
 from libc.stdint cimport int64_t, uint8_t, uint32_t, uint64_t
 from libcpp cimport bool
@@ -7,11 +7,11 @@ from libcpp.string_view cimport string_view
 from libcpp.vector cimport vector
 
 
-cdef extern from "loop/clock.hpp" namespace "ycsbpy::loop" nogil:
+cdef extern from "network/loop/clock.hpp" namespace "ycsbpy::loop" nogil:
     int64_t now_ns()
 
 
-cdef extern from "engine/calls.hpp" namespace "ycsbpy::engine" nogil:
+cdef extern from "tikv/worker/calls.hpp" namespace "ycsbpy::engine" nogil:
     cdef enum class CallKind(uint8_t):
         get
         scan

@@ -7,11 +7,11 @@ from libcpp.string_view cimport string_view
 from libcpp.vector cimport vector
 
 
-cdef extern from "loop/clock.hpp" namespace "ycsbpy::loop" nogil:
+cdef extern from "network/loop/clock.hpp" namespace "ycsbpy::loop" nogil:
     int64_t now_ns()
 
 
-cdef extern from "servers/bytes.hpp" namespace "ycsbpy::servers" nogil:
+cdef extern from "servers/worker/bytes.hpp" namespace "ycsbpy::servers" nogil:
     cdef cppclass Output:
         size_t size()
         char* at(size_t)
@@ -21,7 +21,7 @@ cdef extern from "servers/bytes.hpp" namespace "ycsbpy::servers" nogil:
         void shrink(size_t)
 
 
-cdef extern from "sql/own_statements.hpp" namespace "ycsbpy::sql" nogil:
+cdef extern from "servers/sql/own_statements.hpp" namespace "ycsbpy::sql" nogil:
     cdef enum class Type(uint8_t):
         null
         boolean
@@ -67,17 +67,17 @@ cdef extern from "sql/own_statements.hpp" namespace "ycsbpy::sql" nogil:
         void leave() except +
 
 
-cdef extern from "postgres/own_statements.hpp" nogil:
+cdef extern from "servers/postgres/own_statements.hpp" nogil:
     cdef cppclass PostgresStatements "ycsbpy::postgres::OwnStatements"(StatementCodec):
         PostgresStatements(string, size_t) except +
 
 
-cdef extern from "mysql/own_statements.hpp" nogil:
+cdef extern from "servers/mysql/own_statements.hpp" nogil:
     cdef cppclass MysqlStatements "ycsbpy::mysql::OwnStatements"(StatementCodec):
         MysqlStatements(size_t) except +
 
 
-cdef extern from "redis/own_replies.hpp" namespace "ycsbpy::redis" nogil:
+cdef extern from "servers/redis/own_replies.hpp" namespace "ycsbpy::redis" nogil:
     cdef enum class ReplyKind "ycsbpy::redis::Reply::Kind"(char):
         status
         error

@@ -1,4 +1,4 @@
-# Cython declarations of the C++ code in ext/engine. They generate no code.
+# Cython declarations of the C++ code in ext/tikv/worker. They generate no code.
 
 from libc.stdint cimport int64_t, uint8_t, uint32_t, uint64_t
 from libcpp cimport bool
@@ -13,7 +13,7 @@ from cxx_pacing cimport CatchUp, Schedule
 from cxx_queue cimport CxxOperationQueue
 
 
-cdef extern from "tikv/key_range.hpp" namespace "ycsbpy::tikv" nogil:
+cdef extern from "tikv/regions/key_range.hpp" namespace "ycsbpy::tikv" nogil:
     cdef cppclass KeyRange:
         string start
         string end
@@ -21,7 +21,7 @@ cdef extern from "tikv/key_range.hpp" namespace "ycsbpy::tikv" nogil:
     vector[KeyRange] joined(vector[KeyRange]) except +
 
 
-cdef extern from "loop/tls_files.hpp" namespace "ycsbpy::loop" nogil:
+cdef extern from "network/loop/tls_files.hpp" namespace "ycsbpy::loop" nogil:
     cdef cppclass TlsFiles:
         string ca
         string cert
@@ -30,7 +30,7 @@ cdef extern from "loop/tls_files.hpp" namespace "ycsbpy::loop" nogil:
 
 # The other modules declare these classes with their headers. The engine's bindings only pass pointers and references to
 # them, so they compile without those headers.
-cdef extern from "engine/plan.hpp" namespace "ycsbpy" nogil:
+cdef extern from "tikv/worker/plan.hpp" namespace "ycsbpy" nogil:
     cdef enum class Domain(uint8_t):
         pass
 
@@ -47,7 +47,7 @@ cdef extern from "engine/plan.hpp" namespace "ycsbpy" nogil:
         pass
 
 
-cdef extern from "engine/plan.hpp" namespace "ycsbpy::engine" nogil:
+cdef extern from "tikv/worker/plan.hpp" namespace "ycsbpy::engine" nogil:
     const uint64_t kNoCount
 
     cdef cppclass CallQueue:
@@ -103,7 +103,7 @@ cdef extern from "engine/plan.hpp" namespace "ycsbpy::engine" nogil:
         shared_ptr[CallQueue] calls
 
 
-cdef extern from "engine/messages.hpp" namespace "ycsbpy::engine" nogil:
+cdef extern from "tikv/worker/messages.hpp" namespace "ycsbpy::engine" nogil:
     cdef cppclass Wanted:
         vector[KeyRange] ranges
         vector[uint64_t] stores
@@ -183,7 +183,7 @@ cdef extern from "engine/messages.hpp" namespace "ycsbpy::engine" nogil:
         string end
 
 
-cdef extern from "engine/engine.hpp" namespace "ycsbpy::engine" nogil:
+cdef extern from "tikv/worker/engine.hpp" namespace "ycsbpy::engine" nogil:
     bool has_tls "ycsbpy::engine::Engine::has_tls"()
 
     cdef cppclass CxxPhaseEngine "ycsbpy::engine::PhaseEngine":

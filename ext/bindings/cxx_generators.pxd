@@ -1,4 +1,4 @@
-# Cython declarations of the C++ code in ext/generators. They generate no code.
+# Cython declarations of the C++ code in ext/common/generators. They generate no code.
 
 from libc.stdint cimport int32_t, int64_t, uint8_t, uint32_t, uint64_t
 from libcpp cimport bool
@@ -19,14 +19,14 @@ cdef extern from "<array>" namespace "std" nogil:
         double& operator[](size_t)
 
 
-cdef extern from "generators/rng.hpp" namespace "ycsbpy" nogil:
+cdef extern from "common/generators/rng.hpp" namespace "ycsbpy" nogil:
     cdef enum class Domain(uint8_t):
         load
         run
         warmup
 
 
-cdef extern from "generators/operation.hpp" namespace "ycsbpy" nogil:
+cdef extern from "common/generators/operation.hpp" namespace "ycsbpy" nogil:
     const size_t kOpKinds
     const uint64_t kAbsent
 
@@ -55,14 +55,14 @@ cdef extern from "generators/operation.hpp" namespace "ycsbpy" nogil:
         vector[ValuePlan] values
 
 
-cdef extern from "generators/key_names.hpp" namespace "ycsbpy" nogil:
+cdef extern from "common/generators/key_names.hpp" namespace "ycsbpy" nogil:
     cdef enum class KeyOrder(uint8_t):
         ordered
         hashed
         hashed_big_endian
 
 
-cdef extern from "generators/workload_spec.hpp" namespace "ycsbpy" nogil:
+cdef extern from "common/generators/workload_spec.hpp" namespace "ycsbpy" nogil:
     cdef cppclass RequestDistribution:
         pass
 
@@ -123,7 +123,7 @@ cdef extern from "generators/workload_spec.hpp" namespace "ycsbpy" nogil:
     const uint64_t kMaxFieldLength
 
 
-cdef extern from "generators/draws.hpp" namespace "ycsbpy" nogil:
+cdef extern from "common/generators/draws.hpp" namespace "ycsbpy" nogil:
     const double kMaxExponent
 
     cdef cppclass ZipfCache:
@@ -140,7 +140,7 @@ cdef extern from "generators/draws.hpp" namespace "ycsbpy" nogil:
         void fill(char*, size_t)
 
 
-cdef extern from "generators/key_names.hpp" namespace "ycsbpy" nogil:
+cdef extern from "common/generators/key_names.hpp" namespace "ycsbpy" nogil:
     uint64_t cxx_fnv64 "ycsbpy::fnv64"(uint64_t)
 
     cdef cppclass KeyNames:
@@ -149,7 +149,7 @@ cdef extern from "generators/key_names.hpp" namespace "ycsbpy" nogil:
         size_t write(uint64_t, char*)
 
 
-cdef extern from "generators/live_keys.hpp" namespace "ycsbpy" nogil:
+cdef extern from "common/generators/live_keys.hpp" namespace "ycsbpy" nogil:
     cdef cppclass LiveKeys:
         uint64_t oldest() except +
         uint64_t limit()
@@ -161,7 +161,7 @@ cdef extern from "generators/live_keys.hpp" namespace "ycsbpy" nogil:
         void acknowledge(uint64_t, bool) except +
 
 
-cdef extern from "generators/loaded_records.hpp" namespace "ycsbpy" nogil:
+cdef extern from "common/generators/loaded_records.hpp" namespace "ycsbpy" nogil:
     cdef cppclass LoadedRecords:
         uint64_t count()
         uint64_t settled()
@@ -169,7 +169,7 @@ cdef extern from "generators/loaded_records.hpp" namespace "ycsbpy" nogil:
         void acknowledge(uint64_t, bool) except +
 
 
-cdef extern from "generators/operation_source.hpp" namespace "ycsbpy" nogil:
+cdef extern from "common/generators/operation_source.hpp" namespace "ycsbpy" nogil:
     cdef cppclass CxxOperationSource "ycsbpy::OperationSource":
         CxxOperationSource(const WorkloadSpec&) except +
         CxxOperationSource(const CxxOperationSource&) except +
@@ -184,18 +184,18 @@ cdef extern from "generators/operation_source.hpp" namespace "ycsbpy" nogil:
         const WorkloadSpec& spec()
 
 
-cdef extern from "generators/values.hpp" namespace "ycsbpy::values" nogil:
+cdef extern from "common/generators/values.hpp" namespace "ycsbpy::values" nogil:
     char* fill_deterministic(string_view, string_view, char*, size_t, bool)
     bool is_deterministic(string_view, string_view, string_view, string&, bool)
 
 
-cdef extern from "generators/digest.hpp" namespace "ycsbpy" nogil:
+cdef extern from "common/generators/digest.hpp" namespace "ycsbpy" nogil:
     cdef cppclass Digester:
         Digester(const CxxOperationSource&) except +
         uint64_t run(Domain, uint64_t, uint64_t, bool) except +
 
 
-cdef extern from "generators/row_codec.hpp" namespace "ycsbpy::row" nogil:
+cdef extern from "common/generators/row_codec.hpp" namespace "ycsbpy::row" nogil:
     size_t header_size(int64_t, size_t)
     char* write_header(int64_t, size_t, char*)
     char kEmptyRow

@@ -1,11 +1,11 @@
-# Cython declarations of the C++ code in ext/integrity. They generate no code.
+# Cython declarations of the C++ code in ext/common/integrity. They generate no code.
 
 from libc.stdint cimport int64_t, uint64_t
 from libcpp.string cimport string
 from libcpp.vector cimport vector
 
 
-cdef extern from "integrity/strict_data.hpp" namespace "ycsbpy::integrity" nogil:
+cdef extern from "common/integrity/strict_data.hpp" namespace "ycsbpy::integrity" nogil:
     const size_t kStampSize
 
     cdef cppclass WriteLog:

@@ -1,10 +1,10 @@
-# Cython declarations of the C++ code in ext/pacing. They generate no code.
+# Cython declarations of the C++ code in ext/common/pacing. They generate no code.
 
 from libc.stdint cimport int64_t, uint8_t, uint64_t
 from libcpp.vector cimport vector
 
 
-cdef extern from "pacing/schedule.hpp" namespace "ycsbpy::pacing" nogil:
+cdef extern from "common/pacing/schedule.hpp" namespace "ycsbpy::pacing" nogil:
     const int64_t kLateNs
     const int64_t kNever
 

@@ -1,4 +1,4 @@
-# Cython declarations of the queue of operations in ext/phase. They generate no code.
+# Cython declarations of the queue of operations in ext/common/phase. They generate no code.
 
 from libc.stdint cimport int64_t, uint8_t, uint32_t, uint64_t
 from libcpp cimport bool
@@ -7,7 +7,7 @@ from libcpp.string_view cimport string_view
 from libcpp.vector cimport vector
 
 
-cdef extern from "phase/operation_queue.hpp" namespace "ycsbpy" nogil:
+cdef extern from "common/phase/operation_queue.hpp" namespace "ycsbpy" nogil:
     cdef enum class OpKind(uint8_t):
         read
         update
@@ -22,7 +22,7 @@ cdef extern from "phase/operation_queue.hpp" namespace "ycsbpy" nogil:
     int64_t now_ns "ycsbpy::loop::now_ns"()
 
 
-cdef extern from "phase/operation_queue.hpp" namespace "ycsbpy::engine" nogil:
+cdef extern from "common/phase/operation_queue.hpp" namespace "ycsbpy::engine" nogil:
     cdef cppclass OperationHead:
         uint64_t number
         int64_t due_ns

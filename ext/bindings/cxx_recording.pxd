@@ -1,4 +1,4 @@
-# Cython declarations of the C++ code in ext/recording. They generate no code.
+# Cython declarations of the C++ code in ext/common/recording. They generate no code.
 
 from libc.stdint cimport int64_t, uint64_t
 from libcpp cimport bool
@@ -7,7 +7,7 @@ from libcpp.string cimport string
 from libcpp.vector cimport vector
 
 
-cdef extern from "recording/hdr_counts.hpp" namespace "ycsbpy" nogil:
+cdef extern from "common/recording/hdr_counts.hpp" namespace "ycsbpy" nogil:
     const uint64_t kLowest "ycsbpy::hdr::kLowest"
     const uint64_t kHighest "ycsbpy::hdr::kHighest"
     const int kSignificantDigits "ycsbpy::hdr::kSignificantDigits"
@@ -38,7 +38,7 @@ cdef extern from "recording/hdr_counts.hpp" namespace "ycsbpy" nogil:
         const uint64_t* counts()
 
 
-cdef extern from "recording/coarse_counts.hpp" namespace "ycsbpy" nogil:
+cdef extern from "common/recording/coarse_counts.hpp" namespace "ycsbpy" nogil:
     cdef cppclass Packed "ycsbpy::coarse::Packed":
         Packed()
         Packed(const string&) except +
@@ -56,7 +56,7 @@ cdef extern from "recording/coarse_counts.hpp" namespace "ycsbpy" nogil:
         string pack() except +
 
 
-cdef extern from "recording/samples.hpp" namespace "ycsbpy" nogil:
+cdef extern from "common/recording/samples.hpp" namespace "ycsbpy" nogil:
     cdef cppclass Sample:
         pass
 
@@ -70,7 +70,7 @@ cdef extern from "recording/samples.hpp" namespace "ycsbpy" nogil:
         int64_t held_up_ns()
 
 
-cdef extern from "recording/sample_text.hpp" namespace "ycsbpy" nogil:
+cdef extern from "common/recording/sample_text.hpp" namespace "ycsbpy" nogil:
     cdef cppclass SampleName "ycsbpy::SampleText::Name":
         string text
         string outcome
@@ -82,7 +82,7 @@ cdef extern from "recording/sample_text.hpp" namespace "ycsbpy" nogil:
         void append(string&, const vector[Sample]&) except +
 
 
-cdef extern from "recording/recorder.hpp" namespace "ycsbpy" nogil:
+cdef extern from "common/recording/recorder.hpp" namespace "ycsbpy" nogil:
     cdef cppclass CxxRecorder "ycsbpy::Recorder":
         CxxRecorder(size_t, size_t, bool, CxxSampleQueue*) except +
         void record(size_t, size_t, int64_t, int64_t, int64_t) except +

@@ -1,4 +1,4 @@
-# Cython declarations of the C++ code in ext/servers. They generate no code.
+# Cython declarations of the C++ code in ext/servers/worker. They generate no code.
 
 from libc.stdint cimport uint8_t, uint32_t, uint64_t
 from libcpp cimport bool
@@ -9,7 +9,7 @@ from libcpp.vector cimport vector
 from cxx_engine cimport CxxOperationSource, CxxPhaseEngine, PhasePlan, TlsFiles
 
 
-cdef extern from "servers/server_engine.hpp" namespace "ycsbpy::loop" nogil:
+cdef extern from "servers/worker/server_engine.hpp" namespace "ycsbpy::loop" nogil:
     cdef enum class TlsCheck(uint8_t):
         pass
 
@@ -22,7 +22,7 @@ cdef extern from "servers/server_engine.hpp" namespace "ycsbpy::loop" nogil:
         pass
 
 
-cdef extern from "servers/server_engine.hpp" namespace "ycsbpy::servers" nogil:
+cdef extern from "servers/worker/server_engine.hpp" namespace "ycsbpy::servers" nogil:
     cdef cppclass Ask:
         pass
 

@@ -1,4 +1,4 @@
-# The random choices of a scenario's operations. Part of workload.pyx. Definition: ext/generators/drawing.md, section 8.
+# The random choices of a scenario's operations. Part of workload.pyx. Definition: ext/common/generators/drawing.md, section 8.
 
 from cpython.number cimport PyNumber_Index
 from libc.math cimport INFINITY

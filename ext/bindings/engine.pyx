@@ -1,6 +1,6 @@
 # cython: language_level=3
 # cython: binding=True, auto_pickle=False
-"""Python bindings of ``ext/engine`` and ``ext/servers``. Types and docstrings are in ``engine.pyi``."""
+"""Python bindings of ``ext/tikv/worker`` and ``ext/servers/worker``. Types and docstrings are in ``engine.pyi``."""
 
 cimport cython
 from cpython.bytes cimport PyBytes_AS_STRING, PyBytes_AsStringAndSize, PyBytes_GET_SIZE

@@ -1,6 +1,6 @@
 # cython: language_level=3
 # cython: binding=True, auto_pickle=False
-"""Python bindings of ``ext/nullstore``. Types and docstrings are in ``nullstore.pyi``."""
+"""Python bindings of ``ext/tikv/nullstore``. Types and docstrings are in ``nullstore.pyi``."""
 
 cimport cython
 from cpython.pycapsule cimport PyCapsule_GetPointer
@@ -13,7 +13,7 @@ from libcpp.vector cimport vector
 from cxx_recording cimport CxxRecorder
 
 
-cdef extern from "nullstore/null_stores.hpp" namespace "ycsbpy::nullstore" nogil:
+cdef extern from "tikv/nullstore/null_stores.hpp" namespace "ycsbpy::nullstore" nogil:
     cdef cppclass Counts:
         uint64_t connections
         uint64_t commands

@@ -1,6 +1,6 @@
 # cython: language_level=3
 # cython: binding=True, auto_pickle=False
-"""Python bindings of ``ext/recording``. Types and docstrings are in ``recording.pyi``."""
+"""Python bindings of ``ext/common/recording``. Types and docstrings are in ``recording.pyi``."""
 
 import base64 as _base64
 

@@ -1,4 +1,4 @@
-# The engine for database servers (`ext/servers`). `engine.pyx` includes this.
+# The engine for database servers (`ext/servers/worker`). `engine.pyx` includes this.
 
 cdef extern from *:
     """

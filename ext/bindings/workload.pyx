@@ -1,8 +1,8 @@
 # cython: language_level=3
 # cython: binding=True, auto_pickle=False
-"""Python bindings of ``ext/generators``, ``ext/pacing`` and ``ext/integrity``, and the path of an operation whose
-client is a coroutine. Types and docstrings are in ``workload.pyi``. They are one module, which compiles faster than
-four.
+"""Python bindings of ``ext/common/generators``, ``ext/common/pacing`` and ``ext/common/integrity``, and the path of an
+operation whose client is a coroutine. Types and docstrings are in ``workload.pyi``. They are one module, which compiles
+faster than four.
 
 The C++ code draws operations; this module converts them to Python objects. Keys and values are written directly into
 the returned ``bytes`` objects, and all operations share the same ``str`` objects for field names.

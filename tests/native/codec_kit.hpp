@@ -12,8 +12,8 @@
 
 #include "check.hpp"
 #include "fuzz/input.hpp"
-#include "servers/codec.hpp"
-#include "servers/server_client.hpp"
+#include "servers/worker/codec.hpp"
+#include "servers/worker/server_client.hpp"
 
 namespace kit {
 

@@ -1,13 +1,13 @@
-// Prints digests of the operations that ext/generators draws, to compare machines. There is a line for each combination
-// of request distribution, length distribution and key order, in all three domains. See test_aarch64.py.
+// Prints digests of the operations that ext/common/generators draws, to compare machines. There is a line for each
+// combination of request distribution, length distribution and key order, in all three domains. See test_aarch64.py.
 #include <array>
 #include <cinttypes>
 #include <cstdint>
 #include <cstdio>
 #include <string>
 
-#include "generators/digest.hpp"
-#include "generators/operation_source.hpp"
+#include "common/generators/digest.hpp"
+#include "common/generators/operation_source.hpp"
 
 using namespace ycsbpy;
 

@@ -4,8 +4,8 @@
 #include <cstdint>
 #include <string>
 
-#include "generators/row_codec.hpp"
-#include "tikv/region_map.hpp"
+#include "common/generators/row_codec.hpp"
+#include "tikv/regions/region_map.hpp"
 
 namespace ycsbpy {
 

@@ -4,7 +4,7 @@
 #include <memory>
 
 #include "codec_kit.hpp"
-#include "etcd/codec.hpp"
+#include "servers/etcd/codec.hpp"
 
 namespace kit {
 

@@ -14,9 +14,9 @@
 #include <vector>
 
 #include "check.hpp"
-#include "grpc/call.hpp"
-#include "grpc/server.hpp"
-#include "http2/connection.hpp"
+#include "network/grpc/call.hpp"
+#include "network/grpc/server.hpp"
+#include "network/http2/connection.hpp"
 
 using namespace ycsbpy;
 using namespace ycsbpy::http2;

@@ -1,9 +1,9 @@
-// Lets Python tests compare ext/kvproto with protobuf, and ext/tikv with the Python drivers. Input and output are lines
-// of words. Bytes are hexadecimal, and "-" if empty.
+// Lets Python tests compare ext/tikv/kvproto with protobuf, and ext/tikv/regions with the Python drivers. Input and
+// output are lines of words. Bytes are hexadecimal, and "-" if empty.
 //
 //     answers MESSAGE   BatchCommandsResponse -> for each answer its fields, see `show`; "bad" where it is none
 //     error MESSAGE     errorpb.Error -> its fields; "bad" where it is none
-//     region MESSAGE    errorpb.Error -> the name that ext/tikv gives it, and what it proves
+//     region MESSAGE    errorpb.Error -> the name that ext/tikv/regions gives it, and what it proves
 //     store TEXT        the text of `error` in an answer -> the same
 //     requests REGION CONF_VER VERSION PEER STORE ROLE WITNESS LIMIT_MS RETRY API KEYSPACE, CF TTL CAS, then commands
 //                       -> BatchCommandsRequest, whose ids are 7, 8, …
@@ -16,11 +16,11 @@
 #include <vector>
 
 #include "check.hpp"
-#include "kvproto/answers.hpp"
-#include "kvproto/commands.hpp"
-#include "kvproto/context.hpp"
-#include "kvproto/region_error.hpp"
-#include "tikv/verdict.hpp"
+#include "tikv/kvproto/answers.hpp"
+#include "tikv/kvproto/commands.hpp"
+#include "tikv/kvproto/context.hpp"
+#include "tikv/kvproto/region_error.hpp"
+#include "tikv/regions/verdict.hpp"
 
 using namespace ycsbpy;
 

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "codec_kit.hpp"
-#include "mongodb/codec.hpp"
+#include "servers/mongodb/codec.hpp"
 
 inline kit::Setup mongodb_setup() {
     return {.codec = [](auto& context) { return std::make_unique<ycsbpy::mongodb::Codec>(context); },

@@ -11,7 +11,7 @@
 
 #include "check.hpp"
 #include "fuzz/input.hpp"
-#include "http2/buffer.hpp"
+#include "network/http2/buffer.hpp"
 
 namespace fuzz {
 

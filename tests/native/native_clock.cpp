@@ -17,11 +17,11 @@
 #include <vector>
 
 #include "check.hpp"
-#include "engine/shared.hpp"
-#include "engine/worker.hpp"
-#include "recording/samples.hpp"
+#include "common/recording/samples.hpp"
 #include "slow_names.hpp"
-#include "tikv/backoff.hpp"
+#include "tikv/regions/backoff.hpp"
+#include "tikv/worker/shared.hpp"
+#include "tikv/worker/worker.hpp"
 
 using namespace ycsbpy;
 using namespace ycsbpy::engine;

@@ -1,4 +1,5 @@
-// Tests ext/generators/acknowledged_counter.hpp against a model, and with several threads (under ThreadSanitizer).
+// Tests ext/common/generators/acknowledged_counter.hpp against a model, and with several threads (under
+// ThreadSanitizer).
 
 #include <algorithm>
 #include <atomic>
@@ -11,8 +12,8 @@
 #include <vector>
 
 #include "check.hpp"
-#include "generators/acknowledged_counter.hpp"
-#include "generators/live_keys.hpp"
+#include "common/generators/acknowledged_counter.hpp"
+#include "common/generators/live_keys.hpp"
 
 using namespace ycsbpy;
 

@@ -11,12 +11,12 @@
 #include <thread>
 
 #include "check.hpp"
-#include "engine/engine.cpp"
+#include "common/phase/phase_engine.cpp"
 #include "engine_kit.hpp"
-#include "loop/reactor.hpp"
-#include "nullstore/null_stores.hpp"
-#include "phase/phase_engine.cpp"
+#include "network/loop/reactor.hpp"
 #include "slow_names.hpp"
+#include "tikv/nullstore/null_stores.hpp"
+#include "tikv/worker/engine.cpp"
 
 using namespace ycsbpy;
 using namespace ycsbpy::engine;

@@ -3,7 +3,7 @@
 #include <string>
 
 #include "etcd_kit.hpp"
-#include "grpc/server.hpp"
+#include "network/grpc/server.hpp"
 
 namespace {
 

@@ -1,5 +1,5 @@
-// Tests ext/generators with sanitizers: known results, both implementations of filling, bounds, and no allocations
-// after the first operations.
+// Tests ext/common/generators with sanitizers: known results, both implementations of filling, bounds, and no
+// allocations after the first operations.
 
 #include <algorithm>
 #include <array>
@@ -12,9 +12,9 @@
 #include <vector>
 
 #include "check.hpp"
-#include "generators/digest.hpp"
-#include "generators/operation_source.hpp"
-#include "generators/permutation.hpp"
+#include "common/generators/digest.hpp"
+#include "common/generators/operation_source.hpp"
+#include "common/generators/permutation.hpp"
 
 using namespace ycsbpy;
 

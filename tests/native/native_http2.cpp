@@ -13,9 +13,9 @@
 #include <vector>
 
 #include "check.hpp"
-#include "grpc/call.hpp"
-#include "grpc/server.hpp"
-#include "http2/connection.hpp"
+#include "network/grpc/call.hpp"
+#include "network/grpc/server.hpp"
+#include "network/http2/connection.hpp"
 
 namespace {
 std::size_t allocations = 0;

@@ -1,4 +1,4 @@
-// Tests ext/integrity against a model, and with several threads (under ThreadSanitizer).
+// Tests ext/common/integrity against a model, and with several threads (under ThreadSanitizer).
 
 #include <unistd.h>
 
@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "check.hpp"
-#include "integrity/strict_data.hpp"
+#include "common/integrity/strict_data.hpp"
 
 using namespace ycsbpy;
 using namespace ycsbpy::integrity;

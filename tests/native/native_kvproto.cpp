@@ -8,14 +8,14 @@
 #include <vector>
 
 #include "check.hpp"
-#include "engine/row_update.hpp"
-#include "kvproto/answers.hpp"
-#include "kvproto/commands.hpp"
-#include "kvproto/context.hpp"
-#include "kvproto/region_error.hpp"
-#include "tikv/backoff.hpp"
-#include "tikv/memcomparable.hpp"
-#include "tikv/verdict.hpp"
+#include "tikv/kvproto/answers.hpp"
+#include "tikv/kvproto/commands.hpp"
+#include "tikv/kvproto/context.hpp"
+#include "tikv/kvproto/region_error.hpp"
+#include "tikv/regions/backoff.hpp"
+#include "tikv/regions/memcomparable.hpp"
+#include "tikv/regions/verdict.hpp"
+#include "tikv/worker/row_update.hpp"
 
 using namespace ycsbpy;
 

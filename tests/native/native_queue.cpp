@@ -1,5 +1,5 @@
-// Tests ext/phase/operation_queue.hpp with one thread that fills the queue, and several that take from it. Each thread
-// sleeps until the queue wakes it, so a wake-up that is lost ends the test.
+// Tests ext/common/phase/operation_queue.hpp with one thread that fills the queue, and several that take from it. Each
+// thread sleeps until the queue wakes it, so a wake-up that is lost ends the test.
 
 #include <poll.h>
 
@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "check.hpp"
-#include "phase/operation_queue.hpp"
+#include "common/phase/operation_queue.hpp"
 
 using namespace ycsbpy;
 using namespace ycsbpy::engine;

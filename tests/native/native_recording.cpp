@@ -1,4 +1,4 @@
-// Tests ext/recording with sanitizers: bucket indexes, exact sums, merging, and the recorder.
+// Tests ext/common/recording with sanitizers: bucket indexes, exact sums, merging, and the recorder.
 
 #include <algorithm>
 #include <array>
@@ -12,10 +12,10 @@
 #include <vector>
 
 #include "check.hpp"
-#include "recording/hdr_counts.hpp"
-#include "recording/recorder.hpp"
-#include "recording/sample_text.hpp"
-#include "recording/samples.hpp"
+#include "common/recording/hdr_counts.hpp"
+#include "common/recording/recorder.hpp"
+#include "common/recording/sample_text.hpp"
+#include "common/recording/samples.hpp"
 
 using namespace ycsbpy;
 

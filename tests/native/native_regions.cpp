@@ -12,10 +12,10 @@
 #include <vector>
 
 #include "check.hpp"
-#include "generators/rng.hpp"
-#include "kvproto/context.hpp"
-#include "tikv/memcomparable.hpp"
-#include "tikv/region_map.hpp"
+#include "common/generators/rng.hpp"
+#include "tikv/kvproto/context.hpp"
+#include "tikv/regions/memcomparable.hpp"
+#include "tikv/regions/region_map.hpp"
 
 using namespace ycsbpy;
 using tikv::LedRegion;

@@ -9,8 +9,8 @@
 #include <thread>
 
 #include "codec_kit.hpp"
-#include "phase/phase_engine.cpp"
-#include "servers/server_engine.cpp"
+#include "common/phase/phase_engine.cpp"
+#include "servers/worker/server_engine.cpp"
 
 using namespace kit;
 using servers::Call;

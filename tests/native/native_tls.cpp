@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "check.hpp"
-#include "loop/link.hpp"
+#include "network/loop/link.hpp"
 
 using namespace ycsbpy;
 

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "codec_kit.hpp"
-#include "redis/codec.hpp"
+#include "servers/redis/codec.hpp"
 
 namespace kit {
 

@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "codec_kit.hpp"
-#include "mysql/session.hpp"
-#include "postgres/session.hpp"
+#include "servers/mysql/session.hpp"
+#include "servers/postgres/session.hpp"
 
 namespace kit {
 

@@ -1,4 +1,5 @@
-"""Compares the native operations byte for byte with ``oracle.py``, which implements ``ext/generators/drawing.md``."""
+"""Compares the native operations byte for byte with ``oracle.py``, which implements
+``ext/common/generators/drawing.md``."""
 
 from __future__ import annotations
 

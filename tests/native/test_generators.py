@@ -1,7 +1,7 @@
 """Tests of the drawn operations: kinds, fields, lengths, bytes and keys.
 
 ``test_key_choice.py`` tests which records are requested, and ``test_against_oracle.py`` compares every byte with
-``ext/generators/drawing.md``.
+``ext/common/generators/drawing.md``.
 """
 
 from __future__ import annotations
@@ -261,7 +261,7 @@ def mix64(z: int) -> int:
 
 
 def digest_of(op: Operation, names: list[str]) -> int:
-    """The digest of an operation as defined in ``ext/generators/digest.hpp``."""
+    """The digest of an operation as defined in ``ext/common/generators/digest.hpp``."""
     reads = op.kind in {READ, SCAN, READ_MODIFY_WRITE}
     field = (names.index(op.fields[0]) + 1 if op.fields else 0) if reads else MASK
     values = op.values or {}

@@ -152,8 +152,8 @@ def ycsb_ranks(theta: float, zeta: float) -> list[float]:
 
 
 def places_for(n: int, inserts: int, live: int, spare: int = 0) -> int:
-    """The number of places over which popular records are spread (see ``ext/generators/drawing.md``). YCSB's zipfian
-    distribution has one more."""
+    """The number of places over which popular records are spread (see ``ext/common/generators/drawing.md``). YCSB's
+    zipfian distribution has one more."""
     places = n + min(inserts, 9 * n) + spare
     while places < live:
         places *= 2
@@ -234,7 +234,7 @@ def test_deletes_do_not_flatten_zipfian() -> None:
 
 
 def place_of(n: int) -> list[int]:
-    """The position of each rank's record, by the definition in ``ext/generators/drawing.md``."""
+    """The position of each rank's record, by the definition in ``ext/common/generators/drawing.md``."""
     return [permuted(rank, n) for rank in range(n)]
 
 

@@ -1,4 +1,4 @@
-"""Compares ext/kvproto with protobuf: random messages in both directions, unknown fields, and damaged messages."""
+"""Compares ext/tikv/kvproto with protobuf: random messages in both directions, unknown fields, and damaged messages."""
 
 from __future__ import annotations
 

@@ -29,11 +29,11 @@
 #include <vector>
 
 #include "check.hpp"
-#include "engine/shared.hpp"
-#include "engine/worker.hpp"
 #include "engine_kit.hpp"
-#include "loop/reactor.hpp"
-#include "nullstore/null_stores.hpp"
+#include "network/loop/reactor.hpp"
+#include "tikv/nullstore/null_stores.hpp"
+#include "tikv/worker/shared.hpp"
+#include "tikv/worker/worker.hpp"
 
 namespace ycsbpy::virtual_time {
 

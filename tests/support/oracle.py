@@ -1,5 +1,5 @@
-"""A reference implementation of ``ext/generators/drawing.md`` in plain Python. The native code must draw the same
-operations.
+"""A reference implementation of ``ext/common/generators/drawing.md`` in plain Python. The native code must draw the
+same operations.
 
 It follows the sections and names of that page and was written without reading the C++ code. If the two differ, the page
 decides which is correct. It is written to be readable, not fast, and uses only the standard library.

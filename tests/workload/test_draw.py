@@ -1,4 +1,4 @@
-"""The ``draw`` object of scenarios follows ``ext/generators/drawing.md`` and the laws that it names."""
+"""The ``draw`` object of scenarios follows ``ext/common/generators/drawing.md`` and the laws that it names."""
 
 import bisect
 import math

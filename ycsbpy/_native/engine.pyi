@@ -238,7 +238,7 @@ class Engine(PhaseEngine):
         ``CoarseCounts``, and the number of failed requests."""
 
     def take_times(self) -> list[tuple[int, str, int]]:
-        """Where the time went since the last call: kind of operation, name and sum (``ext/engine/time_sums.hpp``).
+        """Where the time went since the last call: kind of operation, name and sum (``ext/tikv/worker/time_sums.hpp``).
         Rows with the same kind and name must be added."""
 
     def take_keys(self) -> list[tuple[bytes, int, int]]:
@@ -274,7 +274,7 @@ class Link:
 
 @final
 class ServerEngine(PhaseEngine):
-    """Runs one phase with a codec of ``ext/servers/codecs.cpp``. The threads call ``answer`` with the codec's
+    """Runs one phase with a codec of ``ext/servers/worker/codecs.cpp``. The threads call ``answer`` with the codec's
     questions. A connection is closed if a message has more than ``longest_message`` bytes."""
 
     def __init__(

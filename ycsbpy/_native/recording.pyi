@@ -1,4 +1,4 @@
-"""Latency histograms with the buckets of HdrHistogram (C++: ``ext/recording``).
+"""Latency histograms with the buckets of HdrHistogram (C++: ``ext/common/recording``).
 
 Histograms have a range from 1 ns to one hour and 3 significant digits. Larger values are counted as one hour, and also
 in `saturated`. The 33,792 counters have the same indexes as in the ``hdrhistogram`` package.

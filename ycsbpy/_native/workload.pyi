@@ -1,7 +1,8 @@
 """Everything that defines a workload natively: the operations, when they are due, and checks of the data.
 
-`OperationSource` draws the operations of YCSB workloads (C++: ``ext/generators``; definition: ``drawing.md`` there).
-`Schedule` knows when each one is due (``ext/pacing``). `StrictData` checks that no write was lost (``ext/integrity``).
+`OperationSource` draws the operations of YCSB workloads (C++: ``ext/common/generators``; definition: ``drawing.md``
+there). `Schedule` knows when each one is due (``ext/common/pacing``). `StrictData` checks that no write was lost
+(``ext/common/integrity``).
 
 `Turns`, `ClientLoop`, `StepSource`, `StepCall` and `DbCalls` are the path of an operation whose client is a coroutine.
 Each has a subclass in Python for what is rare.
@@ -93,7 +94,7 @@ class OperationSource:
         - `gaps` are records from `insertstart` on that a run leaves out, in order. They do not count in `insertcount`.
         - `shard` of `shards` is the part of the run for which operations are drawn. It determines the keys of inserts.
         - `go_ycsb_values` selects go-ycsb's values for `dataintegrity`, which are not those of Java YCSB.
-        - `numbers` has all fields of `WorkloadNumbers` (`ext/generators/workload_spec.hpp`).
+        - `numbers` has all fields of `WorkloadNumbers` (`ext/common/generators/workload_spec.hpp`).
         """
 
     def clone(self) -> OperationSource: ...
@@ -148,7 +149,7 @@ class OperationSource:
 
     @property
     def limit(self) -> int:
-        """End of the range of positions that can be drawn (see ``ext/generators/drawing.md``, section 4)."""
+        """End of the range of positions that can be drawn (see ``ext/common/generators/drawing.md``, section 4)."""
 
     @property
     def inserted(self) -> int:
@@ -167,7 +168,7 @@ class OperationSource:
         """Draw `count` operations without creating Python objects and return a 64-bit digest of all their bytes. With
         `row`, values are encoded as rows, as in the native driver. Inserts are acknowledged immediately. Releases the
         GIL. The sum of the digests of parts, modulo 2^64, is the digest of the whole. For the definition, see
-        ``ext/generators/digest.hpp``."""
+        ``ext/common/generators/digest.hpp``."""
 
 @final
 class DrawSource:

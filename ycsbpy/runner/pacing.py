@@ -4,7 +4,7 @@ The schedule is fixed before the phase begins, however slow the database is. Res
 was due, so it includes the delay caused by slow operations before it. Omitting that delay is called *coordinated
 omission* (Gil Tene, "How NOT to measure latency", 2013).
 
-The due times are computed in C++ (``ext/pacing``), so they are the same for the native engine and for clients in
+The due times are computed in C++ (``ext/common/pacing``), so they are the same for the native engine and for clients in
 Python."""
 
 from __future__ import annotations

@@ -16,7 +16,7 @@ runs in the native engine: no Python is executed for an operation.
     )
     ycsbpy.load(properties=properties, recordcount=100_000, threadcount=64)
 
-What each law is, exactly: ``ext/generators/drawing.md``.
+What each law is, exactly: ``ext/common/generators/drawing.md``.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""YCSB's core workload. Native code creates its operations (``ext/generators/drawing.md``)."""
+"""YCSB's core workload. Native code creates its operations (``ext/common/generators/drawing.md``)."""
 
 from __future__ import annotations
 

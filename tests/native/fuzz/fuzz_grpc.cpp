@@ -3,9 +3,9 @@
 #include <vector>
 
 #include "check.hpp"
-#include "grpc/message.hpp"
-#include "grpc/status.hpp"
 #include "input.hpp"
+#include "network/grpc/message.hpp"
+#include "network/grpc/status.hpp"
 
 using namespace ycsbpy::grpc;
 

@@ -1,8 +1,8 @@
 // Feeds several header blocks to one decoder.
 #include "check.hpp"
-#include "http2/hpack_decoder.hpp"
-#include "http2/hpack_encoder.hpp"
 #include "input.hpp"
+#include "network/http2/hpack_decoder.hpp"
+#include "network/http2/hpack_encoder.hpp"
 
 using namespace ycsbpy::http2;
 

@@ -6,9 +6,9 @@
 #include <vector>
 
 #include "check.hpp"
-#include "grpc/call.hpp"
-#include "http2/connection.hpp"
 #include "input.hpp"
+#include "network/grpc/call.hpp"
+#include "network/http2/connection.hpp"
 
 using namespace ycsbpy;
 using namespace ycsbpy::http2;

@@ -6,14 +6,14 @@
 
 #include "check.hpp"
 #include "input.hpp"
-#include "kvproto/answers.hpp"
-#include "kvproto/region_error.hpp"
-#include "kvproto/timestamps.hpp"
-#include "kvproto/transactions.hpp"
-#include "nullstore/answers.hpp"
-#include "tikv/memcomparable.hpp"
-#include "tikv/region_map.hpp"
-#include "tikv/verdict.hpp"
+#include "tikv/kvproto/answers.hpp"
+#include "tikv/kvproto/region_error.hpp"
+#include "tikv/kvproto/timestamps.hpp"
+#include "tikv/kvproto/transactions.hpp"
+#include "tikv/nullstore/answers.hpp"
+#include "tikv/regions/memcomparable.hpp"
+#include "tikv/regions/region_map.hpp"
+#include "tikv/regions/verdict.hpp"
 
 using namespace ycsbpy;
 

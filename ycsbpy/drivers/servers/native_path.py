@@ -31,7 +31,7 @@ __all__ = ["ServerPath"]
 _CLIENTS_PER_THREAD = 16
 """With fewer, a thread sleeps and wakes for most operations, and each needs more CPU."""
 _KEEP, _CLOSE, _RENEW = range(3)
-"""``After`` in ``ext/servers/context.hpp``."""
+"""``After`` in ``ext/servers/worker/context.hpp``."""
 
 
 class ServerPath(NativePath):

@@ -1,4 +1,4 @@
-"""The native driver. It runs whole phases in ``ext/engine``, without the GIL.
+"""The native driver. It runs whole phases in ``ext/tikv/worker``, without the GIL.
 
 For scenarios and other workloads that need each result, a thread of the engine serves single calls (``call_engine``).
 The client in pure Python, which this driver extends, only opens the cluster and answers rare questions about locks.

@@ -1,4 +1,4 @@
-"""etcd in the native engine (``ext/etcd``). Each thread has one connection to each member.
+"""etcd in the native engine (``ext/servers/etcd``). Each thread has one connection to each member.
 
 The driver's own channel finds out whether a member can serve, and logs in. The engine uses its token.
 """

@@ -1,5 +1,5 @@
-"""MongoDB's way into the native engine, whose codec is ``ext/mongodb/``. PyMongo still watches which server is the
-primary."""
+"""MongoDB's way into the native engine, whose codec is ``ext/servers/mongodb/``. PyMongo still watches which server is
+the primary."""
 
 from __future__ import annotations
 

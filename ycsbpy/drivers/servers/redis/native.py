@@ -1,4 +1,4 @@
-"""Redis in the native engine (``ext/redis/``). Each master of a cluster has a pool; the router finds them."""
+"""Redis in the native engine (``ext/servers/redis/``). Each master of a cluster has a pool; the router finds them."""
 
 from __future__ import annotations
 

@@ -43,7 +43,7 @@ class SqlPath(ServerPath):
         await self._driver.release_connections()
 
     def meaning(self, code: str, message: str) -> Result | None:
-        if code == "fewer_rows":  # from ``ext/sql/sql_session.hpp``
+        if code == "fewer_rows":  # from ``ext/servers/sql/sql_session.hpp``
             return self._driver.result_of_fewer_rows(self.table)
         number, _, sqlstate = code.partition("/")
         result = self._dialect.error_result(int(number), sqlstate, message)
@@ -52,7 +52,7 @@ class SqlPath(ServerPath):
         return result
 
     def answer(self, topic: str, words: Sequence[bytes]) -> Words:
-        """``ext/sql/statements.hpp`` has the questions."""
+        """``ext/servers/sql/statements.hpp`` has the questions."""
         dialect, statements, table = self._dialect, self._driver.statements, self.table
         if topic == "settings":
             prepared = STATEMENTS if dialect.names_statements else 0

@@ -1,0 +1,176 @@
+// Tracks which inserts of a run have completed, so that reads request only records that exist.
+//
+// Inserts are numbered in order but complete in any order. Readers need one number: the length of the prefix in which
+// every insert has completed. The counter must handle three cases that other load generators get wrong:
+// - two threads advance the prefix at the same time: no completion may be lost;
+// - an insert fails: the prefix must advance past it, but the record must never be read;
+// - an insert hangs for minutes while millions of later ones succeed: nothing may block or overflow.
+//
+// Completions are bits in a ring of words, set with one atomic instruction. The ring is never cleared. In even laps, a
+// one means "completed"; in odd laps, a zero does. So the final state of a lap is the initial state of the next one.
+// Any thread may advance the prefix with a compare-and-swap. Completions too far ahead for the ring are kept in an
+// ordered map behind a mutex, and move to the ring as the prefix advances. Failed inserts are kept in another map,
+// which readers check only if there are any.
+//
+// No completion is overlooked. A thread that completes an insert first sets the bit and then reads the prefix. A thread
+// that advances the prefix first changes it and then reads the next bit. With sequential consistency, at least one of
+// them sees the other's change. The same holds for `_spilled_words`.
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <atomic>
+#include <bit>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <mutex>
+#include <shared_mutex>
+
+#include "common/generators/runs.hpp"
+
+namespace ycsbpy {
+
+/// Offsets start at 0. All methods are thread-safe.
+template <std::size_t kWords>
+class AcknowledgedCounterOf {
+    static_assert(std::has_single_bit(kWords));
+
+  public:
+    /// `issued` offsets have been issued before.
+    explicit AcknowledgedCounterOf(std::uint64_t issued = 0) : _issued(issued) {}
+    AcknowledgedCounterOf(const AcknowledgedCounterOf&) = delete;
+    AcknowledgedCounterOf& operator=(const AcknowledgedCounterOf&) = delete;
+
+    /// Return the next offset.
+    std::uint64_t issue() noexcept { return _issued.fetch_add(1, std::memory_order_relaxed); }
+
+    [[nodiscard]] std::uint64_t issued() const noexcept { return _issued.load(std::memory_order_relaxed); }
+
+    /// All offsets below this one have completed.
+    [[nodiscard]] std::uint64_t prefix() const noexcept { return _prefix.load(std::memory_order_acquire); }
+
+    /// Report that the insert with this offset has completed, and whether it succeeded. Ignores offsets that were never
+    /// issued or have already completed.
+    void settle(std::uint64_t offset, bool ok) {
+        if (offset >= issued() || offset < prefix()) {
+            return;
+        }
+        if (!ok) {
+            add_failed(offset);  // before the bit, so that readers see the failure when the prefix passes it
+        }
+        const std::uint64_t word = offset / 64;
+        if (fits(word)) {
+            mark(word, bit_of(offset));
+        } else {
+            spill(offset);
+        }
+        advance();
+    }
+
+    [[nodiscard]] bool any_failed() const noexcept { return _failures.load(std::memory_order_acquire) != 0; }
+
+    [[nodiscard]] bool failed(std::uint64_t offset) const {
+        const std::shared_lock lock(_failed_mutex);
+        const auto found = _failed.find(offset / 64);
+        return found != _failed.end() && (found->second & bit_of(offset)) != 0;
+    }
+
+    /// The offsets start ≤ offset < stop whose inserts have failed. Below `prefix()`, the result is final.
+    [[nodiscard]] Runs failed_runs(std::uint64_t start, std::uint64_t stop) const {
+        Runs runs;
+        const std::shared_lock lock(_failed_mutex);
+        for (auto word = _failed.lower_bound(start / 64); word != _failed.end() && word->first <= stop / 64; ++word) {
+            for (std::uint64_t bits = word->second; bits != 0; bits &= bits - 1) {
+                const std::uint64_t offset = word->first * 64 + static_cast<std::uint64_t>(std::countr_zero(bits));
+                append_run(runs, std::max(offset, start), std::min(offset + 1, stop));
+            }
+        }
+        return runs;
+    }
+
+  private:
+    [[nodiscard]] static constexpr std::uint64_t bit_of(std::uint64_t offset) noexcept {
+        return std::uint64_t{1} << (offset % 64);
+    }
+    [[nodiscard]] static constexpr bool ends_are_ones(std::uint64_t word) noexcept { return (word / kWords) % 2 == 0; }
+
+    /// Whether a word can use its place in the ring: all offsets of the word one lap earlier must have completed.
+    [[nodiscard]] bool fits(std::uint64_t word) const noexcept { return word < _prefix.load() / 64 + kWords; }
+
+    void mark(std::uint64_t word, std::uint64_t bits) noexcept {
+        std::atomic<std::uint64_t>& place = _ring[word % kWords];
+        if (ends_are_ones(word)) {
+            place.fetch_or(bits);
+        } else {
+            place.fetch_and(~bits);
+        }
+    }
+
+    /// How many offsets in a row have completed from `prefix` on, up to the end of its word.
+    [[nodiscard]] std::uint64_t ended_from(std::uint64_t prefix) const noexcept {
+        const std::uint64_t word = prefix / 64;
+        const std::uint64_t bits = _ring[word % kWords].load();
+        const std::uint64_t ended = ends_are_ones(word) ? bits : ~bits;
+        return static_cast<std::uint64_t>(std::countr_one(ended >> (prefix % 64)));  // the shift fills with zeros
+    }
+
+    void advance() {
+        for (;;) {
+            if (_spilled_words.load() != 0) {
+                drain();
+            }
+            std::uint64_t prefix = _prefix.load();
+            const std::uint64_t ended = ended_from(prefix);
+            if (ended == 0) {
+                return;
+            }
+            _prefix.compare_exchange_strong(prefix, prefix + ended);  // if another thread was faster, try again
+        }
+    }
+
+    void spill(std::uint64_t offset) {
+        const std::lock_guard lock(_spill_mutex);
+        const std::uint64_t word = offset / 64;
+        if (fits(word)) {
+            mark(word, bit_of(offset));
+            return;
+        }
+        const auto [place, is_new] = _spill.try_emplace(word, 0);
+        place->second |= bit_of(offset);
+        if (is_new) {
+            _spilled_words.fetch_add(1);
+        }
+    }
+
+    void drain() {
+        const std::lock_guard lock(_spill_mutex);
+        while (!_spill.empty() && fits(_spill.begin()->first)) {
+            mark(_spill.begin()->first, _spill.begin()->second);
+            _spill.erase(_spill.begin());
+            _spilled_words.fetch_sub(1);
+        }
+    }
+
+    void add_failed(std::uint64_t offset) {
+        const std::lock_guard lock(_failed_mutex);
+        _failed[offset / 64] |= bit_of(offset);
+        _failures.fetch_add(1, std::memory_order_release);
+    }
+
+    // On separate cache lines, because every insert writes `_issued` and every read loads `_prefix`.
+    alignas(64) std::atomic<std::uint64_t> _issued;
+    alignas(64) std::atomic<std::uint64_t> _prefix{0};
+    std::atomic<std::uint64_t> _failures{0};
+    std::atomic<std::uint64_t> _spilled_words{0};
+    alignas(64) std::array<std::atomic<std::uint64_t>, kWords> _ring{};
+    std::mutex _spill_mutex;
+    std::map<std::uint64_t, std::uint64_t> _spill;  // word → its bits
+    mutable std::shared_mutex _failed_mutex;
+    std::map<std::uint64_t, std::uint64_t> _failed;  // word → its bits
+};
+
+/// Up to 65,536 inserts in flight need no mutex.
+using AcknowledgedCounter = AcknowledgedCounterOf<1024>;
+
+}  // namespace ycsbpy

@@ -1,0 +1,112 @@
+// Computes a 64-bit digest of drawn operations. It is used to compare machines, thread counts and versions, and in
+// benchmarks, where it keeps the compiler from removing the work.
+//
+// The digest of a range is the sum, modulo 2^64, of the digests of its operations. So the parts of a range can be
+// computed on different threads. Each operation is serialised as:
+// - six little-endian 64-bit words: number, kind, record, field (1 + the field that it reads, 0 for all fields, -1 if
+//   it does not read), scan length, number of values;
+// - the key;
+// - its row; or, for each value, the field and the length as 32-bit words, followed by the bytes.
+//
+// The result is padded with zeros to a multiple of 32 bytes, and its 64-bit words are distributed to four lanes. Each
+// lane has a sum of its words and a sum of these sums. The eight sums are multiplied by eight odd constants, added to
+// the number of bytes, and mixed.
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <cstring>
+#include <string_view>
+#include <vector>
+
+#include "common/generators/bytes.hpp"
+#include "common/generators/operation_source.hpp"
+
+namespace ycsbpy {
+
+class Digester {
+  public:
+    explicit Digester(const OperationSource& source) : _source(source) {}
+
+    /// Draw `count` operations from number `first` on and return their digest. Inserts are acknowledged immediately.
+    [[nodiscard]] std::uint64_t run(Domain domain, std::uint64_t first, std::uint64_t count, bool row) {
+        std::uint64_t digest = 0;
+        for (std::uint64_t done = 0; done < count;) {
+            const auto batch = static_cast<std::size_t>(std::min<std::uint64_t>(kBatch, count - done));
+            for (std::size_t i = 0; i < batch; ++i) {
+                _source.draw(domain, first + done + i, _ops[i]);
+                if (_ops[i].kind == OpKind::insert) {
+                    _source.keys().acknowledge(_ops[i].record, true);
+                }
+            }
+            for (std::size_t i = 0; i < batch; ++i) {
+                digest += checksum(row ? write<true>(_ops[i]) : write<false>(_ops[i]));
+            }
+            done += batch;
+        }
+        return digest;
+    }
+
+  private:
+    static constexpr std::size_t kBlock = 32;
+    static constexpr std::size_t kHeader = 48;
+    /// Drawing an operation is a long chain of dependent instructions, and so is writing its key. In batches, the CPU
+    /// can execute the chains of several operations in parallel.
+    static constexpr std::size_t kBatch = 32;
+
+    /// Serialise the operation to `_buffer`, followed by a block of zeros. Returns the size without the zeros.
+    template <bool kRow>
+    [[nodiscard]] std::size_t write(const Operation& op) {
+        reserve(kHeader + _source.key_room() + OperationSource::row_size(op) + 8 * op.values.size() + kBlock);
+        char* out = _buffer.data();
+        const auto field = op.reads ? static_cast<std::uint64_t>(op.read_field + 1) : ~std::uint64_t{0};
+        for (const std::uint64_t word : {op.number, static_cast<std::uint64_t>(op.kind), op.record, field,
+                                         op.scan_length, static_cast<std::uint64_t>(op.values.size())}) {
+            bytes::store64(out, word);
+            out += 8;
+        }
+        const std::string_view key(out, _source.write_key(op.record, out));
+        out += key.size();
+        if constexpr (kRow) {
+            out = _source.write_row(op, key, out);
+        } else {
+            for (const ValuePlan& plan : op.values) {
+                bytes::store64(out, plan.field | (std::uint64_t{plan.length} << 32));
+                out = _source.write_value(op, plan, key, out + 8);
+            }
+        }
+        std::memset(out, 0, kBlock);
+        return static_cast<std::size_t>(out - _buffer.data());
+    }
+
+    [[nodiscard]] std::uint64_t checksum(std::size_t size) const noexcept {
+        std::uint64_t sums[4] = {};
+        std::uint64_t sums_of_sums[4] = {};
+        for (std::size_t at = 0; at < size; at += kBlock) {
+#pragma GCC unroll 4
+            for (std::size_t lane = 0; lane < 4; ++lane) {
+                sums[lane] += bytes::load64(_buffer.data() + at + 8 * lane);
+                sums_of_sums[lane] += sums[lane];
+            }
+        }
+        std::uint64_t total = size;
+        for (std::uint64_t lane = 0; lane < 4; ++lane) {
+            total += sums[lane] * (mix64(2 * lane + 1) | 1) + sums_of_sums[lane] * (mix64(2 * lane + 2) | 1);
+        }
+        return mix64(total);
+    }
+
+    void reserve(std::size_t size) {
+        if (_buffer.size() < size) {
+            _buffer.resize(2 * size);
+        }
+    }
+
+    OperationSource _source;  // a copy, because each thread needs its own
+    std::array<Operation, kBatch> _ops;
+    std::vector<char> _buffer;
+};
+
+}  // namespace ycsbpy

@@ -1,0 +1,77 @@
+// The random choices of one operation of a scenario. The bindings check the arguments. Definition: drawing.md,
+// section 8.
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <vector>
+
+#include "common/generators/permutation.hpp"
+#include "common/generators/rng.hpp"
+#include "common/generators/values.hpp"
+#include "common/generators/zipfian.hpp"
+
+namespace ycsbpy {
+
+/// The Zipf distributions that were used last. Their constants take several times as long as a draw.
+class ZipfCache {
+  public:
+    [[nodiscard]] const ExactZipf& of(std::uint64_t n, double exponent) noexcept {
+        for (const ExactZipf& zipf : _known) {
+            if (zipf.ranks() == n && zipf.exponent() == exponent) {
+                return zipf;
+            }
+        }
+        ExactZipf& zipf = _known[_replaced++ % _known.size()];
+        if (zipf.exponent() != exponent) {
+            zipf = ExactZipf(exponent);
+        }
+        zipf.set_ranks(n);
+        return zipf;
+    }
+
+  private:
+    std::array<ExactZipf, 8> _known;
+    std::size_t _replaced = 0;
+};
+
+class Draws {
+  public:
+    void start(std::uint64_t seed, Domain domain, std::uint64_t number) noexcept {
+        _rng = StreamFamily(seed, domain).stream(number);
+    }
+
+    [[nodiscard]] std::uint64_t word() noexcept { return _rng.next(); }
+    [[nodiscard]] double random() noexcept { return unit(_rng.next()); }
+    [[nodiscard]] std::uint64_t uniform(std::uint64_t n) noexcept { return below(_rng.next(), n); }
+
+    /// The index of a weight. `sums` are the running sums of the weights; the last one is above 0.
+    [[nodiscard]] std::size_t weighted(const std::vector<double>& sums) noexcept {
+        const double u = random();
+        const auto found = std::ranges::partition_point(sums, [&](double sum) { return sum / sums.back() <= u; });
+        return static_cast<std::size_t>(found - sums.begin());
+    }
+
+    [[nodiscard]] std::uint64_t zipfian(ZipfCache& cache, std::uint64_t n, double exponent, bool scattered) noexcept {
+        const std::uint64_t rank = cache.of(n, exponent).rank(_rng) - 1;
+        return scattered ? Permutation(n).of(rank) : rank;
+    }
+
+    [[nodiscard]] std::uint64_t hotspot(std::uint64_t n, double data, double operations) noexcept {
+        const std::uint64_t hot = std::min(n, static_cast<std::uint64_t>(static_cast<double>(n) * data));
+        const bool is_hot = (random() < operations && hot > 0) || hot == n;
+        return is_hot ? uniform(hot) : hot + uniform(n - hot);
+    }
+
+    void fill(char* out, std::size_t length) noexcept {
+        values::fill_random(_rng, out, length);
+        _rng.skip(values::draws(length));
+    }
+
+  private:
+    SplitMix64 _rng{0, kGolden};
+};
+
+}  // namespace ycsbpy

@@ -1,0 +1,45 @@
+// The distribution for `requestdistribution=exponential`: newer records are requested more often.
+//
+// The rate is the same as in YCSB: with infinitely many records, `percentile` per cent of the requests would go to the
+// newest `frac` of the loaded records. YCSB draws again if the offset is beyond the oldest record. Here, the
+// distribution is truncated at the oldest record. This gives the same probabilities with only one draw. Definition:
+// drawing.md, section 3.
+#pragma once
+
+#include <cstdint>
+
+#include "common/generators/portable_math.hpp"
+#include "common/generators/rng.hpp"
+
+namespace ycsbpy {
+
+/// Caches the constant that depends on the number of records.
+class TruncatedExponential {
+  public:
+    /// `share` of the requests go to the newest `newest` records; 0 < share < 1, newest > 0.
+    TruncatedExponential(double share, double newest) noexcept : _rate(-portable::log(1 - share) / newest) {}
+
+    /// An offset in [0, n) from one draw; n > 0.
+    [[nodiscard]] std::uint64_t offset(std::uint64_t draw, std::uint64_t n) noexcept {
+        if (n != _n) {
+            _n = n;
+            const double length = _rate * static_cast<double>(n);
+            _mass = length < kWhole ? 1 - portable::exp(-length) : 1;
+        }
+        const double x = -portable::log(1 - unit(draw) * _mass) / _rate;
+        if (x >= 0x1p62) {
+            return n - 1;
+        }
+        const auto floor = static_cast<std::uint64_t>(portable::floor_to_integer(x));
+        return floor < n ? floor : n - 1;
+    }
+
+  private:
+    static constexpr double kWhole = 64;  ///< from here on, the mass is exactly 1 in double precision
+
+    double _rate;
+    double _mass = 0;
+    std::uint64_t _n = 0;
+};
+
+}  // namespace ycsbpy

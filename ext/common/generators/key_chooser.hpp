@@ -1,0 +1,170 @@
+// Chooses the record of an operation according to `requestdistribution`. Definition: drawing.md, section 4.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+
+#include "common/generators/exponential.hpp"
+#include "common/generators/key_names.hpp"
+#include "common/generators/live_keys.hpp"
+#include "common/generators/permutation.hpp"
+#include "common/generators/popular_places.hpp"
+#include "common/generators/portable_math.hpp"
+#include "common/generators/rng.hpp"
+#include "common/generators/workload_spec.hpp"
+#include "common/generators/zipfian.hpp"
+
+namespace ycsbpy {
+
+/// Each thread needs its own, because it caches constants that depend on the number of records.
+class KeyChooser {
+  public:
+    explicit KeyChooser(const WorkloadSpec& spec) noexcept
+        : _distribution(spec.requestdistribution),
+          _places(spec),
+          _hashed(_places.count()),
+          _loaded(spec.insertcount),
+          _hot(hot_records(spec)),
+          _hot_share(spec.hotspotopnfraction),
+          _exact_zipf(spec.zipfian_exponent),
+          _permuted(permuted_ranks()),
+          _exponential(exponential_of(spec)) {}
+
+    /// The position for operation `number`. Positions of failed inserts (holes) are drawn again, up to `kTries` times.
+    /// Then a loaded position is used, if one is left.
+    [[nodiscard]] std::uint64_t position(SplitMix64& rng, std::uint64_t number, LiveKeys& keys) {
+        const LiveKeys::Range live = keys.range();
+        if (live.size() == 0) {
+            return live.front;
+        }
+        std::uint64_t position = once(rng, number, live);
+        if (keys.any_holes()) [[unlikely]] {
+            for (int tries = 0; tries < kTries && keys.is_hole(position); ++tries) {
+                position = once(rng, ++number, live);  // only `sequential` uses the number
+            }
+            if (keys.is_hole(position)) {
+                if (live.front < _loaded) {
+                    return uniform(rng, loaded(live));
+                }
+                keys.count_chosen_hole();
+            }
+        }
+        return position;
+    }
+
+  private:
+    static constexpr int kTries = 100;
+
+    [[nodiscard]] static std::uint64_t floor(double x) noexcept {
+        return static_cast<std::uint64_t>(portable::floor_to_integer(x));
+    }
+
+    [[nodiscard]] static std::uint64_t hot_records(const WorkloadSpec& spec) noexcept {
+        return spec.requestdistribution == RequestDistribution::hotspot
+                   ? floor(static_cast<double>(spec.insertcount) * spec.hotspotdatafraction)
+                   : 0;
+    }
+
+    [[nodiscard]] static TruncatedExponential exponential_of(const WorkloadSpec& spec) noexcept {
+        if (spec.requestdistribution != RequestDistribution::exponential) {
+            return {0.5, 1};  // not used
+        }
+        const auto loaded = static_cast<double>(std::max<std::uint64_t>(1, spec.insertcount));
+        return {spec.exponential_percentile / 100, spec.exponential_frac * loaded};
+    }
+
+    [[nodiscard]] std::uint64_t once(SplitMix64& rng, std::uint64_t number, LiveKeys::Range live) noexcept {
+        switch (_distribution) {
+            case RequestDistribution::uniform:
+                return uniform(rng, loaded(live));
+            case RequestDistribution::zipfian:
+                return scrambled(rng, live);
+            case RequestDistribution::zipfian_exact:
+                return scattered(rng, live);
+            case RequestDistribution::latest:
+                return live.limit - _exact_zipf.rank(rng, live.size());
+            case RequestDistribution::hotspot:
+                return hotspot(rng, loaded(live));
+            case RequestDistribution::exponential:
+                return live.limit - 1 - _exponential.offset(rng.next(), live.size());
+            case RequestDistribution::sequential:
+                return live.front + number % loaded(live).size();
+        }
+        return uniform(rng, live);
+    }
+
+    /// The loaded records that still exist, or all live records if there are none. Distributions without a preference
+    /// for new records use only these, like YCSB.
+    [[nodiscard]] LiveKeys::Range loaded(LiveKeys::Range live) const noexcept {
+        return live.front < _loaded ? LiveKeys::Range{live.front, _loaded} : live;
+    }
+
+    [[nodiscard]] static std::uint64_t uniform(SplitMix64& rng, LiveKeys::Range range) noexcept {
+        return range.front + below(rng.next(), range.size());
+    }
+
+    /// Draw a rank from YCSB's distribution and hash it to a place.
+    [[nodiscard]] std::uint64_t scrambled(SplitMix64& rng, LiveKeys::Range live) noexcept {
+        fit_places(live);
+        return until_live(live, [&] { return _hashed.of(fnv64(_ycsb_zipfian.rank(rng.next()))); });
+    }
+
+    /// Draw a rank from the exact distribution. Each rank has its own place.
+    [[nodiscard]] std::uint64_t scattered(SplitMix64& rng, LiveKeys::Range live) noexcept {
+        fit_places(live);
+        return until_live(live, [&] {
+            const std::uint64_t rank = _exact_zipf.rank(rng, _places.count()) - 1;
+            return rank < permuted_ranks() ? _permuted.of(rank) : rank;
+        });
+    }
+
+    /// With a chosen exponent, the loaded records have the first ranks. A steep distribution would lose its shape if
+    /// these went to records that are not inserted yet.
+    [[nodiscard]] std::uint64_t permuted_ranks() const noexcept {
+        return _exact_zipf.exponent() == kTheta ? _places.count() : std::max<std::uint64_t>(1, _loaded);
+    }
+
+    void fit_places(LiveKeys::Range live) noexcept {
+        if (_places.fit(live.size())) [[unlikely]] {
+            _hashed = Modulo(_places.count());
+            _permuted = Permutation(permuted_ranks());
+        }
+    }
+
+    /// Draw places until one has a live record. After `kTries` draws, map the last place to a live record.
+    template <class DrawPlace>
+    [[nodiscard]] std::uint64_t until_live(LiveKeys::Range live, DrawPlace&& draw_place) const noexcept {
+        std::uint64_t place = 0;
+        for (int tries = 0; tries < kTries; ++tries) {
+            place = draw_place();
+            const std::uint64_t position = _places.position_from(live.front, place);
+            if (position < live.limit) [[likely]] {
+                return position;
+            }
+        }
+        return live.front + place % live.size();
+    }
+
+    [[nodiscard]] std::uint64_t hotspot(SplitMix64& rng, LiveKeys::Range range) const noexcept {
+        const std::uint64_t hot = std::min(_hot, range.size());
+        const LiveKeys::Range cold{range.front + hot, range.limit};
+        const double u = unit(rng.next());
+        if ((u < _hot_share && hot > 0) || cold.size() == 0) {
+            return uniform(rng, {range.front, cold.front});
+        }
+        return uniform(rng, cold);
+    }
+
+    RequestDistribution _distribution;
+    PopularPlaces _places;
+    Modulo _hashed;
+    std::uint64_t _loaded;
+    std::uint64_t _hot;
+    double _hot_share;
+    YcsbZipfian _ycsb_zipfian;
+    ExactZipf _exact_zipf;
+    Permutation _permuted;
+    TruncatedExponential _exponential;
+};
+
+}  // namespace ycsbpy

@@ -1,0 +1,49 @@
+// What follows the number in a key: letters up to the key's length, and the mark of an absent key. Definition:
+// drawing.md, section 4.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+
+#include "common/generators/bytes.hpp"
+#include "common/generators/operation.hpp"
+#include "common/generators/rng.hpp"
+#include "common/generators/workload_spec.hpp"
+#include "common/generators/zipfian.hpp"
+
+namespace ycsbpy {
+
+class KeyEndings {
+  public:
+    explicit KeyEndings(const WorkloadSpec& spec) noexcept
+        : _min(spec.minkeylength), _max(spec.maxkeylength), _is_zipfian(spec.zipfian_key_lengths) {
+        _zipf.set_ranks(_max - _min + 1);
+    }
+
+    /// Number of bytes that `append` may overwrite after the key.
+    [[nodiscard]] std::size_t room() const noexcept { return _max + sizeof(std::uint64_t); }
+
+    [[nodiscard]] bool has_any(std::uint64_t record) const noexcept { return _max != 0 || is_absent(record); }
+
+    /// Complete a key that has `size` bytes so far, and return its length. It does not depend on the seed, so that
+    /// every run finds the records of a load.
+    [[nodiscard]] std::size_t append(std::uint64_t record, char* key, std::size_t size) const noexcept {
+        SplitMix64 rng(mix64(record & ~kAbsent), kGolden);
+        const std::size_t length = _min + (_is_zipfian ? _zipf.rank(rng) - 1 : below(rng.next(), _zipf.ranks()));
+        for (std::size_t at = size; at < length; at += 8) {
+            bytes::store64(key + at, (rng.next() & 0x0F0F0F0F0F0F0F0F) + 0x6161616161616161);  // a to p
+        }
+        if (is_absent(record)) {
+            key[size++] = '-';
+        }
+        return length > size ? length : size;
+    }
+
+  private:
+    std::uint64_t _min;
+    std::uint64_t _max;
+    bool _is_zipfian;
+    ExactZipf _zipf;
+};
+
+}  // namespace ycsbpy

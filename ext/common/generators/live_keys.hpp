@@ -1,0 +1,138 @@
+// Tracks the records that exist during a run: a range of positions that inserts extend and deletes shorten.
+//
+// All threads of a run share one object. If several load generators share the run, each knows only the records that it
+// has inserted itself. Definition: drawing.md, sections 4 and 6.
+#pragma once
+
+#include <algorithm>
+#include <atomic>
+#include <cstdint>
+#include <iterator>
+#include <vector>
+
+#include "common/generators/acknowledged_counter.hpp"
+#include "common/generators/runs.hpp"
+#include "common/generators/shard_inserts.hpp"
+#include "common/generators/workload_spec.hpp"
+
+namespace ycsbpy {
+
+class LiveKeys {
+  public:
+    /// Positions front ≤ p < limit are live.
+    struct Range {
+        std::uint64_t front;
+        std::uint64_t limit;
+        [[nodiscard]] std::uint64_t size() const noexcept { return limit - front; }
+    };
+
+    explicit LiveKeys(const WorkloadSpec& spec)
+        : _insertstart(spec.insertstart),
+          _loaded(spec.insertcount),
+          _firstinsert(std::max(spec.recordcount, spec.firstinsert)),
+          _numbers(spec) {
+        std::uint64_t skipped = 0;
+        for (const auto& [start, stop] : spec.gaps) {
+            _after_gaps.push_back({start - _insertstart - skipped, stop});
+            skipped += stop - start;
+        }
+    }
+
+    [[nodiscard]] Range range() const noexcept {
+        const std::uint64_t front = _front.load(std::memory_order_acquire);  // first: never exceeds a later limit
+        return {front, limit()};
+    }
+
+    [[nodiscard]] std::uint64_t limit() const noexcept { return _loaded + _inserts.prefix(); }
+
+    /// Number of loaded records. Positions from this one on were inserted by the run.
+    [[nodiscard]] std::uint64_t loaded() const noexcept { return _loaded; }
+
+    [[nodiscard]] std::uint64_t record_at(std::uint64_t position) {
+        return position < _loaded ? loaded_record_at(position) : _firstinsert + _numbers.overall(position - _loaded);
+    }
+
+    /// The record that the next delete gets.
+    [[nodiscard]] std::uint64_t oldest() { return record_at(_front.load(std::memory_order_acquire)); }
+
+    [[nodiscard]] bool any_holes() const noexcept { return _inserts.any_failed(); }
+    [[nodiscard]] bool is_hole(std::uint64_t position) const {
+        return position >= _loaded && _inserts.failed(position - _loaded);
+    }
+
+    /// Count an operation that asks for a hole, because no other position was found.
+    void count_chosen_hole() noexcept { _chosen_holes.fetch_add(1, std::memory_order_relaxed); }
+    [[nodiscard]] std::uint64_t chosen_holes() const noexcept { return _chosen_holes.load(std::memory_order_relaxed); }
+
+    /// The record for the next insert.
+    [[nodiscard]] std::uint64_t take_insert() { return _firstinsert + _numbers.overall(_inserts.issue()); }
+
+    /// The record for the next delete: the oldest live record, which is removed from the range. If there is none,
+    /// returns the next record to be inserted and leaves the range unchanged.
+    [[nodiscard]] std::uint64_t take_delete() {
+        std::uint64_t front = _front.load(std::memory_order_acquire);
+        while (front < limit()) {
+            if (_front.compare_exchange_weak(front, front + 1, std::memory_order_acq_rel)) {
+                break;
+            }
+        }
+        return record_at(front);
+    }
+
+    /// Report the result of the insert of `record`. Ignores records that this run did not insert.
+    void acknowledge(std::uint64_t record, bool ok) {
+        if (record >= _firstinsert) {
+            _inserts.settle(_numbers.own(record - _firstinsert), ok);
+        }
+    }
+
+    [[nodiscard]] std::uint64_t inserted() const noexcept { return _inserts.issued(); }
+
+    // The inserts of this load generator are counted from 0, in the order in which they are issued.
+
+    /// The number of inserts before the first one that has not ended.
+    [[nodiscard]] std::uint64_t settled() const noexcept { return _inserts.prefix(); }
+
+    /// The inserts from `start` to before `stop` that were not acknowledged.
+    [[nodiscard]] Runs failed(std::uint64_t start, std::uint64_t stop) const {
+        return _inserts.failed_runs(start, stop);
+    }
+
+    /// The records of the inserts from `start` to before `stop`, also of those that are not issued yet.
+    [[nodiscard]] Runs records_of(std::uint64_t start, std::uint64_t stop) {
+        Runs records;
+        while (start < stop) {
+            const std::uint64_t record = _firstinsert + _numbers.overall(start);
+            const std::uint64_t count = std::min(stop - start, _numbers.consecutive_from(start));
+            append_run(records, record, record + count);
+            start += count;
+        }
+        return records;
+    }
+
+  private:
+    /// The first loaded record after a gap.
+    struct AfterGap {
+        std::uint64_t position;
+        std::uint64_t record;
+    };
+
+    [[nodiscard]] std::uint64_t loaded_record_at(std::uint64_t position) const noexcept {
+        if (_after_gaps.empty() || position < _after_gaps.front().position) [[likely]] {
+            return _insertstart + position;
+        }
+        const AfterGap& last = *std::prev(std::ranges::upper_bound(_after_gaps, position, {}, &AfterGap::position));
+        return last.record + (position - last.position);
+    }
+
+    std::uint64_t _insertstart;
+    std::uint64_t _loaded;
+    std::uint64_t _firstinsert;
+    std::vector<AfterGap> _after_gaps;
+    alignas(64) std::atomic<std::uint64_t> _front{0};
+    std::atomic<std::uint64_t> _chosen_holes{0};
+    AcknowledgedCounter _inserts;
+    ShardInserts _numbers;
+};
+
+}  // namespace ycsbpy

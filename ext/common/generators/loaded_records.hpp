@@ -1,0 +1,53 @@
+// Tracks how many records a load has written, so that an interrupted load can continue.
+#pragma once
+
+#include <algorithm>
+#include <atomic>
+#include <cstdint>
+
+#include "common/generators/acknowledged_counter.hpp"
+#include "common/generators/workload_spec.hpp"
+
+namespace ycsbpy {
+
+/// All methods are thread-safe. If several load generators share the load, only the records of this one count.
+class LoadedRecords {
+  public:
+    explicit LoadedRecords(const WorkloadSpec& spec)
+        : _shard(spec.shard), _shards(spec.shards), _batch(spec.batchsize) {}
+
+    /// Report the result of the insert of record `number`, counted from the first record of the whole load.
+    void acknowledge(std::uint64_t number, bool ok) {
+        const std::uint64_t own = (number / _batch - _shard) / _shards * _batch + number % _batch;
+        if (!ok) {
+            std::uint64_t first = _first_failed.load(std::memory_order_relaxed);
+            while (own < first && !_first_failed.compare_exchange_weak(first, own)) {
+            }
+        }
+        _written.settle(own, ok);
+    }
+
+    /// The number of records that were all written, in the order of the load. It stops before the first failed one.
+    [[nodiscard]] std::uint64_t count() const noexcept {
+        const std::uint64_t written =
+            _written.prefix();  // first, because a failure is stored before the prefix passes it
+        return std::min(written, _first_failed.load());
+    }
+
+    /// The number of records, in the order of the load, whose inserts have all ended, also if they have failed.
+    [[nodiscard]] std::uint64_t settled() const noexcept { return _written.prefix(); }
+
+    /// The failed inserts among those from `start` to before `stop`, counted as in `count`.
+    [[nodiscard]] Runs failed(std::uint64_t start, std::uint64_t stop) const {
+        return _written.failed_runs(start, stop);
+    }
+
+  private:
+    const std::uint64_t _shard;
+    const std::uint64_t _shards;
+    const std::uint64_t _batch;
+    AcknowledgedCounter _written{~std::uint64_t{0}};
+    std::atomic<std::uint64_t> _first_failed{~std::uint64_t{0}};
+};
+
+}  // namespace ycsbpy

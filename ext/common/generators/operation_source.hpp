@@ -1,0 +1,259 @@
+// Draws operations and writes their keys and values. Definition: drawing.md.
+//
+// `draw` determines an operation. It allocates no memory if the `Operation` object is reused. `write_key` and
+// `write_row` (or `write_value` for single values) then generate the bytes in the caller's memory. This works because a
+// SplitMix64 generator can skip the draws for a value's bytes.
+//
+// Each thread needs its own copy. Copies share the state of inserts and deletes (`LiveKeys`).
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "common/generators/key_chooser.hpp"
+#include "common/generators/key_endings.hpp"
+#include "common/generators/key_names.hpp"
+#include "common/generators/lengths.hpp"
+#include "common/generators/live_keys.hpp"
+#include "common/generators/loaded_records.hpp"
+#include "common/generators/mix.hpp"
+#include "common/generators/operation.hpp"
+#include "common/generators/rng.hpp"
+#include "common/generators/row_codec.hpp"
+#include "common/generators/values.hpp"
+#include "common/generators/workload_spec.hpp"
+
+namespace ycsbpy {
+
+/// What is known in advance about the operations that Python gives.
+struct GivenOutline {
+    std::vector<std::string> field_names;  ///< the configured ones come first
+    std::vector<Operation> examples;       ///< of the first operations, one for each kind and choice of fields
+};
+
+class OperationSource {
+  public:
+    /// Throws std::invalid_argument if the parameters are invalid or inconsistent.
+    explicit OperationSource(const WorkloadSpec& spec)
+        : _spec(checked(spec)),
+          _keys(std::make_shared<LiveKeys>(spec)),
+          _loaded(std::make_shared<LoadedRecords>(spec)),
+          _load(spec.seed, Domain::load),
+          _run(spec.seed, Domain::run),
+          _warmup(spec.seed, Domain::warmup),
+          _mix(spec.proportions),
+          _chooser(spec),
+          _scan_lengths(spec),
+          _field_lengths(spec),
+          _names(spec.keyprefix, spec.zeropadding, spec.key_order),
+          _endings(spec) {}
+
+    /// A source that draws nothing, and only writes the keys and values of given operations.
+    [[nodiscard]] static OperationSource for_given(std::vector<std::string> fields, bool blind_updates,
+                                                   std::shared_ptr<const GivenOutline> outline) {
+        WorkloadSpec spec;
+        spec.recordcount = spec.insertcount = spec.firstinsert = 1;
+        spec.proportions[0] = 1;
+        spec.fieldnames = std::move(fields);
+        spec.blindupdates = blind_updates;
+        OperationSource source(spec);
+        source._outline = std::move(outline);
+        return source;
+    }
+
+    /// Null if this source draws.
+    [[nodiscard]] const GivenOutline* outline() const noexcept { return _outline.get(); }
+
+    /// The name of each field by its number. Given operations may use more fields than are configured.
+    [[nodiscard]] const std::vector<std::string>& field_names() const noexcept {
+        return _outline == nullptr ? _spec->fieldnames : _outline->field_names;
+    }
+
+    /// Draw operation `number` of a domain. Inserts and deletes of the run and the warm-up advance the shared counters.
+    void draw(Domain domain, std::uint64_t number, Operation& op) {
+        op.number = number;
+        op.values.clear();
+        if (domain == Domain::load) {
+            const std::uint64_t record = _spec->insertstart + number;
+            SplitMix64 rng = _load.stream(record);
+            decide_insert(rng, record, op);
+            return;
+        }
+        SplitMix64 rng = (domain == Domain::run ? _run : _warmup).stream(number);
+        decide(_mix.choose(rng.next()), rng, number, op);
+    }
+
+    /// Draw operation `number` with the given kind instead of a random one. Used for batches, where all rows have the
+    /// kind of the first.
+    void draw_as(OpKind kind, Domain domain, std::uint64_t number, Operation& op) {
+        if (domain == Domain::load) {
+            draw(domain, number, op);
+            return;
+        }
+        op.number = number;
+        op.values.clear();
+        SplitMix64 rng = (domain == Domain::run ? _run : _warmup).stream(number);
+        rng.skip(1);  // the draw that would choose the kind
+        decide(kind, rng, number, op);
+    }
+
+    [[nodiscard]] std::size_t key_room() const noexcept { return _names.room() + _endings.room(); }
+
+    /// Write a record's key and return its length. `out` must have `key_room()` bytes; all of them may be overwritten.
+    [[nodiscard]] std::size_t write_key(std::uint64_t record, char* out) const noexcept {
+        const std::size_t size = _names.write(record & ~kAbsent, out);
+        return _endings.has_any(record) ? _endings.append(record, out, size) : size;
+    }
+
+    /// The key of an operation. It may be written to `room`, like that of `write_key`.
+    [[nodiscard]] std::string_view key_of(const Operation& op, char* room) const noexcept {
+        return op.is_given ? op.given_key() : std::string_view(room, write_key(op.record, room));
+    }
+
+    /// Write exactly `plan.length` bytes and return their end. The key is used only with `dataintegrity`.
+    char* write_value(const Operation& op, const ValuePlan& plan, std::string_view key, char* out) const noexcept {
+        if (op.is_given) {
+            return std::copy_n(op.given.data() + plan.state, plan.length, out);
+        }
+        if (_spec->dataintegrity) [[unlikely]] {
+            return values::fill_deterministic(key, _spec->fieldnames[plan.field], out, plan.length,
+                                              _spec->go_ycsb_values);
+        }
+        const auto filler = static_cast<std::size_t>(_spec->compressibility * static_cast<double>(plan.length));
+        char* const end = values::fill_random({plan.state + _value_offset, op.gamma}, out, plan.length - filler);
+        return std::fill_n(end, filler, ' ');
+    }
+
+    /// Give values other random bytes, and change nothing else. Later copies have the same seed.
+    void seed_values(std::uint64_t seed) noexcept { _value_offset = mix64(seed); }
+
+    /// Exact encoded size of the operation's values as one row.
+    [[nodiscard]] static std::size_t row_size(const Operation& op) noexcept {
+        std::size_t size = op.values.empty() ? 1 : 0;
+        for (const ValuePlan& plan : op.values) {
+            size += row::header_size(plan.field, plan.length) + plan.length;
+        }
+        return size;
+    }
+
+    /// Write exactly `row_size(op)` bytes and return their end.
+    char* write_row(const Operation& op, std::string_view key, char* out) const noexcept {
+        if (op.values.empty()) {
+            *out++ = row::kEmptyRow;
+        }
+        for (const ValuePlan& plan : op.values) {
+            out = write_value(op, plan, key, row::write_header(plan.field, plan.length, out));
+        }
+        return out;
+    }
+
+    /// Report the result of an insert: to the other copies, so that they read the record, or to `loaded`.
+    void acknowledge(Domain domain, const Operation& op, bool ok) {
+        if (domain == Domain::load) {
+            _loaded->acknowledge(op.number, ok);
+        } else {
+            _keys->acknowledge(op.record, ok);
+        }
+    }
+
+    [[nodiscard]] LoadedRecords& loaded() noexcept { return *_loaded; }
+    [[nodiscard]] LiveKeys& keys() noexcept { return *_keys; }
+    [[nodiscard]] const LiveKeys& keys() const noexcept { return *_keys; }
+    [[nodiscard]] const WorkloadSpec& spec() const noexcept { return *_spec; }
+
+  private:
+    [[nodiscard]] static std::shared_ptr<const WorkloadSpec> checked(const WorkloadSpec& spec) {
+        validate(spec);
+        return std::make_shared<const WorkloadSpec>(spec);
+    }
+
+    void decide(OpKind kind, SplitMix64& rng, std::uint64_t number, Operation& op) {
+        if (kind == OpKind::insert) {
+            decide_insert(rng, _keys->take_insert(), op);
+            return;
+        }
+        op.kind = kind;
+        op.gamma = rng.gamma();
+        op.scan_length = 0;
+        op.reads = false;
+        if (kind == OpKind::remove) {
+            op.record = _keys->take_delete();
+            return;
+        }
+        op.record = _keys->record_at(_chooser.position(rng, number, *_keys));
+        if (kind == OpKind::scan) {
+            op.scan_length = _scan_lengths.draw(rng);
+        }
+        if (kind != OpKind::update) {
+            op.reads = true;
+            op.read_field = _spec->readallfields ? kAllFields : static_cast<std::int32_t>(any_field(rng));
+        }
+        if (kind == OpKind::update || kind == OpKind::read_modify_write) {
+            decide_values(rng, _spec->writeallfields || _spec->writes_blindly(kind), op);
+        } else if (_spec->absentreadfraction > 0 && kind == OpKind::read) {
+            op.record |= unit(rng.next()) < _spec->absentreadfraction ? kAbsent : 0;
+        }
+    }
+
+    void decide_insert(SplitMix64& rng, std::uint64_t record, Operation& op) {
+        op.kind = OpKind::insert;
+        op.record = record;
+        op.gamma = rng.gamma();
+        op.scan_length = 0;
+        op.reads = false;
+        decide_values(rng, true, op);
+    }
+
+    void decide_values(SplitMix64& rng, bool all, Operation& op) {
+        std::uint32_t first = 0;
+        auto last = static_cast<std::uint32_t>(_spec->fieldnames.size());
+        if (!all) {
+            first = any_field(rng);
+            last = first + 1;
+        }
+        op.values.resize(last - first);
+        if (_field_lengths.is_constant()) [[likely]] {
+            const std::uint32_t length = _field_lengths.constant();
+            const std::uint64_t step = rng.gamma() * values::draws(length);
+            std::uint64_t state = rng.state();
+            for (ValuePlan& plan : op.values) {
+                plan = {state, first++, length};
+                state += step;
+            }
+            return;  // these are the operation's last draws
+        }
+        for (ValuePlan& plan : op.values) {
+            const std::uint32_t length = _field_lengths.draw(rng);
+            plan = {rng.state(), first++, length};
+            rng.skip(values::draws(length));
+        }
+    }
+
+    [[nodiscard]] std::uint32_t any_field(SplitMix64& rng) const noexcept {
+        return static_cast<std::uint32_t>(below(rng.next(), _spec->fieldnames.size()));
+    }
+
+    std::shared_ptr<const WorkloadSpec> _spec;
+    std::shared_ptr<LiveKeys> _keys;
+    std::shared_ptr<LoadedRecords> _loaded;
+    StreamFamily _load;
+    StreamFamily _run;
+    StreamFamily _warmup;
+    KindMix _mix;
+    KeyChooser _chooser;
+    ScanLengths _scan_lengths;
+    FieldLengths _field_lengths;
+    KeyNames _names;
+    KeyEndings _endings;
+    std::uint64_t _value_offset = 0;
+    std::shared_ptr<const GivenOutline> _outline;
+};
+
+}  // namespace ycsbpy

@@ -1,0 +1,70 @@
+// Maps popularity ranks to records, by way of "places". Definition: drawing.md, section 4.
+//
+// A rank is mapped to a place, and a place to a record. There are additional places for the records that the run is
+// expected to insert, so that inserts do not change which records are popular. A run with a time limit may expect many
+// more inserts than there are records, so that nearly all places would be empty. The number of places is therefore
+// limited to ten per loaded record, and doubles when there are more live records than places.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+
+#include "common/generators/portable_math.hpp"
+#include "common/generators/workload_spec.hpp"
+
+namespace ycsbpy {
+
+class PopularPlaces {
+  public:
+    explicit PopularPlaces(const WorkloadSpec& spec) noexcept
+        : _at_first(std::max<std::uint64_t>(1, spec.insertcount + expected_inserts(spec) + always_free(spec))),
+          _count(_at_first) {}
+
+    [[nodiscard]] std::uint64_t count() const noexcept { return _count; }
+
+    /// Adjust the number of places to `live` records. Returns whether the number has changed.
+    bool fit(std::uint64_t live) noexcept {
+        if (live <= _count && live >= _least) [[likely]] {
+            return false;
+        }
+        _count = _at_first;
+        while (_count < live) {
+            _count *= 2;
+        }
+        _least = _count == _at_first ? 0 : _count / 2 + 1;
+        return true;
+    }
+
+    /// The first position from `front` on that belongs to this place. Position p belongs to place p modulo `count()`.
+    [[nodiscard]] std::uint64_t position_from(std::uint64_t front, std::uint64_t place) const noexcept {
+        if (place >= front) [[likely]] {
+            return place;
+        }
+        return place + (front - place + _count - 1) / _count * _count;
+    }
+
+  private:
+    static constexpr std::uint64_t kMostPerRecord = 10;
+
+    /// YCSB's zipfian distribution has one extra place. It is needed here to make the same records popular.
+    [[nodiscard]] static std::uint64_t always_free(const WorkloadSpec& spec) noexcept {
+        return spec.requestdistribution == RequestDistribution::zipfian ? 1 : 0;
+    }
+
+    /// Twice the average number of inserts, like YCSB, but at most `kMostPerRecord - 1` per loaded record.
+    [[nodiscard]] static std::uint64_t expected_inserts(const WorkloadSpec& spec) noexcept {
+        const double proportion = spec.proportions[static_cast<std::size_t>(OpKind::insert)];
+        const double expected = static_cast<double>(spec.operationcount) * proportion * 2;
+        const bool no_end = spec.operationcount == 0 && proportion > 0;
+        const std::uint64_t inserts = no_end || expected >= static_cast<double>(kMaxRecords)
+                                          ? kMaxRecords
+                                          : static_cast<std::uint64_t>(portable::floor_to_integer(expected));
+        return std::min(inserts, (kMostPerRecord - 1) * spec.insertcount);
+    }
+
+    std::uint64_t _at_first;
+    std::uint64_t _count;
+    std::uint64_t _least = 0;  ///< with fewer live records, a doubled count must be reduced
+};
+
+}  // namespace ycsbpy

@@ -1,0 +1,184 @@
+// Numbers the inserts of a run that several load generators share. Definition: drawing.md, section 6.
+//
+// Each load generator runs one shard of the operations. The shards must insert different records, and together leave
+// no number out, but they cannot talk to each other. Each shard therefore draws the kinds of the operations of all
+// shards, which is cheap, and counts the inserts. It does this for a block of operations at a time, and keeps two
+// numbers for each block.
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <atomic>
+#include <bit>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <mutex>
+
+#include "common/generators/mix.hpp"
+#include "common/generators/rng.hpp"
+#include "common/generators/workload_spec.hpp"
+
+namespace ycsbpy {
+
+/// Translates between the number of an insert among those of this shard and its number among those of all shards. Both
+/// count from 0. All methods are thread-safe.
+class ShardInserts {
+  public:
+    static constexpr std::uint64_t kOther = ~std::uint64_t{0};
+
+    explicit ShardInserts(const WorkloadSpec& spec)
+        : _shards(spec.proportions[static_cast<std::size_t>(OpKind::insert)] > 0 ? spec.shards : 1),
+          _shard(spec.shard),
+          _batch(spec.batchsize),
+          _rows(spec.operationcount),
+          _inserts(KindMix(spec.proportions).share_of(OpKind::insert)),
+          _run(spec.seed, Domain::run) {}
+
+    /// The number among all inserts of this shard's insert `own`.
+    [[nodiscard]] std::uint64_t overall(std::uint64_t own) {
+        if (_shards == 1) [[likely]] {
+            return own;
+        }
+        if (own >= _counted.load(std::memory_order_acquire)) {
+            count_until(own);
+        }
+        const Block& block = at(last_block([own](const Block& each) { return each.own <= own; }));
+        return block.overall + (own - block.own);
+    }
+
+    /// How many of this shard's inserts from `own` on are known to have consecutive numbers. Call `overall(own)` first.
+    [[nodiscard]] std::uint64_t consecutive_from(std::uint64_t own) {
+        if (_shards == 1) {
+            return ~std::uint64_t{0};
+        }
+        const std::lock_guard lock(_mutex);
+        const std::size_t next = last_block([own](const Block& each) { return each.own <= own; }) + 1;
+        return (next == _blocks.load() ? _counted.load() : at(next).own) - own;
+    }
+
+    /// The reverse of `overall`; `kOther` if another shard inserts this record, or if it was not counted yet.
+    [[nodiscard]] std::uint64_t own(std::uint64_t overall) const noexcept {
+        if (_shards == 1) [[likely]] {
+            return overall;
+        }
+        const std::uint64_t counted = _counted.load(std::memory_order_acquire);
+        if (counted == 0 || overall < at(0).overall) {
+            return kOther;
+        }
+        const std::size_t index = last_block([overall](const Block& each) { return each.overall <= overall; });
+        const std::uint64_t own = at(index).own + (overall - at(index).overall);
+        const bool is_last = index + 1 == _blocks.load(std::memory_order_acquire);
+        return own < (is_last ? counted : at(index + 1).own) ? own : kOther;
+    }
+
+  private:
+    /// The first insert of this shard in a block of operations. Blocks without such an insert are left out.
+    struct Block {
+        std::uint64_t own;
+        std::uint64_t overall;
+    };
+
+    static constexpr std::uint64_t kOperations = 512;  ///< of each shard in a block
+    static constexpr std::size_t kFirstChunk = 64;     ///< blocks; each further chunk has twice as many
+
+    /// Count further blocks until this shard's insert `own` is in one.
+    void count_until(std::uint64_t own) {
+        const std::lock_guard lock(_mutex);
+        while (_counted.load(std::memory_order_relaxed) <= own) {
+            count_block();
+        }
+    }
+
+    void count_block() {
+        std::uint64_t end = _next + kOperations * _shards;
+        const std::uint64_t operations = _rows / _batch + (_rows % _batch != 0 ? 1 : 0);
+        if (_next < operations) {
+            end = std::min(end, operations);  // so that a complete run leaves no number out
+        }
+        std::uint64_t before = 0;  // inserts of the shards before this one
+        std::uint64_t own = 0;
+        std::uint64_t all = 0;
+        std::uint64_t shard = _next % _shards;
+        bool inserts = false;
+        for (std::uint64_t next = _next; next < end; ++next) {
+            inserts = _inserts.has(_run.stream(next * _batch).next());
+            before += inserts & (shard < _shard);
+            own += inserts & (shard == _shard);
+            all += inserts;
+            shard = shard + 1 == _shards ? 0 : shard + 1;
+        }
+        _next = end;
+        before *= _batch;
+        own *= _batch;
+        all *= _batch;
+        if (inserts && end == operations) {  // the last operation can have fewer rows
+            const std::uint64_t last = (end - 1) % _shards;
+            const std::uint64_t missing = operations * _batch - _rows;
+            before -= last < _shard ? missing : 0;
+            own -= last == _shard ? missing : 0;
+            all -= missing;
+        }
+        const std::uint64_t counted = _counted.load(std::memory_order_relaxed);
+        if (own != 0) {
+            append({counted, _overall + before});
+        }
+        _overall += all;
+        _counted.store(counted + own, std::memory_order_release);
+    }
+
+    // The blocks are in chunks that never move, so that other threads can read them while blocks are added.
+
+    void append(Block block) {
+        const std::size_t index = _blocks.load(std::memory_order_relaxed);
+        const std::size_t chunk = chunk_of(index);
+        if (_chunks[chunk] == nullptr) {
+            _chunks[chunk] = std::make_unique<Block[]>(kFirstChunk << chunk);
+        }
+        _chunks[chunk][index - first_of(chunk)] = block;
+        _blocks.store(index + 1, std::memory_order_release);
+    }
+
+    /// The index of the last block for which `is_before` is true; it is true for the first one. The search begins at
+    /// the end, because new records are requested most often.
+    template <class IsBefore>
+    [[nodiscard]] std::size_t last_block(IsBefore&& is_before) const noexcept {
+        std::size_t high = _blocks.load(std::memory_order_acquire);
+        std::size_t low = high - 1;
+        for (std::size_t step = 1; !is_before(at(low)); step *= 2) {
+            high = low;
+            low -= std::min(low, step);
+        }
+        while (high - low > 1) {
+            const std::size_t middle = low + (high - low) / 2;
+            (is_before(at(middle)) ? low : high) = middle;
+        }
+        return low;
+    }
+
+    [[nodiscard]] const Block& at(std::size_t index) const noexcept {
+        const std::size_t chunk = chunk_of(index);
+        return _chunks[chunk][index - first_of(chunk)];
+    }
+    [[nodiscard]] static constexpr std::size_t chunk_of(std::size_t index) noexcept {
+        return static_cast<std::size_t>(std::bit_width(index / kFirstChunk + 1)) - 1;
+    }
+    [[nodiscard]] static constexpr std::size_t first_of(std::size_t chunk) noexcept {
+        return kFirstChunk * ((std::size_t{1} << chunk) - 1);
+    }
+
+    const std::uint64_t _shards;
+    const std::uint64_t _shard;
+    const std::uint64_t _batch;
+    const std::uint64_t _rows;  ///< rows of the whole run; 0: it has no planned end
+    const KindMix::Share _inserts;
+    const StreamFamily _run;
+    std::array<std::unique_ptr<Block[]>, 56> _chunks;
+    std::atomic<std::size_t> _blocks{0};
+    std::atomic<std::uint64_t> _counted{0};  ///< inserts of this shard in the blocks
+    std::mutex _mutex;                       ///< for counting further blocks
+    std::uint64_t _next = 0;                 ///< the first operation that has not been counted
+    std::uint64_t _overall = 0;              ///< inserts of all shards before it
+};
+
+}  // namespace ycsbpy

@@ -1,0 +1,71 @@
+// Generates the bytes of values. Definition: drawing.md, section 5.
+//
+// Each draw gives eight new random bytes. Nothing is copied from a pool of bytes, so that a database cannot gain from
+// compression or deduplication across records.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <cstring>
+#include <string>
+#include <string_view>
+
+#include "common/generators/bytes.hpp"
+#include "common/generators/fill.hpp"
+#include "common/generators/key_names.hpp"
+#include "common/generators/rng.hpp"
+
+namespace ycsbpy::values {
+
+/// Number of draws that `length` bytes need.
+[[nodiscard]] constexpr std::uint64_t draws(std::uint64_t length) noexcept {
+    return (length + 7) / 8;
+}
+
+/// Write exactly `length` random bytes, starting with the next draw of `rng`. Returns their end.
+inline char* fill_random(SplitMix64 rng, char* out, std::size_t length) noexcept {
+    static const auto best = best_fill();
+    return best(rng.state(), rng.gamma(), out, length);
+}
+
+/// Write exactly `length` bytes that depend only on the key and the field, so that a reader can verify them
+/// (`dataintegrity`). Returns their end. Java YCSB and go-ycsb use different hashes: Java's String.hashCode, which is a
+/// signed number, and FNV-1a. Java's uses UTF-16 units and this function uses bytes, which is the same for ASCII.
+inline char* fill_deterministic(std::string_view key, std::string_view field, char* out, std::size_t length,
+                                bool as_go_ycsb) noexcept {
+    char* const end = out + length;
+    std::uint64_t hash = as_go_ycsb ? kFnvBasis : 0;
+    const auto append = [&](std::string_view text) {
+        for (const char c : text) {
+            if (out == end) {
+                return;
+            }
+            *out++ = c;
+            const auto byte = static_cast<unsigned char>(c);
+            hash = as_go_ycsb ? (hash ^ byte) * kFnvPrime : static_cast<std::uint32_t>(hash * 31 + byte);
+        }
+    };
+    append(key);
+    append(":");
+    append(field);
+    while (out != end) {
+        append(":");
+        const bool negative = !as_go_ycsb && hash >> 31 != 0;
+        const std::uint64_t magnitude = negative ? (std::uint64_t{1} << 32) - hash : hash;
+        char digits[decimal::kRoom];
+        const char* const digits_end = decimal::Digits(magnitude).write(digits);
+        append(negative ? "-" : "");
+        append({digits, digits_end});
+    }
+    return end;
+}
+
+/// Whether a value is what `fill_deterministic` writes. `room` has the length that it must have. With go-ycsb's keys,
+/// the first release of ycsbpy wrote the values of Java YCSB, so these are right too.
+[[nodiscard]] inline bool is_deterministic(std::string_view value, std::string_view key, std::string_view field,
+                                           std::string& room, bool as_go_ycsb) noexcept {
+    fill_deterministic(key, field, room.data(), room.size(), as_go_ycsb);
+    return value == room || (as_go_ycsb && is_deterministic(value, key, field, room, false));
+}
+
+}  // namespace ycsbpy::values

@@ -1,0 +1,128 @@
+// Two Zipfian distributions: YCSB's over a fixed 10^10 items, and an exact one over any number of ranks.
+//
+// YCSB draws a rank from 10^10 items, regardless of the size of the table, and hashes it to a record. Workloads A, B, E
+// and F do the same, so that results are comparable with published ones. The algorithm (Gray et al., SIGMOD 1994) needs
+// a sum over all items, which is a constant in YCSB.
+//
+// If the number of ranks changes (workload D, lengths), that sum would have to be recomputed. Rejection-inversion
+// (Hörmann and Derflinger, ACM TOMACS 6(3), 1996) is exact for any number of ranks and needs no sum, so it is used
+// there. Definitions: drawing.md, section 3.
+#pragma once
+
+#include <algorithm>
+#include <cmath>
+#include <cstdint>
+
+#include "common/generators/portable_math.hpp"
+#include "common/generators/rng.hpp"
+
+namespace ycsbpy {
+
+inline constexpr double kTheta = 0.99;
+inline constexpr double kMaxExponent = 100;
+
+/// Draws YCSB's rank (from 0), before hashing. Each rank uses one draw.
+class YcsbZipfian {
+  public:
+    YcsbZipfian() noexcept
+        : _zeta2(1 + portable::exp(kTheta * portable::log(0.5))),
+          _eta((1 - portable::exp((1 - kTheta) * portable::log(2 / kItems))) / (1 - _zeta2 / kZetaN)) {}
+
+    [[nodiscard]] std::uint64_t rank(std::uint64_t draw) const noexcept {
+        const double u = unit(draw);
+        const double uz = u * kZetaN;
+        if (uz < 1) {
+            return 0;
+        }
+        if (uz < _zeta2) {
+            return 1;
+        }
+        const double rank = kItems * portable::pow100(_eta * u - _eta + 1);
+        return static_cast<std::uint64_t>(static_cast<std::int64_t>(rank));  // positive, so truncation equals floor
+    }
+
+  private:
+    static constexpr double kItems = 10'000'000'001.0;
+    static constexpr double kZetaN = 26.46902820178302;
+
+    double _zeta2;
+    double _eta;
+};
+
+/// Draws ranks from 1 to n with a probability exactly proportional to rank^-exponent. Caches the constant that
+/// depends on n.
+class ExactZipf {
+  public:
+    ExactZipf() noexcept : ExactZipf(kTheta) {}
+    /// For 0 <= exponent <= kMaxExponent.
+    explicit ExactZipf(double exponent) noexcept
+        : _exponent(exponent),
+          _q(std::abs(1 - exponent) < kAlmostZero ? 0 : 1 - exponent),
+          _left(integral(1.5) - 1),
+          _shortcut(2 - inverse(integral(2.5) - density(2))) {}
+
+    [[nodiscard]] double exponent() const noexcept { return _exponent; }
+    [[nodiscard]] std::uint64_t ranks() const noexcept { return _n; }
+    void set_ranks(std::uint64_t n) noexcept {
+        _n = n;
+        _right = integral(static_cast<double>(n) + 0.5);
+    }
+
+    /// A rank in [1, n]; n > 0. Uses one draw or more.
+    [[nodiscard]] std::uint64_t rank(SplitMix64& rng, std::uint64_t n) noexcept {
+        if (n != _n) {
+            set_ranks(n);
+        }
+        return rank(rng);
+    }
+
+    /// A rank in [1, ranks()].
+    [[nodiscard]] std::uint64_t rank(SplitMix64& rng) const noexcept {
+        for (;;) {
+            const double y = _right + unit(rng.next()) * (_left - _right);
+            const double t = inverse(y);
+            const std::uint64_t k = clamp(t + 0.5, _n);
+            const auto kd = static_cast<double>(k);
+            if (kd - t <= _shortcut || y >= integral(kd + 0.5) - density(kd)) {
+                return k;
+            }
+        }
+    }
+
+  private:
+    static constexpr double kAlmostZero = 1e-6;  ///< dividing by less would lose too many digits
+
+    [[nodiscard]] double integral(double x) const noexcept {
+        if (_q == 0) {
+            return portable::log(x);
+        }
+        const double rise = portable::exp(_q * portable::log(x)) - 1;
+        return _exponent == kTheta ? rise * 100 : rise / _q;
+    }
+    [[nodiscard]] double inverse(double y) const noexcept {
+        if (_exponent == kTheta) {
+            return portable::pow100(1 + y * 0.01);
+        }
+        return portable::exp(_q == 0 ? y : portable::log(std::max(1 + y * _q, 0x1p-60)) / _q);
+    }
+    [[nodiscard]] double density(double x) const noexcept {
+        return portable::exp((_q == 0 ? -1 : -_exponent) * portable::log(x));
+    }
+
+    /// floor(x), limited to the range [1, n].
+    [[nodiscard]] static std::uint64_t clamp(double x, std::uint64_t n) noexcept {
+        if (!(x >= 1)) {
+            return 1;
+        }
+        return x >= 0x1p62 ? n : std::min(static_cast<std::uint64_t>(static_cast<std::int64_t>(x)), n);
+    }
+
+    double _exponent;
+    double _q;  ///< 1 - exponent
+    double _left;
+    double _shortcut;
+    double _right = 0;
+    std::uint64_t _n = 0;
+};
+
+}  // namespace ycsbpy

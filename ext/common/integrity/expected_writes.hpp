@@ -1,0 +1,134 @@
+// Decides which values a record may hold, from the logs of all runs on its table.
+//
+// Logs of runs one after the other are ordered by time: an acknowledged write replaces everything that earlier runs
+// have written. Runs at the same time are not ordered, because they may have run on machines with different clocks.
+// Each of them may have written last.
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <fstream>
+#include <optional>
+#include <span>
+#include <stdexcept>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "common/integrity/stamp.hpp"
+#include "common/integrity/write_log.hpp"
+
+namespace ycsbpy::integrity {
+
+/// The log of one run.
+class SavedLog {
+  public:
+    /// Throws std::runtime_error if the file cannot be read or is not a complete log.
+    explicit SavedLog(const std::string& path) {
+        std::ifstream file(path, std::ios::binary | std::ios::ate);
+        const auto size = static_cast<std::uint64_t>(std::max<std::streamoff>(0, file.tellg()));
+        file.seekg(0);
+        if (!file) {
+            throw std::runtime_error("it cannot be read");
+        }
+        if (size == 0) {
+            throw std::runtime_error("it is empty: its command has not ended, or it was killed");
+        }
+        if (!read(file, &_header, sizeof _header) || _header.magic != LogHeader::kMagic) {
+            throw std::runtime_error("it is not a log of acknowledged writes");
+        }
+        const std::uint64_t rest = size - sizeof _header;
+        const std::uint64_t entries = _header.records * sizeof(LastWrite);
+        if (_header.records > rest / sizeof(LastWrite) || _header.others > rest / sizeof(OtherWrite) ||
+            entries + _header.others * sizeof(OtherWrite) != rest) {
+            throw std::runtime_error("it is not complete");
+        }
+        _records.resize(_header.records);
+        _others.resize(_header.others);
+        if (!read(file, _records.data(), entries) || !read(file, _others.data(), _others.size() * sizeof(OtherWrite))) {
+            throw std::runtime_error("it cannot be read");
+        }
+    }
+
+    [[nodiscard]] const LogHeader& header() const noexcept { return _header; }
+    /// The number behind the last record that the run has written.
+    [[nodiscard]] std::uint64_t end() const noexcept { return _header.first + _header.records; }
+
+    [[nodiscard]] LastWrite last(std::uint64_t record) const noexcept {
+        const std::uint64_t place = record - _header.first;  // too large if the record is before the first one
+        return place < _records.size() ? _records[place] : LastWrite();
+    }
+    [[nodiscard]] std::span<const OtherWrite> others(std::uint64_t record) const {
+        const auto range = std::ranges::equal_range(_others, record, {}, &OtherWrite::record);
+        return {range.begin(), range.end()};
+    }
+
+  private:
+    static bool read(std::ifstream& file, void* out, std::uint64_t size) {
+        return static_cast<bool>(file.read(static_cast<char*>(out), static_cast<std::streamsize>(size)));
+    }
+
+    LogHeader _header;
+    std::vector<LastWrite> _records;
+    std::vector<OtherWrite> _others;
+};
+
+class ExpectedWrites {
+  public:
+    void add(SavedLog log) {
+        _logs.push_back(std::move(log));
+        std::ranges::stable_sort(_logs, {}, [](const SavedLog& one) { return one.header().began_ns; });
+    }
+
+    [[nodiscard]] bool empty() const noexcept { return _logs.empty(); }
+    [[nodiscard]] std::uint64_t end() const noexcept {
+        std::uint64_t last = 0;
+        for (const SavedLog& log : _logs) {
+            last = std::max(last, log.end());
+        }
+        return last;
+    }
+
+    /// The writes whose value a record may hold.
+    struct Allowed {
+        std::vector<Stamp> writes;
+        bool is_written = false;  ///< false if no logged run has certainly written the record
+    };
+
+    [[nodiscard]] Allowed allowed(std::uint64_t record) const {
+        Allowed all;
+        std::int64_t last_began = 0;  // the last run that has certainly written the record
+        for (const SavedLog& log : _logs) {
+            if (log.last(record).number() != 0) {
+                last_began = log.header().began_ns;
+                all.is_written = true;
+            }
+        }
+        for (const SavedLog& log : _logs) {
+            const LogHeader& run = log.header();
+            const LastWrite last = log.last(record);
+            const bool is_replaced = run.ended_ns < last_began;
+            if (last.number() != 0 && !is_replaced) {
+                all.writes.push_back({run.writer, record, last.number()});
+            }
+            for (const OtherWrite& other : log.others(record)) {
+                const bool is_last = other.number == last.number() && !is_replaced;  // sent again, then acknowledged
+                if (!is_last && (other.end == kNeverEnds || !is_replaced)) {
+                    all.writes.push_back({run.writer, record, other.number});
+                }
+            }
+        }
+        return all;
+    }
+
+    [[nodiscard]] bool has_writer(std::uint64_t writer) const noexcept {
+        return std::ranges::any_of(_logs, [&](const SavedLog& log) { return log.header().writer == writer; });
+    }
+
+  private:
+    std::vector<SavedLog> _logs;
+};
+
+}  // namespace ycsbpy::integrity

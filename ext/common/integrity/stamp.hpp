@@ -1,0 +1,129 @@
+// The stamp of a row, with `dataintegrity=strict`: who wrote it, for which record, and a checksum.
+//
+// It replaces the first 32 bytes of the row's first field. The checksum covers the whole row, so a changed byte is
+// found. The key follows from the number of the record, so a value that belongs to another key is found too.
+#pragma once
+
+#include <array>
+#include <bit>
+#include <cstddef>
+#include <cstdint>
+#include <cstring>
+#include <optional>
+#include <stdexcept>
+#include <string_view>
+
+#include "common/generators/bytes.hpp"
+#include "common/generators/rng.hpp"
+#include "common/generators/row_codec.hpp"
+
+namespace ycsbpy::integrity {
+
+/// Identifies one write.
+struct Stamp {
+    std::uint64_t writer = 0;  ///< a random number for each command that writes
+    std::uint64_t record = 0;
+    std::uint64_t number = 0;  ///< see `write_number`
+
+    [[nodiscard]] bool operator==(const Stamp&) const = default;
+};
+
+inline constexpr std::size_t kStampSize = 32;
+
+/// The sequence number of a write: the number of its operation and the phase, so that it is unique for its writer.
+[[nodiscard]] constexpr std::uint64_t write_number(std::uint64_t operation, Domain domain) noexcept {
+    return operation << 2 | static_cast<std::uint64_t>(domain);
+}
+
+/// A 64-bit checksum. Each change within one aligned word changes it; other changes do with a probability of
+/// 1 - 2^-64. Four words are processed side by side, because each multiplication takes several cycles.
+class Checksum {
+  public:
+    void add(std::string_view text) noexcept {
+        Lanes lanes = _lanes;  // a copy, which stays in registers
+        const char* at = text.data();
+        std::size_t left = text.size();
+        for (; left >= sizeof(Lanes); left -= sizeof(Lanes), at += sizeof(Lanes)) {
+            lanes.add(at);
+        }
+        std::array<char, sizeof(Lanes)> rest{};
+        std::memcpy(rest.data(), at, left);
+        lanes.add(rest.data());
+        lanes.a = mixed(lanes.a, text.size());
+        _lanes = lanes;
+    }
+
+    [[nodiscard]] std::uint64_t value() const noexcept {
+        return mix64(mix64(mix64(mix64(_lanes.a) ^ _lanes.b) ^ _lanes.c) ^ _lanes.d);
+    }
+
+  private:
+    [[nodiscard]] static std::uint64_t mixed(std::uint64_t lane, std::uint64_t word) noexcept {
+        return std::rotl((lane ^ word) * 0xBF58476D1CE4E5B9, 29);
+    }
+
+    /// Not an array, because compilers would use slower vector instructions for it.
+    struct Lanes {
+        std::uint64_t a = 1;
+        std::uint64_t b = 2;
+        std::uint64_t c = 3;
+        std::uint64_t d = 4;
+
+        void add(const char* block) noexcept {
+            a = mixed(a, bytes::load64(block));
+            b = mixed(b, bytes::load64(block + 8));
+            c = mixed(c, bytes::load64(block + 16));
+            d = mixed(d, bytes::load64(block + 24));
+        }
+    };
+
+    Lanes _lanes;
+};
+
+namespace detail {
+
+/// The place of the stamp in a row, or null if the first field is too short for one. Throws std::invalid_argument if
+/// the first field cannot be decoded.
+[[nodiscard]] inline const char* stamp_in(std::string_view row) {
+    row::Reader reader({reinterpret_cast<const unsigned char*>(row.data()), row.size()});
+    if (reader.done()) {
+        return nullptr;
+    }
+    const row::Field first = reader.next();
+    return first.value.size() < kStampSize ? nullptr : reinterpret_cast<const char*>(first.value.data());
+}
+
+[[nodiscard]] inline std::uint64_t checksum(std::string_view row, const char* stamp) noexcept {
+    const char* const place = stamp + kStampSize - 8;  // the checksum itself does not count
+    Checksum sum;
+    sum.add({row.data(), place});
+    sum.add({place + 8, row.data() + row.size()});
+    return sum.value();
+}
+
+}  // namespace detail
+
+/// Write the stamp into a complete row. The first field must have `kStampSize` bytes or more.
+inline void write_stamp(const Stamp& stamp, char* row, std::size_t size) {
+    const std::string_view whole{row, size};
+    char* const place = row + (detail::stamp_in(whole) - row);
+    bytes::store64(place, stamp.writer);
+    bytes::store64(place + 8, stamp.record);
+    bytes::store64(place + 16, stamp.number);
+    bytes::store64(place + 24, detail::checksum(whole, place));
+}
+
+/// Read the stamp of any value; nothing if it has none, or if a byte has changed since it was written.
+[[nodiscard]] inline std::optional<Stamp> read_stamp(std::string_view value) {
+    const char* place = nullptr;
+    try {
+        place = detail::stamp_in(value);
+    } catch (const std::invalid_argument&) {  // not a row
+    }
+    if (place == nullptr || bytes::load64(place + 24) != detail::checksum(value, place)) {
+        return std::nullopt;
+    }
+    return Stamp{bytes::load64(place), bytes::load64(place + 8), bytes::load64(place + 16)};
+}
+
+}  // namespace ycsbpy::integrity

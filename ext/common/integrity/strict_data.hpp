@@ -1,0 +1,131 @@
+// What an engine needs for `dataintegrity=strict`: it stamps and logs the writes, and checks the rows that are read.
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "common/integrity/expected_writes.hpp"
+#include "common/integrity/stamp.hpp"
+#include "common/integrity/write_log.hpp"
+
+namespace ycsbpy::integrity {
+
+/// A record whose content is wrong, or one that several writes may have written last. In the second case, `expected` is
+/// empty.
+struct Finding {
+    std::string key;
+    std::uint64_t region = 0;
+    std::uint64_t store = 0;
+    std::string expected;
+    std::string found;
+};
+
+/// The result of checking a row. Both texts are empty if it is correct.
+struct Difference {
+    std::string expected;
+    std::string found;
+    std::optional<std::uint64_t> owner;  ///< if the row is intact but belongs to another record: that record
+    bool is_uncertain = false;           ///< correct, but other writes would also have been
+};
+
+/// One object for all phases of a command. Thread-safe, except for `expect`.
+class StrictData {
+  public:
+    StrictData(std::uint64_t writer, std::uint64_t first_record, std::int64_t origin_ns)
+        : _writer(writer), _log(first_record, origin_ns) {}
+
+    [[nodiscard]] std::uint64_t writer() const noexcept { return _writer; }
+    [[nodiscard]] WriteLog& log() noexcept { return _log; }
+
+    /// Demand that the table contains the writes of an earlier run.
+    void expect(const std::string& path) { _expected.add(SavedLog(path)); }
+    [[nodiscard]] std::uint64_t expected_end() const noexcept { return _expected.end(); }
+    /// Records from this one on may be missing, if no log has them.
+    void set_loaded_end(std::uint64_t record) noexcept { _loaded_end = record; }
+
+    /// Put the stamp of a write into its row, which must be complete.
+    void stamp(std::uint64_t record, std::uint64_t number, char* row, std::size_t size) const {
+        write_stamp({_writer, record, number}, row, size);
+    }
+
+    /// Check the value of a record, which is null if there is none.
+    [[nodiscard]] Difference check(std::uint64_t record, const std::string_view* value) const {
+        std::optional<Stamp> read;
+        if (value != nullptr) {
+            read = read_stamp(*value);
+            if (!read) {
+                return {expected_text(record), "a damaged value", {}, false};
+            }
+            if (read->record != record) {
+                return {expected_text(record), name(*read), read->record, false};
+            }
+        }
+        if (_expected.empty()) {
+            return value != nullptr ? Difference() : Difference{"a record", "no record", {}, false};
+        }
+        const ExpectedWrites::Allowed allowed = _expected.allowed(record);
+        const bool is_allowed =
+            read ? std::ranges::any_of(allowed.writes, [&](const Stamp& one) { return one == *read; }) ||
+                       (!allowed.is_written && !_expected.has_writer(read->writer))
+                 : !allowed.is_written && record >= _loaded_end;
+        if (!is_allowed) {
+            return {expected_text(record), read ? found_text(*read) : "no record", {}, false};
+        }
+        return {{}, {}, {}, allowed.writes.size() + (allowed.is_written ? 0 : 1) > 1};
+    }
+
+    void add_finding(Finding finding) {
+        const std::lock_guard lock(_findings_mutex);
+        _findings.push_back(std::move(finding));
+    }
+    [[nodiscard]] std::vector<Finding> findings() {
+        const std::lock_guard lock(_findings_mutex);
+        return _findings;
+    }
+    [[nodiscard]] bool is_verifying() const noexcept { return !_expected.empty(); }
+
+  private:
+    [[nodiscard]] static std::string name(const Stamp& stamp) {
+        static constexpr std::array<std::string_view, 4> kPhases{"?", "load", "run", "warm-up"};
+        static constexpr std::string_view kDigits = "0123456789abcdef";
+        std::string writer;
+        for (int shift = 28; shift >= 0; shift -= 4) {
+            writer += kDigits[stamp.writer >> shift & 15];
+        }
+        return "operation " + std::to_string(stamp.number >> 2) + " of " + std::string(kPhases[stamp.number & 3]) +
+               " " + writer;
+    }
+
+    [[nodiscard]] std::string found_text(const Stamp& stamp) const {
+        return name(stamp) + (_expected.has_writer(stamp.writer) ? "" : ", whose log is missing here");
+    }
+
+    [[nodiscard]] std::string expected_text(std::uint64_t record) const {
+        const ExpectedWrites::Allowed allowed = _expected.allowed(record);
+        std::string text;
+        for (const Stamp& one : allowed.writes) {
+            text += (text.empty() ? "" : " or ") + name(one);
+        }
+        if (!allowed.is_written) {
+            text += text.empty() ? "an intact value" : " or an earlier value";
+        }
+        return text;
+    }
+
+    std::uint64_t _writer;
+    WriteLog _log;
+    ExpectedWrites _expected;
+    std::uint64_t _loaded_end = 0;
+    std::mutex _findings_mutex;
+    std::vector<Finding> _findings;
+};
+
+}  // namespace ycsbpy::integrity

@@ -1,0 +1,349 @@
+// When each operation of a phase is due.
+//
+// The planned rate is constant, or changes linearly in stages. Its integral is the number of operations that are
+// planned until a moment. With uniform arrivals, operation i is due when i operations are planned.
+//
+// Poisson arrivals are drawn from the seed and the second: a second has a Poisson number of operations, at independent
+// uniform positions among the planned ones. So the due time of operation i is the same in every thread and on every
+// machine. To find it quickly, the operations of a second are divided between its halves, and so on, until a part has
+// few. (The number in the first half is binomial: the number of ones among random bits.) See generators/drawing.md.
+#pragma once
+
+#include <algorithm>
+#include <cmath>
+#include <cstddef>
+#include <cstdint>
+#include <limits>
+#include <stdexcept>
+#include <utility>
+#include <vector>
+
+#include "common/generators/rng.hpp"
+#include "common/pacing/poisson.hpp"
+
+namespace ycsbpy::pacing {
+
+inline constexpr std::int64_t kSecond = 1'000'000'000;
+/// The due time of operations after the last stage.
+inline constexpr std::int64_t kNever = std::numeric_limits<std::int64_t>::max() / 2;
+/// An operation that begins this much after its due time is late: longer than the delays of a busy machine.
+inline constexpr std::int64_t kLateNs = 10'000'000;
+
+/// What happens to late operations.
+enum class CatchUp : std::uint8_t {
+    burst = 0,  ///< they begin at once
+    paced = 1,  ///< they begin in the distances of the schedule, at twice the speed
+    none = 2,   ///< they are dropped
+};
+
+/// A part of a phase in which the rate changes linearly. Rates are in operations per second.
+struct Stage {
+    double seconds = 0;
+    double from = 0;
+    double to = 0;
+};
+
+/// Times are nanoseconds since the start of the phase. Each thread needs a copy, because calls with Poisson arrivals
+/// keep the current part.
+class Schedule {
+  public:
+    Schedule() = default;
+
+    /// A constant rate: operation n is due at n * numerator / denominator.
+    Schedule(std::uint64_t numerator, std::uint64_t denominator) : _numerator(numerator), _denominator(denominator) {
+        if (numerator == 0 || denominator == 0) {
+            throw std::invalid_argument("a period has to be positive");
+        }
+        const double rate = static_cast<double>(denominator) / static_cast<double>(numerator) * 1e9;
+        _pieces.push_back({0, std::numeric_limits<double>::infinity(), 0, rate, 0});
+        _seconds = std::numeric_limits<std::int64_t>::max();
+    }
+
+    /// Throws std::invalid_argument if a stage is invalid or if no operations are planned.
+    explicit Schedule(const std::vector<Stage>& stages) : _exact(false) {
+        double at = 0;
+        for (const Stage& stage : stages) {
+            if (!(stage.seconds >= 0 && stage.from >= 0 && stage.to >= 0 && at + stage.seconds < 1e9)) {
+                throw std::invalid_argument(
+                    "a stage has no negative time or rate, and all of them take less than 1e9 s");
+            }
+            if (stage.seconds > 0) {
+                const double slope = (stage.to - stage.from) / stage.seconds;
+                _pieces.push_back({at, at + stage.seconds, _planned, stage.from, slope});
+                at += stage.seconds;
+                _planned += stage.seconds * (stage.from + stage.to) / 2;
+            }
+        }
+        if (!(_planned > 0)) {
+            throw std::invalid_argument("the stages plan no operations");
+        }
+        _end_ns = nanoseconds(at);
+        _seconds = static_cast<std::int64_t>(std::ceil(at));
+    }
+
+    /// Draw Poisson arrivals instead of uniform ones.
+    void arrive_randomly(std::uint64_t seed) {
+        _exact = false;
+        _random = true;
+        _seed = mix64(seed ^ mix64(kArrivals * kGolden));
+    }
+
+    [[nodiscard]] std::int64_t due_ns(std::uint64_t number) {
+        if (_exact) [[likely]] {
+            const Uint128 offset = static_cast<Uint128>(number) * _numerator / _denominator;
+            return static_cast<std::int64_t>(std::min<Uint128>(offset, kNever));
+        }
+        return _random ? random_due_ns(number) : planned_due_ns(number);
+    }
+
+    /// The number of operations that are due before a moment.
+    [[nodiscard]] std::uint64_t due_before(std::int64_t offset_ns) {
+        if (offset_ns <= 0) {
+            return 0;
+        }
+        if (_random) {
+            return random_due_before(offset_ns);
+        }
+        if (_exact) {
+            const Uint128 last = static_cast<Uint128>(offset_ns) * _denominator - 1;
+            return static_cast<std::uint64_t>(last / _numerator) + 1;
+        }
+        auto count = static_cast<std::uint64_t>(std::ceil(planned_at(static_cast<double>(offset_ns) / 1e9)));
+        while (count > 0 && planned_due_ns(count - 1) >= offset_ns) {
+            --count;
+        }
+        while (planned_due_ns(count) < offset_ns) {
+            ++count;
+        }
+        return count;
+    }
+
+    /// The time between an operation, which must be the last one that `due_ns` was called for, and the one before it.
+    [[nodiscard]] std::int64_t gap_before(std::uint64_t number) {
+        if (number == 0) {
+            return 0;
+        }
+        if (!_random) {
+            return due_ns(number) - due_ns(number - 1);
+        }
+        const std::size_t place = number - _first;
+        return place < _due.size() ? _due[place] - (place == 0 ? _part_begin_ns : _due[place - 1]) : 0;
+    }
+
+    /// The planned rate at a moment, in operations per second; 0 after the last stage.
+    [[nodiscard]] double rate_at(std::int64_t offset_ns) const {
+        const double at = static_cast<double>(std::max<std::int64_t>(offset_ns, 0)) / 1e9;
+        const Piece& piece = _pieces[piece_at(at)];
+        return at < piece.end ? piece.rate + piece.slope * (at - piece.begin) : 0;
+    }
+
+    /// The end of the last stage; `kNever` for a constant rate.
+    [[nodiscard]] std::int64_t end_ns() const noexcept { return _end_ns; }
+
+  private:
+    static constexpr std::uint64_t kFew = 24;      ///< operations of a part that is not divided
+    static constexpr std::uint64_t kArrivals = 4;  ///< like a `Domain`, so that arrivals have numbers of their own
+
+    /// Times are in seconds; `planned` operations precede it.
+    struct Piece {
+        double begin;
+        double end;
+        double planned;
+        double rate;
+        double slope;
+    };
+
+    [[nodiscard]] static std::int64_t nanoseconds(double seconds) noexcept {
+        return static_cast<std::int64_t>(seconds * 1e9 + 0.5);
+    }
+
+    [[nodiscard]] std::size_t piece_at(double at) const noexcept {
+        std::size_t i = 0;
+        while (i + 1 < _pieces.size() && _pieces[i + 1].begin <= at) {
+            ++i;
+        }
+        return i;
+    }
+
+    /// The number of operations that are planned until a moment.
+    [[nodiscard]] double planned_at(double at) const noexcept {
+        const Piece& piece = _pieces[piece_at(at)];
+        const double elapsed = std::min(at, piece.end) - piece.begin;
+        return piece.planned + elapsed * (piece.rate + piece.slope * elapsed / 2);
+    }
+
+    /// The reverse of `planned_at`. An operation that is planned for a pause is due at the end of the pause.
+    [[nodiscard]] std::int64_t when_planned(double planned) const noexcept {
+        std::size_t i = 0;
+        while (i + 1 < _pieces.size() && _pieces[i + 1].planned <= planned) {
+            ++i;
+        }
+        const Piece& piece = _pieces[i];
+        const double count = planned - piece.planned;
+        if (count <= 0) {
+            return nanoseconds(piece.begin);
+        }
+        const double rate = piece.rate;
+        const double elapsed =
+            piece.slope == 0 ? count / rate
+                             : 2 * count / (rate + std::sqrt(std::max(0.0, rate * rate + 2 * piece.slope * count)));
+        return nanoseconds(std::min(piece.begin + elapsed, piece.end));
+    }
+
+    [[nodiscard]] std::int64_t planned_due_ns(std::uint64_t number) const noexcept {
+        const auto planned = static_cast<double>(number);
+        return planned < _planned ? when_planned(planned) : kNever;
+    }
+
+    // ---- Poisson arrivals
+
+    /// A part of a second: the whole second, or a half of another part. `id` is 1 for the second, and 2 * id and
+    /// 2 * id + 1 for the halves of a part.
+    struct Part {
+        std::uint64_t first;  ///< number of its first operation
+        std::uint64_t count;
+        std::uint64_t id = 1;
+        double begin = 0;  ///< its place among the planned operations of the second, from 0 to 1
+        double size = 1;
+
+        [[nodiscard]] double middle() const noexcept { return begin + size / 2; }
+    };
+
+    [[nodiscard]] std::int64_t random_due_ns(std::uint64_t number) {
+        if (number - _first >= _due.size() && !find(number)) {
+            return kNever;
+        }
+        return _due[number - _first];
+    }
+
+    /// Make the part with this operation the current one. Returns false if there is no such operation.
+    [[nodiscard]] bool find(std::uint64_t number) {
+        if (number < _first || number >= _second_end) {
+            while (_before_second.back() <= number) {
+                if (!count_next_second()) {
+                    return false;
+                }
+            }
+            const auto behind = std::upper_bound(_before_second.begin(), _before_second.end(), number);
+            open_second(behind - _before_second.begin() - 1);
+            _rest.assign(1, whole_second());
+        }
+        while (_rest.back().first + _rest.back().count <= number) {
+            _rest.pop_back();
+        }
+        Part part = _rest.back();
+        _rest.pop_back();
+        while (part.count > kFew) {
+            const auto [left, right] = halves(part);
+            if (number < right.first) {
+                _rest.push_back(right);
+                part = left;
+            } else {
+                part = right;
+            }
+        }
+        _due = draw(part);
+        _first = part.first;
+        _part_begin_ns = when(part.begin);
+        return true;
+    }
+
+    [[nodiscard]] std::uint64_t random_due_before(std::int64_t offset_ns) {
+        const std::int64_t second = std::min(offset_ns / kSecond, _seconds);
+        while (static_cast<std::int64_t>(_before_second.size()) <= second + 1 && count_next_second()) {
+        }
+        if (second == _seconds) {
+            return _before_second.back();
+        }
+        Schedule other(*this);  // keeps the current part of this one
+        other.open_second(second);
+        Part part = other.whole_second();
+        while (part.count > kFew) {
+            const auto [left, right] = other.halves(part);
+            part = offset_ns <= other.when(part.middle()) ? left : right;
+        }
+        const std::vector<std::int64_t> due = other.draw(part);
+        return part.first +
+               static_cast<std::uint64_t>(std::lower_bound(due.begin(), due.end(), offset_ns) - due.begin());
+    }
+
+    /// Draw the number of operations of the next second. Returns false after the last stage.
+    [[nodiscard]] bool count_next_second() {
+        const auto second = static_cast<std::int64_t>(_before_second.size()) - 1;
+        if (second >= _seconds) {
+            return false;
+        }
+        const double planned = planned_at(static_cast<double>(second) + 1) - planned_at(static_cast<double>(second));
+        SplitMix64 random = stream(second, 0);
+        _before_second.push_back(_before_second.back() + poisson(planned, random));
+        return true;
+    }
+
+    void open_second(std::int64_t second) {
+        _second = second;
+        _second_begin = planned_at(static_cast<double>(second));
+        _second_size = planned_at(static_cast<double>(second) + 1) - _second_begin;
+        _second_end = _before_second[static_cast<std::size_t>(second) + 1];
+    }
+
+    [[nodiscard]] Part whole_second() const {
+        const std::uint64_t first = _before_second[static_cast<std::size_t>(_second)];
+        return {first, _second_end - first};
+    }
+
+    [[nodiscard]] std::pair<Part, Part> halves(const Part& part) const noexcept {
+        SplitMix64 random = stream(_second, part.id);
+        std::uint64_t left = 0;
+        std::uint64_t bits = part.count;
+        for (; bits >= 64; bits -= 64) {
+            left += count_bits(random.next());
+        }
+        left += bits == 0 ? 0 : count_bits(random.next() >> (64 - bits));
+        const double size = part.size / 2;
+        return {{part.first, left, 2 * part.id, part.begin, size},
+                {part.first + left, part.count - left, 2 * part.id + 1, part.middle(), size}};
+    }
+
+    /// The due times of a part, sorted.
+    [[nodiscard]] std::vector<std::int64_t> draw(const Part& part) const {
+        SplitMix64 random = stream(_second, part.id);
+        std::vector<std::int64_t> due(part.count);
+        for (std::int64_t& each : due) {
+            each = when(part.begin + unit(random.next()) * part.size);
+        }
+        std::sort(due.begin(), due.end());
+        return due;
+    }
+
+    /// The time of a place in the current second.
+    [[nodiscard]] std::int64_t when(double place) const noexcept {
+        const std::int64_t earliest = _second * kSecond;  // rounding must not move it to another second
+        return std::clamp(when_planned(_second_begin + place * _second_size), earliest, earliest + kSecond - 1);
+    }
+
+    [[nodiscard]] SplitMix64 stream(std::int64_t second, std::uint64_t id) const noexcept {
+        return {mix64(_seed + ((static_cast<std::uint64_t>(second) << 32) + id) * kGolden), kGolden};
+    }
+
+    std::uint64_t _numerator = 1;
+    std::uint64_t _denominator = 1;
+    bool _exact = true;  ///< a constant rate with uniform arrivals, computed with integers
+    bool _random = false;
+    std::vector<Piece> _pieces;
+    double _planned = 0;            ///< by all stages
+    std::int64_t _end_ns = kNever;  ///< of the last stage
+    std::int64_t _seconds = 0;      ///< that have operations
+
+    std::uint64_t _seed = 0;
+    std::vector<std::uint64_t> _before_second{0};  ///< operations before each second, as far as they were counted
+    std::int64_t _second = 0;                      ///< the current one
+    double _second_begin = 0;                      ///< operations planned before it
+    double _second_size = 0;                       ///< operations planned in it
+    std::uint64_t _second_end = 0;                 ///< number of the first operation after it
+    std::vector<Part> _rest;                       ///< later parts of the second; the next one is the last
+    std::uint64_t _first = 0;                      ///< number of the first operation of the current part
+    std::int64_t _part_begin_ns = 0;
+    std::vector<std::int64_t> _due;  ///< of the operations of the current part
+};
+
+}  // namespace ycsbpy::pacing

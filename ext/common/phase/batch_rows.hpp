@@ -1,0 +1,82 @@
+// The rows of a batch operation and the outcome of each row.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/phase/phase_client.hpp"
+
+namespace ycsbpy::engine {
+
+struct BatchRow {
+    Operation op;
+    std::string key;    ///< without the table's prefix
+    std::string value;  ///< the row that an update has read and will change
+    Outcome outcome = Outcome::ok;
+};
+
+struct Batch {
+    std::vector<BatchRow> rows;  ///< the first `count` are in use; the others keep their memory for reuse
+    std::size_t count = 0;
+    std::vector<std::uint32_t> parts;  ///< unfinished parts, as numbers of the worker's clients
+    std::string_view error;            ///< error of the row with the worst outcome
+    std::string detail;
+    Outcome error_of = Outcome::ok;
+    bool uncertain = false;  ///< an earlier attempt of a write may have been applied
+
+    void begin(std::size_t rows_of_it) {
+        count = rows_of_it;
+        if (rows.size() < count) {
+            rows.resize(count);
+        }
+        for (std::size_t i = 0; i < count; ++i) {
+            rows[i].outcome = Outcome::ok;
+            rows[i].value.clear();
+        }
+        error = {};
+        detail.clear();
+        error_of = Outcome::ok;
+        uncertain = false;
+    }
+
+    /// Sort rows by key. Rows with the same key keep the order in which they were drawn, so that the last write wins.
+    void sort() {
+        std::stable_sort(rows.begin(), rows.begin() + static_cast<std::ptrdiff_t>(count),
+                         [](const BatchRow& a, const BatchRow& b) { return a.key < b.key; });
+    }
+
+    void settle(const std::vector<std::uint32_t>& some, Outcome outcome, std::string_view name, std::string_view why) {
+        for (const std::uint32_t row : some) {
+            rows[row].outcome = outcome;
+        }
+        if (!name.empty() && outcome > error_of) {
+            error = name;
+            detail = why;
+            error_of = outcome;
+        }
+    }
+
+    /// Set the outcome of all rows, except those that do not exist.
+    void settle_all(Outcome outcome) {
+        for (std::size_t i = 0; i < count; ++i) {
+            rows[i].outcome = rows[i].outcome == Outcome::not_found ? Outcome::not_found : outcome;
+        }
+    }
+
+    /// Outcome of the whole batch. A write is `failed` only if none of its rows can have been written.
+    [[nodiscard]] Outcome outcome(bool is_write) const noexcept {
+        bool done = false;
+        Outcome worst = Outcome::ok;
+        for (std::size_t i = 0; i < count; ++i) {
+            done = done || rows[i].outcome == Outcome::ok;
+            worst = std::max(worst, rows[i].outcome);
+        }
+        return is_write && done && worst == Outcome::failed ? Outcome::unknown : worst;
+    }
+};
+
+}  // namespace ycsbpy::engine

@@ -1,0 +1,437 @@
+// The event loop of one thread, and what its clients do on each database: take an operation, wait until it is due,
+// begin it, watch its time limit, record its outcome, and stop.
+//
+// A client draws its operation itself, or takes it from the queue that Python fills. On the hot path, threads share
+// only the counter of operations, or that queue. Other threads read results between passes.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <queue>
+#include <string_view>
+#include <vector>
+
+#include "common/generators/operation_source.hpp"
+#include "common/phase/batch_rows.hpp"
+#include "common/phase/loop_thread.hpp"
+#include "common/phase/operation_queue.hpp"
+#include "common/phase/running_operations.hpp"
+#include "common/recording/samples.hpp"
+#include "network/loop/reactor.hpp"
+#include "network/loop/thread_clock.hpp"
+
+namespace ycsbpy::engine {
+
+/// Base class of the workers (CRTP). A `Client` is a `PhaseClient` with a `wait`, which is `nothing`, `due` or a state
+/// of the worker's own. `Shared` is a `SharedPhase` with a `plan`. The worker has these functions:
+///
+///     begin_operation(client, index, now)   sends the first request; the worker calls `end_operation` in the end
+///     timed_out(index, now)                 must end the operation, or `renew` it
+///     interrupt(client, index, now)         must end the operation
+///     serve(events)                         one pass: handles the events, calls `run_timers`, and sends; for
+///                                           the event `kQueueNews`, it calls `queue_has_nudged`
+///     flush_all(now)                        sends
+///     next_look_ns()                        when it wants a pass at the latest
+///     wind_up()                             closes the connections
+template <class Worker, class Client, class Shared>
+class ClientLoop : public LoopThread {
+  public:
+    void run() final {
+        const std::int64_t began = loop::now_ns();
+        const loop::ThreadTimes before = loop::thread_times();
+        begin_all();
+        self().starting();
+        while (self().has_work()) {
+            pass();
+        }
+        self().wind_up();
+        const loop::ThreadTimes after = loop::thread_times();
+        const std::lock_guard lock(_counts_mutex);
+        _load = {loop::now_ns() - began, after.cpu_ns - before.cpu_ns, after.waited_ns - before.waited_ns};
+    }
+
+  protected:
+    using Wait = decltype(Client::wait);
+
+    static constexpr std::uint64_t kQueueNews = ~std::uint64_t{0} - 2;
+
+    ClientLoop(Shared& shared, std::uint32_t number, const OperationSource& source, std::uint64_t clients)
+        : LoopThread(shared, shared.plan),
+          _shared(shared),
+          _plan(shared.plan),
+          _number(number),
+          _source(source),
+          _clients(clients),
+          _operations(_clients),
+          _key_room(source.key_room()) {
+        for (std::size_t i = 0; i < _clients.size(); ++i) {
+            _clients[i].batch = _plan.batch_size > 1 ? std::make_shared<Batch>() : nullptr;
+        }
+        if (_plan.queue != nullptr) {
+            _queue = &_plan.queue->add_reader(clients);
+            _reactor.add(_queue->nudge().fd(), loop::kReadable, kQueueNews);
+        }
+    }
+
+    // ---- what a worker may replace
+
+    void starting() {}
+    [[nodiscard]] bool has_work() const noexcept { return _running != 0; }
+    /// The rows of a batch were drawn, and its time has not begun.
+    static void drawn(Batch&) {}
+    /// From now on, no operation begins.
+    void stopping() {}
+    /// A timer of the worker's own has ended (`set_timer`).
+    void timer_rang(Client&, std::uint32_t, std::int64_t) {}
+
+    // ---- the loop
+
+    void pass() {
+        wait_for_writer();
+        const auto events = _reactor.wait(wake_at());
+        const std::lock_guard lock(_counts_mutex);
+        self().serve(events);
+    }
+
+    void queue_has_nudged() const noexcept { _queue->nudge().take(); }
+
+    void run_timers(std::int64_t now) {
+        const bool forced = _shared.stop.load(std::memory_order_relaxed) == static_cast<int>(Stop::at_once);
+        if (is_stopped(now) && !_told_stop) {
+            _told_stop = true;
+            end_waiting();
+            self().stopping();
+        }
+        if (forced && !_told_forced) {
+            _told_forced = true;
+            interrupt_all(now);
+        }
+        if (has_queue_news()) {
+            use_queue_news();
+        }
+        while (!_timers.empty() && _timers.top().at <= now) {
+            const Timer timer = _timers.top();
+            _timers.pop();
+            Client& client = _clients[timer.client];
+            if (client.turn != timer.turn) {
+                continue;
+            }
+            if (client.wait == Wait::due) {
+                --_waiting_due;
+                begin(timer.client, now);
+            } else {
+                self().timer_rang(client, timer.client, now);
+            }
+        }
+        while (_operations.oldest() != kNoClient && _clients[_operations.oldest()].deadline_ns <= now) {
+            self().timed_out(_operations.oldest(), now);
+        }
+    }
+
+    /// Whether no new operation may begin.
+    [[nodiscard]] bool is_stopped(std::int64_t now) const noexcept {
+        return _shared.stop.load(std::memory_order_relaxed) != 0 ||
+               (_plan.deadline_ns >= 0 && now >= _plan.deadline_ns);
+    }
+
+    void set_timer(Client& client, std::uint32_t index, std::int64_t at, Wait wait) {
+        client.wait = wait;
+        _timers.push({at, index, ++client.turn});
+    }
+
+    /// Give a running operation its whole time limit again.
+    void renew(Client& client, std::uint32_t index, std::int64_t now) noexcept {
+        _operations.remove(index);
+        client.deadline_ns = now + _plan.timeout_ns;
+        _operations.add(index);
+    }
+
+    /// Record the outcome, and let the client take its next operation.
+    void end_operation(Client& client, std::uint32_t index, Outcome outcome, std::string_view error,
+                       std::string_view detail, std::int64_t now) {
+        const std::uint8_t kind = _plan.recorded_kind(client.op);
+        _recorder.record(kind, static_cast<std::size_t>(outcome), client.intended_ns, client.start_ns, now);
+        if (client.op.kind == OpKind::read_modify_write && client.batch == nullptr) {
+            record_inner(client, static_cast<std::size_t>(outcome), now);
+        }
+        _ended_ns = now;
+        _operations.remove(index);
+        if (outcome == Outcome::failed || outcome == Outcome::unknown) {
+            _errors.add(kind, static_cast<int>(outcome), error, detail);
+        }
+        acknowledge_all(client, outcome);
+        client.wait = Wait::nothing;
+        ++client.turn;
+        take(index);
+    }
+
+    Shared& _shared;
+    const decltype(Shared::plan)& _plan;
+    std::uint32_t _number;
+    OperationSource _source;
+    ClientList<Client> _clients;
+    RunningOperations<Client> _operations;
+    std::uint64_t _running = 0;
+    loop::Reactor _reactor;
+    std::vector<char> _key_room;
+    bool _told_stop = false;
+    bool _told_forced = false;
+
+  private:
+    static constexpr std::uint64_t kMostDropped = 10'000;  ///< late operations that a client drops at a time
+
+    struct Timer {
+        std::int64_t at;
+        std::uint32_t client;
+        std::uint64_t turn;
+        bool operator>(const Timer& other) const noexcept { return at > other.at; }
+    };
+
+    [[nodiscard]] Worker& self() noexcept { return static_cast<Worker&>(*this); }
+
+    /// The first pass: all clients begin their first operation.
+    void begin_all() {
+        const std::lock_guard lock(_counts_mutex);
+        _running = _clients.size();
+        for (std::uint32_t client = 0, all = static_cast<std::uint32_t>(_clients.size()); client < all; ++client) {
+            take(client);
+        }
+        self().flush_all(loop::now_ns());
+    }
+
+    /// Wait while the queue of samples is full, unless the phase is ending.
+    void wait_for_writer() const {
+        while (_plan.samples != nullptr && _plan.samples->is_full() && !is_stopped(loop::now_ns())) {
+            _plan.samples->wait_for_room();
+        }
+    }
+
+    [[nodiscard]] std::int64_t wake_at() noexcept {
+        std::int64_t at = has_queue_news() ? 0 : self().next_look_ns();
+        const auto earlier = [&at](std::int64_t other) { at = std::min(at, other); };
+        if (!_timers.empty()) {
+            earlier(_timers.top().at);
+        }
+        if (_operations.oldest() != kNoClient) {
+            earlier(_clients[_operations.oldest()].deadline_ns);
+        }
+        if (_plan.deadline_ns >= 0 && _waiting_due != 0) {
+            earlier(_plan.deadline_ns);
+        }
+        return at;
+    }
+
+    /// End all clients that wait to begin their next operation.
+    void end_waiting() {
+        for (std::uint32_t index = 0; index < _clients.size(); ++index) {
+            if (_clients[index].wait == Wait::due) {
+                --_waiting_due;
+                never_begun(_clients[index]);
+            }
+        }
+    }
+
+    void interrupt_all(std::int64_t now) {
+        for (std::uint32_t index = 0; index < _clients.size(); ++index) {
+            Client& client = _clients[index];
+            if (client.wait != Wait::nothing && client.wait != Wait::due) {
+                self().interrupt(client, index, now);
+            }
+        }
+    }
+
+    // ---- beginning operations
+
+    /// Draw the client's next operation. All rows of a batch have the kind of operation drawn for the first row.
+    void draw(Client& client, std::uint64_t number) {
+        if (client.batch == nullptr) {
+            _source.draw(_plan.domain, number, client.op);
+            return;
+        }
+        Batch& batch = *client.batch;
+        const std::uint64_t first = number * _plan.batch_size;
+        batch.begin(static_cast<std::size_t>(std::min(_plan.batch_size, _plan.count - first)));
+        _source.draw(_plan.domain, first, batch.rows[0].op);
+        client.op = batch.rows[0].op;
+        for (std::size_t i = 0; i < batch.count; ++i) {
+            BatchRow& row = batch.rows[i];
+            if (i != 0) {
+                _source.draw_as(client.op.kind, _plan.domain, first + i, row.op);
+            }
+            row.key.assign(_key_room.data(), _source.write_key(row.op.record, _key_room.data()));
+        }
+        self().drawn(batch);
+    }
+
+    /// Returns false if the client has ended instead.
+    [[nodiscard]] bool draw_next(Client& client, OperationHead& head) {
+        head.number = _told_stop ? kNoCount : _shared.take();
+        if (head.number == kNoCount) {
+            end_client(client);
+            return false;
+        }
+        draw(client, head.number);
+        return true;
+    }
+
+    /// Returns false if the client has ended instead, or waits for Python.
+    [[nodiscard, gnu::noinline]] bool take_given(Client& client, std::uint32_t index, OperationHead& head) {
+        using Taken = OperationQueue::Taken;
+        const bool has_stopped = _told_stop || _shared.stop.load(std::memory_order_relaxed) != 0;
+        const Taken taken = has_stopped ? Taken::none_left : _queue->take(client, index, head);
+        if (taken == Taken::none_left) {
+            end_client(client);
+        } else if (taken == Taken::none_yet) {
+            wait_for_news(client);
+            _idle.push_back(index);
+        } else if (client.batch != nullptr) {
+            self().drawn(*client.batch);
+        }
+        return taken == Taken::one;
+    }
+
+    void end_client(Client& client) noexcept {
+        client.wait = Wait::nothing;
+        --_running;
+    }
+
+    /// Like a client whose operation is not due, but without a timer.
+    void wait_for_news(Client& client) noexcept {
+        client.wait = Wait::due;
+        ++client.turn;
+        ++_waiting_due;
+    }
+
+    [[nodiscard]] bool has_queue_news() const noexcept { return _queue != nullptr && _queue->has_news(); }
+
+    /// Continue the clients that have waited for their key, and those that have waited for Python.
+    [[gnu::noinline]] void use_queue_news() {
+        const std::vector<std::uint32_t> in_turn = _queue->take_news();
+        if (_told_stop) {  // `end_waiting` has ended them
+            return;
+        }
+        for (const std::uint32_t index : in_turn) {
+            --_waiting_due;
+            begin(index, loop::now_ns());
+        }
+        for (std::size_t left = _idle.size(); left != 0 && _idle.size() == left; --left) {  // until one finds nothing
+            const std::uint32_t index = _idle.back();
+            _idle.pop_back();
+            --_waiting_due;
+            take(index);
+        }
+    }
+
+    [[nodiscard]] bool has_recorded_times() const noexcept { return _queue != nullptr && _plan.queue->has_times(); }
+
+    [[nodiscard]] std::int64_t start_ns(const OperationHead& head, std::int64_t due, std::int64_t now) {
+        if (has_recorded_times()) {
+            return _pacer.start_after([&head] { return head.gap_ns; }, due, now);
+        }
+        return _pacer.start_ns(head.number, due, now);
+    }
+
+    void take(std::uint32_t index) {
+        Client& client = _clients[index];
+        OperationHead head;
+        for (std::uint64_t dropped = 0;; ++dropped) {
+            if (!(_queue == nullptr ? draw_next(client, head) : take_given(client, index, head))) {
+                return;
+            }
+            const std::int64_t now = loop::now_ns();
+            std::int64_t start = now;
+            if (_plan.paced && !is_stopped(now)) {
+                client.intended_ns = has_recorded_times() ? _plan.origin_ns + head.due_ns : _pacer.due_ns(head.number);
+                // After many dropped operations, one begins, so that the pass ends.
+                start = dropped < kMostDropped ? start_ns(head, client.intended_ns, now) : client.intended_ns;
+                if (start == pacing::kNever) {
+                    drop_late(client, now);
+                    continue;
+                }
+            }
+            if (start <= now) {
+                begin(index, now);
+            } else {
+                ++_waiting_due;
+                set_timer(client, index, start, Wait::due);
+            }
+            return;
+        }
+    }
+
+    void drop_late(const Client& client, std::int64_t now) {
+        acknowledge_all(client, Outcome::failed);
+        _recorder.record_dropped(_plan.recorded_kind(client.op), client.intended_ns, now);
+        if (client.op.kind == OpKind::read_modify_write && client.batch == nullptr) {
+            _inner.record_dropped(static_cast<std::size_t>(OpKind::read), client.intended_ns, now);
+            _inner.record_dropped(static_cast<std::size_t>(OpKind::update), client.intended_ns, now);
+        }
+    }
+
+    void begin(std::uint32_t index, std::int64_t now) {
+        Client& client = _clients[index];
+        if (is_stopped(now)) {
+            never_begun(client);
+            return;
+        }
+        if (_queue != nullptr && _queue->must_wait(index)) {
+            wait_for_news(client);
+            return;
+        }
+        ++_begun;
+        client.start_ns = now;
+        if (_plan.paced) {
+            _worst_lag_ns = std::max(_worst_lag_ns, now - client.intended_ns);
+        }
+        client.deadline_ns = now + _plan.timeout_ns;
+        _operations.add(index);
+        self().begin_operation(client, index, now);
+    }
+
+    void never_begun(Client& client) {
+        acknowledge_all(client, Outcome::failed);
+        client.wait = Wait::nothing;
+        ++client.turn;
+        --_running;
+    }
+
+    void acknowledge(const Operation& op, bool is_there) {
+        if (op.kind == OpKind::insert && !op.is_given) {
+            _source.acknowledge(_plan.domain, op, is_there);
+        }
+    }
+
+    /// Like `acknowledge`, for each row of a batch.
+    void acknowledge_all(const Client& client, Outcome outcome) {
+        if (client.batch == nullptr) {
+            acknowledge(client.op, outcome == Outcome::ok);
+            return;
+        }
+        for (std::size_t i = 0; i < client.batch->count; ++i) {
+            const BatchRow& row = client.batch->rows[i];
+            acknowledge(row.op, outcome != Outcome::failed && row.outcome == Outcome::ok);
+        }
+    }
+
+    void record_inner(const Client& client, std::size_t outcome, std::int64_t now) {
+        constexpr auto kRead = static_cast<std::size_t>(OpKind::read);
+        constexpr auto kUpdate = static_cast<std::size_t>(OpKind::update);
+        if (client.read_ns == 0) {
+            _inner.record(kRead, outcome, client.intended_ns, client.start_ns, now);
+            return;
+        }
+        constexpr auto kOk = static_cast<std::size_t>(Outcome::ok);
+        _inner.record(kRead, kOk, client.intended_ns, client.start_ns, client.read_ns);
+        _inner.record(kUpdate, outcome, client.intended_ns, client.read_ns, now);
+    }
+
+    std::priority_queue<Timer, std::vector<Timer>, std::greater<>> _timers;
+    std::uint64_t _waiting_due = 0;
+    OperationQueue::Reader* _queue = nullptr;  ///< null: the clients draw
+    std::vector<std::uint32_t> _idle;          ///< clients that wait for Python to draw
+};
+
+}  // namespace ycsbpy::engine

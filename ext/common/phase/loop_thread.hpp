@@ -1,0 +1,69 @@
+// One thread of an engine, as other threads see it: what it has counted, and how it is started.
+#pragma once
+
+#include <cstdint>
+#include <mutex>
+
+#include "common/phase/error_counts.hpp"
+#include "common/phase/pacer.hpp"
+#include "common/phase/phase_client.hpp"
+#include "common/phase/violations.hpp"
+#include "common/recording/recorder.hpp"
+
+namespace ycsbpy::engine {
+
+class LoopThread {
+  public:
+    LoopThread(const LoopThread&) = delete;
+    LoopThread& operator=(const LoopThread&) = delete;
+    virtual ~LoopThread() = default;
+
+    /// Get the connections ready before the phase begins, and return at `until` at the latest.
+    virtual void connect(std::int64_t until) = 0;
+    /// Run the phase. Returns when all clients have ended.
+    virtual void run() = 0;
+
+    // ---- results; other threads may call these only inside `between_passes`
+
+    template <class Look>
+    void between_passes(Look&& look) {
+        const std::lock_guard lock(_counts_mutex);
+        look();
+    }
+    [[nodiscard]] Recorder& recorder() noexcept { return _recorder; }
+    [[nodiscard]] const Recorder& recorder() const noexcept { return _recorder; }
+    /// Recorder for the reads and updates inside read-modify-writes.
+    [[nodiscard]] Recorder& inner() noexcept { return _inner; }
+    [[nodiscard]] const ErrorCounts& errors() const noexcept { return _errors; }
+    [[nodiscard]] const AttemptCounts& attempts() const noexcept { return _attempts; }
+    /// Number of commands given to connections. An operation may need several.
+    [[nodiscard]] std::uint64_t requests() const noexcept { return _requests; }
+    [[nodiscard]] std::uint64_t begun() const noexcept { return _begun; }
+    [[nodiscard]] std::uint64_t dropped() const noexcept { return _pacer.dropped(); }
+    [[nodiscard]] const Violations& violations() const noexcept { return _violations; }
+    [[nodiscard]] std::int64_t ended_ns() const noexcept { return _ended_ns; }
+    [[nodiscard]] std::int64_t worst_lag_ns() const noexcept { return _worst_lag_ns; }
+    /// Available when the thread has ended.
+    [[nodiscard]] const ThreadLoad& load() const noexcept { return _load; }
+
+  protected:
+    LoopThread(SharedPhase& shared, const PhasePlan& plan)
+        : _pacer(shared, plan),
+          _recorder(plan.kinds(), kOutcomes, plan.paced, plan.samples),
+          _inner(kInnerKinds, kOutcomes, plan.paced, plan.samples_inner ? plan.samples : nullptr) {}
+
+    std::mutex _counts_mutex;
+    Pacer _pacer;
+    Recorder _recorder;
+    Recorder _inner;
+    ErrorCounts _errors;
+    AttemptCounts _attempts;
+    Violations _violations;
+    std::uint64_t _requests = 0;
+    std::uint64_t _begun = 0;
+    std::int64_t _ended_ns = 0;
+    std::int64_t _worst_lag_ns = 0;
+    ThreadLoad _load;
+};
+
+}  // namespace ycsbpy::engine

@@ -1,0 +1,123 @@
+// Operations that Python has drawn, with their keys and values. Python fills a block, and hands it to the engine, whose
+// threads read each operation once, in order.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <string_view>
+#include <vector>
+
+#include "common/generators/operation.hpp"
+#include "common/generators/row_codec.hpp"
+
+namespace ycsbpy::engine {
+
+/// What an operation has once, even if it is a batch.
+struct OperationHead {
+    std::uint64_t number = 0;
+    std::int64_t due_ns = 0;  ///< since the start of the phase, if a trace has recorded it
+    std::int64_t gap_ns = 0;  ///< since the operation before it was due, likewise
+    std::size_t rows = 0;
+};
+
+class OperationBlock {
+  public:
+    // ---- writing: each row and then its fields and values, and at last `end_operation`
+
+    void add_row(OpKind kind, std::string_view key, std::uint64_t scan_length, std::uint64_t ttl) {
+        _rows.push_back({.scan_length = scan_length, .ttl = ttl, .key_size = key.size(), .kind = kind});
+        append(key);
+    }
+
+    void add_field_to_read(std::uint32_t field) {
+        _fields.push_back(field);
+        ++_rows.back().fields;
+    }
+
+    void add_value(std::uint32_t field, std::string_view value) {
+        _values.push_back({_rows.back().bytes, field, static_cast<std::uint32_t>(value.size())});
+        ++_rows.back().values;
+        append(value);
+    }
+
+    /// Add a value of a TiKV row whose field has no column, as `row_codec.hpp` describes it.
+    void add_named_value(std::string_view name, std::string_view value) {
+        add_value(row::kNamed + _rows.back().values, name);
+        append({&row::kEndOfName, 1});
+        append(value);
+        _values.back().length += static_cast<std::uint32_t>(1 + value.size());
+    }
+
+    /// Put the values of the last row in the order of their fields.
+    void sort_values() { std::ranges::sort(_values.end() - _rows.back().values, _values.end(), {}, &ValuePlan::field); }
+
+    void end_operation(const OperationHead& head) { _heads.push_back(head); }
+
+    [[nodiscard]] std::size_t operations() const noexcept { return _heads.size(); }
+
+    /// About how much memory the operations need.
+    [[nodiscard]] std::size_t size() const noexcept {
+        return _heads.size() * sizeof(OperationHead) + _rows.size() * sizeof(Row) + _values.size() * sizeof(ValuePlan) +
+               _fields.size() * sizeof(std::uint32_t) + _bytes.size();
+    }
+
+    // ---- reading: `next_head`, and then `next_row` for each of its rows
+
+    [[nodiscard]] bool is_read() const noexcept { return _read.heads == _heads.size(); }
+    [[nodiscard]] const OperationHead& next_head() noexcept { return _heads[_read.heads++]; }
+
+    void next_row(Operation& op) {
+        const Row& row = _rows[_read.rows++];
+        op.kind = row.kind;
+        op.scan_length = row.scan_length;
+        op.ttl = row.ttl;
+        op.key_size = row.key_size;
+        copy_next(_bytes, _read.bytes, row.bytes, op.given);
+        copy_next(_values, _read.values, row.values, op.values);
+        copy_next(_fields, _read.fields, row.fields, op.given_fields);
+        op.is_given = true;
+        op.record = std::hash<std::string_view>()(op.given_key()) & ~kAbsent;
+    }
+
+  private:
+    struct Row {
+        std::uint64_t scan_length = 0;
+        std::uint64_t ttl = 0;
+        std::size_t key_size = 0;
+        std::size_t bytes = 0;  ///< of the key and the values
+        std::uint32_t fields = 0;
+        std::uint32_t values = 0;
+        OpKind kind = OpKind::read;
+    };
+
+    /// How many items of each list were read.
+    struct Position {
+        std::size_t heads = 0;
+        std::size_t rows = 0;
+        std::size_t values = 0;
+        std::size_t fields = 0;
+        std::size_t bytes = 0;
+    };
+
+    void append(std::string_view bytes) {
+        _bytes.insert(_bytes.end(), bytes.begin(), bytes.end());
+        _rows.back().bytes += bytes.size();
+    }
+
+    template <class Item>
+    static void copy_next(const std::vector<Item>& all, std::size_t& read, std::size_t count, std::vector<Item>& into) {
+        into.assign(all.data() + read, all.data() + read + count);
+        read += count;
+    }
+
+    std::vector<OperationHead> _heads;
+    std::vector<Row> _rows;
+    std::vector<ValuePlan> _values;
+    std::vector<std::uint32_t> _fields;
+    std::vector<char> _bytes;
+    Position _read;
+};
+
+}  // namespace ycsbpy::engine

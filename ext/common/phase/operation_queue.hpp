@@ -1,0 +1,296 @@
+// The second source of a phase's operations: blocks that Python has drawn ahead (`ycsbpy/runner/look_ahead.py`).
+//
+// Each client takes one operation at a time, under a lock, so operations begin in their order on any number of threads.
+// No thread ever waits for Python: a client without an operation pauses, and its thread is woken by the next block.
+#pragma once
+
+#include <algorithm>
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "common/generators/operation_source.hpp"
+#include "common/phase/batch_rows.hpp"
+#include "common/phase/key_order.hpp"
+#include "common/phase/operation_block.hpp"
+#include "network/loop/clock.hpp"
+#include "network/loop/system.hpp"
+
+namespace ycsbpy::engine {
+
+struct QueueSettings {
+    std::vector<std::string> fields;  ///< the configured ones
+    std::size_t most_bytes = 0;       ///< the queue is full from this size on
+    bool blind_updates = false;
+    bool keeps_key_order = false;
+    bool has_times = false;  ///< whether operations are due at the times in their heads
+};
+
+class OperationQueue {
+  public:
+    class Reader;
+    enum class Taken : std::uint8_t { one, none_yet, none_left };
+
+    /// How many fields may have a number without being configured.
+    static constexpr std::size_t kMostOtherFields = 4096;
+
+    explicit OperationQueue(QueueSettings settings)
+        : _settings(std::move(settings)),
+          _field_count(_settings.fields.size()),
+          _outline(std::make_shared<GivenOutline>()),
+          _source(OperationSource::for_given(_settings.fields, _settings.blind_updates, _outline)) {
+        _outline->field_names = _settings.fields;
+        _outline->field_names.resize(_field_count + kMostOtherFields);
+    }
+
+    /// Writes the keys and values of these operations. It draws none.
+    [[nodiscard]] const OperationSource& source() const noexcept { return _source; }
+    [[nodiscard]] bool has_times() const noexcept { return _settings.has_times; }
+
+    // ---- for Python
+
+    /// Give a further field a number; -1 if there are too many. Threads read its name only after they have taken an
+    /// operation with it, and the list never moves, so this needs no lock.
+    [[nodiscard]] std::int64_t add_field(std::string name) {
+        if (_field_count == _outline->field_names.size()) {
+            return -1;
+        }
+        _outline->field_names[_field_count] = std::move(name);
+        return static_cast<std::int64_t>(_field_count++);
+    }
+
+    /// Move a block into the queue. Returns since when a client has waited for it; 0 if none has.
+    std::int64_t put(OperationBlock& block) {
+        if (block.operations() == 0) {
+            return 0;
+        }
+        const std::lock_guard lock(_mutex);
+        if (_readers.empty() && _bytes < kExampleBytes) {
+            find_examples(block);
+        }
+        _bytes += block.size();
+        _blocks.push_back(std::exchange(block, {}));
+        wake_idle();
+        return std::exchange(_empty_since_ns, 0);
+    }
+
+    /// No further block will come.
+    void close() {
+        const std::lock_guard lock(_mutex);
+        _is_closed = true;
+        wake_idle();
+    }
+
+    /// If it is, `room_fd` becomes readable when a quarter of the queue is free again.
+    [[nodiscard]] bool is_full() {
+        const std::lock_guard lock(_mutex);
+        if (std::exchange(_was_room_announced, false)) {
+            _room.take();
+        }
+        _wants_room = _bytes >= _settings.most_bytes;
+        return _wants_room;
+    }
+    [[nodiscard]] int room_fd() const noexcept { return _room.fd(); }
+
+    /// Whether a client has asked for an operation after the last one.
+    [[nodiscard]] bool is_used_up() {
+        const std::lock_guard lock(_mutex);
+        return _is_used_up;
+    }
+
+    /// How many operations could have begun, but had to wait for an earlier one on their key.
+    [[nodiscard]] std::uint64_t key_waits() {
+        const std::lock_guard lock(_mutex);
+        return _key_waits;
+    }
+
+    // ---- for the engine
+
+    /// The reader of one more thread. It lives as long as the queue.
+    [[nodiscard]] Reader& add_reader(std::size_t clients) {
+        const std::lock_guard lock(_mutex);
+        return *_readers.emplace_back(std::make_unique<Reader>(*this, clients));
+    }
+
+  private:
+    struct Waiter {
+        Reader* reader;
+        std::uint32_t client;
+    };
+    using Order = KeyOrder<Waiter>;
+
+  public:
+    /// What one thread does with the queue.
+    class Reader {
+      public:
+        Reader(OperationQueue& queue, std::size_t clients) : _queue(queue), _places(clients) {}
+
+        /// End the client's last operation, and give it the next one.
+        [[nodiscard]] Taken take(PhaseClient& client, std::uint32_t index, OperationHead& head) {
+            const std::lock_guard lock(_queue._mutex);
+            ClientPlace& place = _places[index];
+            _queue._order.leave(place.in_order, [this](const Waiter& waiter) {
+                waiter.reader->_in_turn.push_back(waiter.client);
+                waiter.reader->wake(waiter.reader != this);
+            });
+            if (_queue._blocks.empty()) {
+                _is_idle = true;
+                return _queue.lack();
+            }
+            head = _queue.read_next(client);
+            if (_queue._settings.keeps_key_order) {
+                const bool reads = client.op.kind == OpKind::read || client.op.kind == OpKind::scan;
+                place.in_order = _queue._order.join(client.op.record, reads);
+                place.may_have_to_wait = !Order::may_begin(place.in_order);
+            }
+            return Taken::one;
+        }
+
+        /// Whether earlier operations on the client's key are not over. If so, `take_news` names it when they are.
+        [[nodiscard]] bool must_wait(std::uint32_t index) {
+            ClientPlace& place = _places[index];
+            if (!std::exchange(place.may_have_to_wait, false)) [[likely]] {
+                return false;
+            }
+            const std::lock_guard lock(_queue._mutex);
+            if (Order::may_begin(place.in_order)) {
+                return false;
+            }
+            Order::wait(place.in_order, {this, index});
+            ++_queue._key_waits;
+            return true;
+        }
+
+        /// Whether a client's turn has come, or `take` may no longer answer `none_yet`.
+        [[nodiscard]] bool has_news() const noexcept { return _has_news.load(std::memory_order_acquire); }
+
+        /// Returns the clients whose turn has come.
+        [[nodiscard]] std::vector<std::uint32_t> take_news() {
+            const std::lock_guard lock(_queue._mutex);
+            _has_news.store(false, std::memory_order_relaxed);
+            return std::exchange(_in_turn, {});
+        }
+
+        /// Is given when another thread has news for this one.
+        [[nodiscard]] const loop::Nudge& nudge() const noexcept { return _nudge; }
+
+      private:
+        friend class OperationQueue;
+
+        struct ClientPlace {
+            Order::Place in_order;
+            bool may_have_to_wait = false;
+        };
+
+        void wake(bool may_be_asleep) noexcept {
+            if (!_has_news.exchange(true, std::memory_order_release) && may_be_asleep) {
+                _nudge.give();
+            }
+        }
+
+        OperationQueue& _queue;
+        std::vector<ClientPlace> _places;
+        std::vector<std::uint32_t> _in_turn;
+        bool _is_idle = false;  ///< whether a client waits for the next block
+        std::atomic<bool> _has_news{false};
+        loop::Nudge _nudge;
+    };
+
+  private:
+    static constexpr std::size_t kExampleBytes = 1 << 18;
+    static constexpr std::size_t kMostExamples = 32;
+
+    void find_examples(OperationBlock block) {
+        Operation op;
+        const auto is_alike = [&op](const Operation& other) {
+            return other.kind == op.kind && other.given_fields == op.given_fields &&
+                   std::ranges::equal(other.values, op.values, {}, &ValuePlan::field, &ValuePlan::field);
+        };
+        std::vector<Operation>& examples = _outline->examples;
+        while (!block.is_read()) {
+            for (std::size_t rows = block.next_head().rows; rows != 0; --rows) {
+                block.next_row(op);
+                if (examples.size() < kMostExamples && std::ranges::none_of(examples, is_alike)) {
+                    op.given = {};
+                    examples.push_back(op);
+                }
+            }
+        }
+    }
+
+    void wake_idle() noexcept {
+        for (const auto& reader : _readers) {
+            if (std::exchange(reader->_is_idle, false)) {
+                reader->wake(true);
+            }
+        }
+    }
+
+    /// A client has found no operation.
+    [[nodiscard]] Taken lack() noexcept {
+        if (_is_closed) {
+            _is_used_up = true;
+            return Taken::none_left;
+        }
+        if (_empty_since_ns == 0) {
+            _empty_since_ns = loop::now_ns();
+        }
+        return Taken::none_yet;
+    }
+
+    [[nodiscard]] OperationHead read_next(PhaseClient& client) {
+        OperationBlock& block = _blocks.front();
+        const OperationHead head = block.next_head();
+        if (client.batch == nullptr) {
+            block.next_row(client.op);
+        } else {
+            client.batch->begin(head.rows);
+            for (std::size_t i = 0; i < head.rows; ++i) {
+                BatchRow& row = client.batch->rows[i];
+                block.next_row(row.op);
+                row.key = row.op.given_key();
+            }
+            client.op = client.batch->rows[0].op;
+        }
+        if (block.is_read()) {
+            drop_first_block();
+        }
+        return head;
+    }
+
+    void drop_first_block() noexcept {
+        _bytes -= _blocks.front().size();
+        _blocks.pop_front();
+        if (_wants_room && _bytes <= _settings.most_bytes / 4 * 3) {
+            _wants_room = false;
+            _was_room_announced = true;
+            _room.give();
+        }
+    }
+
+    const QueueSettings _settings;
+    std::size_t _field_count;
+    const std::shared_ptr<GivenOutline> _outline;
+    const OperationSource _source;
+    loop::Nudge _room;
+
+    std::mutex _mutex;  ///< for all that follows, and for what readers tell each other
+    std::deque<OperationBlock> _blocks;
+    std::size_t _bytes = 0;
+    std::vector<std::unique_ptr<Reader>> _readers;
+    Order _order;
+    std::uint64_t _key_waits = 0;
+    std::int64_t _empty_since_ns = 0;
+    bool _wants_room = false;
+    bool _was_room_announced = false;
+    bool _is_closed = false;
+    bool _is_used_up = false;
+};
+
+}  // namespace ycsbpy::engine

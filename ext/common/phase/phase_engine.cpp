@@ -1,0 +1,171 @@
+#include "common/phase/phase_engine.hpp"
+
+#include <algorithm>
+#include <exception>
+#include <mutex>
+#include <stdexcept>
+#include <thread>
+
+#include "common/generators/operation_source.hpp"
+#include "common/phase/loop_thread.hpp"
+
+namespace ycsbpy::engine {
+
+struct PhaseEngine::Threads {
+    void need_workers(PhaseEngine& engine) {
+        if (workers.empty()) {
+            workers = engine.make_workers();
+        }
+    }
+
+    /// Run `work`. If it throws, stop the phase and keep the error message.
+    template <class Work>
+    void guard(SharedPhase& shared, Work&& work) {
+        try {
+            work();
+        } catch (const std::exception& error) {
+            const std::lock_guard lock(broken_mutex);
+            broken = error.what();
+            shared.request_stop(Stop::at_once);
+        }
+    }
+
+    /// Call `use(worker)` for each worker, between two passes of its event loop.
+    template <class Use>
+    void for_each(Use&& use) {
+        for (LoopThread* const worker : workers) {
+            worker->between_passes([&] { use(*worker); });
+        }
+    }
+
+    template <class RecorderOf>
+    void move_into(Recorder& recorder, std::size_t kinds, bool paced, RecorderOf&& recorder_of) {
+        if (recorder.kinds() < kinds) {
+            throw std::invalid_argument("the recorder has not all kinds of operations that are recorded");
+        }
+        for (LoopThread* const worker : workers) {
+            Recorder taken(kinds, kOutcomes, paced);
+            worker->between_passes([&] {
+                recorder_of(*worker).swap(taken);
+                recorder_of(*worker).flush_samples();
+            });
+            recorder.add(taken);
+        }
+    }
+
+    std::vector<LoopThread*> workers;
+    std::vector<std::thread> threads;
+    std::mutex broken_mutex;
+    std::string broken;
+};
+
+PhaseEngine::PhaseEngine(const PhasePlan& plan, const OperationSource& source) : _threads(std::make_unique<Threads>()) {
+    if (plan.batch_size == 0) {
+        throw std::invalid_argument("batch_size: an operation has one row at the least");
+    }
+    if (plan.batch_size > 1 && source.spec().proportions[static_cast<std::size_t>(OpKind::scan)] > 0) {
+        throw std::invalid_argument("batch_size: a scan is one request by itself; it cannot be part of a batch");
+    }
+}
+
+PhaseEngine::~PhaseEngine() = default;
+
+void PhaseEngine::connect(std::int64_t until) {
+    _threads->need_workers(*this);
+    for (LoopThread* const worker : _threads->workers) {
+        _threads->threads.emplace_back(
+            [this, worker, until] { _threads->guard(shared(), [&] { worker->connect(until); }); });
+    }
+    join();
+    _threads->threads.clear();
+}
+
+void PhaseEngine::start(std::int64_t origin_ns, std::int64_t deadline_ns) {
+    _threads->need_workers(*this);
+    plan().origin_ns = origin_ns;
+    plan().deadline_ns = deadline_ns;
+    shared().running.store(static_cast<std::uint32_t>(_threads->workers.size()));
+    for (LoopThread* const worker : _threads->workers) {
+        _threads->threads.emplace_back([this, worker] {
+            _threads->guard(shared(), [&] { worker->run(); });
+            if (shared().running.fetch_sub(1) == 1) {
+                all_ended();
+            }
+        });
+    }
+}
+
+bool PhaseEngine::is_running() const noexcept {
+    return shared().running.load() != 0;
+}
+
+void PhaseEngine::stop(bool at_once) noexcept {
+    shared().request_stop(at_once ? Stop::at_once : Stop::gently);
+}
+
+void PhaseEngine::join() {
+    for (std::thread& thread : _threads->threads) {
+        if (thread.joinable()) {
+            thread.join();
+        }
+    }
+}
+
+// ---- results
+
+Totals PhaseEngine::totals() {
+    Totals all;
+    _threads->for_each([&](const LoopThread& one) {
+        all.begun += one.begun();
+        all.dropped += one.dropped();
+        all.requests += one.requests();
+        all.recorded += one.recorder().recorded();
+        all.errors += one.errors().total();
+        if (all.violations == 0) {
+            all.violation = one.violations().first;
+        }
+        all.violations += one.violations().count;
+        all.ended_ns = std::max(all.ended_ns, one.ended_ns());
+        all.worst_lag_ns = std::max(all.worst_lag_ns, one.worst_lag_ns());
+    });
+    return all;
+}
+
+std::vector<ThreadLoad> PhaseEngine::loads() {
+    std::vector<ThreadLoad> all;
+    _threads->for_each([&](const LoopThread& one) { all.push_back(one.load()); });
+    return all;
+}
+
+std::vector<ErrorRow> PhaseEngine::errors() {
+    ErrorCounts all;
+    _threads->for_each([&](const LoopThread& one) { all.add(one.errors()); });
+    return all.rows();
+}
+
+std::map<std::string, std::uint64_t> PhaseEngine::attempts() {
+    std::map<std::string, std::uint64_t> all;
+    _threads->for_each([&](const LoopThread& one) {
+        for (const auto& [name, count] : one.attempts().counts()) {
+            all[name] += count;
+        }
+    });
+    return all;
+}
+
+void PhaseEngine::merge_into(Recorder& recorder) {
+    _threads->move_into(recorder, plan().kinds(), plan().paced,
+                        [](LoopThread& worker) -> Recorder& { return worker.recorder(); });
+}
+
+void PhaseEngine::merge_inner_into(Recorder& recorder) {
+    _threads->move_into(recorder, kInnerKinds, plan().paced,
+                        [](LoopThread& worker) -> Recorder& { return worker.inner(); });
+}
+
+std::string PhaseEngine::broken() {
+    const std::lock_guard lock(_threads->broken_mutex);
+    return _threads->broken;
+}
+
+}  // namespace ycsbpy::engine

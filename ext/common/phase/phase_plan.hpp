@@ -1,0 +1,65 @@
+// What an engine has to do in one phase, whatever the database.
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <limits>
+
+#include "common/generators/operation.hpp"
+#include "common/generators/rng.hpp"
+#include "common/pacing/schedule.hpp"
+
+namespace ycsbpy {
+class SampleQueue;
+}  // namespace ycsbpy
+
+namespace ycsbpy::engine {
+
+class OperationQueue;
+
+inline constexpr std::uint64_t kNoCount = std::numeric_limits<std::uint64_t>::max();
+
+/// One number for each kind of operation.
+using KindNumbers = std::array<std::uint8_t, kOpKinds>;
+
+/// Times are nanoseconds of CLOCK_MONOTONIC.
+struct PhasePlan {
+    std::uint32_t threads = 1;
+    std::uint64_t clients = 1;
+    Domain domain = Domain::run;
+    std::uint64_t count = kNoCount;  ///< rows of the whole phase
+    std::uint64_t shard = 0;         ///< if several engines share the phase, this one does the operations `shard`,
+    std::uint64_t shards = 1;        ///< `shard + shards`, …
+    bool paced = false;              ///< whether operations are due at the times of `schedule`
+    pacing::Schedule schedule;       ///< of the operations of the whole phase, not of rows
+    pacing::CatchUp catch_up = pacing::CatchUp::burst;
+    std::int64_t origin_ns = 0;     ///< start of the phase; `PhaseEngine::start` sets it and `deadline_ns`
+    std::int64_t deadline_ns = -1;  ///< no operation begins after this time; -1: no limit
+    std::int64_t timeout_ns = 20'000'000'000;
+    std::uint64_t batch_size = 1;               ///< rows per operation; `count` counts rows
+    KindNumbers recorded_as{0, 1, 2, 3, 4, 5};  ///< the kind under which each kind is recorded
+    std::uint8_t absent_as = 0;                 ///< the same for a single read of an absent key
+
+    OperationQueue* queue = nullptr;  ///< has the operations, if Python draws them
+    SampleQueue* samples = nullptr;   ///< receives a sample of each operation; null: none
+    bool samples_inner = false;       ///< also record samples of the read and the update inside each read-modify-write
+
+    /// Number of operations of this engine. The last operation of the phase may have fewer rows.
+    [[nodiscard]] std::uint64_t operations() const noexcept {
+        if (count == kNoCount) {
+            return kNoCount;
+        }
+        const std::uint64_t all = count / batch_size + (count % batch_size != 0 ? 1 : 0);
+        return (all - shard + shards - 1) / shards;
+    }
+    [[nodiscard]] std::size_t kinds() const noexcept {
+        return std::max<std::size_t>(kOpKinds, std::max(absent_as, std::ranges::max(recorded_as)) + std::size_t{1});
+    }
+    [[nodiscard]] std::uint8_t recorded_kind(const Operation& op) const noexcept {
+        return is_absent(op.record) && batch_size == 1 ? absent_as : recorded_as[static_cast<std::size_t>(op.kind)];
+    }
+};
+
+}  // namespace ycsbpy::engine

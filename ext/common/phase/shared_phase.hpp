@@ -1,0 +1,47 @@
+// State that the threads of each phase share: the counter of operations and the stop flag. The hot path uses only the
+// atomic counter.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+
+#include "common/phase/phase_plan.hpp"
+
+namespace ycsbpy::engine {
+
+enum class Stop : int { no = 0, gently = 1, at_once = 2 };
+
+class SharedPhase {
+  public:
+    explicit SharedPhase(const PhasePlan& plan)
+        : _operations(plan.operations()), _shard(plan.shard), _shards(plan.shards) {}
+    virtual ~SharedPhase() = default;
+
+    /// The next operation's number, or `kNoCount` when there is none.
+    [[nodiscard]] std::uint64_t take() noexcept {
+        if (stop.load(std::memory_order_relaxed) != 0) {
+            return kNoCount;
+        }
+        const std::uint64_t number = next.fetch_add(1, std::memory_order_relaxed);
+        return number < _operations ? _shard + number * _shards : kNoCount;
+    }
+
+    void request_stop(Stop how) noexcept {
+        stop.store(static_cast<int>(how));
+        wake_threads();
+    }
+
+    alignas(64) std::atomic<std::uint64_t> next{0};
+    alignas(64) std::atomic<int> stop{0};
+    std::atomic<std::int64_t> late_start_ns{0};  ///< when the last late operation begins
+    std::atomic<std::uint32_t> running{0};       ///< threads that have not ended
+
+  private:
+    virtual void wake_threads() noexcept = 0;
+
+    const std::uint64_t _operations;
+    const std::uint64_t _shard;
+    const std::uint64_t _shards;
+};
+
+}  // namespace ycsbpy::engine

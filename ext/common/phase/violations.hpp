@@ -1,0 +1,36 @@
+// What `dataintegrity` has found, and the words for it.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "common/generators/workload_spec.hpp"
+
+namespace ycsbpy::engine {
+
+inline constexpr std::string_view kNeverWritten = "there is a record that was never written";
+
+/// What is wrong if a read finds no record; empty if the run may have deleted it.
+[[nodiscard]] inline std::string_view missing_record(const WorkloadSpec& spec) noexcept {
+    const bool deletes = spec.proportions[static_cast<std::size_t>(OpKind::remove)] > 0;
+    return deletes ? "" : "the record is missing";
+}
+
+/// The reads that returned wrong data.
+struct Violations {
+    std::uint64_t count = 0;
+    std::string first;
+
+    /// Count a problem, and describe it together with its key.
+    [[nodiscard]] std::string add(std::string_view key, std::string_view problem) {
+        const std::string detail = std::string(key).append(": ").append(problem);
+        if (count++ == 0) {
+            first = detail;
+        }
+        return detail;
+    }
+};
+
+}  // namespace ycsbpy::engine

@@ -1,0 +1,234 @@
+// Small latency histograms for the windows of a run: one for each second, operation and store.
+//
+// 64 neighbouring counters of HdrHistogram are joined, so a counter is 3 to 6 % wide. Percentiles are interpolated;
+// their usual error is below 1 %. A histogram is stored as a short string (`Packed`): the total, the sum and the
+// maximum as LEB128 numbers, followed by the counters in the encoding of HdrHistogram V2 (ZigZag LEB128, in which a
+// negative number stands for this many counters of zero).
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <limits>
+#include <numeric>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/recording/hdr_counts.hpp"
+
+namespace ycsbpy {
+
+namespace coarse {
+
+inline constexpr unsigned kJoinedBits = 6;
+inline constexpr std::size_t kCounts = hdr::kCounts >> kJoinedBits;
+
+[[nodiscard]] constexpr std::size_t index_of(std::uint64_t value) noexcept {
+    return hdr::index_of(std::min(value, hdr::kHighest)) >> kJoinedBits;
+}
+[[nodiscard]] constexpr std::uint64_t lowest(std::size_t index) noexcept {
+    return hdr::lowest_equivalent(index << kJoinedBits);
+}
+
+inline void write_number(std::string& out, std::uint64_t number) {
+    for (; number > 0x7F; number >>= 7) {
+        out.push_back(static_cast<char>(number | 0x80));
+    }
+    out.push_back(static_cast<char>(number));
+}
+
+/// Read a number and remove it from the text. Throws std::invalid_argument if there is none.
+[[nodiscard]] inline std::uint64_t read_number(std::string_view& text) {
+    std::uint64_t number = 0;
+    for (unsigned shift = 0; shift < 64 && !text.empty(); shift += 7) {
+        const auto byte = static_cast<unsigned char>(text.front());
+        text.remove_prefix(1);
+        number |= std::uint64_t{byte & 0x7FU} << shift;
+        if (byte < 0x80) {
+            return number;
+        }
+    }
+    throw std::invalid_argument("not a packed histogram");
+}
+
+/// Reads a packed histogram, and refers to its text. Throws std::invalid_argument if it is damaged.
+class Packed {
+  public:
+    Packed() = default;
+    explicit Packed(std::string_view text)
+        : _rest(text), _total(read_number(_rest)), _sum(read_number(_rest)), _max(read_number(_rest)) {}
+
+    [[nodiscard]] std::uint64_t total() const noexcept { return _total; }
+    [[nodiscard]] std::uint64_t sum() const noexcept { return _sum; }
+    [[nodiscard]] std::uint64_t max() const noexcept { return _max; }
+
+    /// Call `visit(index, count)` for each counter that is not zero, in order, until it returns false.
+    template <class Visit>
+    void each(Visit&& visit) const {
+        std::string_view rest = _rest;
+        std::size_t index = 0;
+        while (!rest.empty()) {
+            const std::uint64_t number = read_number(rest);
+            const std::uint64_t zeros = (number & 1) != 0 ? (number >> 1) + 1 : 0;
+            if (index + (zeros != 0 ? zeros : 1) > kCounts || zeros > kCounts) {
+                throw std::invalid_argument("not a packed histogram");
+            }
+            if (zeros != 0) {
+                index += zeros;
+            } else if (!visit(index++, number >> 1)) {
+                return;
+            }
+        }
+    }
+
+    /// Throw std::invalid_argument if the text is damaged. The constructor reads only its beginning.
+    void check() const {
+        std::uint64_t total = 0;
+        each([&](std::size_t, std::uint64_t count) {
+            total += count;
+            return true;
+        });
+        if (total != _total) {
+            throw std::invalid_argument("not a packed histogram");
+        }
+    }
+
+    /// The latency at a percentile (0 … 100), interpolated within its counter; 0 if the histogram is empty.
+    [[nodiscard]] std::uint64_t value_at_percentile(double percentile) const {
+        const double rank = std::min(percentile, 100.0) * static_cast<double>(_total) / 100 + 0.5;
+        const std::uint64_t wanted = rank >= 1 ? std::min(static_cast<std::uint64_t>(rank), _total) : 1;
+        std::uint64_t value = _max;
+        std::uint64_t seen = 0;
+        each([&](std::size_t index, std::uint64_t count) {
+            if (seen + count < wanted) {
+                seen += count;
+                return true;
+            }
+            const auto width = static_cast<double>(lowest(index + 1) - 1 - lowest(index));
+            const double share = static_cast<double>(wanted - seen) / static_cast<double>(count);
+            value = lowest(index) + static_cast<std::uint64_t>(width * share);
+            return false;
+        });
+        return std::min(value, _max);
+    }
+
+    /// How many latencies are at or below this one, interpolated within its counter.
+    [[nodiscard]] std::uint64_t at_or_below(std::uint64_t value) const {
+        if (value >= _max) {
+            return _total;
+        }
+        const std::size_t last = index_of(value);
+        std::uint64_t below = 0;
+        each([&](std::size_t index, std::uint64_t count) {
+            if (index == last) {
+                const auto width = static_cast<double>(std::min(lowest(index + 1) - 1, _max) - lowest(index) + 1);
+                const double share = static_cast<double>(value - lowest(index) + 1) / width;
+                below += static_cast<std::uint64_t>(static_cast<double>(count) * share);
+            } else if (index < last) {
+                below += count;
+            }
+            return index < last;
+        });
+        return below;
+    }
+
+  private:
+    std::string_view _rest;
+    std::uint64_t _total = 0;
+    std::uint64_t _sum = 0;
+    std::uint64_t _max = 0;
+};
+
+}  // namespace coarse
+
+/// A coarse histogram that can be changed. It takes 4 KiB; keep those that are complete packed.
+class CoarseCounts {
+  public:
+    void record(std::uint64_t value) noexcept {
+        ++_counts[coarse::index_of(value)];
+        ++_total;
+        add_sum(value);
+        _max = std::max(_max, value);
+    }
+
+    void add(const HdrCounts& other) noexcept {
+        if (other.total() == 0) {
+            return;
+        }
+        const std::uint64_t* const counts = other.counts();
+        const std::size_t last = coarse::index_of(other.max());
+        for (std::size_t index = coarse::index_of(other.min()); index <= last; ++index) {
+            const std::uint64_t* const first = counts + (index << coarse::kJoinedBits);
+            _counts[index] += std::accumulate(first, first + (std::size_t{1} << coarse::kJoinedBits), std::uint64_t{0});
+        }
+        _total += other.total();
+        add_sum(other.sum().high == 0 ? other.sum().low : kNoLimit);
+        _max = std::max(_max, other.max());
+    }
+
+    void add(const CoarseCounts& other) noexcept {
+        for (std::size_t index = 0; index < other.used(); ++index) {
+            _counts[index] += other._counts[index];
+        }
+        _total += other._total;
+        add_sum(other._sum);
+        _max = std::max(_max, other._max);
+    }
+
+    void add(const coarse::Packed& other) {
+        other.each([this](std::size_t index, std::uint64_t count) {
+            _counts[index] += count;
+            _total += count;
+            return true;
+        });
+        add_sum(other.sum());
+        _max = std::max(_max, other.max());
+    }
+
+    void clear() noexcept {
+        std::fill_n(_counts.begin(), used(), 0);
+        _total = _sum = _max = 0;
+    }
+
+    [[nodiscard]] std::uint64_t total() const noexcept { return _total; }
+
+    [[nodiscard]] std::string pack() const {
+        std::string text;
+        text.reserve(256);
+        coarse::write_number(text, _total);
+        coarse::write_number(text, _sum);
+        coarse::write_number(text, _max);
+        std::uint64_t zeros = 0;
+        for (std::size_t index = 0, left = _total; left != 0; ++index) {
+            const std::uint64_t count = _counts[index];
+            if (count == 0) {
+                ++zeros;
+                continue;
+            }
+            if (zeros != 0) {
+                coarse::write_number(text, 2 * zeros - 1);
+                zeros = 0;
+            }
+            coarse::write_number(text, 2 * count);
+            left -= count;
+        }
+        return text;
+    }
+
+  private:
+    static constexpr std::uint64_t kNoLimit = std::numeric_limits<std::uint64_t>::max();
+
+    /// The number of counters up to the one of the maximum.
+    [[nodiscard]] std::size_t used() const noexcept { return _total == 0 ? 0 : coarse::index_of(_max) + 1; }
+
+    void add_sum(std::uint64_t sum) noexcept { _sum += std::min(sum, kNoLimit - _sum); }
+
+    std::vector<std::uint64_t> _counts = std::vector<std::uint64_t>(coarse::kCounts);
+    std::uint64_t _total = 0;
+    std::uint64_t _sum = 0;
+    std::uint64_t _max = 0;
+};
+
+}  // namespace ycsbpy

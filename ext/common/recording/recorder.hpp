@@ -1,0 +1,115 @@
+// Records the latencies of one event loop or thread, in one histogram per kind and outcome.
+//
+// Use one recorder per loop or thread, not per client, because each histogram takes a quarter of a megabyte. Histograms
+// are created when first needed. A recorder has no locks: only its owner may use it, or another thread while the owner
+// is paused. If there is a queue of samples, each operation is also added to the queue.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "common/recording/hdr_counts.hpp"
+#include "common/recording/samples.hpp"
+
+namespace ycsbpy {
+
+class Recorder {
+  public:
+    /// If `response` is true, also record response times (from the intended start) in addition to service times (from
+    /// the actual start). `samples` must outlive the recorder.
+    Recorder(std::size_t kinds, std::size_t outcomes, bool response, SampleQueue* samples = nullptr)
+        : _kinds(kinds), _outcomes(outcomes), _response(response), _samples(samples), _cells(kinds * outcomes * 2) {}
+
+    /// Record one operation. Times are nanoseconds on the same clock, with intended ≤ start ≤ end. Allocates memory
+    /// only when a histogram is first used. Never blocks: callers with a queue of samples must check
+    /// `SampleQueue::is_full` themselves.
+    void record(std::size_t kind, std::size_t outcome, std::int64_t intended, std::int64_t start, std::int64_t end) {
+        const std::size_t cell = cell_of(kind, outcome);
+        histogram(cell).record(elapsed(start, end));
+        if (_response) {
+            histogram(cell + 1).record(elapsed(intended, end));
+        }
+        ++_recorded;
+        if (_samples != nullptr) {
+            put_down({intended, start, end, static_cast<std::uint16_t>(kind), static_cast<std::uint16_t>(outcome)});
+        }
+    }
+
+    /// Record how long an operation that was never sent has waited. It has a response time but no service time.
+    void record_dropped(std::size_t kind, std::int64_t intended, std::int64_t now) {
+        histogram(cell_of(kind, 0) + 1).record(elapsed(intended, now));
+    }
+
+    /// Move buffered samples to the queue.
+    void flush_samples() {
+        if (_samples != nullptr) {
+            _samples->put(std::exchange(_block, {}));
+        }
+    }
+
+    /// Remove and return one histogram; null if nothing was recorded in it.
+    [[nodiscard]] std::unique_ptr<HdrCounts> take(std::size_t kind, std::size_t outcome, bool response) noexcept {
+        return std::move(_cells[cell_of(kind, outcome) + (response ? 1 : 0)]);
+    }
+
+    /// Swap all histograms with a recorder of the same kinds and outcomes. `recorded()` does not change.
+    void swap(Recorder& other) noexcept { _cells.swap(other._cells); }
+
+    /// Add the histograms of another recorder with the same outcomes. Only kinds that both recorders have are added.
+    void add(const Recorder& other) {
+        const std::size_t both = std::min(_cells.size(), other._cells.size());
+        for (std::size_t cell = 0; cell < both; ++cell) {
+            if (other._cells[cell] != nullptr) {
+                histogram(cell).add(*other._cells[cell]);
+                if (cell % 2 == 0) {
+                    _recorded += other._cells[cell]->total();
+                }
+            }
+        }
+    }
+
+    [[nodiscard]] std::size_t kinds() const noexcept { return _kinds; }
+    [[nodiscard]] std::size_t outcomes() const noexcept { return _outcomes; }
+    [[nodiscard]] std::uint64_t recorded() const noexcept { return _recorded; }
+
+  private:
+    void put_down(const Sample& sample) {
+        if (_block.capacity() == 0) [[unlikely]] {
+            _block.reserve(SampleQueue::kBlock);
+        }
+        _block.push_back(sample);
+        if (_block.size() == SampleQueue::kBlock) [[unlikely]] {
+            flush_samples();
+        }
+    }
+
+    [[nodiscard]] std::size_t cell_of(std::size_t kind, std::size_t outcome) const noexcept {
+        return (kind * _outcomes + outcome) * 2;
+    }
+
+    [[nodiscard]] HdrCounts& histogram(std::size_t cell) {
+        std::unique_ptr<HdrCounts>& place = _cells[cell];
+        if (place == nullptr) [[unlikely]] {
+            place = std::make_unique<HdrCounts>();
+        }
+        return *place;
+    }
+
+    [[nodiscard]] static std::uint64_t elapsed(std::int64_t from, std::int64_t to) noexcept {
+        return to > from ? static_cast<std::uint64_t>(to) - static_cast<std::uint64_t>(from) : 0;
+    }
+
+    std::size_t _kinds;
+    std::size_t _outcomes;
+    bool _response;
+    std::uint64_t _recorded = 0;
+    SampleQueue* _samples;
+    SampleQueue::Block _block;
+    std::vector<std::unique_ptr<HdrCounts>> _cells;
+};
+
+}  // namespace ycsbpy

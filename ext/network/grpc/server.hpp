@@ -1,0 +1,50 @@
+// The server side of gRPC calls, as far as the null server and tests need it.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "network/grpc/status.hpp"
+#include "network/http2/connection.hpp"
+
+namespace ycsbpy::grpc {
+
+/// The method that a client calls, as a view of its fields.
+[[nodiscard]] inline std::string_view called_path(http2::Fields fields) noexcept {
+    for (const http2::hpack::Field& field : fields) {
+        if (field.name == ":path") {
+            return field.value;
+        }
+    }
+    return {};
+}
+
+/// The header to send before messages.
+[[nodiscard]] inline http2::hpack::Block response_head() {
+    http2::hpack::Block head;
+    head.add(":status", "200").add("content-type", "application/grpc");
+    return head;
+}
+
+inline void add_status(http2::hpack::Block& block, StatusCode code, std::string_view message) {
+    block.add("grpc-status", std::to_string(static_cast<unsigned>(code)));
+    if (!message.empty()) {
+        block.add("grpc-message", percent_encode(message));
+    }
+}
+
+/// The trailers to send after messages.
+[[nodiscard]] inline http2::hpack::Block trailers(StatusCode code, std::string_view message = {}) {
+    http2::hpack::Block block;
+    add_status(block, code, message);
+    return block;
+}
+
+/// Header and trailers in one block, for a response without messages.
+[[nodiscard]] inline http2::hpack::Block trailers_only(StatusCode code, std::string_view message = {}) {
+    http2::hpack::Block block = response_head();
+    add_status(block, code, message);
+    return block;
+}
+
+}  // namespace ycsbpy::grpc

@@ -1,0 +1,674 @@
+// An HTTP/2 connection without its socket: the caller passes in received bytes, and gets events and bytes to send (RFC
+// 9113).
+//
+// It uses no socket, clock, thread or virtual function, and does not allocate once its buffers are large enough. It
+// implements the part of HTTP/2 that gRPC clients need, and as much of the server side as the null server and tests
+// need. The connection starts with the preface ("prior knowledge", or after TLS has negotiated "h2").
+//
+// Use in an event loop
+// --------------------
+//     struct Store {                                       // the handler: any class with these functions
+//         void on_settings(const PeerSettings&);           // the peer has sent SETTINGS, for the first time or again
+//         void on_head(StreamRef, Fields, bool end);       // header of a response (for a server: of a new request)
+//         void on_data(StreamRef, Bytes, bool end);        // a piece of data of any size; `end`: nothing follows
+//         void on_trailers(StreamRef, Fields);             // trailers; nothing follows
+//         void on_closed(StreamRef, const Closed&);        // the stream ended abnormally; see Closed::unprocessed
+//         void on_released(std::uint64_t tag, Sent);       // the bytes passed to `send` are no longer needed
+//         void on_pong(std::uint64_t payload);
+//         void on_goaway(std::uint32_t last, ErrorCode, std::string_view text);
+//         Connection<Store> connection{Role::client, Config{}, *this};
+//     };
+//
+//     call = connection.open(head_of_batch_commands, context);         // once; written together with the preface
+//     for (;;) {                                                       // a pass of the loop
+//         wait for readiness; now = clock
+//         while (readable: n = recv(socket, buffer))
+//             if (!connection.receive({buffer, n}, now)) goto over;    // a protocol error; see failure()
+//         prepare requests; connection.send(call, message, tag);       // keep `message` until on_released(tag)
+//         while ((n = connection.gather(places)) != 0) {
+//             written = sendmsg(socket, places, n);                    // EAGAIN counts as 0
+//             connection.wrote(written);
+//             if (written < all of places) { also wait until the socket is writable; break; }
+//         }
+//     }
+//     over: gather and write once more (this sends GOAWAY if possible); close the socket
+//           connection.disconnect();                                   // also after EOF or a socket error
+//
+// Rules
+// -----
+// * The bytes passed to `receive` may be divided at any position, so a message may arrive in several pieces. Spans and
+//   views passed to the handler are valid until it returns.
+// * The handler may call `open`, `send`, `send_head`, `send_trailers`, `reset`, `ping`, `shutdown` and `disconnect`,
+//   but not `receive`, `gather` or `wrote`.
+// * A stream no longer exists when both sides have ended it, or after `reset` or `on_closed`. Functions ignore the ids
+//   of such streams, and 0. If the response ends before the request, the stream stays half open: call `reset`, or send
+//   the rest.
+// * For each `send` that returned true, `on_released` is called exactly once, even after `reset` and `disconnect`. Its
+//   `Sent` argument tells whether any of the bytes can have reached the peer.
+// * Flow control for received data is automatic. To apply back-pressure, stop reading the socket. For sent data,
+//   `queued` returns how much is waiting. Replies to PING are sent before waiting data.
+// * After GOAWAY, the connection calls `on_goaway`, and `on_closed` with `unprocessed` for each stream above the last
+//   id. Lower streams continue, but `open` no longer works. The owner of a long-lived stream, such as BatchCommands,
+//   must end it: send no more batches, wait for the responses, end the stream, disconnect, and use a new connection.
+// * The caller is responsible for keep-alive: call `ping(n)`, and disconnect if `on_pong(n)` is not called in time.
+// * `now_ns` must be monotonic. It is used only to refill the tokens of `FloodGuard`.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <cstring>
+#include <span>
+#include <string_view>
+
+#include "network/http2/connection_core.hpp"
+#include "network/http2/fields.hpp"
+#include "network/http2/frame_reader.hpp"
+
+namespace ycsbpy::http2 {
+
+using Bytes = std::span<const std::byte>;
+using Fields = std::span<const hpack::Field>;
+
+enum class ClosedBy : std::uint8_t {
+    peer,        ///< the peer has sent RST_STREAM
+    violation,   ///< the peer has violated the protocol, and this side has reset the stream
+    goaway,      ///< the peer has sent GOAWAY and will not process the stream
+    connection,  ///< the connection has ended
+};
+
+/// Why a stream has ended abnormally, other than by `reset`.
+struct Closed {
+    ClosedBy by;
+    ErrorCode code;
+    const char* reason;  ///< a string literal; empty if `code` says everything
+    bool unprocessed;    ///< the peer has certainly not processed it, so that even a write can be retried
+};
+
+template <class H>
+concept Handler = requires(H& handler, StreamRef stream, Fields fields, Bytes bytes, const Closed& closed,
+                           const PeerSettings& settings) {
+    handler.on_settings(settings);
+    handler.on_head(stream, fields, true);
+    handler.on_data(stream, bytes, true);
+    handler.on_trailers(stream, fields);
+    handler.on_closed(stream, closed);
+    handler.on_released(std::uint64_t{}, Sent::all);
+    handler.on_pong(std::uint64_t{});
+    handler.on_goaway(std::uint32_t{}, ErrorCode::no_error, std::string_view());
+};
+
+template <class H>
+class Connection : public ConnectionCore {
+  public:
+    /// Throws std::invalid_argument if a value of the configuration is out of range.
+    Connection(Role role, const Config& config, H& handler) : ConnectionCore(role, config), _handler(handler) {
+        static_assert(Handler<H>);
+    }
+
+    /// Process bytes from the peer. Returns false if the connection has failed. Then `failure()` has the reason; write
+    /// the pending GOAWAY and call `disconnect`.
+    [[nodiscard]] bool receive(Bytes bytes, std::uint64_t now_ns) {
+        _now_ns = now_ns;
+        if (_phase == Phase::preface) {
+            read_preface(bytes);
+        }
+        if (_phase != Phase::closed) {
+            static_cast<void>(_reader.read(bytes, *this));
+        }
+        return _phase != Phase::closed;
+    }
+
+    /// Report that `count` of the bytes from the last `gather` have been written. `count` may be 0.
+    void wrote(std::size_t count) {
+        _sender.wrote(count, [this](std::uint32_t slot) { sent_end(slot); });
+        deliver_released();
+    }
+
+    /// Reset a stream. The handler gets no further events of the stream except `on_released`.
+    void reset(std::uint32_t id, ErrorCode code = ErrorCode::cancel) {
+        if (const std::uint32_t slot = _streams.find(id); slot != kNone && _phase != Phase::closed) {
+            reset_stream(slot, code);
+            deliver_released();
+        }
+    }
+
+    /// Close all streams and release all bytes after the socket was closed. The connection cannot be used afterwards.
+    void disconnect(ErrorCode code = ErrorCode::connect_error, const char* reason = "the connection was lost") {
+        if (_failure) {
+            code = _failure.code;
+            reason = _failure.reason;
+        }
+        _phase = Phase::closed;
+        for (std::uint32_t slot = 0; slot < _streams.slots(); ++slot) {
+            if (const Stream& stream = _streams.at(slot); stream.id != 0) {
+                const StreamRef ref = stream.ref();
+                const bool unsent = is_unsent(stream);
+                forget_reset(slot);
+                tell_closed(ref, Closed{ClosedBy::connection, code, reason, unsent});
+            }
+        }
+        _sender.abandon();
+        deliver_released();
+    }
+
+  private:
+    friend class FrameReader;
+
+    static constexpr unsigned kMaxInformational = 8;
+
+    // ---- errors and closed streams
+
+    bool fail(const Failure& failure) {
+        if (_phase != Phase::closed) {
+            _failure = failure;
+            _phase = Phase::closed;
+            write_goaway(failure.code, failure.reason);
+            _sender.stop();
+        }
+        return false;
+    }
+    Take stop(const Failure& failure) {
+        fail(failure);
+        return Take::stop;
+    }
+    [[nodiscard]] bool alive() const noexcept { return _phase != Phase::closed; }
+
+    bool fail_stream(std::uint32_t slot, const Failure& failure) {
+        const StreamRef ref = _streams.at(slot).ref();
+        const bool is_known = _role == Role::client || _streams.at(slot).part != Part::head;
+        reset_stream(slot, failure.code);
+        if (!is_known) {
+            return alive();  // the request was malformed, and the handler does not know the stream yet
+        }
+        tell_closed(ref, Closed{ClosedBy::violation, failure.code, failure.reason, false});
+        return alive();
+    }
+    bool malformed(std::uint32_t slot, const char* reason) {
+        return fail_stream(slot, {ErrorCode::protocol_error, reason});
+    }
+
+    /// Handle a frame that is not allowed for a closed or idle stream.
+    bool violate(std::uint32_t id, StreamState state) {
+        const Violation found = violation(state);
+        if (found.of_connection) {
+            return fail(found.failure);
+        }
+        if (!spend()) {
+            return false;
+        }
+        write_reset(id, found.failure.code);
+        return true;
+    }
+
+    void tell_closed(StreamRef stream, const Closed& closed) {
+        _handler.on_closed(stream, closed);
+        deliver_released();
+    }
+
+    void deliver_released() {
+        auto& released = _sender.released();
+        if (_delivering || released.empty()) {
+            return;
+        }
+        _delivering = true;
+        for (std::size_t i = 0; i < released.size(); ++i) {
+            const Released one = released[i];
+            _handler.on_released(one.tag, one.sent);
+        }
+        released.clear();
+        _delivering = false;
+    }
+
+    /// Count a frame that is cheap for the peer. Fails the connection if there are too many (see `FloodGuard`).
+    [[nodiscard]] bool spend() {
+        return _flood.spend(_now_ns) || fail({ErrorCode::enhance_your_calm, "too many frames that carry nothing"});
+    }
+
+    /// Count a frame on a stream that this side has reset. A few per stream are allowed.
+    [[nodiscard]] bool accept_late() {
+        if (_late_frames == 0) {
+            return spend();
+        }
+        --_late_frames;
+        return true;
+    }
+
+    void receive_end(std::uint32_t slot) {
+        Stream& stream = _streams.at(slot);
+        stream.part = Part::ended;
+        stream.state = next(stream.state, StreamInput::receive_end).value_or(StreamState::closed);
+        if (is_closed(stream.state)) {
+            _sender.drop(slot);
+            _streams.erase(slot);
+        }
+    }
+
+    // ---- the reader's sink
+
+    void read_preface(Bytes& bytes) {
+        const std::size_t count = std::min(bytes.size(), kPreface.size() - _preface_seen);
+        if (as_text(bytes.first(count)) != kPreface.substr(_preface_seen, count)) {
+            fail({ErrorCode::protocol_error, "the client does not begin with HTTP/2's preface"});
+            return;
+        }
+        bytes = bytes.subspan(count);
+        _preface_seen += count;
+        if (_preface_seen == kPreface.size()) {
+            _phase = Phase::settings;
+        }
+    }
+
+    [[nodiscard]] Take begin(const FrameHeader& header) {
+        if (const Failure failure = check_phase(_phase, header.type)) {
+            return stop(failure);
+        }
+        if (const Failure failure = check_frame(header, _config.max_frame_size)) {
+            return stop(failure);
+        }
+        switch (header.type) {
+            case FrameType::data:
+                return begin_data(header);
+            case FrameType::headers:
+            case FrameType::continuation:
+                return begin_block(header);
+            case FrameType::settings:
+                if (header.length > _config.max_settings * kSettingSize) {
+                    return stop({ErrorCode::enhance_your_calm, "too many settings in one frame"});
+                }
+                return Take::whole;
+            case FrameType::goaway:
+                return Take::start;
+            case FrameType::unknown:
+                return spend() ? Take::skip : Take::stop;
+            default:
+                return Take::whole;
+        }
+    }
+
+    [[nodiscard]] bool frame(const FrameHeader& header, Bytes payload) {
+        switch (header.type) {
+            case FrameType::headers:
+                return on_headers_frame(header, payload);
+            case FrameType::continuation:
+                return on_continuation_frame(header, payload);
+            case FrameType::rst_stream:
+                return on_rst_stream_frame(header, static_cast<ErrorCode>(load32(payload.data())));
+            case FrameType::settings:
+                return header.has(flag::kAck) ? on_settings_acknowledged() : on_settings_frame(payload);
+            case FrameType::ping:
+                return on_ping_frame(header, load64(payload.data()));
+            case FrameType::goaway:
+                return on_goaway_frame(payload);
+            case FrameType::window_update:
+                return on_window_update_frame(header, load32(payload.data()) & kMaxWindow);
+            default:
+                return spend();  // PRIORITY, which is ignored
+        }
+    }
+
+    bool bad_padding() { return fail({ErrorCode::protocol_error, "the padding of a frame is longer than the frame"}); }
+
+    // ---- data
+
+    [[nodiscard]] Take begin_data(const FrameHeader& header) {
+        if (!_receive_window.take(header.length)) {
+            return stop({ErrorCode::flow_control_error, "more data than the connection's window allows"});
+        }
+        if (const std::uint32_t due = _receive_window.pay(); due != 0) {
+            write_window_update(0, due);
+        }
+        if (header.length != 0) {
+            _flood.earn();
+        } else if (!header.has(flag::kEndStream) && !spend()) {
+            return Take::stop;
+        }
+        const std::uint32_t slot = _streams.find(header.stream);
+        if (slot == kNone) [[unlikely]] {
+            const StreamState state = _streams.absent_state(header.stream);
+            _data_slot = kNone;  // ignore the data
+            return next(state, StreamInput::receive_data) || violate(header.stream, state) ? Take::data : Take::stop;
+        }
+        if (const Failure failure = take_data(slot, header)) [[unlikely]] {
+            _data_slot = kNone;
+            return fail_stream(slot, failure) ? Take::data : Take::stop;
+        }
+        _data_slot = slot;
+        _data_id = header.stream;
+        _data_ends = header.has(flag::kEndStream);
+        return Take::data;
+    }
+
+    /// Count a DATA frame in the stream's window. Returns an error if the frame is not allowed.
+    [[nodiscard]] Failure take_data(std::uint32_t slot, const FrameHeader& header) {
+        Stream& stream = _streams.at(slot);
+        if (!next(stream.state, StreamInput::receive_data)) {
+            return violation(stream.state).failure;
+        }
+        if (!next(stream.part, PartInput::data)) {
+            return {ErrorCode::protocol_error, "data came before the head of the message"};
+        }
+        if (!stream.receive_window.take(header.length)) {
+            return {ErrorCode::flow_control_error, "more data than the stream's window allows"};
+        }
+        if (header.has(flag::kEndStream)) {
+            return {};
+        }
+        if (const std::uint32_t due = stream.receive_window.pay(); due != 0) {
+            write_window_update(header.stream, due);
+        }
+        return {};
+    }
+
+    [[nodiscard]] bool data(Bytes piece, bool is_last) {
+        if (_data_slot >= _streams.slots() || _streams.at(_data_slot).id != _data_id) [[unlikely]] {
+            return true;  // ignored, or the stream was reset after the frame began
+        }
+        Stream& stream = _streams.at(_data_slot);
+        const bool ends = is_last && _data_ends;
+        if (stream.content_left >= 0) {
+            stream.content_left -= static_cast<std::int64_t>(piece.size());
+            if (stream.content_left < 0 || (ends && stream.content_left != 0)) {
+                return malformed(_data_slot, "the data are not as long as content-length says");
+            }
+        }
+        const StreamRef ref = stream.ref();
+        if (ends) {
+            receive_end(_data_slot);
+        } else if (piece.empty()) {
+            return true;
+        }
+        _handler.on_data(ref, piece, ends);
+        return alive();
+    }
+
+    // ---- header blocks
+
+    [[nodiscard]] Take begin_block(const FrameHeader& header) {
+        const bool begins = header.type == FrameType::headers;
+        if (!begins && header.stream != _block_stream) {
+            return stop({ErrorCode::protocol_error, "CONTINUATION came for another stream"});
+        }
+        _block_frames = begins ? 1 : _block_frames + 1;
+        const std::size_t size = header.length + (begins ? 0 : _block.size());
+        if (size > _config.max_header_block || _block_frames > _config.max_header_frames) {
+            return stop({ErrorCode::enhance_your_calm, "a header block is too large"});
+        }
+        return Take::whole;
+    }
+
+    bool on_headers_frame(const FrameHeader& header, Bytes payload) {
+        std::size_t padding = 0;
+        if (header.has(flag::kPadded)) {
+            padding = static_cast<std::size_t>(payload[0]);
+            payload = payload.subspan(1);
+        }
+        if (header.has(flag::kPriority)) {
+            if (payload.size() < 5) {
+                return fail({ErrorCode::frame_size_error, "HEADERS is too short for its priority"});
+            }
+            payload = payload.subspan(5);
+        }
+        if (padding > payload.size()) {
+            return bad_padding();
+        }
+        payload = payload.first(payload.size() - padding);
+        _block_stream = header.stream;
+        _block_ends = header.has(flag::kEndStream);
+        if (header.has(flag::kEndHeaders)) [[likely]] {
+            return on_block(payload);
+        }
+        _block.clear();
+        _block.append(payload);
+        _phase = Phase::block;
+        return true;
+    }
+
+    bool on_continuation_frame(const FrameHeader& header, Bytes payload) {
+        _block.append(payload);
+        if (!header.has(flag::kEndHeaders)) {
+            return true;
+        }
+        _phase = Phase::frames;
+        return on_block(_block.view());
+    }
+
+    bool on_block(Bytes block) {
+        const hpack::Decoded decoded = _decoder.decode(block);
+        if (decoded == hpack::Decoded::malformed) {
+            return fail({ErrorCode::compression_error, _decoder.reason()});
+        }
+        std::uint32_t slot = _streams.find(_block_stream);
+        if (slot == kNone) {
+            const StreamState state = _streams.absent_state(_block_stream);
+            if (state != StreamState::idle && next(state, StreamInput::receive_headers)) {
+                return accept_late();
+            }
+            if (state != StreamState::idle || _role == Role::client || _streams.is_ours(_block_stream)) {
+                return violate(_block_stream, state);
+            }
+            slot = accept();
+            if (slot == kNone) {
+                return alive();
+            }
+        } else if (const StreamState state = _streams.at(slot).state; !next(state, StreamInput::receive_headers)) {
+            return fail_stream(slot, violation(state).failure);
+        }
+        if (decoded == hpack::Decoded::too_large) {
+            return fail_stream(slot, {ErrorCode::enhance_your_calm, "the fields are more than we said we take"});
+        }
+        return _streams.at(slot).part == Part::head ? on_head_block(slot) : on_trailers_block(slot);
+    }
+
+    /// Accept a request on a new stream. Returns its slot, or `kNone` if it is refused.
+    [[nodiscard]] std::uint32_t accept() {
+        if (_goaway_sent || _streams.size() >= _config.max_concurrent_streams) {
+            _streams.skip_peer(_block_stream);
+            _streams.remember_reset_by_us(_block_stream);
+            if (spend()) {
+                write_reset(_block_stream, ErrorCode::refused_stream);
+            }
+            return kNone;
+        }
+        const std::uint32_t slot = add_stream(_block_stream);
+        Stream& stream = _streams.at(slot);
+        stream.state = *next(stream.state, StreamInput::receive_headers);
+        return slot;
+    }
+
+    bool on_head_block(std::uint32_t slot) {
+        const Head head = _role == Role::client ? check_response(_decoder.fields()) : check_request(_decoder.fields());
+        if (head.malformed != nullptr) {
+            return malformed(slot, head.malformed);
+        }
+        Stream& stream = _streams.at(slot);
+        if (_role == Role::client && head.status < 200) {
+            if (_block_ends || ++stream.informational > kMaxInformational) {
+                return malformed(slot, "an informational response ends the stream, or there are too many of them");
+            }
+            return true;
+        }
+        if (_block_ends && head.content_length > 0) {
+            return malformed(slot, "there are no data where content-length says some");
+        }
+        stream.content_left = head.content_length;
+        stream.part = *next(stream.part, PartInput::head);
+        const StreamRef ref = stream.ref();
+        if (_block_ends) {
+            receive_end(slot);
+        }
+        _handler.on_head(ref, _decoder.fields(), _block_ends);
+        return alive();
+    }
+
+    bool on_trailers_block(std::uint32_t slot) {
+        Stream& stream = _streams.at(slot);
+        if (!_block_ends || !next(stream.part, PartInput::trailers)) {
+            return malformed(slot, "fields came behind data and do not end the stream");
+        }
+        if (const char* const wrong = check_trailers(_decoder.fields())) {
+            return malformed(slot, wrong);
+        }
+        if (stream.content_left > 0) {
+            return malformed(slot, "the data are not as long as content-length says");
+        }
+        const StreamRef ref = stream.ref();
+        receive_end(slot);
+        _handler.on_trailers(ref, _decoder.fields());
+        return alive();
+    }
+
+    // ---- the other frames
+
+    bool on_rst_stream_frame(const FrameHeader& header, ErrorCode code) {
+        const std::uint32_t slot = _streams.find(header.stream);
+        if (slot == kNone) {
+            const StreamState state = _streams.absent_state(header.stream);
+            if (!next(state, StreamInput::receive_reset)) {
+                return violate(header.stream, state);
+            }
+            return accept_late();
+        }
+        if (_role == Role::server && !spend()) {  // clients could flood a server by opening and resetting streams
+            return false;
+        }
+        const StreamRef ref = _streams.at(slot).ref();
+        _streams.remember_reset_by_peer(ref.id);
+        _sender.drop(slot);
+        _streams.erase(slot);
+        tell_closed(ref, Closed{ClosedBy::peer, code, "", code == ErrorCode::refused_stream});
+        return alive();
+    }
+
+    bool on_settings_acknowledged() {
+        if (_phase == Phase::settings) {
+            return fail({ErrorCode::protocol_error, "the first frame is not SETTINGS"});
+        }
+        if (_settings_acknowledged) {
+            return spend();
+        }
+        _settings_acknowledged = true;
+        _decoder.acknowledged();
+        if (_config.stream_window < kDefaultWindow) {
+            for (std::uint32_t slot = 0; slot < _streams.slots(); ++slot) {
+                _streams.at(slot).receive_window.narrow(kDefaultWindow - _config.stream_window);
+            }
+        }
+        return true;
+    }
+
+    bool on_settings_frame(Bytes payload) {
+        if (_phase == Phase::settings) {
+            _phase = Phase::frames;
+        } else if (!spend()) {
+            return false;
+        }
+        const std::int64_t before = _peer.initial_window;
+        const Role from = _role == Role::client ? Role::server : Role::client;
+        if (const Failure failure = _peer.apply(payload, from)) {
+            return fail(failure);
+        }
+        if (_peer.initial_window != before && !shift_windows(_peer.initial_window - before)) {
+            return fail({ErrorCode::flow_control_error, "SETTINGS_INITIAL_WINDOW_SIZE makes a window too large"});
+        }
+        _settled = true;
+        if (!may_reply()) {
+            return fail({ErrorCode::enhance_your_calm, "the peer does not read the answers that it asks for"});
+        }
+        write_frame(FrameType::settings, flag::kAck, 0, 0);
+        _handler.on_settings(_peer);
+        return alive();
+    }
+
+    [[nodiscard]] bool shift_windows(std::int64_t bytes) {
+        for (std::uint32_t slot = 0; slot < _streams.slots(); ++slot) {
+            Stream& stream = _streams.at(slot);
+            if (stream.id == 0) {
+                continue;
+            }
+            if (!stream.send_window.shift(bytes)) {
+                return false;
+            }
+            _sender.wake(slot);
+        }
+        return true;
+    }
+
+    bool on_ping_frame(const FrameHeader& header, std::uint64_t payload) {
+        if (header.has(flag::kAck)) {
+            if (_pings == 0) {
+                return spend();
+            }
+            --_pings;
+            _handler.on_pong(payload);
+            return alive();
+        }
+        if (!spend()) {
+            return false;
+        }
+        if (!may_reply()) {
+            return fail({ErrorCode::enhance_your_calm, "the peer does not read the answers that it asks for"});
+        }
+        store64(write_frame(FrameType::ping, flag::kAck, 0, 8), payload);
+        return true;
+    }
+
+    bool on_goaway_frame(Bytes payload) {
+        if (_goaway_received && !spend()) {
+            return false;
+        }
+        _goaway_received = true;
+        const std::uint32_t last = load32(payload.data()) & kMaxStreamId;
+        const auto code = static_cast<ErrorCode>(load32(payload.data() + 4));
+        _handler.on_goaway(last, code, as_text(payload.subspan(8)));
+        for (std::uint32_t slot = 0; slot < _streams.slots() && alive(); ++slot) {
+            const Stream& stream = _streams.at(slot);
+            if (stream.id > last && _streams.is_ours(stream.id)) {
+                const StreamRef ref = stream.ref();
+                forget_reset(slot);
+                tell_closed(ref, Closed{ClosedBy::goaway, code, "", true});
+            }
+        }
+        return alive();
+    }
+
+    bool on_window_update_frame(const FrameHeader& header, std::uint32_t increment) {
+        if (header.stream == 0) {
+            if (increment == 0) {
+                return fail({ErrorCode::protocol_error, "WINDOW_UPDATE by 0"});
+            }
+            return _sender.window().shift(increment) ||
+                   fail({ErrorCode::flow_control_error, "WINDOW_UPDATE makes the connection's window too large"});
+        }
+        const std::uint32_t slot = _streams.find(header.stream);
+        if (slot == kNone) {
+            const StreamState state = _streams.absent_state(header.stream);
+            return next(state, StreamInput::receive_window_update).has_value() || violate(header.stream, state);
+        }
+        if (increment == 0) {
+            return malformed(slot, "WINDOW_UPDATE by 0");
+        }
+        if (!_streams.at(slot).send_window.shift(increment)) {
+            return fail_stream(slot,
+                               {ErrorCode::flow_control_error, "WINDOW_UPDATE makes a stream's window too large"});
+        }
+        _sender.wake(slot);
+        return true;
+    }
+
+    H& _handler;
+    FrameReader _reader;
+    std::uint64_t _now_ns = 0;
+    bool _delivering = false;
+    std::size_t _preface_seen = 0;
+
+    std::uint32_t _data_slot = kNone;  // stream of the DATA frame being read
+    std::uint32_t _data_id = 0;
+    bool _data_ends = false;
+
+    Buffer _block;  // header block being read, if it spans several frames
+    std::uint32_t _block_stream = 0;
+    std::uint32_t _block_frames = 0;
+    bool _block_ends = false;
+};
+
+}  // namespace ycsbpy::http2

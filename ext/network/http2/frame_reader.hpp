@@ -1,0 +1,190 @@
+// Splits received bytes into frames. The bytes may be divided at any position.
+//
+// DATA is passed on in pieces, as it arrives, without copying. So even large frames need no memory here. Other frames
+// are small and passed on as a whole. They are copied only if they arrive in several pieces. The sink limits their
+// size.
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <cstring>
+#include <span>
+
+#include "network/http2/buffer.hpp"
+#include "network/http2/frame.hpp"
+
+namespace ycsbpy::http2 {
+
+/// How to handle the payload of a frame.
+enum class Take : std::uint8_t {
+    data,   ///< call `sink.data(piece, is_last)` for each piece, without padding, and at least once
+    whole,  ///< call `sink.frame(header, payload)`
+    start,  ///< like `whole`, but with only the first `kStart` bytes
+    skip,   ///< ignore the payload
+    stop,   ///< stop reading; `read` returns false from now on
+};
+
+inline constexpr std::size_t kStart = 8 + 128;  ///< for GOAWAY: its two numbers and the beginning of the text
+
+/// The sink must have `Take begin(header)` and the functions `data`, `frame` and `bad_padding`, which return false to
+/// stop reading.
+class FrameReader {
+  public:
+    /// Process received bytes. Returns false if the sink has stopped reading.
+    template <class Sink>
+    [[nodiscard]] bool read(std::span<const std::byte> bytes, Sink& sink) {
+        while (!bytes.empty()) {
+            bool goes_on = true;
+            switch (_state) {
+                case State::header:
+                    goes_on = read_header(bytes, sink);
+                    break;
+                case State::pad_length:
+                    goes_on = read_pad_length(bytes, sink);
+                    break;
+                case State::data:
+                    goes_on = read_data(bytes, sink);
+                    break;
+                case State::collect:
+                    goes_on = collect(bytes, sink);
+                    break;
+                case State::skip:
+                    skip(bytes);
+                    break;
+                case State::stopped:
+                    return false;
+            }
+            if (!goes_on) {
+                _state = State::stopped;
+                return false;
+            }
+        }
+        return _state != State::stopped;
+    }
+
+  private:
+    enum class State : std::uint8_t { header, pad_length, data, collect, skip, stopped };
+
+    template <class Sink>
+    [[nodiscard]] bool read_header(std::span<const std::byte>& bytes, Sink& sink) {
+        if (_have == 0 && bytes.size() >= kFrameHeaderSize) [[likely]] {
+            _header = parse_frame_header(bytes.data());
+            bytes = bytes.subspan(kFrameHeaderSize);
+            return begin(bytes, sink);
+        }
+        const std::size_t count = std::min(bytes.size(), kFrameHeaderSize - _have);
+        std::memcpy(_head.data() + _have, bytes.data(), count);
+        _have += count;
+        bytes = bytes.subspan(count);
+        if (_have < kFrameHeaderSize) {
+            return true;
+        }
+        _have = 0;
+        _header = parse_frame_header(_head.data());
+        return begin(bytes, sink);
+    }
+
+    template <class Sink>
+    [[nodiscard]] bool begin(std::span<const std::byte>& bytes, Sink& sink) {
+        _left = _header.length;
+        _after = 0;
+        switch (sink.begin(_header)) {
+            case Take::data:
+                if (_header.has(flag::kPadded)) {
+                    _state = State::pad_length;
+                    return true;
+                }
+                return begin_data(bytes, sink);
+            case Take::start:
+                _after = _left - std::min(_left, kStart);
+                _left -= _after;
+                [[fallthrough]];
+            case Take::whole:
+                _collected.clear();
+                _state = State::collect;
+                return _left != 0 || deliver({}, sink);
+            case Take::skip:
+                pass(_left);
+                return true;
+            case Take::stop:
+                break;
+        }
+        return false;
+    }
+
+    template <class Sink>
+    [[nodiscard]] bool read_pad_length(std::span<const std::byte>& bytes, Sink& sink) {
+        _after = static_cast<std::size_t>(bytes[0]);
+        bytes = bytes.subspan(1);
+        --_left;
+        if (_after > _left) {
+            return sink.bad_padding();
+        }
+        _left -= _after;
+        return begin_data(bytes, sink);
+    }
+
+    template <class Sink>
+    [[nodiscard]] bool begin_data(std::span<const std::byte>& bytes, Sink& sink) {
+        _state = State::data;
+        if (_left == 0) {
+            pass(_after);
+            return sink.data(std::span<const std::byte>(), true);
+        }
+        return bytes.empty() || read_data(bytes, sink);
+    }
+
+    template <class Sink>
+    [[nodiscard]] bool read_data(std::span<const std::byte>& bytes, Sink& sink) {
+        const std::span<const std::byte> piece = bytes.first(std::min(bytes.size(), _left));
+        bytes = bytes.subspan(piece.size());
+        _left -= piece.size();
+        const bool is_last = _left == 0;
+        if (is_last) {
+            pass(_after);
+        }
+        return sink.data(piece, is_last);
+    }
+
+    template <class Sink>
+    [[nodiscard]] bool collect(std::span<const std::byte>& bytes, Sink& sink) {
+        const std::span<const std::byte> piece = bytes.first(std::min(bytes.size(), _left));
+        bytes = bytes.subspan(piece.size());
+        _left -= piece.size();
+        if (_collected.empty() && _left == 0) [[likely]] {
+            return deliver(piece, sink);
+        }
+        _collected.append(piece);
+        return _left != 0 || deliver(_collected.view(), sink);
+    }
+
+    template <class Sink>
+    [[nodiscard]] bool deliver(std::span<const std::byte> payload, Sink& sink) {
+        pass(_after);
+        return sink.frame(_header, payload);
+    }
+
+    void skip(std::span<const std::byte>& bytes) noexcept {
+        const std::size_t count = std::min(bytes.size(), _left);
+        bytes = bytes.subspan(count);
+        pass(_left - count);
+    }
+
+    /// Skip `count` bytes, then continue with the next frame.
+    void pass(std::size_t count) noexcept {
+        _left = count;
+        _state = count == 0 ? State::header : State::skip;
+    }
+
+    State _state = State::header;
+    FrameHeader _header;
+    std::size_t _left = 0;   // bytes left in the current state
+    std::size_t _after = 0;  // bytes to skip after that
+    std::size_t _have = 0;   // bytes of an incomplete header
+    std::array<std::byte, kFrameHeaderSize> _head{};
+    Buffer _collected;
+};
+
+}  // namespace ycsbpy::http2

@@ -1,0 +1,206 @@
+// A table of open streams by id, with lookup in constant time. It allocates only if more streams are open than before.
+//
+// Streams are stored in reusable slots. An open-addressing hash table maps ids to slots. Ids are hashed by
+// multiplication, to avoid long runs of consecutive ids. Closed streams are removed, but the table remembers the last
+// 256 streams that each side has reset. If this side has reset a stream, the peer may not know yet, so its frames are
+// ignored. If the peer has reset it, further frames are an error of that stream only. Closed streams older than the
+// remembered ones are treated as if they had been reset.
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <bit>
+#include <cstddef>
+#include <cstdint>
+#include <limits>
+#include <vector>
+
+#include "network/http2/frame.hpp"
+#include "network/http2/settings.hpp"
+#include "network/http2/states.hpp"
+#include "network/http2/window.hpp"
+
+namespace ycsbpy::http2 {
+
+inline constexpr std::uint32_t kNone = std::numeric_limits<std::uint32_t>::max();
+
+/// Identifies a stream to the handler.
+struct StreamRef {
+    std::uint32_t id = 0;
+    std::uint64_t context = 0;  ///< the caller's value, from `open` or `set_context`
+};
+
+struct Stream {
+    std::uint32_t id = 0;
+    StreamState state = StreamState::idle;
+    Part part = Part::head;
+    bool head_sent = false;          ///< sent or queued
+    bool end_queued = false;         ///< the caller has ended the stream; `state` shows what has been written
+    std::uint8_t informational = 0;  ///< number of 1xx responses so far
+    std::uint64_t context = 0;
+    SendWindow send_window;
+    ReceiveWindow receive_window{kDefaultWindow, kDefaultWindow};
+    std::int64_t content_left = -1;  ///< bytes left of the peer's content-length; -1: unknown
+    std::uint64_t queued = 0;        ///< bytes waiting to be sent
+    std::uint64_t head_at = 0;       ///< position of its HEADERS in the sequence of all control bytes
+
+    // used by `Sender`: the list of slices to send, and the ring of streams that have any
+    std::uint32_t first_slice = kNone;
+    std::uint32_t last_slice = kNone;
+    std::uint32_t ring_next = kNone;
+    std::uint32_t ring_previous = kNone;
+
+    [[nodiscard]] StreamRef ref() const noexcept { return {id, context}; }
+};
+
+/// The most recent streams that one side has reset.
+class RecentResets {
+  public:
+    void add(std::uint32_t id) noexcept {
+        _forgiven = std::max(_forgiven, _ids[_next]);
+        _ids[_next] = id;
+        _next = (_next + 1) % _ids.size();
+    }
+    [[nodiscard]] bool contains(std::uint32_t id) const noexcept {
+        return id <= _forgiven || std::find(_ids.begin(), _ids.end(), id) != _ids.end();
+    }
+
+  private:
+    std::array<std::uint32_t, 256> _ids{};
+    std::size_t _next = 0;
+    std::uint32_t _forgiven = 0;
+};
+
+class StreamTable {
+  public:
+    explicit StreamTable(Role role) : _role(role), _places(16) {}
+
+    [[nodiscard]] std::size_t size() const noexcept { return _size; }
+
+    /// The stream in a slot. References are valid until the next stream is added.
+    [[nodiscard]] Stream& at(std::uint32_t slot) noexcept { return _slots[slot]; }
+    [[nodiscard]] const Stream& at(std::uint32_t slot) const noexcept { return _slots[slot]; }
+
+    /// The slot of an open stream, or `kNone`.
+    [[nodiscard]] std::uint32_t find(std::uint32_t id) const noexcept {
+        for (std::size_t place = home(id); _places[place].id != 0; place = (place + 1) & (_places.size() - 1)) {
+            if (_places[place].id == id) [[likely]] {
+                return _places[place].slot;
+            }
+        }
+        return kNone;
+    }
+
+    [[nodiscard]] bool is_ours(std::uint32_t id) const noexcept { return (id % 2 == 1) == (_role == Role::client); }
+
+    /// The id of the next stream that this side opens; above `kMaxStreamId` if no ids are left.
+    [[nodiscard]] std::uint32_t next_own() const noexcept {
+        return _last_own == 0 ? (_role == Role::client ? 1 : 2) : _last_own + 2;
+    }
+    [[nodiscard]] std::uint32_t last_peer() const noexcept { return _last_peer; }
+
+    /// The state of a stream that is not in the table.
+    [[nodiscard]] StreamState absent_state(std::uint32_t id) const noexcept {
+        if (id > (is_ours(id) ? _last_own : _last_peer)) {
+            return StreamState::idle;
+        }
+        if (_resets_by_us.contains(id)) {
+            return StreamState::reset_by_us;
+        }
+        return _resets_by_peer.contains(id) ? StreamState::reset_by_peer : StreamState::closed;
+    }
+
+    /// Add a stream and return its slot. Its id must be higher than all previous ids of the same side.
+    [[nodiscard]] std::uint32_t add(std::uint32_t id) {
+        (is_ours(id) ? _last_own : _last_peer) = id;
+        if (2 * (_size + 1) > _places.size()) {
+            grow();
+        }
+        std::uint32_t slot;
+        if (_free.empty()) {
+            slot = static_cast<std::uint32_t>(_slots.size());
+            _slots.emplace_back();
+            _free.reserve(_slots.capacity());
+        } else {
+            slot = _free.back();
+            _free.pop_back();
+            _slots[slot] = Stream{};
+        }
+        _slots[slot].id = id;
+        put(id, slot);
+        ++_size;
+        return slot;
+    }
+
+    /// Remember that a stream was reset. Call this before erasing it, or if it was refused and never added.
+    void remember_reset_by_us(std::uint32_t id) noexcept { _resets_by_us.add(id); }
+    void remember_reset_by_peer(std::uint32_t id) noexcept { _resets_by_peer.add(id); }
+    void skip_peer(std::uint32_t id) noexcept { _last_peer = std::max(_last_peer, id); }
+
+    void erase(std::uint32_t slot) noexcept {
+        take_out(_slots[slot].id);
+        _slots[slot].id = 0;
+        _free.push_back(slot);
+        --_size;
+    }
+
+    /// Number of slots, for iteration. Slots with id 0 are empty.
+    [[nodiscard]] std::uint32_t slots() const noexcept { return static_cast<std::uint32_t>(_slots.size()); }
+
+  private:
+    struct Place {
+        std::uint32_t id = 0;
+        std::uint32_t slot = 0;
+    };
+
+    [[nodiscard]] std::size_t home(std::uint32_t id) const noexcept {
+        return (id * std::uint32_t{0x9e3779b1}) >> (32 - std::countr_zero(_places.size()));
+    }
+
+    void put(std::uint32_t id, std::uint32_t slot) noexcept {
+        std::size_t place = home(id);
+        while (_places[place].id != 0) {
+            place = (place + 1) & (_places.size() - 1);
+        }
+        _places[place] = {id, slot};
+    }
+
+    /// Remove an id and move later entries back to close the gap, so that no tombstones are needed.
+    void take_out(std::uint32_t id) noexcept {
+        const std::size_t mask = _places.size() - 1;
+        std::size_t gap = home(id);
+        while (_places[gap].id != id) {
+            gap = (gap + 1) & mask;
+        }
+        for (std::size_t place = (gap + 1) & mask; _places[place].id != 0; place = (place + 1) & mask) {
+            const std::size_t wanted = home(_places[place].id);
+            if (((place - wanted) & mask) >= ((place - gap) & mask)) {
+                _places[gap] = _places[place];
+                gap = place;
+            }
+        }
+        _places[gap] = {};
+    }
+
+    void grow() {
+        std::vector<Place> old(_places.size() * 2);
+        old.swap(_places);
+        for (const Place& place : old) {
+            if (place.id != 0) {
+                put(place.id, place.slot);
+            }
+        }
+    }
+
+    Role _role;
+    std::size_t _size = 0;
+    std::uint32_t _last_own = 0;
+    std::uint32_t _last_peer = 0;
+    std::vector<Stream> _slots;
+    std::vector<std::uint32_t> _free;
+    std::vector<Place> _places;
+    RecentResets _resets_by_us;
+    RecentResets _resets_by_peer;
+};
+
+}  // namespace ycsbpy::http2

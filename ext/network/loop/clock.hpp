@@ -1,0 +1,37 @@
+// The clock of the event loop and of all code that runs on it.
+//
+// By default this is the system's monotonic clock. Tests can use a virtual clock instead, to check exact times without
+// waiting: they define YCSBPY_VIRTUAL_CLOCK before including any header, and implement the two functions declared
+// below. The clock is chosen at compile time, so it costs nothing in normal builds.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <ctime>
+#include <span>
+
+#include "network/loop/system.hpp"
+
+namespace ycsbpy::loop {
+
+#ifdef YCSBPY_VIRTUAL_CLOCK
+
+/// The virtual time. Only `wait_for_events` advances it.
+[[nodiscard]] std::int64_t now_ns() noexcept;
+
+/// Replaces `Poller::wait`, but takes a deadline (-1: none) instead of a timeout. Returns the number of events written
+/// to `room`. If it returns 0, the virtual time is `deadline_ns`.
+[[nodiscard]] std::size_t wait_for_events(Poller& poller, std::span<Event> room, std::int64_t deadline_ns);
+
+#else
+
+/// Nanoseconds, like Python's time.monotonic_ns().
+[[nodiscard]] inline std::int64_t now_ns() noexcept {
+    timespec now{};
+    clock_gettime(kMonotonic, &now);
+    return now.tv_sec * 1'000'000'000 + now.tv_nsec;
+}
+
+#endif
+
+}  // namespace ycsbpy::loop

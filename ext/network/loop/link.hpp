@@ -1,0 +1,61 @@
+// A TCP connection with or without TLS, behind one interface.
+#pragma once
+
+#include <cstddef>
+#include <memory>
+#include <span>
+#include <string>
+#include <utility>
+
+#include "network/loop/reactor.hpp"
+#include "network/loop/socket.hpp"
+#include "network/loop/tls.hpp"
+
+namespace ycsbpy::loop {
+
+class Link {
+  public:
+    Link() = default;
+
+    /// Takes a socket that is connecting to `host` (a name or an IP address). Uses TLS if `tls` is not null.
+    Link(Fd fd, const TlsContext* tls, const std::string& host) : _fd(std::move(fd)) {
+        if (_fd && tls != nullptr) {
+            _tls = std::make_unique<TlsSession>(*tls, host);
+        }
+    }
+
+    [[nodiscard]] explicit operator bool() const noexcept { return static_cast<bool>(_fd); }
+    [[nodiscard]] int fd() const noexcept { return _fd.get(); }
+    [[nodiscard]] bool is_plain() const noexcept { return _tls == nullptr; }
+
+    /// Go on with TLS on a connection that has begun without it.
+    void start_tls(const TlsContext& tls, const std::string& host) { _tls = std::make_unique<TlsSession>(tls, host); }
+
+    /// Continue the TLS handshake. With TLS, call this after connecting until it is done.
+    [[nodiscard]] TlsSession::Handshake handshake() { return _tls->handshake(_fd.get()); }
+
+    /// See `read_some` and `write_some`.
+    [[nodiscard]] std::ptrdiff_t read(std::span<std::byte> room) {
+        return is_plain() ? read_some(_fd.get(), room) : _tls->read(_fd.get(), room);
+    }
+    [[nodiscard]] std::ptrdiff_t write(std::span<iovec> places) {
+        return is_plain() ? write_some(_fd.get(), places) : _tls->write(_fd.get(), places);
+    }
+
+    /// Whether data accepted by `write` still waits for the socket.
+    [[nodiscard]] bool has_unsent() const noexcept { return !is_plain() && _tls->has_unsent(); }
+
+    /// The server's certificate in DER; empty without TLS.
+    [[nodiscard]] std::string peer_certificate() const { return is_plain() ? std::string() : _tls->peer_certificate(); }
+
+    /// Why the connection failed; `otherwise` if the reason is unknown.
+    [[nodiscard]] std::string problem(const char* otherwise) const {
+        return is_plain() || _tls->problem().empty() ? std::string(otherwise) : _tls->problem();
+    }
+
+  private:
+    Fd _fd;
+    std::unique_ptr<TlsSession> _tls;
+};
+
+}  // namespace ycsbpy::loop

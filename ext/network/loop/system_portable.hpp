@@ -1,0 +1,164 @@
+// The event loop's interface to macOS, with calls that Linux has too; see `system.hpp`.
+#pragma once
+
+#include <fcntl.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <poll.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <cstddef>
+#include <cstdint>
+#include <ctime>
+#include <limits>
+#include <span>
+#include <system_error>
+#include <vector>
+
+#include "network/loop/fd.hpp"
+
+namespace ycsbpy::loop {
+
+struct Event {
+    std::uint32_t events = 0;
+    struct {
+        std::uint64_t u64 = 0;
+    } data;  ///< as in Linux's epoll_event
+};
+inline constexpr std::uint32_t kReadable = POLLIN;
+inline constexpr std::uint32_t kWritable = POLLOUT;
+inline constexpr std::uint32_t kFailed = POLLERR | POLLHUP | POLLNVAL;
+
+/// Waits for events of sockets. Each socket has an id, which its events carry in `data.u64`. A socket that was closed
+/// without `remove` is forgotten when another one is added with its id.
+class Poller {
+  public:
+    void add(int fd, std::uint32_t events, std::uint64_t id) {
+        const auto place = std::ranges::find(_ids, id);
+        if (place == _ids.end()) {
+            _ids.push_back(id);
+            _sockets.push_back(watched(fd, events));
+        } else {
+            _sockets[static_cast<std::size_t>(place - _ids.begin())] = watched(fd, events);
+        }
+    }
+    void change(int fd, std::uint32_t events, std::uint64_t id) { add(fd, events, id); }
+    void remove(int fd) noexcept {
+        const auto place = std::ranges::find(_sockets, fd, &pollfd::fd);
+        if (place != _sockets.end()) {
+            _ids.erase(_ids.begin() + (place - _sockets.begin()));
+            _sockets.erase(place);
+        }
+    }
+
+    /// Write events to `room` and return their number. Waits for the first one for `timeout_ns` at most; -1: no limit.
+    /// May return 0 earlier, because poll(2) counts milliseconds: the last one is spent without sleeping.
+    [[nodiscard]] std::size_t wait(std::span<Event> room, std::int64_t timeout_ns) {
+        constexpr std::int64_t kLongest = std::numeric_limits<int>::max();
+        const auto timeout = static_cast<int>(timeout_ns < 0 ? -1 : std::min(timeout_ns / 1'000'000, kLongest));
+        int left = ::poll(_sockets.data(), static_cast<nfds_t>(_sockets.size()), timeout);
+        std::size_t count = 0;
+        for (std::size_t i = 0; left > 0 && count < room.size() && i < _sockets.size(); ++i) {
+            _next =
+                _next + 1 < _sockets.size() ? _next + 1 : 0;  // so that each socket gets its turn if `room` is short
+            if (const auto events = static_cast<std::uint16_t>(_sockets[_next].revents); events != 0) {
+                room[count++] = {events, {_ids[_next]}};
+                --left;
+            }
+        }
+        return count;
+    }
+
+  private:
+    [[nodiscard]] static pollfd watched(int fd, std::uint32_t events) noexcept {
+        return {fd, static_cast<short>(events), 0};
+    }
+
+    std::vector<pollfd> _sockets;
+    std::vector<std::uint64_t> _ids;  ///< of each of the sockets
+    std::size_t _next = 0;
+};
+
+namespace detail {
+
+/// Make a new descriptor non-blocking, and closed in programs that this one starts.
+inline Fd prepared(Fd fd) noexcept {
+    if (fd) {
+        fcntl(fd.get(), F_SETFL, fcntl(fd.get(), F_GETFL) | O_NONBLOCK);
+        fcntl(fd.get(), F_SETFD, FD_CLOEXEC);
+    }
+    return fd;
+}
+
+inline Fd prepared_socket(Fd fd) noexcept {
+#ifdef SO_NOSIGPIPE
+    const int on = 1;
+    setsockopt(fd.get(), SOL_SOCKET, SO_NOSIGPIPE, &on, sizeof on);
+#endif
+    return prepared(std::move(fd));
+}
+
+}  // namespace detail
+
+class Nudge {
+  public:
+    Nudge() {
+        std::array<int, 2> ends{};
+        if (::pipe(ends.data()) != 0) {
+            throw std::system_error(errno, std::generic_category(), "pipe");
+        }
+        _out = detail::prepared(Fd(ends[0]));
+        _in = detail::prepared(Fd(ends[1]));
+    }
+    void give() const noexcept {
+        const char one = 1;
+        [[maybe_unused]] const auto ignored =
+            ::write(_in.get(), &one, sizeof one);  // if the pipe is full, it wakes too
+    }
+    void take() const noexcept {
+        std::array<char, 512> given{};
+        while (::read(_out.get(), given.data(), given.size()) == static_cast<ssize_t>(given.size())) {
+        }
+    }
+    [[nodiscard]] int fd() const noexcept { return _out.get(); }
+
+  private:
+    Fd _out;
+    Fd _in;
+};
+
+[[nodiscard]] inline Fd open_socket(int family) noexcept {
+    return detail::prepared_socket(Fd(::socket(family, SOCK_STREAM, 0)));
+}
+[[nodiscard]] inline Fd accept_from(int listener) noexcept {
+    return detail::prepared_socket(Fd(::accept(listener, nullptr, nullptr)));
+}
+#ifdef MSG_NOSIGNAL
+inline constexpr int kSendFlags = MSG_NOSIGNAL;
+#else
+inline constexpr int kSendFlags = 0;
+#endif
+
+inline void limit_silence([[maybe_unused]] int fd, [[maybe_unused]] int milliseconds) noexcept {
+#ifdef TCP_RXT_CONNDROPTIME
+    const int seconds = (milliseconds + 999) / 1000;
+    setsockopt(fd, IPPROTO_TCP, TCP_RXT_CONNDROPTIME, &seconds, sizeof seconds);
+#endif
+}
+
+#ifdef __APPLE__
+inline constexpr clockid_t kMonotonic = CLOCK_UPTIME_RAW;
+#else
+inline constexpr clockid_t kMonotonic = CLOCK_MONOTONIC;
+#endif
+
+/// How long the calling thread was ready to run, but waited for a CPU. No portable call tells it.
+[[nodiscard]] inline std::int64_t cpu_wait_ns() noexcept {
+    return 0;
+}
+
+}  // namespace ycsbpy::loop

@@ -1,0 +1,228 @@
+// etcd's protocol: unary gRPC calls, which share one HTTP/2 connection to a member.
+//
+// If the server is leaving, or refuses the token, the session takes no further call. It ends when its calls have their
+// answers, and Python makes a new connection, with a new login. Calls that etcd has not executed begin again elsewhere.
+// No PING is sent, because etcd closes idle connections for that.
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "network/grpc/call.hpp"
+#include "servers/etcd/exchange.hpp"
+#include "servers/worker/codec.hpp"
+
+namespace ycsbpy::etcd {
+
+class Session final : public servers::Session {
+  public:
+    /// `login` has the member's address, whether it uses TLS, the token or nothing, the milliseconds in which it must
+    /// greet, and the errors for a token that is no longer valid.
+    Session(Table& table, const servers::Words& login)
+        : _table(table),
+          _greeting_ns(static_cast<std::int64_t>(servers::number(login.at(3))) * 1'000'000),
+          _old_token(login.begin() + 4, login.end()) {
+        for (const char* method : {"Range", "Put", "DeleteRange", "Txn"}) {
+            const std::string path = std::string("/etcdserverpb.KV/") + method;
+            _heads.push_back(grpc::request_head({path, login[0], "ycsbpy", servers::number(login[1]) != 0}));
+            if (!login[2].empty()) {
+                _heads.back().add("token", login[2], true);
+            }
+        }
+    }
+
+    [[nodiscard]] bool takes_call() const noexcept override {
+        return _why_ending == nullptr && _http.settled() && _http.can_open();
+    }
+
+    void begin(Call& call) override {
+        if (_unused.empty()) {
+            _unused.push_back(_streams.size());
+            _streams.emplace_back(_table);
+        }
+        const std::size_t index = _unused.back();
+        _unused.pop_back();
+        _streams[index].exchange.begin(call);
+        proceed(index);
+    }
+
+    [[nodiscard]] std::size_t receive(std::string_view bytes, std::int64_t now_ns) override {
+        const bool is_understood = _http.receive(http2::as_bytes(bytes), static_cast<std::uint64_t>(now_ns));
+        for (const std::size_t index : _finished) {
+            conclude(index);
+        }
+        _finished.clear();
+        expect(is_understood, _http.failure().reason);
+        end_if_idle();
+        return bytes.size();
+    }
+
+    void tick(std::int64_t now_ns) override {
+        if (_first_tick_ns < 0) {
+            _first_tick_ns = now_ns;
+        }
+        if (!_http.settled() && now_ns - _first_tick_ns > _greeting_ns) {
+            throw servers::Lost("the server does not answer");
+        }
+    }
+
+    /// Whole frames are copied, so a stream that is reset never keeps its request.
+    void before_sending() override {
+        std::array<iovec, 64> places;
+        while (const std::size_t count = _http.gather(places)) {
+            const std::size_t before = out.size();
+            for (const iovec& place : std::span(places).first(count)) {
+                out.append({static_cast<const std::byte*>(place.iov_base), place.iov_len});
+            }
+            _http.wrote(out.size() - before);
+        }
+    }
+
+    void leave() override { _http.shutdown(); }
+
+    // ---- the handler of the HTTP/2 connection
+
+    void on_head(http2::StreamRef stream, http2::Fields fields, bool end) {
+        note(stream, _streams[stream.context].rpc.on_head(fields, end));
+    }
+    void on_data(http2::StreamRef stream, http2::Bytes data, bool end) {
+        Stream& own = _streams[stream.context];
+        note(stream, own.rpc.on_data(data, end, [&](grpc::Bytes message) { own.response.append(message); }));
+    }
+    void on_trailers(http2::StreamRef stream, http2::Fields fields) {
+        note(stream, _streams[stream.context].rpc.on_trailers(fields));
+    }
+    void on_closed(http2::StreamRef stream, const http2::Closed& closed) {
+        note(stream, _streams[stream.context].rpc.on_closed(closed));
+    }
+    void on_goaway(std::uint32_t, http2::ErrorCode, std::string_view) { _why_ending = "the server is leaving"; }
+    void on_settings(const http2::PeerSettings&) {}
+    void on_released(std::uint64_t, http2::Sent) {}
+    void on_pong(std::uint64_t) {}
+
+  private:
+    /// One call, with the stream of its current message.
+    struct Stream {
+        explicit Stream(Table& table) : exchange(table) {}
+
+        Exchange exchange;
+        grpc::Call rpc;
+        std::uint32_t id = 0;  ///< 0 after the stream has finished
+        std::string request;
+        http2::Buffer response;
+    };
+
+    static constexpr std::uint32_t kMostRestarts = 8;  ///< of a call; each member may refuse the same old token
+    static constexpr std::size_t kKeptBytes = 1 << 20;
+
+    /// Send the next message of a call, or end it.
+    void proceed(std::size_t index) {
+        Stream& stream = _streams[index];
+        if (!stream.exchange.advance()) {
+            return finish(index);
+        }
+        stream.id = _http.open(_heads[static_cast<std::size_t>(stream.exchange.method()) - 1], index);
+        if (stream.id == 0) {
+            return restart(index);
+        }
+        stream.request.assign(grpc::kPrefixSize, '\0');
+        stream.exchange.write(stream.request);
+        grpc::write_prefix(reinterpret_cast<std::byte*>(stream.request.data()),
+                           static_cast<std::uint32_t>(stream.request.size() - grpc::kPrefixSize));
+        stream.response.shrink(kKeptBytes);
+        stream.response.clear();
+        stream.rpc.start(grpc::CallKind::unary);
+        _http.send(stream.id, http2::as_bytes(stream.request), index, true);
+    }
+
+    void note(http2::StreamRef ref, grpc::Progress progress) {
+        Stream& stream = _streams[ref.context];
+        if (progress == grpc::Progress::finished && stream.id != 0) {
+            _finished.push_back(ref.context);
+            _http.reset(std::exchange(stream.id, 0), stream.rpc.reset_code());
+        }
+    }
+
+    void conclude(std::size_t index) {
+        Exchange& exchange = _streams[index].exchange;
+        const grpc::Status& status = _streams[index].rpc.status();
+        if (status.origin == grpc::Origin::client) {
+            throw servers::BadReply(status.message);
+        }
+        if (status.unprocessed) {
+            exchange.not_applied();
+            return restart(index);
+        }
+        if (status.origin != grpc::Origin::server) {
+            _why_ending = "the server has ended a call without an answer";
+            exchange.call().fail_unsettled("connection_lost", status.message);
+            return finish(index);
+        }
+        if (status.code == grpc::StatusCode::ok) {
+            exchange.answered(http2::as_text(_streams[index].response.view()));
+            return proceed(index);
+        }
+        if (std::ranges::find(_old_token, status.message) != _old_token.end()) {
+            _why_ending = "the login has expired";
+            if (exchange.call().redirects < kMostRestarts) {
+                exchange.not_applied();
+                return restart(index);
+            }
+        }
+        exchange.refused(std::string(grpc::name(status.code)) + ' ' + status.message, status.message);
+        proceed(index);
+    }
+
+    void finish(std::size_t index) {
+        end(_streams[index].exchange.call());
+        _unused.push_back(index);
+    }
+
+    void restart(std::size_t index) {
+        Call& call = _streams[index].exchange.call();
+        if (call.redirects++ >= kMostRestarts) {
+            call.fail_unsettled("unavailable", "the server takes no calls");
+            return finish(index);
+        }
+        again(call, 0);
+        _unused.push_back(index);
+    }
+
+    void end_if_idle() const {
+        if (_unused.size() == _streams.size() && _http.settled() && !takes_call()) {
+            throw servers::Lost(_why_ending != nullptr ? _why_ending : "the connection has no stream left");
+        }
+    }
+
+    Table& _table;
+    const std::int64_t _greeting_ns;
+    const servers::Words _old_token;
+    std::vector<http2::hpack::Block> _heads;  ///< for each method
+    std::deque<Stream> _streams;
+    std::vector<std::size_t> _unused;
+    std::vector<std::size_t> _finished;  ///< they are concluded after the HTTP/2 connection has returned
+    const char* _why_ending = nullptr;
+    std::int64_t _first_tick_ns = -1;
+    http2::Connection<Session> _http{http2::Role::client, http2::Config{}, *this};
+};
+
+class Codec final : public servers::Codec {
+  public:
+    explicit Codec(servers::Context& context) : _table(context) {}
+
+    [[nodiscard]] std::unique_ptr<servers::Session> open(const servers::Words& login) override {
+        return std::make_unique<Session>(_table, login);
+    }
+
+  private:
+    Table _table;
+};
+
+}  // namespace ycsbpy::etcd

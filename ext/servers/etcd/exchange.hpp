@@ -1,0 +1,297 @@
+// The requests of one call, and what their responses mean. They are those of `ycsbpy/drivers/servers/etcd/driver.py`.
+//
+// Each record has one request. Several requests share a transaction, or several transactions one after the other. An
+// update reads all its records, and then writes those that it has found.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "servers/etcd/messages.hpp"
+#include "servers/worker/call.hpp"
+#include "servers/worker/json_record.hpp"
+
+namespace ycsbpy::etcd {
+
+using servers::Call;
+using servers::expect;
+using servers::Row;
+using servers::Rows;
+using servers::Verb;
+
+/// What the exchanges of one thread share.
+struct Table {
+    explicit Table(servers::Context& context) : json(context.source().field_names()) {
+        const servers::Words settings = context.ask({"settings"});
+        prefix = settings.at(0);
+        end = settings.at(1);
+        is_serializable = servers::number(settings.at(2)) != 0;
+        most_requests = servers::number(settings.at(3));
+        most_bytes = servers::number(settings.at(4));
+        no_such_key = settings.at(5);
+    }
+
+    /// Valid until the next call.
+    [[nodiscard]] std::string_view key_of(const Row& row) { return key.assign(prefix).append(row.key); }
+
+    std::string prefix;
+    std::string end;
+    bool is_serializable = false;
+    std::size_t most_requests = 0;  ///< of a transaction
+    std::size_t most_bytes = 0;
+    std::string no_such_key;  ///< etcd's error
+    servers::JsonRecord json;
+    std::string key;
+    std::string copy;
+};
+
+class Exchange {
+  public:
+    explicit Exchange(Table& table) : _table(table) {}
+
+    [[nodiscard]] Call& call() const noexcept { return *_call; }
+
+    /// Make the requests for the rows that are not settled.
+    void begin(Call& call) {
+        _call = &call;
+        _first = _end = 0;
+        _requests.restart(first_method());
+        _writes.restart(call.rows.size() == 1 ? Method::put : Method::txn);
+        for (std::uint32_t place = 0; place < call.rows.size(); ++place) {
+            if (!call.rows[place].is_settled && places_with(place).front() == place) {
+                add_request(place);
+            }
+        }
+    }
+
+    /// Go on to the next message. False if there is none, and so all rows are settled.
+    [[nodiscard]] bool advance() {
+        _first = _end;
+        if (_first == _requests.size()) {
+            std::swap(_requests, _writes);
+            _writes.restart(Method::put);
+            _first = _end = 0;
+        }
+        const std::size_t most = std::min(_requests.size(), _first + _table.most_requests);
+        for (std::size_t bytes = 0; _end < most; ++_end) {
+            bytes += _requests.body(_end).size();
+            if (bytes > _table.most_bytes && _end > _first) {
+                break;
+            }
+        }
+        return _end > _first;
+    }
+
+    [[nodiscard]] Method method() const noexcept { return _requests.size() == 1 ? _requests.method : Method::txn; }
+
+    /// Append the current message, which is about to be sent.
+    void write(std::string& out) {
+        if (_requests.method != Method::range) {
+            each_row([](Row& row) { Call::writing({&row, 1}); });
+        }
+        if (_requests.size() == 1) {
+            out += _requests.body(0);
+            return;
+        }
+        for (std::size_t at = _first; at < _end; ++at) {
+            append_to_txn(out, _requests.method, _requests.body(at));
+        }
+    }
+
+    // ---- what became of the current message
+
+    void answered(std::string_view response) {
+        expect(has_header(response), "a response has no header");
+        if (_requests.size() == 1) {
+            return take(_requests.items[0].place, response);
+        }
+        std::size_t count = 0;
+        each_response(response, _requests.method, [&](std::string_view) { ++count; });
+        expect(has_succeeded(response) && count == _end - _first, "a transaction has not answered each request");
+        std::size_t at = _first;
+        each_response(response, _requests.method,
+                      [&](std::string_view one) { take(_requests.items[at++].place, one); });
+    }
+
+    /// `error` is the status and its message, and `message` the message alone.
+    void refused(std::string_view error, std::string_view message) {
+        if (_call->verb == Verb::update && method() == Method::put && message == _table.no_such_key) {
+            return _call->missing(_call->rows[0]);
+        }
+        each_row([&](Row& row) { _call->refused({&row, 1}, error, message); });
+    }
+
+    void not_applied() {
+        each_row([](Row& row) { Call::not_written({&row, 1}); });
+    }
+
+  private:
+    /// Encoded requests of one method.
+    struct Requests {
+        struct Item {
+            std::uint32_t place;  ///< of its first row
+            std::size_t end;      ///< of its body
+        };
+
+        void restart(Method next) noexcept {
+            method = next;
+            bodies.clear();
+            items.clear();
+        }
+        /// A body has been appended.
+        void added(std::uint32_t place) { items.push_back({place, bodies.size()}); }
+        [[nodiscard]] std::size_t size() const noexcept { return items.size(); }
+        [[nodiscard]] std::string_view body(std::size_t at) const noexcept {
+            const std::size_t start = at == 0 ? 0 : items[at - 1].end;
+            return {bodies.data() + start, items[at].end - start};
+        }
+
+        Method method = Method::range;
+        std::string bodies;
+        std::vector<Item> items;
+    };
+
+    [[nodiscard]] Method first_method() const noexcept {
+        if (_call->verb == Verb::insert) {
+            return Method::put;
+        }
+        return _call->verb == Verb::remove ? Method::delete_range : Method::range;
+    }
+
+    /// The rows that share a request, because a transaction may put a key only once. Valid as long as `place` is.
+    [[nodiscard]] std::span<const std::uint32_t> places_with(const std::uint32_t& place) const {
+        if (_call->rows.size() > 1 && (_call->verb == Verb::insert || _call->verb == Verb::update)) {
+            return _call->with_key(_call->rows[place].key);
+        }
+        return {&place, 1};
+    }
+
+    template <class Use>
+    void each_row_with(std::uint32_t place, Use&& use) {
+        for (const std::uint32_t each : places_with(place)) {
+            use(_call->rows[each]);
+        }
+    }
+
+    /// The rows of the current message.
+    template <class Use>
+    void each_row(Use&& use) {
+        for (std::size_t at = _first; at < _end; ++at) {
+            each_row_with(_requests.items[at].place, use);
+        }
+    }
+
+    void add_request(std::uint32_t place) {
+        Row& row = _call->rows[places_with(place).back()];
+        const std::string_view key = _table.key_of(row);
+        std::string& out = _requests.bodies;
+        switch (_call->verb) {
+            case Verb::read:
+                append_range(out, key, _table.is_serializable);
+                break;
+            case Verb::scan:
+                if (row.op->scan_length == 0) {  // etcd would take it for no limit
+                    return _call->missing(row);
+                }
+                append_range(out, key, _table.is_serializable, _table.end, row.op->scan_length);
+                break;
+            case Verb::insert:
+                append_put(out, key, _table.json.whole(*_call, row));
+                break;
+            case Verb::update:
+                append_range(out, key, false);
+                break;
+            case Verb::remove:
+                append_delete(out, key);
+                break;
+        }
+        _requests.added(place);
+    }
+
+    void take(std::uint32_t place, std::string_view response) {
+        switch (_requests.method) {
+            case Method::range:
+                return _call->verb == Verb::scan ? take_scan(_call->rows[place], response) : take_read(place, response);
+            case Method::put:
+                return settle(place, true);
+            case Method::delete_range:
+                return settle(place, has_deleted(response));
+            case Method::txn: {
+                const bool is_missing = has_succeeded(response);
+                std::size_t puts = 0;
+                each_response(response, Method::put, [&](std::string_view) { ++puts; });
+                expect(puts == (is_missing ? 0 : 1), "a transaction has not answered its put");
+                return settle(place, !is_missing);
+            }
+        }
+    }
+
+    void settle(std::uint32_t place, bool is_done) {
+        each_row_with(place, [&](Row& row) { is_done ? _call->done(row) : _call->missing(row); });
+    }
+
+    void take_scan(Row& row, std::string_view response) {
+        const std::string_view first = _table.key_of(row);
+        std::uint64_t count = 0;
+        bool are_records = true;
+        each_record(response, [&](std::string_view key, std::string_view value) {
+            expect(first <= key && key < _table.end && ++count <= row.op->scan_length, "a scan has other records");
+            are_records = are_records && _table.json.parse(value);
+        });
+        if (count == 0) {
+            return _call->missing(row);
+        }
+        return are_records ? _call->done(row) : _call->bad_row(row);
+    }
+
+    void take_read(std::uint32_t place, std::string_view response) {
+        const std::string_view key = _table.key_of(_call->rows[place]);
+        std::string_view stored;
+        bool is_found = false;
+        each_record(response, [&](std::string_view found, std::string_view value) {
+            expect(found == key && !std::exchange(is_found, true), "a read has found another record");
+            stored = value;
+        });
+        if (!is_found) {
+            settle(place, false);
+        } else if (!_table.json.parse(stored)) {
+            each_row_with(place, [&](Row& row) { _call->bad_row(row); });
+        } else if (_call->verb == Verb::update) {
+            add_write(place, key);
+        } else {
+            _call->found(_call->rows[place], [&](std::size_t field) { return _table.json.value(field); });
+        }
+    }
+
+    /// The parsed record, with the changes of all rows that have its key.
+    void add_write(std::uint32_t place, std::string_view key) {
+        std::string_view value;
+        each_row_with(place, [&](const Row& row) {
+            if (!value.empty()) {
+                static_cast<void>(_table.json.parse(_table.copy.assign(value)));
+            }
+            value = _table.json.changed(*_call, row);
+        });
+        if (_writes.method == Method::put) {
+            append_put(_writes.bodies, key, value, true);
+        } else {
+            append_put_unless_missing(_writes.bodies, key, value);
+        }
+        _writes.added(place);
+    }
+
+    Table& _table;
+    Call* _call = nullptr;
+    Requests _requests;
+    Requests _writes;        ///< of an update, while it reads
+    std::size_t _first = 0;  ///< the requests of the current message
+    std::size_t _end = 0;
+};
+
+}  // namespace ycsbpy::etcd

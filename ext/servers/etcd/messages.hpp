@@ -1,0 +1,128 @@
+// The messages of etcd's service KV. `ycsbpy/proto/etcdpb.proto` has the numbers of their fields.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "network/protobuf/wire.hpp"
+#include "servers/worker/bytes.hpp"
+
+namespace ycsbpy::etcd {
+
+/// The values are the numbers of the fields in `RequestOp` and `ResponseOp`.
+enum class Method : std::uint8_t { range = 1, put = 2, delete_range = 3, txn = 4 };
+
+// ---- requests
+
+inline void append_head(std::string& out, std::uint32_t field, std::size_t size) {
+    char head[16];
+    out.append(head, kvproto::write_bytes_head(head, field, size));
+}
+
+inline void append_bytes(std::string& out, std::uint32_t field, std::string_view bytes) {
+    append_head(out, field, bytes.size());
+    out += bytes;
+}
+
+inline void append_number(std::string& out, std::uint32_t field, std::uint64_t value) {
+    char number[16];
+    out.append(number, kvproto::write_number_field(number, field, value));
+}
+
+/// Without `end`, it asks for one key.
+inline void append_range(std::string& out, std::string_view key, bool is_serializable, std::string_view end = {},
+                         std::uint64_t limit = 0) {
+    append_bytes(out, 1, key);
+    if (!end.empty()) {
+        append_bytes(out, 2, end);
+    }
+    append_number(out, 3, limit);
+    append_number(out, 7, is_serializable ? 1 : 0);
+}
+
+inline void append_put(std::string& out, std::string_view key, std::string_view value, bool ignores_lease = false) {
+    append_bytes(out, 1, key);
+    append_bytes(out, 2, value);
+    append_number(out, 6, ignores_lease ? 1 : 0);
+}
+
+inline void append_delete(std::string& out, std::string_view key) {
+    append_bytes(out, 1, key);
+}
+
+/// A transaction that "succeeds" if the key is missing, and otherwise puts the value.
+inline void append_put_unless_missing(std::string& out, std::string_view key, std::string_view value) {
+    const std::size_t put = kvproto::bytes_field_size(1, key.size()) + kvproto::bytes_field_size(2, value.size());
+    append_head(out, 1, kvproto::bytes_field_size(3, key.size()));
+    append_bytes(out, 3, key);
+    append_head(out, 3, kvproto::bytes_field_size(2, put));
+    append_head(out, 2, put);
+    append_put(out, key, value);
+}
+
+/// One request of a transaction without a condition.
+inline void append_to_txn(std::string& out, Method method, std::string_view request) {
+    const auto field = static_cast<std::uint32_t>(method);
+    append_head(out, 2, kvproto::bytes_field_size(field, request.size()));
+    append_bytes(out, field, request);
+}
+
+// ---- responses; all functions throw `BadReply`
+
+/// Calls `use` for each field with this number.
+template <class Use>
+void each_field(std::string_view message, std::uint32_t number, kvproto::WireType type, Use&& use) {
+    kvproto::Reader reader(message);
+    for (kvproto::Field field; reader.next(field);) {
+        if (field.number == number) {
+            servers::expect(field.type == type, "a field has another type");
+            use(field);
+        }
+    }
+    servers::expect(reader.good(), "a message is not valid protobuf");
+}
+
+[[nodiscard]] inline std::string_view bytes_of(std::string_view message, std::uint32_t number) {
+    std::string_view bytes;
+    each_field(message, number, kvproto::WireType::bytes, [&](const kvproto::Field& field) { bytes = field.bytes; });
+    return bytes;
+}
+
+[[nodiscard]] inline std::uint64_t number_of(std::string_view message, std::uint32_t number) {
+    std::uint64_t value = 0;
+    each_field(message, number, kvproto::WireType::varint, [&](const kvproto::Field& field) { value = field.value; });
+    return value;
+}
+
+[[nodiscard]] inline bool has_header(std::string_view response) {
+    return !bytes_of(response, 1).empty();
+}
+
+/// Calls `use(key, value)` for each record of a `RangeResponse`.
+template <class Use>
+void each_record(std::string_view response, Use&& use) {
+    each_field(response, 2, kvproto::WireType::bytes,
+               [&](const kvproto::Field& pair) { use(bytes_of(pair.bytes, 1), bytes_of(pair.bytes, 5)); });
+}
+
+[[nodiscard]] inline bool has_deleted(std::string_view response) {
+    return number_of(response, 2) != 0;
+}
+
+[[nodiscard]] inline bool has_succeeded(std::string_view txn_response) {
+    return number_of(txn_response, 2) != 0;
+}
+
+/// Calls `use(response)` for each response in a `TxnResponse`. All must be of this method.
+template <class Use>
+void each_response(std::string_view txn_response, Method method, Use&& use) {
+    each_field(txn_response, 3, kvproto::WireType::bytes, [&](const kvproto::Field& each) {
+        const std::string_view response = bytes_of(each.bytes, static_cast<std::uint32_t>(method));
+        servers::expect(response.data() != nullptr, "a transaction has the response to another request");
+        use(response);
+    });
+}
+
+}  // namespace ycsbpy::etcd

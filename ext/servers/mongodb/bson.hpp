@@ -1,0 +1,192 @@
+// The part of BSON that commands and their replies need. Definition: bsonspec.org.
+#pragma once
+
+#include <bit>
+#include <cstddef>
+#include <cstdint>
+#include <string_view>
+
+#include "servers/worker/bytes.hpp"
+
+namespace ycsbpy::mongodb {
+
+using servers::expect;
+
+enum class Type : std::uint8_t {
+    real = 0x01,
+    text = 0x02,
+    document = 0x03,
+    array = 0x04,
+    binary = 0x05,
+    undefined = 0x06,
+    object_id = 0x07,
+    boolean = 0x08,
+    time = 0x09,
+    null = 0x0A,
+    pattern = 0x0B,
+    pointer = 0x0C,
+    code = 0x0D,
+    symbol = 0x0E,
+    code_with_scope = 0x0F,
+    int32 = 0x10,
+    timestamp = 0x11,
+    int64 = 0x12,
+    decimal = 0x13,
+    max_key = 0x7F,
+    min_key = 0xFF,
+};
+
+/// The functions throw `BadReply` if the element has another type.
+struct Element {
+    Type type;
+    std::string_view name;
+    std::string_view value;  ///< without the length at its start
+
+    /// Servers write whole numbers with any of three types.
+    [[nodiscard]] std::int64_t number() const {
+        expect(type == Type::int32 || type == Type::int64 || type == Type::real, "a number has another type");
+        const std::uint64_t bits = servers::Reader(value).little_endian(value.size());
+        if (type == Type::int32) {
+            return static_cast<std::int32_t>(bits);
+        }
+        if (type == Type::int64) {
+            return static_cast<std::int64_t>(bits);
+        }
+        const double real = std::bit_cast<double>(bits);
+        expect(real > -1e18 && real < 1e18, "a number is too large");
+        return static_cast<std::int64_t>(real);
+    }
+
+    [[nodiscard]] std::string_view text() const {
+        expect(type == Type::text && value.ends_with('\0'), "a string is not valid");
+        return value.substr(0, value.size() - 1);
+    }
+
+    /// Whether it is binary, with the generic subtype.
+    [[nodiscard]] bool is_bytes() const noexcept { return type == Type::binary && value.front() == 0; }
+    [[nodiscard]] std::string_view bytes() const noexcept { return value.substr(1); }
+};
+
+/// Takes the elements of a document or an array, one after the other. Throws `BadReply`.
+class Elements {
+  public:
+    Elements() = default;
+
+    explicit Elements(const Element& outer) {
+        expect(outer.type == Type::document || outer.type == Type::array, "a document has another type");
+        expect(outer.value.ends_with('\0'), "a document has no end");
+        _left = servers::Reader(outer.value.substr(0, outer.value.size() - 1));
+    }
+
+    /// Take a whole document from the front of a message.
+    [[nodiscard]] static Elements of(servers::Reader& message) {
+        return Elements({Type::document, {}, value(Type::document, message)});
+    }
+
+    [[nodiscard]] bool empty() const noexcept { return _left.empty(); }
+
+    Element take() {
+        const auto type = static_cast<Type>(_left.byte());
+        const std::string_view name = _left.text();
+        return {type, name, value(type, _left)};
+    }
+
+  private:
+    static std::string_view value(Type type, servers::Reader& from) {
+        switch (type) {
+            case Type::undefined:
+            case Type::null:
+            case Type::min_key:
+            case Type::max_key:
+                return {};
+            case Type::boolean:
+                return from.bytes(1);
+            case Type::int32:
+                return from.bytes(4);
+            case Type::real:
+            case Type::time:
+            case Type::timestamp:
+            case Type::int64:
+                return from.bytes(8);
+            case Type::object_id:
+                return from.bytes(12);
+            case Type::decimal:
+                return from.bytes(16);
+            case Type::text:
+            case Type::code:
+            case Type::symbol:
+                return from.bytes(from.little_endian(4));
+            case Type::binary:
+                return from.bytes(from.little_endian(4) + 1);
+            case Type::pointer:
+                return from.bytes(from.little_endian(4) + 12);
+            case Type::document:
+            case Type::array:
+            case Type::code_with_scope:
+                return from.bytes(from.little_endian(4) - 4);  // a smaller length becomes one that no message has
+            case Type::pattern:
+                from.text();
+                return from.text();
+        }
+        servers::bad_reply("an element has an unknown type");
+    }
+
+    servers::Reader _left{{}};
+};
+
+/// Writes elements. `begin` and `open` return the place that `close` needs.
+class Writer {
+  public:
+    explicit Writer(servers::Output& out) noexcept : _out(out) {}
+
+    /// Leave room for a length that counts itself and what follows.
+    [[nodiscard]] std::size_t begin() {
+        _out.little_endian(0, 4);
+        return _out.size() - 4;
+    }
+    void set_length(std::size_t place) { servers::Output::set_little_endian(_out.at(place), _out.size() - place, 4); }
+
+    [[nodiscard]] std::size_t open(std::string_view name, Type type = Type::document) {
+        head(type, name);
+        return begin();
+    }
+    void close(std::size_t place) {
+        _out.byte(0);
+        set_length(place);
+    }
+
+    void text(std::string_view name, std::string_view value) {
+        head(Type::text, name);
+        _out.little_endian(value.size() + 1, 4);
+        _out.text(value);
+    }
+    void boolean(std::string_view name, bool value) {
+        head(Type::boolean, name);
+        _out.byte(value ? 1 : 0);
+    }
+    void int32(std::string_view name, std::uint64_t value) {
+        head(Type::int32, name);
+        _out.little_endian(value, 4);
+    }
+    void int64(std::string_view name, std::uint64_t value) {
+        head(Type::int64, name);
+        _out.little_endian(value, 8);
+    }
+
+    /// Return where the caller must write the bytes.
+    [[nodiscard]] char* binary(std::string_view name, std::size_t size) {
+        head(Type::binary, name);
+        _out.little_endian(size, 5);  // with the subtype 0
+        return _out.room(size);
+    }
+
+  private:
+    void head(Type type, std::string_view name) {
+        _out.byte(static_cast<std::uint8_t>(type));
+        _out.text(name);
+    }
+
+    servers::Output& _out;
+};
+
+}  // namespace ycsbpy::mongodb

@@ -1,0 +1,284 @@
+// MongoDB in the engine. A connection has one call at a time, and a call one command at a time.
+//
+// Most calls are one command. More follow for a result or a batch above 16 MB, for inserts of records that exist, and
+// for a batch of updates that has missed some records, because the server only counts them.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "servers/mongodb/commands.hpp"
+#include "servers/mongodb/reply.hpp"
+#include "servers/worker/codec.hpp"
+
+namespace ycsbpy::mongodb {
+
+class Session final : public servers::Session {
+  public:
+    Session(servers::Context& context, const servers::Words& login)
+        : _fields(context.fields()), _commands(context.source().field_names(), login, out) {}
+
+    [[nodiscard]] bool takes_call() const noexcept override { return _call == nullptr; }
+
+    void begin(Call& call) override {
+        _call = &call;
+        _records.clear();
+        for (std::uint32_t place = 0; place < call.rows.size(); ++place) {
+            if (call.with_key(call.rows[place].key).front() == place) {
+                _records.push_back(place);
+            }
+        }
+        _written = 0;
+        if (call.writes()) {
+            write_next();
+        } else if (call.verb == Verb::scan) {
+            _commands.scan(call, call.rows[0].op->scan_length);
+            await_documents(Step::scan, call.rows[0].op->scan_length);
+        } else if (call.rows.size() == 1) {
+            _commands.read_one(call);
+            await_documents(Step::read, 1);
+        } else {
+            _commands.read_many(call, _records);
+            await_documents(Step::read, _records.size());
+        }
+    }
+
+    [[nodiscard]] std::size_t receive(std::string_view bytes, std::int64_t /*now_ns*/) override {
+        std::size_t used = 0;
+        while (used < bytes.size()) {
+            expect(_call != nullptr, "the server has sent something without a request");
+            const std::size_t size = _reply.read(bytes.substr(used), _commands.number());
+            if (size == 0) {
+                break;
+            }
+            used += size;
+            if (_step == Step::write) {
+                on_written();
+            } else {
+                on_documents();
+            }
+        }
+        return used;
+    }
+
+  private:
+    using Verb = servers::Verb;
+    enum class Step : std::uint8_t { read, scan, write, find_updated };
+    static constexpr std::int64_t kDuplicateKey = 11000;
+
+    void finish() {
+        end(*_call);
+        _call = nullptr;
+    }
+
+    /// Call `work` for all rows with the keys of these records.
+    template <class Work>
+    void each_row(Records records, Work work) {
+        for (const std::uint32_t record : records) {
+            for (const std::uint32_t place : _call->with_key(_call->rows[record].key)) {
+                if (!_call->rows[place].is_settled) {
+                    work(_call->rows[place]);
+                }
+            }
+        }
+    }
+
+    void done(Records records) {
+        each_row(records, [this](Row& row) { _call->done(row); });
+    }
+
+    void missing(Records records) {
+        each_row(records, [this](Row& row) { _call->missing(row); });
+    }
+
+    /// `native.py` reads the code.
+    void refused(Records records, std::string_view kind, const Error& error) {
+        const std::string code = std::string(kind) + ' ' + std::to_string(error.code) + ' ' + std::string(error.name);
+        each_row(records, [&](Row& row) { _call->refused({&row, 1}, code, error.message); });
+    }
+
+    // ---- queries
+
+    void await_documents(Step step, std::uint64_t limit) {
+        _step = step;
+        _limit = limit;
+        _received = 0;
+        _has_bad_row = false;
+        _found.clear();
+    }
+
+    void on_documents() {
+        if (_reply.error && _step == Step::find_updated) {
+            return conclude_updates(false);
+        }
+        if (_reply.error) {
+            refused(_records, "error", *_reply.error);
+            return finish();
+        }
+        expect(_reply.has_batch && _reply.cursor, "the reply to a query has no cursor");
+        _received += _reply.documents.size();
+        expect(_received <= _limit, "a query has more documents than its limit");
+        for (Found& document : _reply.documents) {
+            take(document);
+        }
+        if (*_reply.cursor != 0) {
+            return _commands.get_more(*_reply.cursor);
+        }
+        if (_step == Step::find_updated) {
+            return conclude_updates(_found.size() == _matched);
+        }
+        if (_step == Step::scan && _has_bad_row) {
+            _call->bad_row(_call->rows[0]);
+        } else if (_step == Step::scan && _received > 0) {
+            done(_records);
+        }
+        missing(_records);
+        finish();
+    }
+
+    void take(Found& document) {
+        if (_step == Step::scan) {
+            _has_bad_row = _has_bad_row || !document.is_record;
+            return;
+        }
+        const Records record = _call->with_key(document.key);
+        if (record.empty()) {
+            return;
+        }
+        if (_step == Step::find_updated) {
+            _found.push_back(record.front());
+            return;
+        }
+        each_row(record.first(1), [&](Row& row) {
+            if (document.is_record) {
+                _call->found(row, [&](std::size_t field) { return document.value(_fields[field]); });
+            } else {
+                _call->bad_row(row);
+            }
+        });
+    }
+
+    // ---- writes
+
+    /// Send the next part of the call, or end it.
+    void write_next() {
+        if (_written == _records.size()) {
+            return finish();
+        }
+        Write kind = Write::insert;
+        if (_call->verb == Verb::update) {
+            kind = Write::update;
+        } else if (_call->verb == Verb::remove) {
+            kind = Write::remove;
+        }
+        write(kind, Records(_records).subspan(_written));
+        _written += _sent.size();
+    }
+
+    void write(Write kind, Records records) {
+        records = records.first(_commands.write(kind, *_call, records));
+        _sent.assign(records.begin(), records.end());
+        _step = Step::write;
+        _kind = kind;
+        each_row(_sent, [](Row& row) { Call::writing({&row, 1}); });
+    }
+
+    void on_written() {
+        if (_reply.error) {
+            refused(_sent, "error", *_reply.error);
+            return write_next();
+        }
+        take_write_errors();
+        if (_reply.concern_error) {  // the primary has the writes, but can still lose them
+            refused(_accepted, "concern", *_reply.concern_error);
+        } else if (_reply.count == 0) {
+            missing(_accepted);
+        } else if (_kind == Write::update && _matched < _accepted.size()) {
+            _commands.read_keys(*_call, _accepted);
+            return await_documents(Step::find_updated, _accepted.size());
+        } else if (_kind == Write::remove && _matched < _accepted.size()) {
+            // The server only counts the deleted records. The first ones are the oldest, so they count as missing.
+            missing(Records(_accepted).first(_accepted.size() - _matched));
+            done(_accepted);
+        } else {
+            done(_accepted);
+        }
+        if (!_existing.empty()) {
+            return write(Write::replace, _existing);
+        }
+        write_next();
+    }
+
+    /// Settle the statements with an error, and sort the others into `_accepted` and `_existing`.
+    void take_write_errors() {
+        _errors.assign(_sent.size(), nullptr);
+        for (const Error& error : _reply.write_errors) {
+            const auto statement = static_cast<std::uint64_t>(error.statement);
+            expect(statement < _errors.size() && _errors[statement] == nullptr, "an error is for no statement");
+            _errors[statement] = &error;
+        }
+        const std::size_t accepted = _sent.size() - _reply.write_errors.size();
+        const bool can_miss = _kind == Write::update || _kind == Write::remove;
+        _matched = static_cast<std::uint64_t>(_reply.count);
+        expect(_matched <= _sent.size() && (can_miss || _matched >= accepted), "a write has an impossible count");
+        _accepted.clear();
+        _existing.clear();
+        for (std::size_t i = 0; i < _sent.size(); ++i) {
+            if (_errors[i] == nullptr) {
+                _accepted.push_back(_sent[i]);
+            } else if (_kind == Write::insert && _errors[i]->code == kDuplicateKey) {
+                _existing.push_back(_sent[i]);
+            } else {
+                refused(Records(_sent).subspan(i, 1), "error", *_errors[i]);
+            }
+        }
+    }
+
+    void conclude_updates(bool is_clear) {
+        if (is_clear) {
+            done(_found);
+            missing(_accepted);
+        }
+        each_row(_accepted, [this](Row& row) {
+            _call->fail(row, servers::Outcome::unknown, "ambiguous",
+                        "the server does not say which records were missing");
+        });
+        write_next();
+    }
+
+    const std::vector<std::string>& _fields;
+    Commands _commands;
+    Reply _reply;
+    Call* _call = nullptr;
+    Step _step = Step::read;
+    std::vector<std::uint32_t> _records;
+
+    std::uint64_t _limit = 0;
+    std::uint64_t _received = 0;
+    bool _has_bad_row = false;
+
+    Write _kind = Write::insert;
+    std::size_t _written = 0;  ///< how many of the records have been sent
+    std::uint64_t _matched = 0;
+    std::vector<const Error*> _errors;
+    std::vector<std::uint32_t> _sent, _accepted, _existing, _found;
+};
+
+class Codec final : public servers::Codec {
+  public:
+    explicit Codec(servers::Context& context) noexcept : _context(context) {}
+
+    [[nodiscard]] std::unique_ptr<servers::Session> open(const servers::Words& login) override {
+        return std::make_unique<Session>(_context, login);
+    }
+
+  private:
+    servers::Context& _context;
+};
+
+}  // namespace ycsbpy::mongodb

@@ -1,0 +1,280 @@
+// Writes the commands of `ycsbpy/drivers/servers/mongodb/driver.py` as messages (OP_MSG).
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "servers/mongodb/bson.hpp"
+#include "servers/mongodb/reply.hpp"
+#include "servers/worker/call.hpp"
+
+namespace ycsbpy::mongodb {
+
+using servers::Call;
+using servers::Row;
+
+/// Places of rows in a call. No two have the same key: the first row with a key stands for the others.
+using Records = std::span<const std::uint32_t>;
+
+enum class Write : std::uint8_t { insert, replace, update, remove };
+
+/// What Python's login returns. The options are encoded elements, such as the write concern.
+struct Target {
+    explicit Target(const servers::Words& login)
+        : table(login.at(0)), database(login.at(1)), read_options(login.at(2)), write_options(login.at(3)) {}
+
+    std::string table;
+    std::string database;
+    std::string read_options;
+    std::string write_options;
+};
+
+class Commands {
+  public:
+    Commands(const std::vector<std::string>& fields, const servers::Words& login, servers::Output& out)
+        : _fields(fields), _target(login), _out(out), _bson(out) {}
+
+    /// The number of the last command, which its reply repeats.
+    [[nodiscard]] std::uint32_t number() const noexcept { return _number; }
+
+    void read_one(const Call& call) {
+        begin("find");
+        with_id("filter", call.rows[0].key);
+        projection(call);
+        _bson.int32("limit", 1);
+        _bson.boolean("singleBatch", true);
+        end(_target.read_options);
+    }
+
+    void read_many(const Call& call, Records records) {
+        find_among(call, records);
+        projection(call);
+        end_query(records.size());
+    }
+
+    void read_keys(const Call& call, Records records) {
+        find_among(call, records);
+        only("projection", "_id");
+        end_query(records.size());
+    }
+
+    void scan(const Call& call, std::uint64_t count) {
+        begin("find");
+        const std::size_t filter = _bson.open("filter"), id = _bson.open("_id");
+        _bson.text("$gte", call.rows[0].key);
+        _bson.close(id);
+        _bson.close(filter);
+        only("sort", "_id");
+        projection(call);
+        end_query(count);
+    }
+
+    void get_more(std::int64_t cursor) {
+        begin_message();
+        _bson.int64("getMore", static_cast<std::uint64_t>(cursor));
+        _bson.text("collection", _target.table);
+        end({});
+    }
+
+    /// Write a statement for as many of the records as a command can have, at least one. Return how many these are.
+    [[nodiscard]] std::size_t write(Write kind, Call& call, Records records) {
+        begin(names_of(kind).command);
+        _bson.boolean("ordered", false);
+        end(_target.write_options);
+        _out.byte(1);  // a sequence of documents
+        const std::size_t sequence = _bson.begin();
+        _out.text(names_of(kind).statements);
+        std::size_t count = 0, size = 0;
+        for (; count < std::min(records.size(), kMostStatements); ++count) {
+            const std::string_view key = call.rows[records[count]].key;
+            collect_values(kind, call, key);
+            size += statement_bytes(key);
+            if (count > 0 && size > kMostBytes) {
+                break;
+            }
+            statement(kind, call, key);
+        }
+        _bson.set_length(sequence);
+        _bson.set_length(_message);
+        return count;
+    }
+
+  private:
+    static constexpr std::size_t kMostStatements = 100'000;
+    static constexpr std::size_t kMostBytes = 16 << 20;
+    static constexpr std::size_t kFrameBytes = 64, kFieldBytes = 7;
+
+    struct Names {
+        std::string_view command, statements;
+    };
+    struct Value {
+        const Row* row;
+        const ValuePlan* plan;
+    };
+
+    [[nodiscard]] static Names names_of(Write kind) noexcept {
+        if (kind == Write::insert) {
+            return {"insert", "documents"};
+        }
+        if (kind == Write::remove) {
+            return {"delete", "deletes"};
+        }
+        return {"update", "updates"};
+    }
+
+    void begin_message() {
+        _number = _number % 0x7FFF'FFFF + 1;
+        _message = _bson.begin();
+        _out.little_endian(_number, 8);  // it answers nothing
+        _out.little_endian(kOpMsg, 8);   // without flags
+        _out.byte(0);                    // the body
+        _body = _bson.begin();
+    }
+
+    void begin(std::string_view command) {
+        begin_message();
+        _bson.text(command, _target.table);
+    }
+
+    void end(std::string_view options) {
+        _out.bytes(options);
+        _bson.text("$db", _target.database);
+        _bson.close(_body);
+        _bson.set_length(_message);
+    }
+
+    /// After a full batch, the server would keep the cursor open.
+    void end_query(std::uint64_t count) {
+        _bson.int64("limit", count);
+        _bson.int64("batchSize", count + 1);
+        end(_target.read_options);
+    }
+
+    void find_among(const Call& call, Records records) {
+        begin("find");
+        const std::size_t filter = _bson.open("filter"), id = _bson.open("_id"), keys = _bson.open("$in", Type::array);
+        for (std::size_t i = 0; i < records.size(); ++i) {
+            _bson.text(std::to_string(i), call.rows[records[i]].key);
+        }
+        _bson.close(keys);
+        _bson.close(id);
+        _bson.close(filter);
+    }
+
+    void with_id(std::string_view name, std::string_view key) {
+        const std::size_t place = _bson.open(name);
+        _bson.text("_id", key);
+        _bson.close(place);
+    }
+
+    void only(std::string_view name, std::string_view field) {
+        const std::size_t place = _bson.open(name);
+        _bson.int32(field, 1);
+        _bson.close(place);
+    }
+
+    /// The fields that any row reads.
+    void projection(const Call& call) {
+        if (std::ranges::any_of(call.rows, [](const Row& row) { return row.op->fields_to_read().empty(); })) {
+            return;
+        }
+        const std::size_t place = _bson.open("projection");
+        _projected.clear();
+        for (const Row& row : call.rows) {
+            for (const std::uint32_t field : row.op->fields_to_read()) {
+                if (std::ranges::find(_projected, field) == _projected.end()) {
+                    _projected.push_back(field);
+                    _bson.int32(_fields[field], 1);
+                }
+            }
+        }
+        _bson.close(place);
+    }
+
+    /// The statements of a command have no order. So the last insert of a key wins, and its updates are merged.
+    void collect_values(Write kind, Call& call, std::string_view key) {
+        _values.clear();
+        for (const std::uint32_t place : call.with_key(key)) {
+            if (kind != Write::update) {
+                _values.clear();
+            }
+            const Row& row = call.rows[place];
+            const std::size_t earlier = _values.size();
+            for (const ValuePlan& plan : row.op->values) {
+                std::size_t at = 0;
+                while (at < earlier && _values[at].plan->field != plan.field) {
+                    ++at;
+                }
+                if (at < earlier) {
+                    _values[at] = {&row, &plan};
+                } else {
+                    _values.push_back({&row, &plan});
+                }
+            }
+        }
+    }
+
+    [[nodiscard]] std::size_t statement_bytes(std::string_view key) const noexcept {
+        std::size_t size = kFrameBytes + key.size();
+        for (const Value& value : _values) {
+            size += kFieldBytes + _fields[value.plan->field].size() + value.plan->length;
+        }
+        return size;
+    }
+
+    void values(const Call& call) {
+        for (const Value& value : _values) {
+            call.write_value(*value.row, *value.plan, _bson.binary(_fields[value.plan->field], value.plan->length));
+        }
+    }
+
+    void values_in(std::string_view name, const Call& call) {
+        const std::size_t place = _bson.open(name);
+        values(call);
+        _bson.close(place);
+    }
+
+    void statement(Write kind, const Call& call, std::string_view key) {
+        const std::size_t place = _bson.begin();
+        switch (kind) {
+            case Write::insert:
+                _bson.text("_id", key);
+                values(call);
+                break;
+            case Write::replace:
+                with_id("q", key);
+                values_in("u", call);
+                _bson.boolean("upsert", true);
+                break;
+            case Write::update: {
+                with_id("q", key);
+                const std::size_t change = _bson.open("u");
+                values_in("$set", call);
+                _bson.close(change);
+                break;
+            }
+            case Write::remove:
+                with_id("q", key);
+                _bson.int32("limit", 1);
+                break;
+        }
+        _bson.close(place);
+    }
+
+    const std::vector<std::string>& _fields;
+    Target _target;
+    servers::Output& _out;
+    Writer _bson;
+    std::uint32_t _number = 0;
+    std::size_t _message = 0;
+    std::size_t _body = 0;
+    std::vector<Value> _values;
+    std::vector<std::uint32_t> _projected;
+};
+
+}  // namespace ycsbpy::mongodb

@@ -1,0 +1,163 @@
+// Reads the reply to a command (OP_MSG). All of it is checked before any of it counts.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "servers/mongodb/bson.hpp"
+
+namespace ycsbpy::mongodb {
+
+inline constexpr std::uint32_t kOpMsg = 2013;
+
+/// An error of a command, of one of its statements, or of its write concern.
+struct Error {
+    std::int64_t code = 0;
+    std::int64_t statement = -1;
+    std::string_view name;
+    std::string_view message;
+
+    Error() = default;
+    explicit Error(Elements left) {
+        while (!left.empty()) {
+            const Element element = left.take();
+            if (element.name == "code") {
+                code = element.number();
+            } else if (element.name == "index") {
+                statement = element.number();
+            } else if (element.name == "codeName") {
+                name = element.text();
+            } else if (element.name == "errmsg") {
+                message = element.text();
+            }
+        }
+    }
+};
+
+/// A document that a query has found.
+class Found {
+  public:
+    explicit Found(Elements all) : _all(all), _left(all) {
+        while (!all.empty()) {
+            const Element element = all.take();
+            if (element.name != "_id") {
+                is_record = is_record && element.is_bytes();
+            } else if (element.type == Type::text) {
+                key = element.text();
+            }
+        }
+        expect(key.data() != nullptr, "a document has no string as its _id");
+    }
+
+    /// The search begins behind the last field that was asked for, because fields are mostly in order.
+    [[nodiscard]] std::optional<std::string_view> value(std::string_view name) {
+        for (int round = 0; round < 2; ++round) {
+            while (!_left.empty()) {
+                if (const Element element = _left.take(); element.name == name && element.is_bytes()) {
+                    return element.bytes();
+                }
+            }
+            _left = _all;
+        }
+        return std::nullopt;
+    }
+
+    std::string_view key;
+    bool is_record = true;
+
+  private:
+    Elements _all;
+    Elements _left;
+};
+
+/// Refers to the bytes of the message.
+class Reply {
+  public:
+    /// Read the message at the front of `bytes` and return its size; 0 if it is not whole yet. Throws `BadReply`.
+    [[nodiscard]] std::size_t read(std::string_view bytes, std::uint32_t request) {
+        if (bytes.size() < kHeader) {
+            return 0;
+        }
+        servers::Reader header(bytes);
+        const std::uint64_t size = header.little_endian(4);
+        header.bytes(4);
+        expect(header.little_endian(4) == request, "a reply is for another request");
+        expect(header.little_endian(4) == kOpMsg, "a reply is no OP_MSG");
+        expect(size > kHeader && size <= kLargest, "a reply has an impossible size");
+        if (bytes.size() < size) {
+            return 0;
+        }
+        servers::Reader message(bytes.substr(kHeader, size - kHeader));
+        expect((message.little_endian(4) & kRequiredFlags) == 0, "a reply has flags that were not asked for");
+        expect(message.byte() == 0, "a reply does not begin with its body");
+        const Elements body = Elements::of(message);
+        expect(message.empty(), "a reply has more than its body");
+        read_body(body);
+        return size;
+    }
+
+    std::optional<Error> error;  ///< of the whole command
+
+    std::int64_t count = -1;  ///< the records that a write has found or inserted
+    std::vector<Error> write_errors;
+    std::optional<Error> concern_error;
+
+    bool has_batch = false;
+    std::vector<Found> documents;
+    std::optional<std::int64_t> cursor;  ///< 0 unless the server has more documents
+
+  private:
+    static constexpr std::size_t kHeader = 16;
+    static constexpr std::size_t kLargest = 48'000'000;
+    static constexpr std::uint64_t kRequiredFlags = 0xFFFF;
+
+    void read_body(Elements body) {
+        error = concern_error = std::nullopt;
+        cursor = std::nullopt;
+        count = -1;
+        has_batch = false;
+        write_errors.clear();
+        documents.clear();
+        std::int64_t ok = -1;
+        for (Elements left = body; !left.empty();) {
+            const Element element = left.take();
+            if (element.name == "ok") {
+                ok = element.number();
+            } else if (element.name == "n") {
+                count = element.number();
+            } else if (element.name == "cursor") {
+                read_cursor(Elements(element));
+            } else if (element.name == "writeConcernError") {
+                concern_error.emplace(Elements(element));
+            } else if (element.name == "writeErrors") {
+                for (Elements errors(element); !errors.empty();) {
+                    write_errors.emplace_back(Elements(errors.take()));
+                }
+            }
+        }
+        expect(ok == 0 || ok == 1, "a reply does not say whether the command has succeeded");
+        if (ok == 0) {
+            error.emplace(body);
+        }
+    }
+
+    void read_cursor(Elements left) {
+        while (!left.empty()) {
+            const Element element = left.take();
+            if (element.name == "id") {
+                cursor = element.number();
+            } else if (element.name == "firstBatch" || element.name == "nextBatch") {
+                has_batch = true;
+                for (Elements batch(element); !batch.empty();) {
+                    documents.emplace_back(Elements(batch.take()));
+                }
+            }
+        }
+    }
+};
+
+}  // namespace ycsbpy::mongodb

@@ -1,0 +1,252 @@
+// A user's own statements in the protocol of MySQL, MariaDB and TiDB. `session.hpp` describes the replies.
+//
+// A statement that the server cannot prepare is sent as text, if it has no parameters.
+#pragma once
+
+#include <algorithm>
+#include <bit>
+#include <cstddef>
+#include <cstdint>
+#include <cstring>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "servers/mysql/packets.hpp"
+#include "servers/mysql/values.hpp"
+#include "servers/sql/own_statements.hpp"
+#include "servers/worker/lost.hpp"
+
+namespace ycsbpy::mysql {
+
+class OwnStatements final : public sql::StatementCodec {
+  public:
+    explicit OwnStatements(std::size_t most_prepared) : _prepared(std::max<std::size_t>(most_prepared, 1)) {}
+
+    void send(std::uint64_t id, std::string_view text) override {
+        reply.clear();
+        _columns.clear();
+        _text = text;
+        if (id == 0) {
+            return send_as_text();
+        }
+        _key.assign(reinterpret_cast<const char*>(&id), sizeof id);
+        if (const auto* const prepared = _prepared.find(_key)) {
+            return execute(*prepared);
+        }
+        if (const auto oldest = _prepared.make_room()) {
+            _packets.close_statement(out, *oldest);
+        }
+        _packets.request(out, kPrepare, text);
+        _next = Next::prepared;
+    }
+
+    [[nodiscard]] std::size_t receive(std::string_view bytes) override {
+        return _packets.each_message(bytes, reply.most_bytes, [this](Reader reader) { message(reader); });
+    }
+
+    void leave() override { _packets.request(out, kQuit); }
+
+  private:
+    enum class Next : std::uint8_t { nothing, prepared, parameters, prepared_columns, result, columns, rows };
+
+    static constexpr std::string_view kCannotPrepare = "1295/", kWrongArguments = "1210/HY000";
+    static constexpr std::uint8_t kNullText = 0xFB;
+    static constexpr std::uint64_t kMostColumns = 0xFFFF;
+
+    // ---- requests
+
+    void send_as_text() {
+        _packets.request(out, kQuery, _text);
+        _is_text = true;
+        _next = Next::result;
+    }
+
+    void execute(const sql::PreparedStatements::Entry& prepared) {
+        if (prepared.parameters != parameters.size()) {
+            return refused(std::string(kWrongArguments), "the marks for values are $1, $2 and so on, and not ?");
+        }
+        const std::size_t start = Packets::begin_request(out, kExecute);
+        out.little_endian(prepared.handle, 4);
+        out.byte(0);              // no cursor
+        out.little_endian(1, 4);  // once
+        if (!parameters.empty()) {
+            write_parameters();
+        }
+        _packets.end_request(out, start);
+        _is_text = false;
+        _next = Next::result;
+    }
+
+    void write_parameters() {
+        // In the order of `sql::Type`.
+        static constexpr std::uint8_t kTypes[] = {type::kNull,    type::kLongLong,  type::kLongLong, type::kDouble,
+                                                  type::kDecimal, type::kVarString, type::kBlob};
+        const std::size_t null_bytes = (parameters.size() + 7) / 8;
+        char* const nulls = out.room(null_bytes);
+        std::memset(nulls, 0, null_bytes);
+        for (std::size_t i = 0; i < parameters.size(); ++i) {
+            nulls[i / 8] = static_cast<char>(nulls[i / 8] | (parameters[i].type == sql::Type::null) << i % 8);
+        }
+        out.byte(1);  // the types follow
+        for (const sql::Parameter& parameter : parameters) {
+            out.little_endian(kTypes[static_cast<std::size_t>(parameter.type)], 2);
+        }
+        for (const sql::Parameter& parameter : parameters) {
+            if (parameter.type == sql::Type::boolean || parameter.type == sql::Type::integer) {
+                out.little_endian(static_cast<std::uint64_t>(parameter.integer), 8);
+            } else if (parameter.type == sql::Type::real) {
+                out.little_endian(std::bit_cast<std::uint64_t>(parameter.real), 8);
+            } else if (parameter.type != sql::Type::null) {
+                write_length(out, parameter.data.size());
+                out.bytes(parameter.data);
+            }
+        }
+    }
+
+    // ---- replies
+
+    void message(Reader reader) {
+        const std::uint8_t first = Reader(reader).byte();
+        if (first == kError) {
+            return error(reader);
+        }
+        switch (_next) {
+            case Next::nothing:
+                servers::bad_reply("nothing was asked");
+            case Next::prepared:
+                return prepared(reader);
+            case Next::parameters:
+            case Next::prepared_columns:
+            case Next::columns:
+                return _definitions != 0 ? definition(reader) : definitions_ended(reader);
+            case Next::result:
+                return first == kOk ? written(reader) : result_begins(reader);
+            case Next::rows:
+                if (first == kEof && reader.rest().size() < 9) {  // a text of 16 MiB begins with this byte too
+                    return ended(read_eof(reader));
+                }
+                return _is_text ? text_row(reader) : binary_row(reader);
+        }
+    }
+
+    void error(Reader reader) {
+        std::string code = read_error_code(reader);
+        if (_next == Next::nothing) {
+            throw servers::Lost("the server ended the connection with error " + code);
+        }
+        if (_next == Next::prepared && code.starts_with(kCannotPrepare) && parameters.empty()) {
+            return send_as_text();
+        }
+        refused(std::move(code), reader.rest());
+    }
+
+    void refused(std::string code, std::string_view text) {
+        reply.error_code = std::move(code);
+        reply.error_text = text;
+        reply.is_complete = true;
+        _next = Next::nothing;
+    }
+
+    void prepared(Reader reader) {
+        expect(reader.byte() == kOk, "a statement was not prepared");
+        _new.handle = static_cast<std::uint32_t>(reader.little_endian(4));
+        _prepared_columns = reader.little_endian(2);
+        _definitions = _new.parameters = reader.little_endian(2);
+        _next = Next::parameters;
+        if (_definitions == 0) {
+            next_list();
+        }
+    }
+
+    void definition(Reader reader) {
+        const Column column(reader);
+        if (_next == Next::columns) {
+            _columns.push_back(column);
+        }
+        --_definitions;
+    }
+
+    void definitions_ended(Reader reader) {
+        read_eof(reader);
+        next_list();
+    }
+
+    void next_list() {
+        if (_next == Next::columns) {
+            _next = Next::rows;
+        } else if (_next == Next::parameters && _prepared_columns != 0) {
+            _next = Next::prepared_columns;
+            _definitions = _prepared_columns;
+        } else {
+            _prepared.add(_key, _new);
+            execute(_new);
+        }
+    }
+
+    void written(Reader reader) {
+        reader.byte();
+        reply.changed = read_length(reader);
+        read_length(reader);  // the last inserted id
+        ended(reader.little_endian(2));
+    }
+
+    /// A procedure can have several results, and the reply is the last one with columns.
+    void result_begins(Reader reader) {
+        reply.clear();
+        _columns.clear();
+        _definitions = read_length(reader);
+        expect(_definitions != 0 && _definitions <= kMostColumns && reader.empty(),
+               "a result has no number of columns");
+        reply.columns = _definitions;
+        _next = Next::columns;
+    }
+
+    void binary_row(Reader reader) {
+        expect(reader.byte() == 0, "a row is not binary");
+        const std::string_view nulls = reader.bytes((_columns.size() + 9) / 8);  // the first two bits are not used
+        reply.begin_row();
+        for (std::size_t i = 0; i < _columns.size(); ++i) {
+            const bool is_null = (nulls[(i + 2) / 8] >> (i + 2) % 8 & 1) != 0;
+            is_null ? reply.add_null() : _columns[i].add_binary(reader, reply);
+        }
+        expect(reader.empty(), "a row is longer than its columns");
+    }
+
+    void text_row(Reader reader) {
+        reply.begin_row();
+        for (const Column& column : _columns) {
+            if (Reader(reader).byte() == kNullText) {
+                reader.byte();
+                reply.add_null();
+            } else {
+                column.add_text(reader.bytes(read_length(reader)), reply);
+            }
+        }
+        expect(reader.empty(), "a row is longer than its columns");
+    }
+
+    void ended(std::uint64_t status) {
+        if ((status & kMoreResults) != 0) {
+            _next = Next::result;
+            return;
+        }
+        reply.is_in_transaction = (status & kInTransaction) != 0;
+        reply.is_complete = true;
+        _next = Next::nothing;
+    }
+
+    Packets _packets;
+    sql::PreparedStatements _prepared;
+    Next _next = Next::nothing;
+    std::string_view _text;                     ///< of the current statement
+    std::string _key;                           ///< of the current statement among the prepared ones
+    bool _is_text = false;                      ///< whether the rows come as text
+    sql::PreparedStatements::Entry _new{0, 0};  ///< the statement that is being prepared
+    std::uint64_t _prepared_columns = 0;
+    std::uint64_t _definitions = 0;  ///< that are still to come
+    std::vector<Column> _columns;
+};
+
+}  // namespace ycsbpy::mysql

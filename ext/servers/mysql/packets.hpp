@@ -1,0 +1,145 @@
+// The frame of MySQL's messages, for the built-in workloads and for users' own statements.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <cstring>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "servers/worker/bytes.hpp"
+
+namespace ycsbpy::mysql {
+
+using servers::expect;
+using servers::Output;
+using servers::Reader;
+
+inline constexpr std::uint8_t kQuit = 0x01, kQuery = 0x03, kPrepare = 0x16, kExecute = 0x17, kClose = 0x19;
+inline constexpr std::uint8_t kOk = 0x00, kEof = 0xFE, kError = 0xFF;
+inline constexpr std::uint64_t kInTransaction = 1, kMoreResults = 8;
+
+/// Divides requests into packets, and joins those of replies.
+class Packets {
+  public:
+    [[nodiscard]] static std::size_t begin_request(Output& out, std::uint8_t command) {
+        const std::size_t start = out.size();
+        out.little_endian(0, kHeader);
+        out.byte(command);
+        return start;
+    }
+
+    /// Divide the message into packets, from the last to the first.
+    void end_request(Output& out, std::size_t start) {
+        const std::size_t size = out.size() - start - kHeader;
+        const std::size_t last = size / kFullPacket;
+        static_cast<void>(out.room(last * kHeader));
+        for (std::size_t number = last + 1; number-- != 0;) {
+            const std::size_t part = std::min(kFullPacket, size - number * kFullPacket);
+            char* const header = out.at(start + number * (kHeader + kFullPacket));
+            if (number != 0) {
+                std::memmove(header + kHeader, out.at(start + kHeader + number * kFullPacket), part);
+            }
+            Output::set_little_endian(header, number << 24 | part, kHeader);
+        }
+        _sequence = static_cast<std::uint8_t>(last + 1);
+    }
+
+    /// A request that consists of a command and a text.
+    void request(Output& out, std::uint8_t command, std::string_view text = {}) {
+        const std::size_t start = begin_request(out, command);
+        out.bytes(text);
+        end_request(out, start);
+    }
+
+    /// This request has no reply.
+    void close_statement(Output& out, std::uint32_t handle) {
+        const std::size_t start = begin_request(out, kClose);
+        out.little_endian(handle, 4);
+        end_request(out, start);
+    }
+
+    /// Call `use(reader)` for each message that ends in the whole packets at the front of `bytes`, and return the size
+    /// of these. A message may have `longest` bytes.
+    template <class Use>
+    [[nodiscard]] std::size_t each_message(std::string_view bytes, std::uint64_t longest, Use&& use) {
+        Reader packets(bytes);
+        while (packets.rest().size() >= kHeader) {
+            Reader next = packets;
+            const std::uint64_t size = next.little_endian(3);
+            const std::uint8_t sequence = next.byte();
+            if (next.rest().size() < size) {
+                break;
+            }
+            packet(next.bytes(size), sequence, longest, use);
+            packets = next;
+        }
+        return bytes.size() - packets.rest().size();
+    }
+
+  private:
+    static constexpr std::size_t kHeader = 4;
+    static constexpr std::size_t kFullPacket = 0xFFFFFF;  ///< a message goes on after a packet of this size
+
+    template <class Use>
+    void packet(std::string_view payload, std::uint8_t sequence, std::uint64_t longest, Use& use) {
+        // A server that ends the connection does not count its last packet.
+        const bool is_error = _long.empty() && payload.starts_with(static_cast<char>(kError));
+        expect(is_error || sequence == _sequence, "packets are out of order");
+        ++_sequence;
+        if (payload.size() < kFullPacket && _long.empty()) [[likely]] {
+            return use(Reader(payload));
+        }
+        expect(_long.size() + payload.size() <= longest, "a message is too long");
+        _long.append(payload);
+        if (payload.size() < kFullPacket) {
+            use(Reader(std::exchange(_long, {})));
+        }
+    }
+
+    std::uint8_t _sequence = 0;  ///< of the next packet
+    std::string _long;           ///< the first packets of a long message
+};
+
+inline void write_length(Output& out, std::uint64_t size) {
+    if (size < 0xFB) {
+        out.byte(size);
+    } else if (size <= 0xFFFF) {
+        out.little_endian(size << 8 | 0xFC, 3);
+    } else if (size <= 0xFFFFFF) {
+        out.little_endian(size << 8 | 0xFD, 4);
+    } else {
+        out.byte(0xFE);
+        out.little_endian(size, 8);
+    }
+}
+
+inline std::uint64_t read_length(Reader& reader) {
+    const std::uint8_t first = reader.byte();
+    if (first < 0xFB) [[likely]] {
+        return first;
+    }
+    expect(first >= 0xFC && first <= 0xFE, "a length is not a number");
+    return reader.little_endian(first == 0xFE ? 8 : first - 0xFAU);
+}
+
+/// Read the message that ends a list, and return the server's status.
+inline std::uint64_t read_eof(Reader reader) {
+    expect(reader.rest().size() == 5 && reader.byte() == kEof, "a list does not end");
+    reader.bytes(2);  // warnings
+    return reader.little_endian(2);
+}
+
+/// The number of an error, a slash, and its SQLSTATE. The error's text is left in the reader.
+[[nodiscard]] inline std::string read_error_code(Reader& reader) {
+    reader.byte();
+    std::string code = std::to_string(reader.little_endian(2)) + "/";
+    if (reader.rest().starts_with('#')) {
+        code += reader.bytes(6).substr(1);
+    }
+    return code;
+}
+
+}  // namespace ycsbpy::mysql

@@ -1,0 +1,183 @@
+// Prepared statements in the protocol of MySQL, MariaDB and TiDB.
+//
+// The login does not ask for CLIENT_DEPRECATE_EOF, so all servers and proxies answer in one way:
+//
+//     COM_STMT_PREPARE   an error, or: OK, the parameters and EOF, the columns and EOF (each if there are any)
+//     COM_STMT_EXECUTE   an error, OK, or: the number of columns, the columns, EOF, the rows, and EOF or an error
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <cstring>
+#include <string>
+#include <string_view>
+
+#include "servers/mysql/packets.hpp"
+#include "servers/sql/sql_session.hpp"
+
+namespace ycsbpy::mysql {
+
+class Session final : public sql::SqlSession {
+  public:
+    Session(sql::Statements& statements, const servers::Words&) : SqlSession(statements) {}
+
+    [[nodiscard]] std::size_t receive(std::string_view bytes, std::int64_t) override {
+        return _packets.each_message(bytes, settings().longest_message, [this](Reader reader) { message(reader); });
+    }
+
+    void leave() override { _packets.request(out, kQuit); }
+
+  private:
+    enum class Next : std::uint8_t { nothing, prepared, parameters, prepared_columns, result, columns, rows };
+
+    static constexpr std::uint8_t kNull = 6, kLongLong = 8, kVarchar = 15, kFirstText = 245, kVarString = 253;
+
+    // ---- requests
+
+    void prepare() override {
+        if (const auto oldest = make_room()) {
+            _packets.close_statement(out, oldest->handle);
+        }
+        _packets.request(out, kPrepare, statement().text);
+        _next = Next::prepared;
+    }
+
+    void execute() override {
+        const auto prepared = find_prepared();
+        if (prepared == _prepared.end()) {
+            return prepare();
+        }
+        const std::size_t parameters = statement().parameters;
+        const std::size_t start = Packets::begin_request(out, kExecute);
+        out.little_endian(prepared->handle, 4);
+        out.byte(0);                           // no cursor
+        out.little_endian(1, 4);               // once
+        const std::size_t nulls = out.size();  // a bit for each parameter
+        std::memset(out.room((parameters + 7) / 8), 0, (parameters + 7) / 8);
+        out.byte(1);  // the types follow
+        for (std::size_t i = 0; i < parameters; ++i) {
+            out.little_endian(is_scan() && i == 1 ? kLongLong : kVarString, 2);
+        }
+        std::size_t written = 0;
+        const auto length = [&](std::uint64_t size) {
+            write_length(out, size);
+            ++written;
+        };
+        const auto null = [&] {
+            *out.at(nulls + written / 8) |= static_cast<char>(1 << written % 8);
+            ++written;
+        };
+        write_parameters(length, null, [this](std::uint64_t limit) { out.little_endian(limit, 8); });
+        _packets.end_request(out, start);
+        _next = Next::result;
+    }
+
+    // ---- replies
+
+    void message(Reader reader) {
+        const std::uint8_t first = Reader(reader).byte();
+        if (first == kError) {
+            return error(reader);
+        }
+        switch (_next) {
+            case Next::nothing:
+                servers::bad_reply("nothing was asked");
+            case Next::prepared:
+                return prepared(reader);
+            case Next::parameters:
+            case Next::prepared_columns:
+            case Next::columns:
+                return _definitions != 0 ? definition(reader) : definitions_ended(reader);
+            case Next::result:
+                return result(reader);
+            case Next::rows:
+                if (first != kEof) {
+                    return row(reader);
+                }
+                return result_ended(read_eof(reader), 0);
+        }
+    }
+
+    void error(Reader reader) {
+        const std::string code = read_error_code(reader);
+        if (std::exchange(_next, Next::nothing) == Next::nothing) {
+            throw servers::Lost("the server ended the connection with error " + code);
+        }
+        refused(code, reader.rest());
+    }
+
+    void prepared(Reader reader) {
+        expect(reader.byte() == kOk, "a statement was not prepared");
+        _handle = static_cast<std::uint32_t>(reader.little_endian(4));
+        _prepared_columns = reader.little_endian(2);
+        _definitions = reader.little_endian(2);
+        expect(_definitions == statement().parameters, "a statement has other parameters");
+        _next = Next::parameters;
+    }
+
+    void result(Reader reader) {
+        if (statement().columns() != 0) {
+            _definitions = read_length(reader);
+            expect(_definitions == statement().columns() && reader.empty(), "a result has other columns");
+            _next = Next::columns;
+            return;
+        }
+        expect(reader.byte() == kOk, "a write has a result");
+        const std::uint64_t matched = read_length(reader);
+        read_length(reader);  // the last inserted id
+        result_ended(reader.little_endian(2), matched);
+    }
+
+    void result_ended(std::uint64_t status, std::uint64_t matched) {
+        expect((status & kMoreResults) == 0, "a statement has several results");
+        if ((status & kInTransaction) != 0) [[unlikely]] {
+            not_committed();
+        }
+        _next = Next::nothing;
+        finished(matched);
+    }
+
+    /// It ends with the type, the flags, the decimals and two zeros.
+    void definition(Reader reader) {
+        expect(reader.rest().size() >= 19, "a column's definition is too short");
+        const auto type = static_cast<std::uint8_t>(reader.rest()[reader.rest().size() - 6]);
+        const bool is_text = type >= kFirstText || type == kVarchar || type == kNull;
+        expect(is_text || _next != Next::columns, "a column is neither text nor binary");
+        --_definitions;
+    }
+
+    void definitions_ended(Reader reader) {
+        read_eof(reader);
+        if (_next == Next::columns) {
+            _next = Next::rows;
+        } else if (_next == Next::parameters && _prepared_columns != 0) {
+            _next = Next::prepared_columns;
+            _definitions = _prepared_columns;
+        } else {
+            _next = Next::nothing;
+            _prepared.push_back({statement().id, _handle});
+            has_call() ? execute() : prepare_next();
+        }
+    }
+
+    void row(Reader reader) {
+        const std::size_t count = statement().columns();
+        expect(reader.byte() == 0, "a row is not binary");
+        const std::string_view nulls = reader.bytes((count + 9) / 8);  // the first two bits are not used
+        _columns.resize(count);
+        for (std::size_t i = 0; i < count; ++i) {
+            const bool is_null = (nulls[(i + 2) / 8] >> (i + 2) % 8 & 1) != 0;
+            _columns[i] = is_null ? sql::Column() : reader.bytes(read_length(reader));
+        }
+        expect(reader.empty(), "a row is longer than its columns");
+        row_arrived();
+    }
+
+    Packets _packets;
+    Next _next = Next::nothing;
+    std::uint32_t _handle = 0;  ///< of the statement that is being prepared
+    std::uint64_t _prepared_columns = 0;
+    std::uint64_t _definitions = 0;  ///< that are still to come
+};
+
+}  // namespace ycsbpy::mysql

@@ -1,0 +1,148 @@
+// Turns the values of MySQL's rows into those that PostgreSQL would give. Dates and times become text.
+#pragma once
+
+#include <bit>
+#include <charconv>
+#include <cstddef>
+#include <cstdint>
+#include <cstdio>
+#include <string>
+#include <string_view>
+
+#include "servers/mysql/packets.hpp"
+#include "servers/sql/own_statements.hpp"
+
+namespace ycsbpy::mysql {
+
+/// The protocol's numbers for types.
+namespace type {
+inline constexpr std::uint8_t kOldDecimal = 0, kTiny = 1, kShort = 2, kLong = 3, kFloat = 4, kDouble = 5, kNull = 6;
+inline constexpr std::uint8_t kTimestamp = 7, kLongLong = 8, kMedium = 9, kDate = 10, kTime = 11, kDateTime = 12;
+inline constexpr std::uint8_t kYear = 13, kJson = 245, kDecimal = 246, kBlob = 252, kVarString = 253;
+}  // namespace type
+
+/// What the definition of a column says about its values.
+class Column {
+  public:
+    /// A definition ends with the character set, the length, the type, the flags, the decimals and two zeros.
+    explicit Column(Reader definition) {
+        static constexpr std::uint64_t kBinaryCharacters = 63, kUnsigned = 32;
+        expect(definition.rest().size() >= 19, "a column's definition is too short");
+        definition.bytes(definition.rest().size() - 12);
+        _is_binary = definition.little_endian(2) == kBinaryCharacters;
+        const std::uint64_t length = definition.little_endian(4);
+        _type = definition.byte();
+        _is_unsigned = (definition.little_endian(2) & kUnsigned) != 0;
+        _is_boolean = _type == type::kTiny && length == 1;
+    }
+
+    /// Read a value in the form that prepared statements return.
+    void add_binary(Reader& row, sql::Reply& reply) const {
+        switch (_type) {
+            case type::kTiny:
+                return add_integer(row, 1, reply);
+            case type::kShort:
+            case type::kYear:
+                return add_integer(row, 2, reply);
+            case type::kLong:
+            case type::kMedium:
+                return add_integer(row, 4, reply);
+            case type::kLongLong:
+                return add_integer(row, 8, reply);
+            case type::kFloat:
+                return add_float(std::bit_cast<float>(static_cast<std::uint32_t>(row.little_endian(4))), reply);
+            case type::kDouble:
+                return reply.add_real(std::bit_cast<double>(row.little_endian(8)));
+            case type::kDate:
+            case type::kDateTime:
+            case type::kTimestamp:
+                return reply.add_data(sql::Type::text, date_text(Reader(row.bytes(row.byte()))));
+            case type::kTime:
+                return reply.add_data(sql::Type::text, time_text(Reader(row.bytes(row.byte()))));
+            default:
+                return add_text(row.bytes(read_length(row)), reply);
+        }
+    }
+
+    /// Add a value that has come as text.
+    void add_text(std::string_view text, sql::Reply& reply) const {
+        switch (_type) {
+            case type::kOldDecimal:
+            case type::kDecimal:
+            case type::kTiny:
+            case type::kShort:
+            case type::kYear:
+            case type::kLong:
+            case type::kMedium:
+            case type::kLongLong:
+                return reply.add_digits(text);
+            case type::kFloat:
+            case type::kDouble:
+                return reply.add_data(sql::Type::real_text, text);
+            case type::kDate:
+            case type::kDateTime:
+            case type::kTimestamp:
+            case type::kTime:
+            case type::kJson:
+                return reply.add_data(sql::Type::text, text);
+            default:
+                return reply.add_data(_is_binary ? sql::Type::bytes : sql::Type::text, text);
+        }
+    }
+
+  private:
+    void add_integer(Reader& row, std::size_t size, sql::Reply& reply) const {
+        const std::uint64_t bits = row.little_endian(size);
+        const std::size_t unused = _is_unsigned ? 0 : 64 - 8 * size;
+        const std::int64_t value = static_cast<std::int64_t>(bits << unused) >> unused;
+        if (_is_unsigned && value < 0) {
+            return reply.add_digits(std::to_string(bits));
+        }
+        const bool is_boolean = _is_boolean && (value == 0 || value == 1);
+        reply.add_integer(is_boolean ? sql::Type::boolean : sql::Type::integer, value);
+    }
+
+    /// By its shortest digits, so that 0.1 stays 0.1.
+    static void add_float(float value, sql::Reply& reply) {
+        char digits[32];
+        reply.add_data(sql::Type::real_text, {digits, std::to_chars(digits, digits + sizeof digits, value).ptr});
+    }
+
+    /// The server leaves out the last parts of a date or a time if they are zero.
+    static unsigned next_part(Reader& parts, std::size_t size) {
+        return parts.empty() ? 0 : static_cast<unsigned>(parts.little_endian(size));
+    }
+
+    [[nodiscard]] std::string date_text(Reader parts) const {
+        const unsigned year = next_part(parts, 2), month = next_part(parts, 1), day = next_part(parts, 1);
+        char text[40];
+        std::snprintf(text, sizeof text, "%04u-%02u-%02u", year, month, day);
+        return _type == type::kDate ? std::string(text) : text + (" " + clock_text(parts, 0));
+    }
+
+    [[nodiscard]] static std::string time_text(Reader parts) {
+        const bool is_negative = next_part(parts, 1) != 0;
+        const unsigned days = next_part(parts, 4);
+        return std::string(is_negative ? "-" : "") + clock_text(parts, 24 * days);
+    }
+
+    [[nodiscard]] static std::string clock_text(Reader parts, unsigned more_hours) {
+        const unsigned hours = next_part(parts, 1) + more_hours, minutes = next_part(parts, 1);
+        const unsigned seconds = next_part(parts, 1), microseconds = next_part(parts, 4);
+        char digits[48];
+        std::snprintf(digits, sizeof digits, "%02u:%02u:%02u.%06u", hours, minutes, seconds, microseconds);
+        std::string text = digits;
+        text.erase(text.find_last_not_of('0') + 1);
+        if (text.back() == '.') {
+            text.pop_back();
+        }
+        return text;
+    }
+
+    std::uint8_t _type = type::kNull;
+    bool _is_binary = false;
+    bool _is_unsigned = false;
+    bool _is_boolean = false;  ///< BOOLEAN is another name for TINYINT(1)
+};
+
+}  // namespace ycsbpy::mysql

@@ -1,0 +1,107 @@
+// The frame of PostgreSQL's messages, for the built-in workloads and for users' own statements.
+#pragma once
+
+#include <charconv>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "servers/worker/bytes.hpp"
+
+namespace ycsbpy::postgres {
+
+using servers::expect;
+using servers::Output;
+using servers::Reader;
+
+inline constexpr std::uint64_t kNullSize = 0xFFFFFFFF;
+
+/// Call `use(type, reader)` for each whole message at the front of `bytes`, and return their size. A message must have
+/// one of the `types`, and at most `longest` bytes.
+template <class Use>
+[[nodiscard]] std::size_t each_message(std::string_view bytes, std::string_view types, std::uint64_t longest,
+                                       Use&& use) {
+    Reader messages(bytes);
+    while (messages.rest().size() >= 5) {
+        Reader next = messages;
+        const std::uint8_t type = next.byte();
+        const std::uint64_t size = next.big_endian(4);
+        expect(types.find(static_cast<char>(type)) != types.npos, "a message has an unknown type");
+        expect(size >= 4 && size <= longest, "a message has an impossible length");
+        if (next.rest().size() < size - 4) {
+            break;
+        }
+        use(type, Reader(next.bytes(size - 4)));
+        messages = next;
+    }
+    return bytes.size() - messages.rest().size();
+}
+
+[[nodiscard]] inline std::size_t begin_message(Output& out, char type) {
+    out.byte(static_cast<std::uint8_t>(type));
+    out.big_endian(0, 4);
+    return out.size() - 4;
+}
+
+inline void end_message(Output& out, std::size_t start) {
+    Output::set_big_endian(out.at(start), out.size() - start, 4);
+}
+
+inline void empty_message(Output& out, char type) {
+    end_message(out, begin_message(out, type));
+}
+
+/// The name of a prepared statement. Without a prefix, it is the unnamed one.
+inline void write_name(Output& out, std::string_view prefix, std::uint32_t handle) {
+    if (!prefix.empty()) {
+        char digits[16];
+        out.bytes(prefix);
+        out.bytes({digits, std::to_chars(digits, digits + sizeof digits, handle).ptr});
+    }
+    out.byte(0);
+}
+
+inline void close_statement(Output& out, std::string_view prefix, std::uint32_t handle) {
+    const std::size_t start = begin_message(out, 'C');
+    out.byte('S');
+    write_name(out, prefix, handle);
+    end_message(out, start);
+}
+
+/// Run the unnamed portal to its end, and commit unless a transaction is open.
+inline void execute_and_sync(Output& out) {
+    const std::size_t start = begin_message(out, 'E');
+    out.text("");
+    out.big_endian(0, 4);  // all rows
+    end_message(out, start);
+    empty_message(out, 'S');
+}
+
+struct Error {
+    std::string code = "0/";  ///< a zero, a slash and the SQLSTATE
+    std::string text;
+    bool is_fatal = false;  ///< whether the server ends the connection
+};
+
+[[nodiscard]] inline Error read_error(Reader reader) {
+    Error error;
+    for (std::uint8_t field = reader.byte(); field != 0; field = reader.byte()) {
+        const std::string_view value = reader.text();
+        if (field == 'C') {
+            error.code.append(value);
+        } else if (field == 'M') {
+            error.text = value;
+        } else if (field == 'S' || field == 'V') {  // the first can be translated, and poolers send only that
+            error.is_fatal = error.is_fatal || value == "FATAL" || value == "PANIC";
+        }
+    }
+    return error;
+}
+
+/// Whether an error says that the table has other columns now, or that the server has forgotten the statement.
+[[nodiscard]] inline bool is_stale(std::string_view code) noexcept {
+    return code == "0/0A000" || code == "0/26000";
+}
+
+}  // namespace ycsbpy::postgres

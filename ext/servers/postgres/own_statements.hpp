@@ -1,0 +1,306 @@
+// A user's own statements in PostgreSQL's extended query protocol, with results as text.
+//
+// A parameter gets the type that a literal would have, so a statement is prepared for each combination of types. Texts
+// have no type, and the server reads them as whatever is needed, such as a date.
+#pragma once
+
+#include <bit>
+#include <charconv>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "servers/postgres/messages.hpp"
+#include "servers/sql/own_statements.hpp"
+#include "servers/worker/lost.hpp"
+
+namespace ycsbpy::postgres {
+
+class OwnStatements final : public sql::StatementCodec {
+  public:
+    /// `prefix` begins the names of statements. With `most_prepared` 0, the text is sent with each call.
+    OwnStatements(std::string prefix, std::size_t most_prepared)
+        : _prefix(std::move(prefix)), _prepared(most_prepared) {}
+
+    void send(std::uint64_t id, std::string_view text) override {
+        reply.clear();
+        _types.clear();
+        _key.clear();
+        if (id == 0) {
+            const std::size_t start = begin_message(out, 'Q');
+            out.text(text);
+            end_message(out, start);
+            _next = Next::description;
+            return;
+        }
+        _key.append(reinterpret_cast<const char*>(&id), sizeof id);
+        for (const sql::Parameter& parameter : parameters) {
+            _key.push_back(static_cast<char>(oid_of(parameter)));
+        }
+        _next = Next::bound;
+        if (const auto* const prepared = _prepared.find(_key)) {
+            _handle = prepared->handle;
+        } else {
+            parse(text);
+        }
+        bind();
+        const std::size_t start = begin_message(out, 'D');
+        out.byte('P');
+        out.text("");
+        end_message(out, start);
+        execute_and_sync(out);
+    }
+
+    [[nodiscard]] std::size_t receive(std::string_view bytes) override {
+        return each_message(bytes, "2DCZTn13IENSAGH", kLongestMessage,
+                            [this](std::uint8_t type, Reader reader) { message(type, reader); });
+    }
+
+    void leave() override { empty_message(out, 'X'); }
+
+  private:
+    enum class Next : std::uint8_t { nothing, parsed, bound, description, rows, ready };
+    enum Oid : std::uint32_t {
+        kUnknown = 0,
+        kBool = 16,
+        kBytea = 17,
+        kInt8 = 20,
+        kInt2 = 21,
+        kInt4 = 23,
+        kFloat4 = 700,
+        kFloat8 = 701,
+        kChar = 1042,
+        kNumeric = 1700,
+    };
+
+    static constexpr std::uint64_t kLongestMessage = 0x7FFFFFFF;
+
+    // ---- requests
+
+    /// These differ in their lowest bytes, which are part of a statement's key.
+    [[nodiscard]] static Oid oid_of(const sql::Parameter& parameter) noexcept {
+        switch (parameter.type) {
+            case sql::Type::boolean:
+                return kBool;
+            case sql::Type::integer:
+                return std::in_range<std::int32_t>(parameter.integer) ? kInt4 : kInt8;
+            case sql::Type::real:
+                return kFloat8;
+            case sql::Type::decimal:
+                return kNumeric;
+            case sql::Type::bytes:
+                return kBytea;
+            default:
+                return kUnknown;
+        }
+    }
+
+    [[nodiscard]] std::string_view prefix() const noexcept { return _prepared.is_off() ? std::string_view() : _prefix; }
+
+    void parse(std::string_view text) {
+        if (const auto oldest = _prepared.make_room()) {
+            close_statement(out, _prefix, *oldest);
+        }
+        _handle = ++_last_handle;
+        const std::size_t start = begin_message(out, 'P');
+        write_name(out, prefix(), _handle);
+        out.text(text);
+        out.big_endian(parameters.size(), 2);
+        for (const sql::Parameter& parameter : parameters) {
+            out.big_endian(oid_of(parameter), 4);
+        }
+        end_message(out, start);
+        _next = Next::parsed;
+    }
+
+    void bind() {
+        const std::size_t start = begin_message(out, 'B');
+        out.text("");  // the portal
+        write_name(out, prefix(), _handle);
+        out.big_endian(parameters.size(), 2);
+        for (const sql::Parameter& parameter : parameters) {
+            const Oid oid = oid_of(parameter);
+            out.big_endian(oid != kUnknown && oid != kNumeric ? 1 : 0, 2);  // binary, or text
+        }
+        out.big_endian(parameters.size(), 2);
+        for (const sql::Parameter& parameter : parameters) {
+            write_value(parameter);
+        }
+        out.big_endian(0, 2);  // all results as text
+        end_message(out, start);
+    }
+
+    void write_value(const sql::Parameter& parameter) {
+        const auto number = [this](std::uint64_t bits, std::size_t size) {
+            out.big_endian(size, 4);
+            out.big_endian(bits, size);
+        };
+        switch (parameter.type) {
+            case sql::Type::null:
+                return out.big_endian(kNullSize, 4);
+            case sql::Type::boolean:
+                return number(static_cast<std::uint64_t>(parameter.integer), 1);
+            case sql::Type::integer:
+                return number(static_cast<std::uint64_t>(parameter.integer), oid_of(parameter) == kInt4 ? 4 : 8);
+            case sql::Type::real:
+                return number(std::bit_cast<std::uint64_t>(parameter.real), 8);
+            default:
+                out.big_endian(parameter.data.size(), 4);
+                return out.bytes(parameter.data);
+        }
+    }
+
+    // ---- replies
+
+    void message(std::uint8_t type, Reader reader) {
+        switch (type) {
+            case 'E':
+                return error(read_error(reader));
+            case '3':  // CloseComplete
+                return go_on(Next::parsed, Next::parsed);
+            case '1':
+                go_on(Next::parsed, Next::bound);
+                return _prepared.add(_key, {_handle, parameters.size()});
+            case '2':
+                return go_on(Next::bound, Next::description);
+            case 'T':
+                go_on(Next::description, Next::rows);
+                return description(reader);
+            case 'n':  // NoData
+                return go_on(Next::description, Next::description);
+            case 'D':
+                go_on(Next::rows, Next::rows);
+                return row(reader);
+            case 'C':
+                go_on(_next == Next::rows ? Next::rows : Next::description, Next::ready);
+                return completed(reader.text());
+            case 'I':  // EmptyQueryResponse
+                return go_on(Next::description, Next::ready);
+            case 'G':
+            case 'H':
+                servers::bad_reply("COPY cannot send or receive data here");
+            case 'Z':
+                go_on(Next::ready, Next::nothing);
+                return ready(reader.rest());
+            default:  // a notice, a changed setting and a notification can come at any time
+                return;
+        }
+    }
+
+    void go_on(Next expected, Next then) {
+        expect(_next == expected, "messages are out of order");
+        _next = then;
+    }
+
+    void description(Reader reader) {
+        reply.columns = reader.big_endian(2);
+        for (std::size_t column = 0; column < reply.columns; ++column) {
+            reader.text();    // the name
+            reader.bytes(6);  // the table and the column there
+            _types.push_back(static_cast<std::uint32_t>(reader.big_endian(4)));
+            reader.bytes(6);  // the size and the modifier
+            expect(reader.big_endian(2) == 0, "a column is not sent as text");
+        }
+    }
+
+    void row(Reader reader) {
+        expect(reader.big_endian(2) == _types.size(), "a row has other columns");
+        reply.begin_row();
+        for (const std::uint32_t type : _types) {
+            const std::uint64_t size = reader.big_endian(4);
+            size == kNullSize ? reply.add_null() : add_value(type, reader.bytes(size));
+        }
+        expect(reader.empty(), "a row is longer than its columns");
+    }
+
+    void add_value(std::uint32_t type, std::string_view text) {
+        switch (type) {
+            case kBool:
+                return reply.add_integer(sql::Type::boolean, text == "t");
+            case kInt2:
+            case kInt4:
+            case kInt8:
+            case kNumeric:
+                return reply.add_digits(text);
+            case kFloat4:
+            case kFloat8:
+                return reply.add_data(sql::Type::real_text, text);
+            case kBytea:
+                return reply.add_data(sql::Type::bytes, decoded_bytea(text));
+            case kChar:  // without its padding, as in MySQL
+                return reply.add_data(sql::Type::text, text.substr(0, text.find_last_not_of(' ') + 1));
+            default:
+                return reply.add_data(sql::Type::text, text);
+        }
+    }
+
+    /// The server's setting `bytea_output` chooses between `\x6869` and `hi\000`.
+    [[nodiscard]] static std::string decoded_bytea(std::string_view text) {
+        std::string bytes;
+        const bool is_hex = text.starts_with("\\x");
+        Reader reader(text.substr(is_hex ? 2 : 0));
+        const auto add_digits = [&](std::size_t count, int base) {
+            const std::string_view digits = reader.bytes(count);
+            std::uint8_t value = 0;
+            const auto [end, problem] = std::from_chars(digits.data(), digits.data() + count, value, base);
+            expect(problem == std::errc() && end == digits.data() + count, "a binary value has wrong digits");
+            bytes.push_back(static_cast<char>(value));
+        };
+        while (!reader.empty()) {
+            if (is_hex) {
+                add_digits(2, 16);
+            } else if (const std::uint8_t first = reader.byte(); first != '\\') {
+                bytes.push_back(static_cast<char>(first));
+            } else if (reader.rest().starts_with('\\')) {
+                bytes.append(reader.bytes(1));
+            } else {
+                add_digits(3, 8);
+            }
+        }
+        return bytes;
+    }
+
+    /// The tag is the statement's first word. Those that change rows end with their number.
+    void completed(std::string_view tag) {
+        for (const std::string_view verb : {"INSERT ", "UPDATE ", "DELETE ", "MERGE "}) {
+            if (tag.starts_with(verb)) {
+                const std::string_view count = tag.substr(tag.rfind(' ') + 1);
+                const auto [end, problem] = std::from_chars(count.data(), count.data() + count.size(), reply.changed);
+                expect(problem == std::errc() && end == count.data() + count.size(),
+                       "a statement has no number of rows");
+            }
+        }
+    }
+
+    void error(Error found) {
+        if (found.is_fatal || _next == Next::nothing) {
+            throw servers::Lost(found.text.substr(0, 500));
+        }
+        if (is_stale(found.code)) {
+            _prepared.forget(_key);
+        }
+        reply.error_code = std::move(found.code);
+        reply.error_text = std::move(found.text);
+        _next = Next::ready;
+    }
+
+    /// The commit follows CommandComplete and can still fail, so only this message ends a statement.
+    void ready(std::string_view status) {
+        expect(status == "I" || status == "T" || status == "E", "the state of the transaction is unknown");
+        reply.is_in_transaction = status != "I";
+        reply.is_complete = true;
+    }
+
+    std::string _prefix;
+    sql::PreparedStatements _prepared;
+    Next _next = Next::nothing;
+    std::string _key;           ///< of the current statement among the prepared ones
+    std::uint32_t _handle = 0;  ///< of the current statement
+    std::uint32_t _last_handle = 0;
+    std::vector<std::uint32_t> _types;  ///< of the current result's columns
+};
+
+}  // namespace ycsbpy::postgres

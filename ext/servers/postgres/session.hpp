@@ -1,0 +1,174 @@
+// The extended query protocol of PostgreSQL and CockroachDB, with binary parameters and results.
+//
+// One request has all that a statement needs: Parse unless it is prepared, Bind, Execute and Sync. The commit follows
+// CommandComplete and can still fail, so a statement has succeeded only at ReadyForQuery.
+#pragma once
+
+#include <charconv>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "servers/postgres/messages.hpp"
+#include "servers/sql/sql_session.hpp"
+
+namespace ycsbpy::postgres {
+
+class Session final : public sql::SqlSession {
+  public:
+    /// The login's word begins the names of statements. No other connection has it, in case a pooler is in between.
+    Session(sql::Statements& statements, const servers::Words& login) : SqlSession(statements), _prefix(login.at(0)) {}
+
+    [[nodiscard]] std::size_t receive(std::string_view bytes, std::int64_t) override {
+        return each_message(bytes, kTypes, settings().longest_message,
+                            [this](std::uint8_t type, Reader reader) { message(type, reader); });
+    }
+
+    void leave() override { empty_message(out, 'X'); }
+
+  private:
+    enum class Next : std::uint8_t { nothing, parsed, bound, rows, ready };
+
+    static constexpr std::string_view kTypes = "2DCZ13ENSA";
+
+    // ---- requests
+
+    void prepare() override {
+        parse();
+        empty_message(out, 'S');
+    }
+
+    void execute() override {
+        _next = Next::bound;
+        if (const auto prepared = find_prepared(); prepared != _prepared.end()) {
+            _handle = prepared->handle;
+        } else {
+            parse();
+        }
+        const std::size_t start = begin_message(out, 'B');
+        out.text("");  // the portal
+        write_name(out, prefix(), _handle);
+        all_binary();
+        out.big_endian(statement().parameters, 2);
+        write_parameters([this](std::uint64_t size) { out.big_endian(size, 4); },
+                         [this] { out.big_endian(kNullSize, 4); },
+                         [this](std::uint64_t limit) {
+                             out.big_endian(8, 4);
+                             out.big_endian(limit, 8);
+                         });
+        all_binary();
+        end_message(out, start);
+        execute_and_sync(out);
+    }
+
+    void parse() {
+        if (const auto oldest = make_room()) {
+            close_statement(out, prefix(), oldest->handle);
+        }
+        _handle = ++_last_handle;
+        const std::size_t start = begin_message(out, 'P');
+        write_name(out, prefix(), _handle);
+        out.text(statement().text);
+        out.big_endian(0, 2);  // the server infers the types
+        end_message(out, start);
+        _next = Next::parsed;
+    }
+
+    [[nodiscard]] std::string_view prefix() const noexcept {
+        return settings().most_prepared == 0 ? std::string_view() : _prefix;
+    }
+
+    void all_binary() {
+        out.big_endian(1, 2);
+        out.big_endian(1, 2);
+    }
+
+    // ---- replies
+
+    void message(std::uint8_t type, Reader reader) {
+        switch (type) {
+            case 'E':
+                return error(read_error(reader));
+            case '3':  // CloseComplete
+                return go_on(Next::parsed, Next::parsed);
+            case '1':
+                go_on(Next::parsed, Next::bound);
+                return parsed();
+            case '2':
+                return go_on(Next::bound, Next::rows);
+            case 'D':
+                go_on(Next::rows, Next::rows);
+                return row(reader);
+            case 'C':
+                go_on(Next::rows, Next::ready);
+                return completed(reader.text());
+            case 'Z':
+                go_on(Next::ready, Next::nothing);
+                return reader.rest() == "I" ? ready() : not_committed();
+            default:  // a notice, a changed setting and a notification can come at any time
+                return;
+        }
+    }
+
+    void go_on(Next expected, Next then) {
+        expect(_next == expected, "messages are out of order");
+        _next = then;
+    }
+
+    void parsed() {
+        if (settings().most_prepared != 0) {
+            _prepared.push_back({statement().id, _handle});
+        }
+        if (!has_call()) {
+            _next = Next::ready;
+        }
+    }
+
+    void row(Reader reader) {
+        _columns.resize(reader.big_endian(2));
+        for (sql::Column& column : _columns) {
+            const std::uint64_t size = reader.big_endian(4);
+            column = size == kNullSize ? sql::Column() : reader.bytes(size);
+        }
+        expect(reader.empty(), "a row is longer than its columns");
+        row_arrived();
+    }
+
+    /// The tag is the statement's first word, and ends with the number of rows.
+    void completed(std::string_view tag) {
+        const std::string_view count = tag.substr(tag.rfind(' ') + 1);
+        const auto [end, problem] = std::from_chars(count.data(), count.data() + count.size(), _matched);
+        expect(problem == std::errc() && end == count.data() + count.size(), "a statement has no number of rows");
+        expect(tag.substr(0, 7) == std::string_view(statement().text).substr(0, 7), "another statement has ended");
+    }
+
+    void error(Error found) {
+        if (found.is_fatal || _next == Next::nothing) {
+            throw servers::Lost(found.text.substr(0, 500));
+        }
+        _code = std::move(found.code);
+        _text = std::move(found.text);
+        _next = Next::ready;
+    }
+
+    void ready() {
+        if (_code.empty()) {
+            return has_call() ? finished(_matched) : prepare_next();
+        }
+        if (const auto stale = find_prepared(); stale != _prepared.end() && is_stale(_code)) {
+            _prepared.erase(stale);
+        }
+        refused(std::exchange(_code, {}), _text);
+    }
+
+    std::string _prefix;
+    Next _next = Next::nothing;
+    std::uint32_t _handle = 0;  ///< of the current statement
+    std::uint32_t _last_handle = 0;
+    std::uint64_t _matched = 0;
+    std::string _code;  ///< of the current statement's error; empty if it has none
+    std::string _text;
+};
+
+}  // namespace ycsbpy::postgres

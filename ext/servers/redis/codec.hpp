@@ -1,0 +1,38 @@
+// The codec for Redis and Redis Cluster.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+
+#include "servers/redis/hashes.hpp"
+#include "servers/redis/strings.hpp"
+
+namespace ycsbpy::redis {
+
+class Codec final : public servers::Codec {
+  public:
+    explicit Codec(servers::Context& context)
+        : _common(context, context.ask({"settings"})), _json(context.source().field_names()) {}
+
+    /// `login` has the number of the pool.
+    [[nodiscard]] std::unique_ptr<servers::Session> open(const servers::Words& login) override {
+        const auto pool = static_cast<std::uint32_t>(servers::number(login.at(0)));
+        if (_common.is_hash) {
+            return std::make_unique<HashSession>(_common, pool, _table);
+        }
+        return std::make_unique<StringSession>(_common, pool, _json);
+    }
+
+    [[nodiscard]] std::uint32_t pool_of(const Call& call) override {
+        return _common.is_cluster ? _common.slots.pool_of(_common.stored_key(call.rows.front())) : 0;
+    }
+
+    void told(const servers::Words& ranges) override { _common.slots.set(ranges, 0); }
+
+  private:
+    Common _common;
+    HashTable _table;
+    servers::JsonRecord _json;
+};
+
+}  // namespace ycsbpy::redis

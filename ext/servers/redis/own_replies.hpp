@@ -1,0 +1,102 @@
+// Reads the replies to a user's own commands, which can be nested and of any size. It does no I/O.
+//
+// Values are taken one by one as they arrive, so no byte of a long array is parsed twice.
+#pragma once
+
+#include <charconv>
+#include <cstddef>
+#include <cstdint>
+#include <stdexcept>
+#include <string_view>
+#include <vector>
+
+#include "servers/redis/resp.hpp"
+
+namespace ycsbpy::redis {
+
+/// After an exception, it is only destroyed.
+class OwnReplies {
+  public:
+    static constexpr std::size_t kDeepest = 64;
+    /// What Python needs for a value beside its text, roughly.
+    static constexpr std::size_t kBytesOfValue = 32;
+
+    /// The values from one `begin_result` to the next may have so many bytes.
+    std::size_t most_bytes = 0;
+
+    // -- the value that was taken last
+    Reply::Kind kind = Reply::Kind::nil;
+    std::string_view text;    ///< of a status, an error or a text; a view of the bytes that were given
+    std::int64_t number = 0;  ///< an integer, or the length of an array, whose items are the next values
+    std::size_t depth = 0;    ///< how many arrays are around it
+
+    void begin_result() noexcept { _bytes = 0; }
+
+    /// Whether the last value has ended a reply.
+    [[nodiscard]] bool has_ended() const noexcept { return _missing.empty(); }
+
+    /// Take one value from the front of `bytes`. Returns false, and takes nothing, if its end is still missing. Throws
+    /// `BadReply`, and `std::overflow_error` if the result is too large.
+    [[nodiscard]] bool take(std::string_view& bytes) {
+        const bool is_number = bytes.starts_with(':') || bytes.starts_with('*');
+        if (!(is_number ? take_number(bytes) : take_text(bytes))) {
+            return false;
+        }
+        _bytes += kBytesOfValue + text.size();
+        if (_bytes > most_bytes) {
+            throw std::overflow_error("a result is too large");
+        }
+        place_in_arrays();
+        return true;
+    }
+
+  private:
+    static constexpr std::size_t kLongestNumberLine = sizeof ":-9223372036854775808\r\n" - 1;
+
+    bool take_text(std::string_view& bytes) {
+        if (!_flat.take(bytes)) {
+            return false;
+        }
+        kind = _flat.kind;
+        text = _flat.text;
+        return true;
+    }
+
+    bool take_number(std::string_view& bytes) {
+        const std::size_t end = bytes.substr(0, kLongestNumberLine).find("\r\n");
+        if (end == std::string_view::npos) {
+            expect(bytes.size() < kLongestNumberLine, "a number is too long");
+            return false;
+        }
+        const auto [last, problem] = std::from_chars(bytes.data() + 1, bytes.data() + end, number);
+        expect(problem == std::errc() && last == bytes.data() + end, "a number is wrong");
+        kind = static_cast<Reply::Kind>(bytes.front());
+        if (kind == Reply::Kind::array && number < 0) {
+            expect(number == -1, "an array has a negative length");
+            kind = Reply::Kind::nil;
+        }
+        text = {};
+        bytes.remove_prefix(end + 2);
+        return true;
+    }
+
+    void place_in_arrays() {
+        depth = _missing.size();
+        if (depth != 0) {
+            --_missing.back();
+        }
+        if (kind == Reply::Kind::array) {
+            expect(depth < kDeepest, "a reply has lists in more than 64 levels");
+            _missing.push_back(number);
+        }
+        while (!_missing.empty() && _missing.back() == 0) {
+            _missing.pop_back();
+        }
+    }
+
+    Reply _flat;
+    std::vector<std::int64_t> _missing;  ///< the items that each open array still needs, the outermost first
+    std::size_t _bytes = 0;
+};
+
+}  // namespace ycsbpy::redis

@@ -1,0 +1,163 @@
+// Redis's protocol, RESP2: the parts of a command, and the replies that the commands for records can get.
+#pragma once
+
+#include <charconv>
+#include <cstddef>
+#include <cstdint>
+#include <cstring>
+#include <string_view>
+#include <vector>
+
+#include "servers/worker/bytes.hpp"
+
+namespace ycsbpy::redis {
+
+using servers::expect;
+using servers::Output;
+
+/// `*` and the number of a command's words, or `$` and the length of a word.
+inline void write_head(Output& out, char sign, std::size_t number) {
+    char head[24] = {sign};
+    char* const end = std::to_chars(head + 1, head + 21, number).ptr;
+    std::memcpy(end, "\r\n", 2);
+    out.bytes({head, static_cast<std::size_t>(end + 2 - head)});
+}
+
+/// Append a word, and return the place of its bytes, which the caller must write.
+[[nodiscard]] inline char* word_room(Output& out, std::size_t size) {
+    write_head(out, '$', size);
+    char* const room = out.room(size + 2);
+    std::memcpy(room + size, "\r\n", 2);
+    return room;
+}
+
+inline void write_word(Output& out, std::string_view word) {
+    word.copy(word_room(out, word.size()), word.size());
+}
+
+/// Its texts are views of the bytes that were parsed.
+class Reply {
+  public:
+    enum class Kind : char { status = '+', error = '-', integer = ':', text = '$', array = '*', nil = '_' };
+
+    Kind kind = Kind::nil;
+    std::string_view text;                ///< of a status, an error or a text
+    std::vector<std::string_view> items;  ///< of an array, which holds only texts and nils
+
+    [[nodiscard]] static bool is_nil(std::string_view item) noexcept { return item.data() == nullptr; }
+
+    /// Take one reply from the front of `bytes`. Returns false, and takes nothing, if its end is still missing.
+    [[nodiscard]] bool take(std::string_view& bytes) {
+        _left = bytes;
+        if (_left.empty() || !take_value()) {
+            return false;
+        }
+        bytes = _left;
+        return true;
+    }
+
+    /// The reply must be an integer up to `most`.
+    [[nodiscard]] std::size_t count(std::size_t most) const {
+        expect(kind == Kind::integer && _number >= 0 && static_cast<std::size_t>(_number) <= most,
+               "it is not a possible count");
+        return static_cast<std::size_t>(_number);
+    }
+
+    [[nodiscard]] bool is_ok() const noexcept { return kind == Kind::status && text == "OK"; }
+
+  private:
+    static constexpr std::size_t kLongestLine = 64 * 1024;
+    static constexpr std::int64_t kLargestNumber = std::int64_t{1} << 32;
+
+    bool take_value() {
+        kind = static_cast<Kind>(_left.front());
+        switch (kind) {
+            case Kind::status:
+            case Kind::error:
+                return take_line();
+            case Kind::integer:
+                return take_number();
+            case Kind::text:
+                if (!take_text(text)) {
+                    return false;
+                }
+                kind = is_nil(text) ? Kind::nil : kind;
+                return true;
+            case Kind::array:
+                return take_items();
+            default:
+                servers::bad_reply("it is not the protocol of Redis");
+        }
+    }
+
+    bool take_line() {
+        const std::size_t end = _left.substr(0, kLongestLine).find("\r\n");
+        if (end == std::string_view::npos) {
+            expect(_left.size() < kLongestLine, "a line is too long");
+            return false;
+        }
+        text = _left.substr(1, end - 1);
+        _left.remove_prefix(end + 2);
+        return true;
+    }
+
+    /// The line that begins with a sign and has a number from -1 on.
+    bool take_number() {
+        const bool is_negative = _left.size() > 1 && _left[1] == '-';
+        const std::size_t first = is_negative ? 2 : 1;
+        std::size_t end = first;
+        for (_number = 0; end < _left.size() && _left[end] != '\r'; ++end) {
+            expect(_left[end] >= '0' && _left[end] <= '9' && end < 12, "a number is wrong");
+            _number = 10 * _number + (_left[end] - '0');
+        }
+        if (end + 2 > _left.size()) {
+            return false;
+        }
+        expect(end > first && _left[end + 1] == '\n', "a number is wrong");
+        expect(is_negative ? _number == 1 : _number <= kLargestNumber, "a number is out of range");
+        _number = is_negative ? -1 : _number;
+        _left.remove_prefix(end + 2);
+        return true;
+    }
+
+    bool take_text(std::string_view& taken) {
+        if (_left.empty()) {
+            return false;
+        }
+        expect(_left.front() == '$', "an array holds something else than texts");
+        if (!take_number()) {
+            return false;
+        }
+        taken = {};
+        if (_number < 0) {
+            return true;
+        }
+        const auto size = static_cast<std::size_t>(_number);
+        if (size + 2 > _left.size()) {
+            return false;
+        }
+        expect(_left[size] == '\r' && _left[size + 1] == '\n', "a text is longer than its length");
+        taken = {_left.data(), size};
+        _left.remove_prefix(size + 2);
+        return true;
+    }
+
+    bool take_items() {
+        if (!take_number()) {
+            return false;
+        }
+        expect(_number >= 0, "an array is nil");
+        items.clear();
+        for (std::int64_t left = _number; left > 0; --left) {
+            if (!take_text(items.emplace_back())) {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    std::string_view _left;
+    std::int64_t _number = 0;
+};
+
+}  // namespace ycsbpy::redis

@@ -1,0 +1,210 @@
+// What a connection to Redis does for both layouts of records: its queue of commands, errors and redirections.
+//
+// Each row of a call goes through its own steps, one command at a time. The rows of a batch share a pipeline, and so do
+// all calls on a shared connection.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <string>
+#include <string_view>
+
+#include "servers/redis/resp.hpp"
+#include "servers/redis/slots.hpp"
+#include "servers/worker/codec.hpp"
+
+namespace ycsbpy::redis {
+
+using servers::Call;
+using servers::Outcome;
+using servers::Row;
+using servers::Verb;
+
+/// What the sessions of a thread share. `ycsbpy/drivers/servers/redis/native.py` has the order of the settings.
+struct Common {
+    Common(servers::Context& given, const servers::Words& settings)
+        : context(given),
+          prefix(settings.at(0)),
+          is_hash(servers::number(settings.at(1)) != 0),
+          is_shared(servers::number(settings.at(2)) != 0),
+          is_cluster(servers::number(settings.at(3)) != 0),
+          most_redirects(servers::number(settings.at(4))) {
+        slots.set(settings, 5);
+    }
+
+    /// Valid until the next call.
+    [[nodiscard]] std::string_view stored_key(const Row& row) { return _key.assign(prefix).append(row.key); }
+
+    servers::Context& context;
+    const std::string prefix;
+    const bool is_hash;
+    const bool is_shared;
+    const bool is_cluster;
+    const std::uint64_t most_redirects;
+    Slots slots;
+    Reply reply;
+
+  private:
+    std::string _key;
+};
+
+enum class Step : std::uint8_t {
+    none,
+    remove,  ///< DEL
+    read,    ///< HGETALL, HMGET or GET
+    insert,  ///< HSET or SET
+    update,  ///< HSET or SET XX
+    check,   ///< HLEN or GET before an update
+    // only for hashes
+    exists,         ///< EXISTS after a read that has not found its field
+    names,          ///< HKEYS after an insert
+    delete_others,  ///< HDEL after that
+    undo,           ///< HDEL after an update that has added its fields
+};
+
+/// A command that waits for its reply.
+struct Sent {
+    Call* call = nullptr;  ///< none if the reply does not matter
+    Row* row = nullptr;
+    Step step = Step::none;
+    std::uint8_t undos = 0;
+    bool has_names = false;     ///< whether HKEYS was sent with this HSET
+    std::int64_t since_ns = 0;  ///< when `check` first saw a record that is not whole
+};
+
+class Session : public servers::Session {
+  public:
+    Session(Common& common, std::uint32_t pool) : _common(common), _pool(pool) {}
+
+    [[nodiscard]] bool takes_call() const noexcept final { return _common.is_shared || _sent.empty(); }
+
+    void begin(Call& call) final {
+        if (call.step != 0) {
+            return send({&call, call.rows.data(), static_cast<Step>(call.step & ~kAsking)});
+        }
+        for (Row& row : call.rows) {
+            if (call.verb == Verb::scan) {
+                call.fail(row, Outcome::failed, "no_scans", "Redis cannot read records in key order");
+            } else if (const Step step = first_step(call, row); step != Step::none) {
+                send({&call, &row, step});
+            }
+        }
+        end_if_settled(call);
+    }
+
+    [[nodiscard]] std::size_t receive(std::string_view bytes, std::int64_t now_ns) final {
+        std::string_view left = bytes;
+        while (_common.reply.take(left)) {
+            expect(!_sent.empty(), "the server said something without being asked");
+            const Sent sent = _sent.front();
+            _sent.pop_front();
+            if (sent.call != nullptr) {
+                answered(sent, _common.reply, now_ns);
+            }
+        }
+        return bytes.size() - left.size();
+    }
+
+  protected:
+    /// The step with which a row begins; none if another row of the batch brings it along.
+    [[nodiscard]] virtual Step first_step(Call& call, const Row& row) = 0;
+    /// Send the command of a step.
+    virtual void send(Sent sent) = 0;
+    /// Settle the row, or send its next step. The reply is no error.
+    virtual void use(Sent sent, const Reply& reply, std::int64_t now_ns) = 0;
+    /// Returns the step with which the row begins again on another node.
+    [[nodiscard]] virtual Step redirected(const Sent& sent) = 0;
+    virtual void refuse(const Sent& sent, std::string_view code, std::string_view message) = 0;
+
+    /// Begin a command with its name and key. `more` words must follow.
+    void command(const Sent& sent, std::string_view name, std::size_t more = 0) {
+        if ((sent.call->step & kAsking) != 0) {
+            out.bytes("*1\r\n$6\r\nASKING\r\n");
+            _sent.emplace_back();
+        }
+        write_head(out, '*', 2 + more);
+        write_word(out, name);
+        const std::string_view key = sent.row->key;
+        char* const room = word_room(out, _common.prefix.size() + key.size());
+        key.copy(room + _common.prefix.copy(room, _common.prefix.size()), key.size());
+        _sent.push_back(sent);
+    }
+
+    /// The same for a command that changes the record.
+    void write(const Sent& sent, std::string_view name, std::size_t more = 0) {
+        Call::writing({sent.row, 1});
+        command(sent, name, more);
+    }
+
+    [[nodiscard]] static Step step_of(Verb verb) noexcept {
+        switch (verb) {
+            case Verb::insert:
+                return Step::insert;
+            case Verb::update:
+                return Step::update;
+            case Verb::remove:
+                return Step::remove;
+            default:
+                return Step::read;
+        }
+    }
+
+    static void settle(const Sent& sent, bool exists) {
+        if (exists) {
+            sent.call->done(*sent.row);
+        } else {
+            sent.call->missing(*sent.row);
+        }
+    }
+
+    Common& _common;
+
+  private:
+    static constexpr std::uint32_t kAsking = 0x100;  ///< in `Call::step`: the key's slot is moving to this node
+    static constexpr std::size_t kCodeOfErr = 32;
+
+    void answered(const Sent& sent, const Reply& reply, std::int64_t now_ns) {
+        Call& call = *sent.call;
+        if (reply.kind != Reply::Kind::error) [[likely]] {
+            use(sent, reply, now_ns);
+            return end_if_settled(call);
+        }
+        if (sent.has_names && sent.step == Step::insert) {
+            forget_next();
+        }
+        if (_common.is_cluster && call.rows.size() == 1 && call.redirects < _common.most_redirects) {
+            const auto pool = _common.slots.redirect(_common.context, reply.text, _common.stored_key(*sent.row), _pool);
+            if (pool != servers::kNoPool) {
+                ++call.redirects;
+                call.step =
+                    static_cast<std::uint32_t>(redirected(sent)) | (reply.text.starts_with("ASK") ? kAsking : 0);
+                return again(call, pool);
+            }
+        }
+        const std::size_t code = reply.text.starts_with("ERR ") ? kCodeOfErr : reply.text.find(' ');
+        refuse(sent, reply.text.substr(0, code), reply.text);
+        end_if_settled(call);
+    }
+
+    /// The reply to the next command of a row no longer matters.
+    void forget_next() noexcept {
+        for (Sent& sent : _sent) {
+            if (sent.call != nullptr) {
+                sent.call = nullptr;
+                return;
+            }
+        }
+    }
+
+    void end_if_settled(Call& call) {
+        if (call.settled() == call.rows.size()) {
+            end(call);
+        }
+    }
+
+    const std::uint32_t _pool;
+    std::deque<Sent> _sent;
+};
+
+}  // namespace ycsbpy::redis

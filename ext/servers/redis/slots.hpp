@@ -1,0 +1,88 @@
+// Which pool of connections leads to the node of a key in a Redis Cluster. Python gives each node the number of a pool.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "servers/worker/codec.hpp"
+
+namespace ycsbpy::redis {
+
+class Slots {
+  public:
+    static constexpr std::size_t kCount = 16384;
+
+    /// If the key has a tag in braces, only that counts.
+    [[nodiscard]] static std::size_t of(std::string_view key) noexcept {
+        if (const std::size_t begin = key.find('{') + 1; begin != 0) {
+            if (const std::size_t end = key.find('}', begin); end != std::string_view::npos && end > begin) {
+                key = key.substr(begin, end - begin);
+            }
+        }
+        std::uint16_t crc = 0;
+        for (const char each : key) {
+            crc = static_cast<std::uint16_t>(crc << 8) ^ kCrc[(crc >> 8) ^ static_cast<std::uint8_t>(each)];
+        }
+        return crc % kCount;
+    }
+
+    /// From `first` on, the words are triples: the first slot of a range, its end, and its pool.
+    void set(const servers::Words& words, std::size_t first) {
+        for (std::size_t at = first; at + 3 <= words.size(); at += 3) {
+            for (std::size_t slot = servers::number(words[at]), end = servers::number(words[at + 1]); slot < end;
+                 ++slot) {
+                _pools.at(slot) = static_cast<std::uint32_t>(servers::number(words[at + 2]));
+            }
+        }
+        _named.clear();
+    }
+
+    [[nodiscard]] std::uint32_t pool_of(std::string_view key) const noexcept { return _pools[of(key)]; }
+
+    /// The pool of the node to which an error such as `MOVED 3999 10.0.1.5:6379` sends a key; `kNoPool` for other
+    /// errors.
+    [[nodiscard]] std::uint32_t redirect(servers::Context& context, std::string_view error, std::string_view key,
+                                         std::uint32_t from) {
+        const bool has_moved = error.starts_with("MOVED ");
+        if (!has_moved && !error.starts_with("ASK ")) {
+            return servers::kNoPool;
+        }
+        const servers::Words question{"pool", std::to_string(from), std::string(error.substr(error.rfind(' ') + 1))};
+        auto known = _named.find(question);
+        if (known == _named.end()) {
+            const servers::Words answer = context.ask(question);
+            if (answer.empty()) {
+                return servers::kNoPool;
+            }
+            known = _named.emplace(question, static_cast<std::uint32_t>(servers::number(answer[0]))).first;
+        }
+        if (has_moved) {
+            _pools[of(key)] = known->second;
+        }
+        return known->second;
+    }
+
+  private:
+    /// CRC-16/XMODEM
+    static constexpr std::array<std::uint16_t, 256> kCrc = [] {
+        std::array<std::uint16_t, 256> table{};
+        for (unsigned byte = 0; byte < table.size(); ++byte) {
+            unsigned crc = byte << 8;
+            for (int bit = 0; bit < 8; ++bit) {
+                crc = (crc & 0x8000) != 0 ? crc << 1 ^ 0x1021 : crc << 1;
+            }
+            table[byte] = static_cast<std::uint16_t>(crc);
+        }
+        return table;
+    }();
+
+    std::vector<std::uint32_t> _pools = std::vector<std::uint32_t>(kCount);
+    std::map<servers::Words, std::uint32_t> _named;
+};
+
+}  // namespace ycsbpy::redis

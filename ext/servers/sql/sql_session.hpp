@@ -1,0 +1,264 @@
+// What a connection to any SQL server does with a call: the statements of its parts, their parameters, and what their
+// results mean. It is the same as in `ycsbpy/drivers/servers/sql/driver.py`. A derived class speaks the protocol.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "servers/sql/statements.hpp"
+#include "servers/worker/codec.hpp"
+
+namespace ycsbpy::sql {
+
+using servers::Call;
+using servers::expect;
+using servers::Row;
+
+/// A value of a row, or NULL.
+using Column = std::optional<std::string_view>;
+
+class SqlSession : public servers::Session {
+  public:
+    [[nodiscard]] bool takes_call() const noexcept final { return _statement == nullptr; }
+
+    void begin(Call& call) final {
+        _call = &call;
+        _part = {call.rows.data(), 0};
+        next_part();
+    }
+
+    /// Prepare the next of the usual statements, if there is one.
+    void prepare_next() {
+        const auto& usual = _statements.usual();
+        _statement = nullptr;
+        if (_prepared.size() < std::min(usual.size(), settings().most_prepared)) {
+            _statement = usual[_prepared.size()];
+            prepare();
+        }
+    }
+
+  protected:
+    struct Prepared {
+        std::uint64_t statement;
+        std::uint32_t handle;  ///< for the protocol
+    };
+
+    explicit SqlSession(Statements& statements) : _statements(statements) {}
+
+    /// Write the request that only prepares `statement()`. Its end is `prepare_next` or `refused`.
+    virtual void prepare() = 0;
+    /// Write the request that runs `statement()`. Its end is `finished` or `refused`.
+    virtual void execute() = 0;
+
+    [[nodiscard]] const Settings& settings() const noexcept { return _statements.settings(); }
+    [[nodiscard]] const Statement& statement() const noexcept { return *_statement; }
+    [[nodiscard]] bool has_call() const noexcept { return _call != nullptr; }
+    [[nodiscard]] bool is_scan() const noexcept { return _call->verb == Verb::scan; }
+
+    /// The current statement among the prepared ones, or their end.
+    [[nodiscard]] std::vector<Prepared>::iterator find_prepared() noexcept {
+        return std::ranges::find(_prepared, _statement->id, &Prepared::statement);
+    }
+
+    /// Forget the oldest prepared statement if there is no room for another one. The server must be told.
+    [[nodiscard]] std::optional<Prepared> make_room() {
+        if (_prepared.empty() || _prepared.size() < settings().most_prepared) {
+            return std::nullopt;
+        }
+        const Prepared oldest = _prepared.front();
+        _prepared.erase(_prepared.begin());
+        return oldest;
+    }
+
+    /// Write the parameters: `length(n)` before each text of n bytes, `null()` for a field that an insert lacks, and
+    /// `limit(n)` for the last one of a scan.
+    template <class Length, class Null, class Limit>
+    void write_parameters(Length&& length, Null&& null, Limit&& limit) {
+        const auto key = [&](const Row& row) {
+            length(row.key.size());
+            out.bytes(row.key);
+        };
+        const auto value = [&](const Row& row, const ValuePlan& plan) {
+            length(plan.length);
+            _call->write_value(row, plan, out.room(plan.length));
+        };
+        const auto values = [&](const Row& row) {
+            for (const ValuePlan& plan : row.op->values) {
+                value(row, plan);
+            }
+        };
+        const auto each_column = [&](const Row& row) {
+            const std::size_t columns = _fields.empty() ? _statements.field_count() : _fields.size();
+            for (std::uint32_t column = 0; column < columns; ++column) {
+                const std::uint32_t field = _fields.empty() ? column : _fields[column];
+                const auto plan = std::ranges::find(row.op->values, field, &ValuePlan::field);
+                plan == row.op->values.end() ? null() : value(row, *plan);
+            }
+        };
+        if (_call->verb == Verb::insert) {
+            for (const Row* const row : _inserts) {
+                key(*row);
+                const bool fits = _fields.empty() && row->op->writes_just(_statements.field_count());
+                fits ? values(*row) : each_column(*row);
+            }
+        } else {
+            for (const Row& row : _part) {
+                if (_call->verb == Verb::update) {
+                    values(row);
+                }
+                key(row);
+            }
+        }
+        if (is_scan()) {
+            limit(_part.front().op->scan_length);
+        }
+        if (_call->writes()) {
+            Call::writing(_part);
+        }
+    }
+
+    /// The server has sent a row, whose values are in `_columns`.
+    void row_arrived() {
+        const Statement& current = statement();
+        expect(current.columns() != 0 && _columns.size() == current.columns(), "a row has other columns");
+        const auto value_of = [&](std::size_t field) {
+            return _columns[static_cast<std::size_t>(std::ranges::lower_bound(current.fields, field) -
+                                                     current.fields.begin())];
+        };
+        ++_rows;
+        if (is_scan()) {
+            expect(_rows <= _part.front().op->scan_length, "a scan has too many rows");
+        } else if (!current.returns_key) {
+            if (_rows == 1) {
+                _call->found(_part.front(), value_of);
+            }
+        } else {
+            for (const std::uint32_t place : _call->with_key(_columns.back().value_or(""))) {
+                if (Row& row = _call->rows[place]; !row.is_settled && &row <= &_part.back()) {
+                    _call->found(row, value_of);
+                }
+            }
+        }
+    }
+
+    /// The statement is committed. A write has found `matched` rows.
+    void finished(std::uint64_t matched) {
+        std::uint64_t found = matched;
+        if (_call->verb == Verb::insert) {
+            if (matched < _inserts.size()) [[unlikely]] {
+                return refused("fewer_rows", "");
+            }
+            found = _part.size();
+        } else if (!_call->writes()) {
+            found = is_scan() ? _rows : 0;  // the others are settled
+        }
+        // The server does not say which keys of a delete were missing. Workloads delete the oldest records first.
+        for (std::size_t place = 0; place < _part.size(); ++place) {
+            if (_part[place].is_settled) {
+                continue;
+            }
+            if (_part.size() - place <= found) {
+                _call->done(_part[place]);
+            } else {
+                _call->missing(_part[place]);
+            }
+        }
+        next_part();
+    }
+
+    /// The reply has ended inside a transaction. Nobody would commit a write there, and a read may see old data.
+    [[noreturn]] void not_committed() {
+        static constexpr char kReason[] = "the server answered inside an open transaction, so nothing is committed";
+        if (_call != nullptr) {
+            _call->give_up("not_committed", kReason);
+        }
+        throw servers::Lost(kReason);
+    }
+
+    /// `code` is the error's number, a slash, and its SQLSTATE; or `fewer_rows` for an insert that has not stored all.
+    void refused(std::string_view code, std::string_view message) {
+        if (_call == nullptr) {
+            _statement = nullptr;  // the first call that needs it gets the error
+            return;
+        }
+        _call->refused(_part, code, message);
+        if (_call->after() == servers::After::close) {
+            _call->fail_unsettled("not_sent", "an earlier part of the batch got no answer");
+            _part = _call->rows;
+        }
+        next_part();
+    }
+
+    std::vector<Prepared> _prepared;  ///< the oldest first
+    std::vector<Column> _columns;
+
+  private:
+    void next_part() {
+        Row* const first = _part.data() + _part.size();
+        const auto left = static_cast<std::size_t>(_call->rows.data() + _call->rows.size() - first);
+        if (left == 0) {
+            _statement = nullptr;
+            return end(*std::exchange(_call, nullptr));
+        }
+        std::size_t most = settings().most_keys;
+        if (_call->verb == Verb::insert || _call->verb == Verb::update) {
+            most = _call->verb == Verb::insert ? settings().most_inserts : 1;
+        }
+        _part = {first, std::min(left, most)};
+        _rows = 0;
+        if (_call->verb == Verb::insert) {
+            choose_inserts();
+            _statements.choose_for_insert(_inserts, _fields);
+        } else {
+            _statements.choose_fields(_call->verb, _part, _fields);
+        }
+        _statement =
+            _statements.get(_call->verb, _call->verb == Verb::insert ? _inserts.size() : _part.size(), _fields);
+        execute();
+    }
+
+    /// The rows are locked in the order of their keys, so two batches cannot wait for each other. Of several with one
+    /// key, the last one counts.
+    void choose_inserts() {
+        _inserts.clear();
+        for (const Row& row : _part) {
+            _inserts.push_back(&row);
+        }
+        std::ranges::sort(_inserts,
+                          [](const Row* a, const Row* b) { return a->key != b->key ? a->key < b->key : a > b; });
+        const auto is_same = [](const Row* a, const Row* b) { return a->key == b->key; };
+        _inserts.erase(std::unique(_inserts.begin(), _inserts.end(), is_same), _inserts.end());
+    }
+
+    Statements& _statements;
+    std::shared_ptr<const Statement> _statement;  ///< whose reply is awaited
+    Call* _call = nullptr;
+    servers::Rows _part;
+    std::vector<const Row*> _inserts;
+    std::vector<std::uint32_t> _fields;
+    std::uint64_t _rows = 0;  ///< that the current statement has returned
+};
+
+template <class Session>
+class SqlCodec final : public servers::Codec {
+  public:
+    explicit SqlCodec(servers::Context& context) : _statements(context) {}
+
+    [[nodiscard]] std::unique_ptr<servers::Session> open(const servers::Words& login) override {
+        auto session = std::make_unique<Session>(_statements, login);
+        session->prepare_next();
+        return session;
+    }
+
+  private:
+    Statements _statements;
+};
+
+}  // namespace ycsbpy::sql

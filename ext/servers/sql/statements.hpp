@@ -1,0 +1,217 @@
+// The statements of one thread. Python writes their texts (`ycsbpy/drivers/servers/sql/statements.py`).
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <numeric>
+#include <span>
+#include <string>
+#include <unordered_map>
+#include <vector>
+
+#include "servers/worker/call.hpp"
+
+namespace ycsbpy::sql {
+
+using servers::Verb;
+
+/// The numbers of some fields; those of a query in ascending order. None stands for all that are configured.
+using Fields = std::span<const std::uint32_t>;
+
+struct Statement {
+    std::uint64_t id = 0;  ///< no other statement of the thread ever has it
+    std::string text;
+    std::size_t parameters = 0;
+    std::vector<std::uint32_t> fields;  ///< of the columns of its rows
+    bool returns_key = false;           ///< in a further column
+
+    [[nodiscard]] std::size_t columns() const noexcept { return fields.size() + (returns_key ? 1 : 0); }
+};
+
+struct Settings {
+    explicit Settings(const servers::Words& words)
+        : is_load(servers::number(words.at(0)) != 0),
+          is_batch(servers::number(words.at(1)) != 0),
+          most_keys(servers::number(words.at(2))),
+          most_inserts(servers::number(words.at(3))),
+          most_prepared(servers::number(words.at(4))),
+          longest_message(servers::number(words.at(5))) {}
+
+    bool is_load;
+    bool is_batch;
+    std::size_t most_keys;      ///< of one read or delete
+    std::size_t most_inserts;   ///< rows of one insert
+    std::size_t most_prepared;  ///< of one connection; 0 if it must keep none, as behind a pooler
+    std::size_t longest_message;
+};
+
+class Statements {
+  public:
+    explicit Statements(servers::Context& context) : _context(context), _settings(context.ask({"settings"})) {
+        if (_settings.is_batch) {
+            return;
+        }
+        if (const GivenOutline* const outline = context.source().outline()) {
+            find_usual_among(outline->examples);
+        } else {
+            find_usual();
+        }
+    }
+
+    [[nodiscard]] const Settings& settings() const noexcept { return _settings; }
+    [[nodiscard]] std::size_t field_count() const noexcept { return _context.fields().size(); }
+
+    /// Those that the phase will need, if they are few. They are prepared before its time begins.
+    [[nodiscard]] const std::vector<std::shared_ptr<const Statement>>& usual() const noexcept { return _usual; }
+
+    /// Set `fields` to those of the statement for these rows, unless it is an insert. An update has one row.
+    void choose_fields(Verb verb, std::span<const servers::Row> rows, std::vector<std::uint32_t>& fields) const {
+        fields.clear();
+        if (verb == Verb::read || verb == Verb::scan) {
+            choose_for_query(rows, fields);
+        } else if (verb == Verb::update && !rows.front().op->writes_just(field_count())) {
+            for (const ValuePlan& plan : rows.front().op->values) {
+                fields.push_back(plan.field);
+            }
+        }
+    }
+
+    /// The same for an insert. It replaces its records, so it has all configured fields, and then the others of any
+    /// row.
+    void choose_for_insert(std::span<const servers::Row* const> rows, std::vector<std::uint32_t>& fields) const {
+        fields.clear();
+        if (!rows.front()->op->is_given) {
+            return;
+        }
+        for (const servers::Row* const row : rows) {
+            for (const ValuePlan& plan : row->op->values) {
+                if (plan.field >= field_count() && std::ranges::find(fields, plan.field) == fields.end()) {
+                    fields.push_back(plan.field);
+                }
+            }
+        }
+        if (!fields.empty()) {
+            const auto configured = fields.insert(fields.begin(), field_count(), 0);
+            std::iota(configured, configured + static_cast<std::ptrdiff_t>(field_count()), 0U);
+        }
+    }
+
+    [[nodiscard]] const std::shared_ptr<const Statement>& get(Verb verb, std::size_t rows, Fields fields) {
+        _key.assign(1, static_cast<char>(verb));
+        _key.append(reinterpret_cast<const char*>(&rows), sizeof rows);
+        _key.append(reinterpret_cast<const char*>(fields.data()), fields.size_bytes());
+        if (const auto known = _known.find(_key); known != _known.end()) [[likely]] {
+            return known->second;
+        }
+        if (_known.size() >= kMostKnown) {
+            _known.clear();
+        }
+        return _known[_key] = asked(verb, rows, fields);
+    }
+
+  private:
+    static constexpr std::size_t kMostKnown = 4096;
+    static constexpr std::size_t kMostUsualFields = 16;
+
+    /// Those that any row reads.
+    void choose_for_query(std::span<const servers::Row> rows, std::vector<std::uint32_t>& fields) const {
+        for (const servers::Row& row : rows) {
+            if (row.op->fields_to_read().empty()) {
+                return fields.clear();
+            }
+            for (const std::uint32_t field : row.op->fields_to_read()) {
+                if (const auto at = std::ranges::lower_bound(fields, field); at == fields.end() || *at != field) {
+                    fields.insert(at, field);
+                }
+            }
+        }
+        if (fields.size() == field_count() && fields.back() < field_count()) {
+            fields.clear();
+        }
+    }
+
+    [[nodiscard]] std::shared_ptr<const Statement> asked(Verb verb, std::size_t rows, Fields fields) {
+        static constexpr const char* kTopics[] = {"read", "scan", "insert", "update", "delete"};
+        const bool reads_many = verb == Verb::read && _settings.is_batch;
+        servers::Words question{reads_many ? "read_many" : kTopics[static_cast<int>(verb)], std::to_string(rows)};
+        std::vector<std::uint32_t> named(fields.begin(), fields.end());
+        for (std::uint32_t field = 0; fields.empty() && field < _context.fields().size(); ++field) {
+            named.push_back(field);
+        }
+        for (const std::uint32_t field : named) {
+            question.push_back(_context.source().field_names()[field]);
+        }
+        Statement statement{++_last_id, _context.ask(question).at(0), rows, {}, reads_many || verb == Verb::scan};
+        if (verb == Verb::scan) {
+            statement.parameters = 2;
+        } else if (verb == Verb::insert || verb == Verb::update) {
+            statement.parameters = rows * (1 + named.size());
+        }
+        if (verb == Verb::read || verb == Verb::scan) {
+            statement.fields = std::move(named);
+        }
+        return std::make_shared<const Statement>(std::move(statement));
+    }
+
+    void find_usual() {
+        const WorkloadSpec& spec = _context.spec();
+        const auto occurs = [&](OpKind kind) {
+            return _settings.is_load ? kind == OpKind::insert : spec.proportions[static_cast<std::size_t>(kind)] > 0;
+        };
+        const bool modifies = occurs(OpKind::read_modify_write);
+        const bool updates = occurs(OpKind::update);
+        add_usual(occurs(OpKind::read) || modifies, Verb::read, spec.readallfields);
+        add_usual(occurs(OpKind::scan), Verb::scan, spec.readallfields);
+        add_usual(occurs(OpKind::insert) || (updates && spec.blindupdates), Verb::insert, true);
+        add_usual(modifies || (updates && !spec.blindupdates), Verb::update, spec.writeallfields);
+        add_usual(occurs(OpKind::remove), Verb::remove, true);
+    }
+
+    void find_usual_among(const std::vector<Operation>& examples) {
+        static constexpr Verb kVerbs[kOpKinds] = {Verb::read, Verb::update, Verb::insert,
+                                                  Verb::scan, Verb::update, Verb::remove};
+        for (const Operation& op : examples) {
+            if (op.kind == OpKind::read_modify_write) {
+                add_usual_for(op, Verb::read);
+            }
+            const bool is_blind = _context.spec().writes_blindly(op.kind);
+            add_usual_for(op, is_blind ? Verb::insert : kVerbs[static_cast<std::size_t>(op.kind)]);
+        }
+    }
+
+    void add_usual_for(const Operation& op, Verb verb) {
+        const servers::Row row{&op, {}};
+        std::vector<std::uint32_t> fields;
+        if (verb == Verb::insert) {
+            choose_for_insert(std::array{&row}, fields);
+        } else {
+            choose_fields(verb, {&row, 1}, fields);
+        }
+        if (const auto& statement = get(verb, 1, fields); std::ranges::find(_usual, statement) == _usual.end()) {
+            _usual.push_back(statement);
+        }
+    }
+
+    void add_usual(bool is_needed, Verb verb, bool has_all_fields) {
+        const std::size_t count = _context.fields().size();
+        if (is_needed && (has_all_fields || count == 1)) {
+            _usual.push_back(get(verb, 1, {}));
+        } else if (is_needed && count <= kMostUsualFields) {
+            for (std::uint32_t field = 0; field < count; ++field) {
+                _usual.push_back(get(verb, 1, {&field, 1}));
+            }
+        }
+    }
+
+    servers::Context& _context;
+    Settings _settings;
+    std::unordered_map<std::string, std::shared_ptr<const Statement>> _known;
+    std::vector<std::shared_ptr<const Statement>> _usual;
+    std::string _key;
+    std::uint64_t _last_id = 0;
+};
+
+}  // namespace ycsbpy::sql

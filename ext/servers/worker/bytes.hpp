@@ -1,0 +1,104 @@
+// Reading the bytes of a reply, which are not trusted, and writing those of a request.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <cstring>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+
+#include "network/http2/buffer.hpp"
+
+namespace ycsbpy::servers {
+
+/// A reply is not understood. The worker closes its connection, and the calls on it get no answer.
+struct BadReply : std::runtime_error {
+    using std::runtime_error::runtime_error;
+};
+
+[[noreturn, gnu::noinline]] inline void bad_reply(const char* what) {
+    throw BadReply(what);
+}
+
+inline void expect(bool condition, const char* otherwise) {
+    if (!condition) [[unlikely]] {
+        bad_reply(otherwise);
+    }
+}
+
+/// Takes bytes from the front of a whole message. Throws `BadReply` if it has too few.
+class Reader {
+  public:
+    explicit Reader(std::string_view message) noexcept : _left(message) {}
+
+    [[nodiscard]] bool empty() const noexcept { return _left.empty(); }
+    [[nodiscard]] std::string_view rest() const noexcept { return _left; }
+
+    std::string_view bytes(std::uint64_t count) {
+        expect(count <= _left.size(), "a message is too short");
+        const std::string_view taken(_left.data(), static_cast<std::size_t>(count));
+        _left.remove_prefix(taken.size());
+        return taken;
+    }
+
+    /// Text that ends with a zero byte, without it.
+    std::string_view text() {
+        const std::string_view taken = bytes(_left.find('\0'));
+        _left.remove_prefix(1);
+        return taken;
+    }
+
+    std::uint8_t byte() { return static_cast<std::uint8_t>(bytes(1)[0]); }
+
+    std::uint64_t little_endian(std::size_t size) {
+        const std::string_view taken = bytes(size);
+        std::uint64_t value = 0;
+        for (std::size_t i = 0; i < size; ++i) {
+            value |= std::uint64_t{static_cast<std::uint8_t>(taken[i])} << (8 * i);
+        }
+        return value;
+    }
+
+    std::uint64_t big_endian(std::size_t size) {
+        std::uint64_t value = 0;
+        for (const char each : bytes(size)) {
+            value = value << 8 | static_cast<std::uint8_t>(each);
+        }
+        return value;
+    }
+
+  private:
+    std::string_view _left;
+};
+
+/// The bytes that a connection has to send.
+class Output : public http2::Buffer {
+  public:
+    /// Append bytes that the caller must write. They stay in place until the next call.
+    [[nodiscard]] char* room(std::size_t count) { return reinterpret_cast<char*>(extend(count)); }
+    [[nodiscard]] char* at(std::size_t place) noexcept { return reinterpret_cast<char*>(data()) + place; }
+
+    void bytes(std::string_view some) { append(http2::as_bytes(some)); }
+    void byte(std::uint64_t value) { *room(1) = static_cast<char>(value); }
+    /// With a zero byte at its end.
+    void text(std::string_view some) {
+        bytes(some);
+        byte(0);
+    }
+    void little_endian(std::uint64_t value, std::size_t size) { set_little_endian(room(size), value, size); }
+    void big_endian(std::uint64_t value, std::size_t size) { set_big_endian(room(size), value, size); }
+
+    static void set_little_endian(char* place, std::uint64_t value, std::size_t size) noexcept {
+        for (std::size_t i = 0; i < size; ++i) {
+            place[i] = static_cast<char>(value >> (8 * i));
+        }
+    }
+    static void set_big_endian(char* place, std::uint64_t value, std::size_t size) noexcept {
+        for (std::size_t i = 0; i < size; ++i) {
+            place[i] = static_cast<char>(value >> (8 * (size - 1 - i)));
+        }
+    }
+};
+
+}  // namespace ycsbpy::servers

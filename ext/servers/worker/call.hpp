@@ -1,0 +1,227 @@
+// One call of the drivers' contract (`ycsbpy/drivers/base.py`), for one record or for those of a batch.
+//
+// The codec says what the server answered. What that means for the outcome and for `dataintegrity` is decided here, for
+// all databases. Each row has at all times the outcome that is true if the connection is lost now: it is `failed`
+// until it is sent, and a write is then `unknown` until its answer has come.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <numeric>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "servers/worker/context.hpp"
+
+namespace ycsbpy::servers {
+
+/// A read-modify-write is a read and then an update. A blind update is an insert.
+enum class Verb : std::uint8_t { read, scan, insert, update, remove };
+
+struct Row {
+    const Operation* op = nullptr;  ///< has the values to write, the field to read and the length of a scan
+    std::string_view key;           ///< without the table's name
+    Outcome outcome = Outcome::failed;
+    bool is_settled = false;
+};
+
+using Rows = std::span<Row>;
+
+class Call {
+  public:
+    Verb verb = Verb::read;
+    std::vector<Row> rows;  ///< at least one, in the order in which they were drawn; keys can repeat
+
+    // For the codec. The numbers are 0 at first, and stay if the call is sent to another pool.
+    std::uint32_t step = 0;
+    std::uint32_t redirects = 0;
+
+    [[nodiscard]] bool writes() const noexcept { return verb != Verb::read && verb != Verb::scan; }
+
+    /// The places of the rows in the order of their keys. Rows with the same key keep their order.
+    [[nodiscard]] const std::vector<std::uint32_t>& by_key() {
+        if (_by_key.empty()) {
+            _by_key.resize(rows.size());
+            std::iota(_by_key.begin(), _by_key.end(), 0U);
+            if (rows.size() > 1) {
+                std::ranges::stable_sort(_by_key, {}, [this](std::uint32_t place) { return rows[place].key; });
+            }
+        }
+        return _by_key;
+    }
+
+    /// The places of the rows with this key.
+    [[nodiscard]] std::span<const std::uint32_t> with_key(std::string_view key) {
+        const auto key_at = [this](std::uint32_t place) { return rows[place].key; };
+        // Clang 14 cannot compile the result of equal_range.
+        return {std::ranges::lower_bound(by_key(), key, {}, key_at),
+                std::ranges::upper_bound(by_key(), key, {}, key_at)};
+    }
+
+    // ---- sending
+
+    /// Write the bytes of a value, exactly `plan.length`, and return their end.
+    char* write_value(const Row& row, const ValuePlan& plan, char* out) const noexcept {
+        return _context->source().write_value(*row.op, plan, row.key, out);
+    }
+
+    /// The request that changes these rows is about to be sent.
+    static void writing(Rows some) noexcept {
+        for (Row& row : some) {
+            row.outcome = Outcome::unknown;
+        }
+    }
+
+    /// The server has certainly not applied that request, and it will be sent again.
+    static void not_written(Rows some) noexcept {
+        for (Row& row : some) {
+            row.outcome = Outcome::failed;
+        }
+    }
+
+    // ---- answers
+
+    /// Whether `found` looks at values. If not, a codec need not decode them.
+    [[nodiscard]] bool checks_values() const noexcept { return verb == Verb::read && _context->spec().dataintegrity; }
+
+    /// A read has found its record. `value_of(field)` returns a `std::optional<std::string_view>` for the number of a
+    /// configured field, which is valid until its next call. It is called only if `checks_values`.
+    template <class ValueOf>
+    void found(Row& row, ValueOf&& value_of) {
+        if (checks_values()) [[unlikely]] {
+            if (const std::string problem = difference(row, value_of); !problem.empty()) {
+                return wrong(row, problem);
+            }
+        }
+        done(row);
+    }
+
+    /// The server has acknowledged a write, or a scan has returned at least one record.
+    void done(Row& row) noexcept { settle(row, Outcome::ok); }
+
+    /// There is no such record, or a scan has returned none.
+    void missing(Row& row) {
+        if (is_absent(row.op->record)) {
+            return done(row);
+        }
+        if (checks_values() && !engine::missing_record(_context->spec()).empty()) {
+            return wrong(row, engine::missing_record(_context->spec()));
+        }
+        settle(row, Outcome::not_found);
+    }
+
+    /// The server has answered with an error; see `Context::meaning`. Rows that were not `writing` have failed.
+    void refused(Rows some, std::string_view code, std::string_view message) {
+        const Meaning& meaning = _context->meaning(code, message);
+        _after = std::max(_after, meaning.after);
+        for (Row& row : some) {
+            Outcome outcome = std::min(meaning.outcome, std::max(row.outcome, Outcome::failed));
+            if (outcome == Outcome::not_found) {  // the table does not exist
+                if (verb != Verb::insert) {
+                    missing(row);
+                    continue;
+                }
+                outcome = Outcome::failed;
+            }
+            fail(row, outcome, meaning.name, meaning.detail);
+        }
+    }
+
+    /// The stored value is not a record.
+    void bad_row(Row& row) {
+        fail(row, Outcome::failed, "bad_row", "the stored value is not a record in go-ycsb's layout");
+    }
+
+    void fail(Row& row, Outcome outcome, std::string_view name, std::string_view detail) {
+        settle(row, outcome);
+        if (outcome > _error_of) {
+            _error = name;
+            _detail = detail;
+            _error_of = outcome;
+        }
+    }
+
+    // ---- for the worker
+
+    /// Forget the last call. The rows are added afterwards.
+    void begin(Context& context, Verb next) {
+        _context = &context;
+        verb = next;
+        rows.clear();
+        _by_key.clear();
+        step = redirects = _settled = 0;
+        _after = After::keep;
+    }
+    void forget_error() noexcept { _error_of = Outcome::ok; }
+
+    /// No further answer will come. A read whose reply is not complete has failed, whatever its beginning said.
+    void give_up(std::string_view name, std::string_view detail) {
+        for (Row& row : rows) {
+            if (!writes() && row.outcome < Outcome::failed) {
+                fail(row, Outcome::failed, name, detail);
+            }
+        }
+        fail_unsettled(name, detail);
+    }
+
+    void fail_unsettled(std::string_view name, std::string_view detail) {
+        for (Row& row : rows) {
+            if (!row.is_settled) {
+                fail(row, row.outcome, name, detail);
+            }
+        }
+    }
+
+    /// How many rows have their outcome.
+    [[nodiscard]] std::size_t settled() const noexcept { return _settled; }
+    [[nodiscard]] After after() const noexcept { return _after; }
+    /// The error of the worst row since `forget_error`, if one is failed or unknown.
+    [[nodiscard]] const std::string& error() const noexcept { return _error; }
+    [[nodiscard]] const std::string& detail() const noexcept { return _detail; }
+
+    std::uint32_t client = 0;
+
+  private:
+    void settle(Row& row, Outcome outcome) noexcept {
+        _settled += row.is_settled ? 0 : 1;
+        row.is_settled = true;
+        row.outcome = outcome;
+    }
+
+    void wrong(Row& row, std::string_view problem) {
+        fail(row, Outcome::failed, "wrong_data", _context->violations().add(row.key, problem));
+    }
+
+    template <class ValueOf>
+    [[nodiscard]] std::string difference(const Row& row, ValueOf& value_of) {
+        if (is_absent(row.op->record)) {
+            return std::string(engine::kNeverWritten);
+        }
+        const auto& names = _context->fields();
+        const bool reads_all = row.op->read_field == kAllFields;
+        const std::size_t first = reads_all ? 0 : static_cast<std::size_t>(row.op->read_field);
+        for (std::size_t field = first; field < (reads_all ? names.size() : first + 1); ++field) {
+            const auto value = value_of(field);
+            if (!value) {
+                return "field " + names[field] + " is missing";
+            }
+            if (!_context->is_expected(row.key, field, *value)) {
+                return "field " + names[field] + " is not what was written";
+            }
+        }
+        return {};
+    }
+
+    Context* _context = nullptr;
+    std::vector<std::uint32_t> _by_key;
+    std::uint32_t _settled = 0;
+    After _after = After::keep;
+    std::string _error;
+    std::string _detail;
+    Outcome _error_of = Outcome::ok;
+};
+
+}  // namespace ycsbpy::servers

@@ -1,0 +1,34 @@
+// The codecs by their names.
+#include <memory>
+#include <stdexcept>
+#include <string>
+
+#include "servers/etcd/codec.hpp"
+#include "servers/mongodb/codec.hpp"
+#include "servers/mysql/session.hpp"
+#include "servers/postgres/session.hpp"
+#include "servers/redis/codec.hpp"
+#include "servers/worker/codec.hpp"
+
+namespace ycsbpy::servers {
+
+std::unique_ptr<Codec> make_codec(std::string_view name, Context& context) {
+    if (name == "mysql") {
+        return std::make_unique<sql::SqlCodec<mysql::Session>>(context);
+    }
+    if (name == "postgres") {
+        return std::make_unique<sql::SqlCodec<postgres::Session>>(context);
+    }
+    if (name == "redis") {
+        return std::make_unique<redis::Codec>(context);
+    }
+    if (name == "etcd") {
+        return std::make_unique<etcd::Codec>(context);
+    }
+    if (name == "mongodb") {
+        return std::make_unique<mongodb::Codec>(context);
+    }
+    throw std::invalid_argument("there is no codec " + std::string(name));
+}
+
+}  // namespace ycsbpy::servers

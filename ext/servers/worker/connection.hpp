@@ -1,0 +1,103 @@
+// One connection to a database server: it moves bytes between a socket and a `Session`.
+//
+// A request and its reply need one system call each. The functions throw `Lost` and `BadReply`.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <span>
+#include <string>
+#include <utility>
+
+#include "network/loop/clock.hpp"
+#include "network/loop/link.hpp"
+#include "servers/worker/codec.hpp"
+
+namespace ycsbpy::servers {
+
+/// `result` is what a read or a write of the link has returned.
+[[nodiscard]] inline std::string why_lost(const loop::Link& link, std::ptrdiff_t result) {
+    return result == 0 ? "the server closed the connection" : link.problem("the connection was reset");
+}
+
+class Connection {
+  public:
+    Connection(loop::Link link, std::unique_ptr<Session> session, std::uint64_t longest_message)
+        : _link(std::move(link)), _session(std::move(session)), _longest_message(longest_message) {}
+
+    [[nodiscard]] int fd() const noexcept { return _link.fd(); }
+    [[nodiscard]] Session& session() noexcept { return *_session; }
+
+    /// Pass what has arrived to the session, and return the time at which it was read. `room` is scratch space.
+    std::int64_t receive(std::span<std::byte> room) {
+        for (;;) {
+            const std::ptrdiff_t count = _link.read(room);
+            const std::int64_t now = loop::now_ns();
+            if (count == -1) {
+                return now;
+            }
+            if (count <= 0) {
+                throw Lost(why_lost(_link, count));
+            }
+            offer(room.first(static_cast<std::size_t>(count)), now);
+            if (_link.is_plain() || static_cast<std::size_t>(count) < room.size()) {
+                return now;  // the reactor reports what is left in the socket, but not what TLS has kept
+            }
+        }
+    }
+
+    /// Send what the session has written. Returns whether a part must wait until the socket is writable.
+    [[nodiscard]] bool send() {
+        _session->before_sending();
+        Output& out = _session->out;
+        if (out.empty() && !_link.has_unsent()) {
+            return false;
+        }
+        std::array<iovec, 1> place{{{out.data() + _sent, out.size() - _sent}}};
+        const std::ptrdiff_t written = _link.write(place);
+        if (written < 0) {
+            throw Lost(why_lost(_link, written));
+        }
+        _sent += static_cast<std::size_t>(written);
+        if (_sent >= out.size() - _sent) {  // a shared connection may never send all that it has
+            out.drop_front(std::exchange(_sent, 0));
+        }
+        return !out.empty() || _link.has_unsent();
+    }
+
+    // ---- for the worker
+
+    std::uint64_t ticket = 0;
+    std::int64_t added_ns = 0;
+    std::uint32_t id = 0;
+    std::uint32_t pool = 0;
+    std::uint32_t calls = 0;   ///< in flight
+    bool is_free = false;      ///< whether it is in its pool's queue
+    bool is_due = false;       ///< whether it sends at the end of the pass
+    bool is_blocked = false;   ///< whether it waits until its socket is writable
+    bool is_outdated = false;  ///< whether it only waits for the answers to its calls, and is then replaced
+    bool is_closed = false;
+
+  private:
+    void offer(std::span<const std::byte> bytes, std::int64_t now) {
+        if (_rest.empty()) {
+            _rest.append(bytes.subspan(_session->receive(http2::as_text(bytes), now)));
+            return;
+        }
+        _rest.append(bytes);
+        if (const std::size_t used = _session->receive(http2::as_text(_rest.view()), now); used != 0) {
+            _rest.drop_front(used);
+        }
+        expect(_rest.size() <= _longest_message, "a message is longer than this workload can need");
+    }
+
+    loop::Link _link;
+    std::unique_ptr<Session> _session;
+    std::uint64_t _longest_message;
+    http2::Buffer _rest;    ///< the beginning of a message
+    std::size_t _sent = 0;  ///< bytes at the front of the session's output
+};
+
+}  // namespace ycsbpy::servers

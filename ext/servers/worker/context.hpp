@@ -1,0 +1,80 @@
+// What a codec can use in its thread: the workload, and questions to Python.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/generators/operation_source.hpp"
+#include "common/phase/phase_client.hpp"
+#include "common/phase/violations.hpp"
+#include "servers/worker/words.hpp"
+
+namespace ycsbpy::servers {
+
+using engine::Outcome;
+
+/// What becomes of the connection after an error.
+enum class After : std::uint8_t {
+    keep = 0,
+    close = 1,
+    renew = 2,  ///< it leads to the wrong server; Python says when which connections are replaced
+};
+
+/// What an error of the server means, by the table of the database's Python driver.
+struct Meaning {
+    std::string name;
+    std::string detail;
+    Outcome outcome = Outcome::unknown;  ///< of a write
+    After after = After::keep;
+};
+
+class Context {
+  public:
+    Context(const OperationSource& source, engine::Violations& violations, Ask ask)
+        : _source(source), _violations(violations), _ask(std::move(ask)) {}
+
+    [[nodiscard]] const OperationSource& source() const noexcept { return _source; }
+    [[nodiscard]] const WorkloadSpec& spec() const noexcept { return _source.spec(); }
+    [[nodiscard]] const std::vector<std::string>& fields() const noexcept { return spec().fieldnames; }
+    [[nodiscard]] engine::Violations& violations() noexcept { return _violations; }
+
+    /// The thread waits for the interpreter, so ask only what is rare, and keep the answer.
+    [[nodiscard]] Words ask(const Words& question) const { return _ask(question); }
+
+    /// Python is asked once for each `code`, so the meaning must depend on nothing else. Valid until the next call.
+    [[nodiscard]] const Meaning& meaning(std::string_view code, std::string_view message) {
+        code = code.substr(0, kLongestText);
+        if (const auto known = _meanings.find(code); known != _meanings.end()) {
+            return known->second;
+        }
+        if (_meanings.size() >= kMostMeanings) {
+            _meanings.clear();
+        }
+        const Words answer = ask({"error", std::string(code), std::string(message.substr(0, kLongestText))});
+        return _meanings[std::string(code)] = {answer.at(0), answer.at(1), static_cast<Outcome>(number(answer.at(2))),
+                                               static_cast<After>(number(answer.at(3)))};
+    }
+
+    /// Whether a field has the value that `dataintegrity` writes.
+    [[nodiscard]] bool is_expected(std::string_view key, std::size_t field, std::string_view value) {
+        _expected.resize(spec().fieldlength);
+        return values::is_deterministic(value, key, fields()[field], _expected, spec().go_ycsb_values);
+    }
+
+  private:
+    static constexpr std::size_t kLongestText = 1000;
+    static constexpr std::size_t kMostMeanings = 1000;
+
+    const OperationSource& _source;
+    engine::Violations& _violations;
+    Ask _ask;
+    std::map<std::string, Meaning, std::less<>> _meanings;
+    std::string _expected;
+};
+
+}  // namespace ycsbpy::servers

@@ -1,0 +1,210 @@
+// go-ycsb's record for etcd and for Redis's strings: a JSON object with its values in base64.
+// `ycsbpy/drivers/servers/records.py` writes the same bytes. Names of fields must need no escapes.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "servers/worker/call.hpp"
+
+namespace ycsbpy::servers {
+
+/// One for each thread. A text that it returns is valid until the next call that returns one.
+class JsonRecord {
+  public:
+    explicit JsonRecord(const std::vector<std::string>& names) : _names(names) {}
+
+    /// The record that has only the values of this row.
+    [[nodiscard]] std::string_view whole(const Call& call, const Row& row) {
+        _members.clear();
+        return changed(call, row);
+    }
+
+    /// Look at a stored value, which must stay in place for `value` and `changed`. False if it is no record.
+    [[nodiscard]] bool parse(std::string_view stored) {
+        _members.clear();
+        _left = stored;
+        if (!take('{')) {
+            return false;
+        }
+        while (!take('}')) {
+            Member member;
+            const bool is_next = _members.empty() || take(',');
+            if (!is_next || !take_text(member.name) || !take(':') || !take_text(member.value) ||
+                !is_base64(member.value)) {
+                return false;
+            }
+            _members.push_back(member);
+        }
+        skip_spaces();
+        return _left.empty();
+    }
+
+    /// A configured field of the parsed record, decoded.
+    [[nodiscard]] std::optional<std::string_view> value(std::size_t field) {
+        const Member* member = find(field);
+        if (member == nullptr) {
+            return std::nullopt;
+        }
+        _plain.clear();
+        std::uint32_t bits = 0;
+        unsigned count = 0;
+        for (const char letter : member->value) {
+            if (const std::uint8_t digit = digit_of(letter); digit != kNoDigit) {
+                bits = bits << 6 | digit;
+                count += 6;
+            }
+            if (count >= 8) {
+                count -= 8;
+                _plain += static_cast<char>(bits >> count);
+            }
+        }
+        return _plain;
+    }
+
+    /// The parsed record with the values of this row. To change the result again, parse a copy of it.
+    [[nodiscard]] std::string_view changed(const Call& call, const Row& row) {
+        const bool was_empty = _members.empty();
+        for (const ValuePlan& plan : row.op->values) {
+            if (Member* member = was_empty ? nullptr : find(plan.field)) {
+                member->plan = &plan;
+            } else {
+                _members.push_back({_names[plan.field], {}, &plan});
+            }
+        }
+        _text = "{";
+        for (const Member& member : _members) {
+            _text += _text.size() == 1 ? "\"" : ",\"";
+            _text += member.name;
+            _text += "\":\"";
+            if (member.plan == nullptr) {
+                _text += member.value;
+            } else {
+                _plain.resize(member.plan->length);
+                call.write_value(row, *member.plan, _plain.data());
+                append_base64();
+            }
+            _text += '"';
+        }
+        _text += '}';
+        _members.clear();
+        return _text;
+    }
+
+  private:
+    struct Member {
+        std::string_view name;
+        std::string_view value;
+        const ValuePlan* plan = nullptr;
+    };
+
+    static constexpr std::string_view kLetters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+    static constexpr std::uint8_t kNoDigit = 0xFF;
+    static constexpr std::array<std::uint8_t, 256> kDigits = [] {
+        std::array<std::uint8_t, 256> digits{};
+        digits.fill(kNoDigit);
+        for (std::uint8_t digit = 0; digit < kLetters.size(); ++digit) {
+            digits[static_cast<std::uint8_t>(kLetters[digit])] = digit;
+        }
+        return digits;
+    }();
+
+    [[nodiscard]] static std::uint8_t digit_of(char letter) noexcept {
+        return kDigits[static_cast<std::uint8_t>(letter)];
+    }
+
+    /// Some encoders of JSON, such as that of Redis's Lua, write a slash as `\/`.
+    [[nodiscard]] static bool is_base64(std::string_view text) noexcept {
+        std::size_t size = text.size();
+        for (int padding = 0; padding < 2 && text.ends_with('='); ++padding) {
+            text.remove_suffix(1);
+        }
+        unsigned all = 0;
+        for (const char letter : text) {
+            all |= digit_of(letter);
+        }
+        for (std::size_t at = 0; all == kNoDigit && at < text.size(); ++at) {
+            if (text.substr(at, 2) == "\\/") {
+                --size;
+            } else if (digit_of(text[at]) == kNoDigit) {
+                return false;
+            }
+        }
+        return size % 4 == 0;
+    }
+
+    void append_base64() {
+        const std::size_t size = _plain.size();
+        const std::size_t groups = (size + 2) / 3;
+        _plain.resize(3 * groups, '\0');
+        _text.resize(_text.size() + 4 * groups);
+        char* out = _text.data() + _text.size() - 4 * groups;
+        const auto* in = reinterpret_cast<const std::uint8_t*>(_plain.data());
+        for (std::size_t group = 0; group < groups; ++group, in += 3) {
+            const std::uint32_t bits = std::uint32_t{in[0]} << 16 | std::uint32_t{in[1]} << 8 | in[2];
+            *out++ = kLetters[bits >> 18];
+            *out++ = kLetters[bits >> 12 & 63];
+            *out++ = kLetters[bits >> 6 & 63];
+            *out++ = kLetters[bits & 63];
+        }
+        for (std::size_t padding = 3 * groups - size; padding > 0; --padding) {
+            *--out = '=';
+        }
+    }
+
+    [[nodiscard]] Member* find(std::size_t field) noexcept {
+        if (field < _members.size() && _members[field].name == _names[field]) {
+            return &_members[field];
+        }
+        for (Member& member : _members) {
+            if (member.name == _names[field]) {
+                return &member;
+            }
+        }
+        return nullptr;
+    }
+
+    void skip_spaces() noexcept {
+        while (!_left.empty() && (_left[0] == ' ' || _left[0] == '\n' || _left[0] == '\r' || _left[0] == '\t')) {
+            _left.remove_prefix(1);
+        }
+    }
+
+    bool take(char sign) noexcept {
+        skip_spaces();
+        if (!_left.starts_with(sign)) {
+            return false;
+        }
+        _left.remove_prefix(1);
+        return true;
+    }
+
+    /// A string without its quotes, and with its escapes.
+    bool take_text(std::string_view& text) noexcept {
+        if (!take('"')) {
+            return false;
+        }
+        for (std::size_t end = _left.find('"'); end != std::string_view::npos; end = _left.find('"', end + 1)) {
+            text = _left.substr(0, end);
+            const std::size_t backslashes = end - (text.find_last_not_of('\\') + 1);
+            if (backslashes % 2 == 0) {
+                _left.remove_prefix(end + 1);
+                return true;
+            }
+        }
+        return false;
+    }
+
+    const std::vector<std::string>& _names;
+    std::vector<Member> _members;
+    std::string_view _left;
+    std::string _plain;
+    std::string _text;
+};
+
+}  // namespace ycsbpy::servers

@@ -1,0 +1,91 @@
+// One client of a database server: which calls its operation needs, and what their outcomes mean for the operation.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <span>
+#include <utility>
+
+#include "common/phase/batch_rows.hpp"
+#include "common/phase/phase_client.hpp"
+#include "servers/worker/call.hpp"
+
+namespace ycsbpy::servers {
+
+class Connection;
+
+enum class Wait : std::uint8_t { nothing, due, connection, answer };
+
+class Client : public engine::PhaseClient {
+  public:
+    Wait wait = Wait::nothing;
+    Call call;
+    std::uint32_t pool = 0;            ///< in which the call waits
+    Connection* connection = nullptr;  ///< on which it waits for its answer
+
+    void begin_first_call(Context& context) {
+        static constexpr Verb kFirst[kOpKinds] = {Verb::read, Verb::update, Verb::insert,
+                                                  Verb::scan, Verb::read,   Verb::remove};
+        const bool is_blind = context.spec().writes_blindly(op.kind);
+        read_ns = 0;
+        call.forget_error();
+        begin_call(context, is_blind ? Verb::insert : kFirst[static_cast<std::size_t>(op.kind)]);
+    }
+
+    /// After the read of a read-modify-write, go on to update the records that it has found. Returns whether there are
+    /// any.
+    [[nodiscard]] bool begin_second_call(Context& context, std::int64_t now) {
+        const bool has_found = keep_outcomes();
+        if (op.kind != OpKind::read_modify_write || call.verb != Verb::read || !has_found) {
+            return false;
+        }
+        read_ns = now;
+        begin_call(context, Verb::update);
+        return true;
+    }
+
+    /// Of the whole operation, once `begin_second_call` has returned false.
+    [[nodiscard]] Outcome outcome() const noexcept {
+        return batch == nullptr ? call.rows.front().outcome : batch->outcome(op.kind != OpKind::read);
+    }
+
+    /// Whether rows of a batch got their outcome since this was last asked. The time limit is for each of its parts.
+    [[nodiscard]] bool has_progressed() noexcept { return std::exchange(_settled, call.settled()) != call.settled(); }
+
+  private:
+    [[nodiscard]] std::span<engine::BatchRow> batch_rows() noexcept { return {batch->rows.data(), batch->count}; }
+
+    void begin_call(Context& context, Verb verb) {
+        call.begin(context, verb);
+        _settled = 0;
+        if (batch == nullptr) {
+            call.rows.push_back({&op, key});
+            return;
+        }
+        for (const engine::BatchRow& row : batch_rows()) {
+            if (row.outcome == Outcome::ok) {
+                call.rows.push_back({&row.op, row.key});
+            }
+        }
+    }
+
+    /// Copy the outcomes of the call to the rows of the batch. Returns whether one is `ok`.
+    bool keep_outcomes() noexcept {
+        if (batch == nullptr) {
+            return call.rows.front().outcome == Outcome::ok;
+        }
+        bool is_any_ok = false;
+        const Row* answered = call.rows.data();
+        for (engine::BatchRow& row : batch_rows()) {
+            if (row.outcome == Outcome::ok) {
+                row.outcome = (answered++)->outcome;
+                is_any_ok = is_any_ok || row.outcome == Outcome::ok;
+            }
+        }
+        return is_any_ok;
+    }
+
+    std::size_t _settled = 0;
+};
+
+}  // namespace ycsbpy::servers

@@ -1,0 +1,125 @@
+#include "servers/worker/server_engine.hpp"
+
+#include <array>
+#include <stdexcept>
+#include <utility>
+
+#include "network/loop/link.hpp"
+#include "servers/worker/server_worker.hpp"
+
+namespace ycsbpy::servers {
+
+std::shared_ptr<loop::TlsContext> make_tls(const loop::TlsFiles& files, const loop::TlsRules& rules) {
+    return std::make_shared<loop::TlsContext>(files, rules);
+}
+
+Wire::Wire(int fd) : _link(std::make_unique<loop::Link>(loop::Fd(fd), nullptr, std::string())) {}
+
+Wire::~Wire() = default;
+
+void Wire::start_tls(const loop::TlsContext& tls, const std::string& host) {
+    _link->start_tls(tls, host);
+}
+
+bool Wire::handshake() {
+    const auto state = _link->is_plain() ? loop::TlsSession::Handshake::failed : _link->handshake();
+    if (state == loop::TlsSession::Handshake::failed) {
+        throw std::runtime_error("TLS failed: " + _link->problem("it was not started"));
+    }
+    return state == loop::TlsSession::Handshake::done;
+}
+
+std::string Wire::read(std::size_t count) {
+    const auto room = std::make_unique_for_overwrite<char[]>(count);  // most replies are far shorter
+    const std::ptrdiff_t size = _link->read(std::as_writable_bytes(std::span(room.get(), count)));
+    if (size == 0 || size == -2) {
+        throw std::runtime_error(why_lost(*_link, size));
+    }
+    return {room.get(), size < 0 ? 0 : static_cast<std::size_t>(size)};
+}
+
+std::size_t Wire::write(const std::string& bytes) {
+    std::array<iovec, 1> place{{{const_cast<char*>(bytes.data()), bytes.size()}}};
+    const std::ptrdiff_t size = _link->write(place);
+    if (size < 0) {
+        throw std::runtime_error(why_lost(*_link, size));
+    }
+    return static_cast<std::size_t>(size);
+}
+
+bool Wire::has_unsent() const noexcept {
+    return _link->has_unsent();
+}
+
+std::string Wire::peer_certificate() const {
+    return _link->peer_certificate();
+}
+
+struct ServerEngine::Parts {
+    explicit Parts(const ServerPlan& plan) : shared(plan) {}
+
+    ServerShared shared;
+    std::vector<std::unique_ptr<ServerWorker>> workers;
+};
+
+ServerEngine::ServerEngine(const ServerPlan& plan, const OperationSource& source, Ask ask)
+    : PhaseEngine(plan, source), _parts(std::make_unique<Parts>(plan)) {
+    if (plan.threads == 0 || plan.threads > plan.clients) {
+        throw std::invalid_argument("threads: must be from 1 to the number of clients");
+    }
+    for (std::uint32_t i = 0; i < plan.threads; ++i) {
+        const std::uint64_t clients = share(plan.clients, plan.threads, i);
+        _parts->workers.push_back(std::make_unique<ServerWorker>(_parts->shared, i, source, clients, ask));
+    }
+}
+
+ServerEngine::~ServerEngine() {
+    stop(true);
+    join();
+}
+
+void ServerEngine::add(std::uint32_t thread, std::uint32_t pool, std::uint64_t ticket, Wire& wire, const Words& login) {
+    _parts->shared.mailboxes.at(thread).put(Arrival{std::exchange(*wire._link, {}), pool, ticket, login});
+}
+
+int ServerEngine::lost_fd() const noexcept {
+    return _parts->shared.lost.fd();
+}
+
+std::vector<std::uint64_t> ServerEngine::take_lost() {
+    return _parts->shared.lost.take();
+}
+
+void ServerEngine::set_problem(std::uint32_t pool, const std::string& problem) {
+    _parts->shared.set_problem(pool, problem);
+}
+
+void ServerEngine::tell(const Words& news) {
+    for (auto& mailbox : _parts->shared.mailboxes) {
+        mailbox.put(news);
+    }
+}
+
+void ServerEngine::disconnect() {
+    for (const auto& worker : _parts->workers) {
+        worker->wind_up();
+    }
+}
+
+engine::PhasePlan& ServerEngine::plan() noexcept {
+    return _parts->shared.plan;
+}
+
+engine::SharedPhase& ServerEngine::shared() const noexcept {
+    return _parts->shared;
+}
+
+std::vector<engine::LoopThread*> ServerEngine::make_workers() {
+    std::vector<engine::LoopThread*> all;
+    for (const auto& worker : _parts->workers) {
+        all.push_back(worker.get());
+    }
+    return all;
+}
+
+}  // namespace ycsbpy::servers

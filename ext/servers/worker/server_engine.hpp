@@ -1,0 +1,87 @@
+// Runs one phase on a database server that has a codec.
+//
+// Python makes each connection and logs in on a `Wire`, and hands it over. It does so again whenever a thread has lost
+// one. This header and those that it includes are all that the bindings see.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/phase/phase_engine.hpp"
+#include "network/loop/tls_files.hpp"
+#include "servers/worker/words.hpp"
+
+namespace ycsbpy::loop {
+class Link;
+class TlsContext;
+}  // namespace ycsbpy::loop
+
+namespace ycsbpy::servers {
+
+struct ServerPlan : engine::PhasePlan {
+    std::string codec;
+    std::uint64_t longest_message = std::uint64_t{1} << 30;  ///< bytes of a reply that a connection keeps at most
+};
+
+/// Throws std::runtime_error if a file is invalid, or if the engine has no TLS.
+[[nodiscard]] std::shared_ptr<loop::TlsContext> make_tls(const loop::TlsFiles& files, const loop::TlsRules& rules);
+
+/// A connection during its login. No function waits. They throw std::runtime_error if the connection is lost.
+class Wire {
+  public:
+    /// Takes a connected socket that does not block.
+    explicit Wire(int fd);
+    ~Wire();
+
+    void start_tls(const loop::TlsContext& tls, const std::string& host);
+    /// Continue the handshake, and return whether it is done.
+    [[nodiscard]] bool handshake();
+    /// At most `count` bytes; none if none have arrived.
+    [[nodiscard]] std::string read(std::size_t count);
+    /// Returns how many bytes were taken.
+    [[nodiscard]] std::size_t write(const std::string& bytes);
+    [[nodiscard]] bool has_unsent() const noexcept;
+    /// The server's certificate in DER; empty without TLS.
+    [[nodiscard]] std::string peer_certificate() const;
+
+  private:
+    friend class ServerEngine;
+    std::unique_ptr<loop::Link> _link;
+};
+
+class ServerEngine final : public engine::PhaseEngine {
+  public:
+    /// Throws std::invalid_argument if the plan is inconsistent or does not fit the workload.
+    ServerEngine(const ServerPlan& plan, const OperationSource& source, Ask ask);
+    ~ServerEngine() override;
+
+    /// Give a connection to a thread. `ticket` names it in `take_lost`.
+    void add(std::uint32_t thread, std::uint32_t pool, std::uint64_t ticket, Wire& wire, const Words& login);
+
+    /// Becomes readable when a connection is lost.
+    [[nodiscard]] int lost_fd() const noexcept;
+    [[nodiscard]] std::vector<std::uint64_t> take_lost();
+
+    /// Why no connection of a pool can be made, for the errors of calls that wait in vain; empty if one can.
+    void set_problem(std::uint32_t pool, const std::string& problem);
+
+    /// Pass news to the codec of each thread.
+    void tell(const Words& news);
+
+    /// Close all connections. No thread may be running.
+    void disconnect();
+
+  private:
+    [[nodiscard]] engine::PhasePlan& plan() noexcept override;
+    [[nodiscard]] engine::SharedPhase& shared() const noexcept override;
+    [[nodiscard]] std::vector<engine::LoopThread*> make_workers() override;
+
+    struct Parts;
+    std::unique_ptr<Parts> _parts;
+};
+
+}  // namespace ycsbpy::servers

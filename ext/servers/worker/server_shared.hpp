@@ -1,0 +1,80 @@
+// What the threads of a phase on a database server share, and their mail from and to Python.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <mutex>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "common/phase/shared_phase.hpp"
+#include "network/loop/link.hpp"
+#include "servers/worker/server_engine.hpp"
+
+namespace ycsbpy::servers {
+
+/// A queue from any threads to one, whose `fd` is readable when there is mail.
+template <class Letter>
+class Mailbox {
+  public:
+    void put(Letter letter) {
+        {
+            const std::lock_guard lock(_mutex);
+            _letters.push_back(std::move(letter));
+        }
+        _nudge.give();
+    }
+    void nudge() const noexcept { _nudge.give(); }
+
+    [[nodiscard]] std::vector<Letter> take() {
+        _nudge.take();
+        const std::lock_guard lock(_mutex);
+        return std::exchange(_letters, {});
+    }
+    [[nodiscard]] int fd() const noexcept { return _nudge.fd(); }
+
+  private:
+    loop::Nudge _nudge;
+    std::mutex _mutex;
+    std::vector<Letter> _letters;
+};
+
+/// A connection on which Python has logged in.
+struct Arrival {
+    loop::Link link;
+    std::uint32_t pool = 0;
+    std::uint64_t ticket = 0;
+    Words login;
+};
+
+class ServerShared final : public engine::SharedPhase {
+  public:
+    explicit ServerShared(const ServerPlan& given) : SharedPhase(given), plan(given), mailboxes(plan.threads) {}
+
+    void set_problem(std::uint32_t pool, std::string problem) {
+        const std::lock_guard lock(_mutex);
+        _problems[pool] = std::move(problem);
+    }
+    [[nodiscard]] std::string problem(std::uint32_t pool) {
+        const std::lock_guard lock(_mutex);
+        return _problems[pool];
+    }
+
+    ServerPlan plan;                                               ///< constant while threads run
+    std::vector<Mailbox<std::variant<Arrival, Words>>> mailboxes;  ///< of the threads: connections, and news
+    Mailbox<std::uint64_t> lost;                                   ///< of Python: the tickets of lost connections
+
+  private:
+    void wake_threads() noexcept override {
+        for (const auto& mailbox : mailboxes) {
+            mailbox.nudge();
+        }
+    }
+
+    std::mutex _mutex;
+    std::map<std::uint32_t, std::string> _problems;
+};
+
+}  // namespace ycsbpy::servers

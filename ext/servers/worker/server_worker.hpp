@@ -1,0 +1,438 @@
+// One thread of the engine for database servers: its pools of connections, and the calls that wait for one.
+//
+// The outcomes are those of `ycsbpy/drivers/servers/calls.py`. Nothing is sent twice, and a call that is given up
+// closes its connection, because nobody knows what that will deliver next. Free connections are used in turn, so that
+// several servers get even load at any rate.
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <cstdint>
+#include <cstdio>
+#include <deque>
+#include <memory>
+#include <optional>
+#include <set>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "common/phase/client_loop.hpp"
+#include "servers/worker/connection.hpp"
+#include "servers/worker/server_client.hpp"
+#include "servers/worker/server_shared.hpp"
+
+namespace ycsbpy::servers {
+
+class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, ServerShared> {
+  public:
+    ServerWorker(ServerShared& shared, std::uint32_t number, const OperationSource& source, std::uint64_t clients,
+                 Ask ask)
+        : ClientLoop(shared, number, source, clients),
+          _context(_source, _violations, std::move(ask)),
+          _codec(make_codec(_plan.codec, _context)) {
+        _reactor.add(_shared.mailboxes[_number].fd(), loop::kReadable, kMailbox);
+    }
+
+    /// Take the connections that have arrived, and wait until their sessions take calls. If the phase begins later,
+    /// call this again every few seconds.
+    void connect(std::int64_t until) override {
+        const auto is_opening = [](const auto& connection) { return connection != nullptr && !connection->is_free; };
+        for (std::int64_t wait_until = 0;; wait_until = std::min(until, _next_tick_ns)) {
+            const auto events = _reactor.wait(wait_until);
+            const std::lock_guard lock(_counts_mutex);
+            take_mail();
+            handle(events);
+            tick(loop::now_ns());
+            flush_all(0);
+            if (std::ranges::none_of(_connections, is_opening) || _shared.stop.load() != 0 || loop::now_ns() >= until) {
+                return;
+            }
+        }
+    }
+
+    void wind_up() {
+        take_mail();
+        for (const auto& connection : std::exchange(_connections, {})) {
+            try {
+                if (connection != nullptr && !connection->is_closed) {
+                    connection->session().leave();
+                    static_cast<void>(connection->send());
+                }
+            } catch (const std::runtime_error&) {  // it is closed all the same
+            }
+        }
+        _pools.clear();
+        _matchable.clear();
+        _due.clear();
+        _closed.clear();
+        _unused_ids.clear();
+    }
+
+  private:
+    friend class engine::ClientLoop<ServerWorker, Client, ServerShared>;
+
+    static constexpr std::uint64_t kMailbox = ~std::uint64_t{0};
+    static constexpr std::int64_t kTickNs = 250'000'000;
+    static constexpr std::int64_t kQuestionPauseNs = 50'000'000;
+    static constexpr std::size_t kRoom = 256 * 1024;
+    static constexpr std::size_t kMostAtOnce = 100'000;  ///< so that a pass ends although calls fail without I/O
+
+    struct Pool {
+        std::deque<Connection*> free;
+        std::deque<std::uint32_t> waiting;  ///< clients
+        std::int64_t next_question_ns = 0;  ///< when Python may be asked again which connections are outdated
+        bool is_matchable = false;          ///< whether it is in `_matchable`
+    };
+
+    // ---- the loop
+
+    void serve(std::span<const loop::Event> events) {
+        handle(events);
+        const std::int64_t now = loop::now_ns();
+        run_timers(now);
+        tick(now);
+        flush_all(now);
+    }
+
+    void handle(std::span<const loop::Event> events) {
+        for (const loop::Event& event : events) {
+            if (event.data.u64 == kMailbox) {
+                take_mail();
+            } else if (event.data.u64 == kQueueNews) {
+                queue_has_nudged();
+            } else if (Connection& connection = *_connections[event.data.u64]; !connection.is_closed) {
+                use(connection, [&] {
+                    if ((event.events & (loop::kReadable | loop::kFailed)) != 0) {
+                        _received_ns = connection.receive(_room);
+                    }
+                });
+            }
+            match();
+        }
+    }
+
+    void tick(std::int64_t now) {
+        if (now < _next_tick_ns) {
+            return;
+        }
+        _next_tick_ns = now + kTickNs;
+        for (const auto& connection : _connections) {
+            if (connection != nullptr && !connection->is_closed) {
+                use(*connection, [&] {
+                    connection->session().tick(now);
+                    const bool is_useless = connection->calls == 0 && !connection->session().takes_call();
+                    if (is_useless && now - connection->added_ns > _plan.timeout_ns) {
+                        throw Lost("it does not get ready");
+                    }
+                });
+            }
+        }
+    }
+
+    /// Shared connections send all requests of the pass together.
+    void flush_all(std::int64_t) {
+        match();
+        while (!_due.empty()) {
+            Connection& connection = *_due.back();
+            _due.pop_back();
+            if (!connection.is_closed) {
+                use(connection, [&] { send(connection); });
+            }
+            connection.is_due = false;
+        }
+        for (const std::uint32_t id : _closed) {  // no event of this pass names them any more
+            _connections[id].reset();
+            _unused_ids.push_back(id);
+        }
+        _closed.clear();
+    }
+
+    [[nodiscard]] std::int64_t next_look_ns() const noexcept { return _matchable.empty() ? _next_tick_ns : 0; }
+
+    void take_mail() {
+        for (auto& letter : _shared.mailboxes[_number].take()) {
+            if (Arrival* const arrival = std::get_if<Arrival>(&letter)) {
+                add(*arrival);
+            } else {
+                _codec->told(std::get<Words>(letter));
+                route_again();
+            }
+        }
+    }
+
+    // ---- connections
+
+    void add(Arrival& arrival) {
+        if (_unused_ids.empty()) {
+            _unused_ids.push_back(static_cast<std::uint32_t>(_connections.size()));
+            _connections.emplace_back();
+        }
+        const std::uint32_t id = _unused_ids.back();
+        _unused_ids.pop_back();
+        _connections[id] =
+            std::make_unique<Connection>(std::move(arrival.link), _codec->open(arrival.login), _plan.longest_message);
+        Connection& connection = *_connections[id];
+        connection.id = id;
+        connection.added_ns = loop::now_ns();
+        connection.pool = arrival.pool;
+        connection.ticket = arrival.ticket;
+        _reactor.add(connection.fd(), loop::kReadable, id);
+        use(connection, [&] { _received_ns = connection.receive(_room); });
+    }
+
+    /// Do something with a connection, and then all that follows from it.
+    template <class Work>
+    void use(Connection& connection, Work&& work) {
+        const bool was_busy = std::exchange(_is_busy, true);
+        _received_ns = 0;
+        try {
+            work();
+            send_in_time(connection);
+            take_ended(connection);
+            update_pool(connection);
+            close_if_done(connection);
+        } catch (const BadReply& error) {
+            close(connection, "bad_reply", std::string("the reply is not understood: ") + error.what());
+        } catch (const Lost& error) {
+            close(connection, "connection_lost", error.what());
+        }
+        _is_busy = was_busy;
+    }
+
+    /// A connection that takes no further call has nothing to wait for.
+    void send_in_time(Connection& connection) {
+        if (!connection.session().takes_call()) {
+            send(connection);
+        } else if (!std::exchange(connection.is_due, true)) {
+            _due.push_back(&connection);
+        }
+    }
+
+    void send(Connection& connection) {
+        const bool is_blocked = connection.send();
+        if (std::exchange(connection.is_blocked, is_blocked) != is_blocked) {
+            _reactor.change(connection.fd(), loop::kReadable | (is_blocked ? loop::kWritable : 0), connection.id);
+        }
+    }
+
+    void take_ended(Connection& connection) {
+        auto& ended = connection.session().ended;
+        if (ended.empty()) {
+            return;
+        }
+        const std::int64_t now = _received_ns != 0 ? _received_ns : loop::now_ns();
+        bool must_close = false;
+        std::optional<std::string> sign;
+        for (const auto [call, again_in] : ended) {
+            --connection.calls;
+            must_close = must_close || call->after() == After::close;
+            if (call->after() == After::renew) {
+                sign = call->detail();
+            }
+            if (again_in != kNoPool) {
+                wait_in(again_in, call->client);
+            } else {
+                call_ended(call->client, now);
+            }
+        }
+        ended.clear();
+        if (sign) {
+            renew_connections(connection, *sign, now);
+        }
+        if (must_close) {
+            close(connection, "connection_lost", "it was closed after an error of another call");
+        }
+    }
+
+    void update_pool(Connection& connection) {
+        const bool is_free = !connection.is_closed && !connection.is_outdated && connection.session().takes_call();
+        if (std::exchange(connection.is_free, is_free) == is_free) {
+            return;
+        }
+        if (is_free) {
+            changed(connection.pool).free.push_back(&connection);
+        } else {
+            std::erase(_pools[connection.pool].free, &connection);
+        }
+    }
+
+    /// The calls on the connection end with this error. Python reports the loss and connects again, unless
+    /// the user has given up the phase.
+    void close(Connection& connection, std::string_view error, std::string_view detail) {
+        if (std::exchange(connection.is_closed, true)) {
+            return;
+        }
+        const bool was_busy = std::exchange(_is_busy, true);
+        _reactor.remove(connection.fd());
+        _closed.push_back(connection.id);
+        if (!_told_forced) {
+            _shared.lost.put(connection.ticket);
+        }
+        update_pool(connection);
+        take_ended(connection);
+        const std::int64_t now = loop::now_ns();
+        for (std::uint32_t index = 0; connection.calls != 0; ++index) {
+            if (Client& client = _clients[index]; client.wait == Wait::answer && client.connection == &connection) {
+                --connection.calls;
+                if (client.deadline_ns <= now) {
+                    client.call.give_up("timeout", within("no answer"));
+                } else {
+                    client.call.give_up(error, detail);
+                }
+                call_ended(index, now);
+            }
+        }
+        _is_busy = was_busy;
+    }
+
+    /// The message shows that a connection leads to the wrong server. `ycsbpy/drivers/servers/renewals.py` has the
+    /// rule.
+    void renew_connections(const Connection& misled, const std::string& message, std::int64_t now) {
+        Pool& pool = _pools[misled.pool];
+        if (misled.is_closed || misled.is_outdated || now < pool.next_question_ns) {
+            return;
+        }
+        pool.next_question_ns = now + kQuestionPauseNs;
+        const Words answer = _context.ask({"outdated", std::to_string(misled.ticket), message});
+        const std::set<std::string> tickets(answer.begin(), answer.end());
+        for (const auto& connection : _connections) {
+            if (connection != nullptr && tickets.contains(std::to_string(connection->ticket))) {
+                connection->is_outdated = true;
+                update_pool(*connection);
+                close_if_done(*connection);
+            }
+        }
+    }
+
+    void close_if_done(Connection& connection) {
+        if (connection.is_outdated && connection.calls == 0) {
+            close(connection, {}, {});
+        }
+    }
+
+    // ---- calls
+
+    /// The pool, for a change after which a call and a connection may match.
+    [[nodiscard]] Pool& changed(std::uint32_t number) {
+        if (number >= _pools.size()) {
+            _pools.resize(number + std::size_t{1});
+        }
+        if (!std::exchange(_pools[number].is_matchable, true)) {
+            _matchable.push_back(number);
+        }
+        return _pools[number];
+    }
+
+    void wait_in(std::uint32_t pool, std::uint32_t index) {
+        _clients[index].wait = Wait::connection;
+        _clients[index].pool = pool;
+        changed(pool).waiting.push_back(index);
+    }
+
+    void route_again() {
+        for (std::size_t pool = 0; pool < _pools.size(); ++pool) {
+            for (const std::uint32_t index : std::exchange(_pools[pool].waiting, {})) {
+                wait_in(_codec->pool_of(_clients[index].call), index);
+            }
+        }
+    }
+
+    /// Give free connections to the calls that wait. Inside `use` and `close`, this is left to their callers.
+    void match() {
+        for (std::size_t steps = 0; !_is_busy && !_matchable.empty() && steps < kMostAtOnce; ++steps) {
+            Pool& pool = _pools[_matchable.back()];
+            if (pool.free.empty() || pool.waiting.empty()) {
+                pool.is_matchable = false;
+                _matchable.pop_back();
+                continue;
+            }
+            Client& client = _clients[pool.waiting.front()];
+            Connection& connection = *pool.free.front();
+            pool.waiting.pop_front();
+            pool.free.pop_front();
+            connection.is_free = false;
+            ++connection.calls;
+            ++_requests;
+            client.wait = Wait::answer;
+            client.connection = &connection;
+            use(connection, [&] { connection.session().begin(client.call); });
+        }
+    }
+
+    // ---- operations
+
+    void begin_operation(Client& client, std::uint32_t index, std::int64_t) {
+        if (client.batch == nullptr) {
+            client.key = _source.key_of(client.op, _key_room.data());
+        }
+        client.call.client = index;
+        client.begin_first_call(_context);
+        wait_in(_codec->pool_of(client.call), index);
+        match();
+    }
+
+    void call_ended(std::uint32_t index, std::int64_t now) {
+        Client& client = _clients[index];
+        client.call.fail_unsettled("bad_reply", "the reply says nothing about a record");
+        if (!client.begin_second_call(_context, now)) {
+            end_operation(client, index, client.outcome(), client.call.error(), client.call.detail(), now);
+        } else if (_told_forced) {
+            client.call.give_up("interrupted", {});
+            call_ended(index, now);
+        } else {
+            renew(client, index, now);
+            wait_in(_codec->pool_of(client.call), index);
+        }
+    }
+
+    void timed_out(std::uint32_t index, std::int64_t now) {
+        Client& client = _clients[index];
+        if (client.has_progressed()) {
+            renew(client, index, now);
+        } else if (client.wait == Wait::answer) {
+            close(*client.connection, "connection_lost", "it was closed, because another call got no answer");
+        } else {
+            const std::string problem = _shared.problem(client.pool);
+            stop_waiting(index, "no_connection", problem.empty() ? within("no connection") : problem, now);
+        }
+    }
+
+    void interrupt(Client& client, std::uint32_t index, std::int64_t now) {
+        if (client.wait == Wait::answer) {
+            close(*client.connection, "interrupted", {});
+        } else {
+            stop_waiting(index, "interrupted", {}, now);
+        }
+    }
+
+    void stop_waiting(std::uint32_t index, std::string_view error, std::string_view detail, std::int64_t now) {
+        auto& waiting = _pools[_clients[index].pool].waiting;
+        waiting.erase(std::ranges::find(waiting, index));
+        _clients[index].call.give_up(error, detail);
+        call_ended(index, now);
+    }
+
+    [[nodiscard]] std::string within(const char* what) const {
+        std::array<char, 80> text{};
+        std::snprintf(text.data(), text.size(), "%s within %g s", what, static_cast<double>(_plan.timeout_ns) / 1e9);
+        return text.data();
+    }
+
+    Context _context;
+    std::unique_ptr<Codec> _codec;
+    std::vector<std::unique_ptr<Connection>> _connections;  ///< by their id
+    std::vector<std::uint32_t> _unused_ids;
+    std::vector<std::uint32_t> _closed;
+    std::vector<Connection*> _due;
+    std::deque<Pool> _pools;
+    std::vector<std::uint32_t> _matchable;
+    std::vector<std::byte> _room = std::vector<std::byte>(kRoom);
+    std::int64_t _received_ns = 0;  ///< when the current `use` has read its bytes; 0 if it has read none
+    std::int64_t _next_tick_ns = 0;
+    bool _is_busy = false;
+};
+
+}  // namespace ycsbpy::servers

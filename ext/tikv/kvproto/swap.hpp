@@ -1,0 +1,49 @@
+// Encodes a RawCASRequest and decodes its response. BatchCommands has no such command, so it is a gRPC call of its own.
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <string_view>
+
+#include "network/http2/buffer.hpp"
+#include "network/protobuf/wire.hpp"
+#include "tikv/kvproto/commands.hpp"
+
+namespace ycsbpy::kvproto {
+
+inline constexpr std::string_view kSwapPath = "/tikvpb.Tikv/RawCompareAndSwap";
+
+/// Append the request. `expected` is null if the key must be absent.
+inline void write_swap(http2::Buffer& message, std::string_view context, const SplitKey& key,
+                       const std::string* expected, std::string_view value, const RawOptions& options) {
+    const std::size_t size = commands::key_command_size(context, key) + bytes_field_size(3, value.size()) +
+                             (expected == nullptr ? number_field_size(4, 1) : bytes_field_size(5, expected->size())) +
+                             commands::text_field_size(6, options.cf) + number_field_size(7, options.ttl);
+    char* out = commands::write_key_command(reinterpret_cast<char*>(message.extend(size)), context, key);
+    out = write_bytes_field(out, 3, value);
+    out = expected == nullptr ? write_number_field(out, 4, 1) : write_bytes_field(out, 5, *expected);
+    write_number_field(commands::write_text_field(out, 6, options.cf), 7, options.ttl);
+}
+
+struct Swapped {
+    bool has_swapped = false;
+    bool was_absent = false;
+    std::string_view before;
+};
+
+[[nodiscard]] inline Swapped read_swapped(std::string_view body) noexcept {
+    Swapped swapped;
+    Reader reader(body);
+    for (Field field; reader.next(field);) {
+        if (field.type == WireType::varint && field.number == 3) {
+            swapped.has_swapped = field.value != 0;
+        } else if (field.type == WireType::varint && field.number == 4) {
+            swapped.was_absent = field.value != 0;
+        } else if (field.type == WireType::bytes && field.number == 5) {
+            swapped.before = field.bytes;
+        }
+    }
+    return swapped;
+}
+
+}  // namespace ycsbpy::kvproto

@@ -1,0 +1,63 @@
+// The simulated service time of a null store: a constant part, an exponential part, and a rare long delay. With a
+// limited number of workers, commands also wait for a free one, so the stores have a highest rate.
+#pragma once
+
+#include <algorithm>
+#include <cmath>
+#include <cstddef>
+#include <cstdint>
+#include <vector>
+
+#include "common/generators/rng.hpp"
+
+namespace ycsbpy::nullstore {
+
+/// Parameters in nanoseconds. If all are 0, the store responds immediately. `rare_share` is from 0 to 1.
+struct Delay {
+    std::int64_t floor_ns = 0;
+    std::int64_t mean_ns = 0;  ///< mean of the exponential part
+    double rare_share = 0;
+    std::int64_t rare_ns = 0;
+    std::size_t workers = 0;  ///< commands that all stores together can serve at the same time; 0 for no limit
+
+    [[nodiscard]] bool is_none() const noexcept { return floor_ns == 0 && mean_ns == 0 && rare_ns == 0; }
+};
+
+class Delays {
+  public:
+    explicit Delays(const Delay& law) : _law(law), _free_ns(law.workers) {}
+
+    [[nodiscard]] bool are_none() const noexcept { return _law.is_none(); }
+
+    /// When a message with this many commands is answered. Each command takes the worker that is free first. Its
+    /// service time counts from when the worker is free, not from when a timer fires, so timers that fire late do not
+    /// add up.
+    [[nodiscard]] std::int64_t answer_at(std::int64_t came_ns, std::uint64_t commands) noexcept {
+        if (_free_ns.empty()) {
+            return came_ns + draw();
+        }
+        std::int64_t last = came_ns;
+        for (; commands != 0; --commands) {
+            std::int64_t& free_ns = *std::ranges::min_element(_free_ns);
+            free_ns = std::max(free_ns, came_ns) + draw();
+            last = std::max(last, free_ns);
+        }
+        return last;
+    }
+
+  private:
+    [[nodiscard]] std::int64_t draw() noexcept {
+        const double exponential = -std::log1p(-unit()) * static_cast<double>(_law.mean_ns);
+        const std::int64_t rare = unit() < _law.rare_share ? _law.rare_ns : 0;
+        return _law.floor_ns + static_cast<std::int64_t>(exponential) + rare;
+    }
+
+    /// A random number in [0, 1).
+    [[nodiscard]] double unit() noexcept { return static_cast<double>(_rng.next() >> 11) * 0x1p-53; }
+
+    Delay _law;
+    std::vector<std::int64_t> _free_ns;  ///< when each worker is free again
+    SplitMix64 _rng{1, kGolden};
+};
+
+}  // namespace ycsbpy::nullstore

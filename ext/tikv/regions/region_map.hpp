@@ -1,0 +1,617 @@
+// A cache of Regions, their leaders, and the addresses of stores. All threads share one map.
+//
+// Regions are sorted by start key, do not overlap, and are stored in leaves of up to `RegionLeaf::kMost`. Published
+// data is immutable: a writer copies the leaves that change and publishes a new snapshot, which shares the other leaves
+// with the previous one. Each thread reads its own reference to a snapshot without locks, and fetches the latest
+// snapshot when the version has changed (`RegionReader`).
+//
+// A Region stays cached until PD or a store reports a newer one, or a store reports that it does not have the Region
+// (`forget`). An unreachable store does not invalidate its Regions.
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <cstring>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <span>
+#include <string>
+#include <string_view>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "tikv/kvproto/context.hpp"
+#include "tikv/kvproto/meta.hpp"
+#include "tikv/regions/key_heads.hpp"
+#include "tikv/regions/key_range.hpp"
+#include "tikv/regions/memcomparable.hpp"
+
+namespace ycsbpy::tikv {
+
+using kvproto::LedRegion;
+
+/// A voter that stores data.
+struct Replica {
+    std::uint64_t peer_id;
+    std::uint64_t store_id;
+};
+
+/// A Region and its leader. A request reads only the first cache line. The keys are stored elsewhere.
+struct alignas(64) CachedRegion {
+    std::uint64_t store_id = 0;  ///< store of the leader
+    std::uint64_t revision = 0;  ///< changes with each update of this entry
+    std::uint32_t end_size = 0;
+    std::uint16_t context_size = 0;
+    bool reaches_next = false;             ///< the next Region in the leaf starts where this one ends
+    std::array<char, 41> short_context{};  ///< a copy of the context, if it fits
+
+    const char* text = nullptr;  ///< start key, end key, context and replicas, concatenated
+    std::uint64_t id = 0;
+    std::uint64_t version = 0;
+    std::uint64_t conf_ver = 0;
+    std::uint32_t start_size = 0;
+    std::uint32_t replicas = 0;  ///< their number, with the leader; 0 unless the map keeps them
+
+    /// Set where the keys and the context are stored. Their sizes must be set already.
+    void set_text(const char* from) noexcept {
+        text = from;
+        if (context_size <= short_context.size()) {
+            std::memcpy(short_context.data(), text + start_size + end_size, context_size);
+        }
+    }
+    [[nodiscard]] std::string_view start() const noexcept { return {text, start_size}; }
+    /// Exclusive end key; empty if the Region is unbounded.
+    [[nodiscard]] std::string_view end() const noexcept { return {text + start_size, end_size}; }
+    /// An encoded kvrpcpb.Context that addresses the leader.
+    [[nodiscard]] std::string_view context() const noexcept {
+        const bool is_short = context_size <= short_context.size();
+        return {is_short ? short_context.data() : text + start_size + end_size, context_size};
+    }
+    [[nodiscard]] std::string_view packed_replicas() const noexcept {
+        return {text + start_size + end_size + context_size, replicas * sizeof(Replica)};
+    }
+    [[nodiscard]] Replica replica(std::size_t i) const noexcept {
+        Replica one{};
+        std::memcpy(&one, packed_replicas().data() + i * sizeof one, sizeof one);
+        return one;
+    }
+    [[nodiscard]] std::size_t text_size() const noexcept {
+        return std::size_t{start_size} + end_size + context_size + replicas * sizeof(Replica);
+    }
+    [[nodiscard]] bool contains(std::string_view key) const noexcept {
+        return key >= start() && (end_size == 0 || key < end());
+    }
+};
+static_assert(offsetof(CachedRegion, text) == 64);
+
+/// A sorted, non-empty block of Regions, with their keys and contexts.
+class RegionLeaf {
+  public:
+    static constexpr std::size_t kMost = 64;
+
+    explicit RegionLeaf(std::span<const CachedRegion> regions)
+        : _common(regions[regions.size() > 1 ? 1 : 0].start(), regions.back().start()),
+          _regions(regions.begin(), regions.end()) {
+        std::size_t size = 0;
+        for (const CachedRegion& region : regions) {
+            size += region.text_size();
+        }
+        _texts = std::make_unique_for_overwrite<char[]>(size);
+        char* out = _texts.get();
+        for (std::size_t i = 0; i != _regions.size(); ++i) {
+            if (i != 0) {
+                _heads[i - 1] = _common.head_of(_regions[i].start());
+            }
+            std::memcpy(out, _regions[i].text, _regions[i].text_size());
+            _regions[i].set_text(out);
+            out += _regions[i].text_size();
+            _regions[i].reaches_next = i + 1 != _regions.size() && regions[i].end() == regions[i + 1].start();
+        }
+    }
+
+    [[nodiscard]] std::span<const CachedRegion> regions() const noexcept { return _regions; }
+    /// The start key of the first Region.
+    [[nodiscard]] std::string_view start() const noexcept { return _regions.front().start(); }
+
+    /// Index of the last Region that starts at or before the key. The key must not be less than `start()`.
+    [[nodiscard]] std::size_t place_of(std::string_view key) const {
+        return count_up_to(key, _common, std::span(_heads).first(_regions.size() - 1), *this);
+    }
+    /// The start key of Region `i + 1`.
+    [[nodiscard]] std::string_view key_at(std::size_t i) const noexcept { return _regions[i + 1].start(); }
+
+    /// Prefetch the data that `place_of` reads.
+    void prefetch() const noexcept {
+        __builtin_prefetch(this);
+        for (std::size_t i = 0; i < kMost; i += 64 / sizeof _heads[0]) {
+            __builtin_prefetch(&_heads[i]);
+        }
+    }
+
+  private:
+    CommonStart _common;  ///< common prefix of all start keys but the first, which is often empty
+    std::vector<CachedRegion> _regions;
+    alignas(64) std::array<std::uint64_t, kMost> _heads{};
+    std::unique_ptr<char[]> _texts;
+};
+
+/// An immutable state of the map.
+class RegionSnapshot {
+  public:
+    using Leaves = std::vector<std::shared_ptr<const RegionLeaf>>;
+    using Addresses = std::map<std::uint64_t, std::string>;
+
+    RegionSnapshot() : _addresses(std::make_shared<Addresses>()) {}
+    RegionSnapshot(Leaves leaves, std::shared_ptr<const Addresses> addresses)
+        : _leaves(std::move(leaves)), _addresses(std::move(addresses)) {
+        if (_leaves.size() > 1) {
+            _common = CommonStart(key_at(0), key_at(_leaves.size() - 2));
+        }
+        _heads.reserve(_leaves.size());
+        for (std::size_t i = 1; i < _leaves.size(); ++i) {
+            _heads.push_back(_common.head_of(key_at(i - 1)));
+        }
+    }
+
+    /// The Region that holds a key; null if it is unknown.
+    [[nodiscard]] const CachedRegion* find(std::string_view key) const {
+        const CachedRegion* region = nullptr;
+        find({&key, 1}, {&region, 1});
+        return region;
+    }
+
+    /// Find the Regions of several keys. Each step is done for a group of keys before the next step, so that the group
+    /// waits for memory only once per step.
+    void find(std::span<const std::string_view> keys, std::span<const CachedRegion*> regions) const {
+        std::ranges::fill(regions, nullptr);
+        for (std::size_t from = 0; from < keys.size() && !_leaves.empty(); from += kGroup) {
+            const std::size_t count = std::min(kGroup, keys.size() - from);
+            find_group(keys.subspan(from, count), regions.subspan(from, count));
+        }
+    }
+
+    /// The unknown key range around a key whose Region is unknown. It ends at the nearest known Regions.
+    [[nodiscard]] KeyRange gap_around(std::string_view key) const {
+        KeyRange gap;
+        if (_leaves.empty()) {
+            return gap;
+        }
+        const std::size_t place = leaf_of(key);
+        const RegionLeaf& leaf = *_leaves[place];
+        const std::size_t count = count_in(place, key);
+        if (count != 0) {
+            gap.start = leaf.regions()[count - 1].end();
+        }
+        if (count != leaf.regions().size()) {
+            gap.end = leaf.regions()[count].start();
+        } else if (place + 1 != _leaves.size()) {
+            gap.end = key_at(place);
+        }
+        return gap;
+    }
+
+    /// The address of a store; null if it is unknown.
+    [[nodiscard]] const std::string* address(std::uint64_t store_id) const {
+        const auto place = _addresses->find(store_id);
+        return place == _addresses->end() || place->second.empty() ? nullptr : &place->second;
+    }
+
+    /// Whether the Region of a key and the address of its leader are known.
+    [[nodiscard]] bool locates(std::string_view key) const {
+        const CachedRegion* const region = find(key);
+        return region != nullptr && address(region->store_id) != nullptr;
+    }
+
+    /// The key ranges of all Regions that a store leads. Adjacent ranges are merged.
+    [[nodiscard]] std::vector<KeyRange> led_by(std::uint64_t store_id) const {
+        std::vector<KeyRange> ranges;
+        for (const auto& leaf : _leaves) {
+            for (const CachedRegion& region : leaf->regions()) {
+                if (region.store_id != store_id) {
+                    continue;
+                }
+                if (!ranges.empty() && ranges.back().end == region.start()) {
+                    ranges.back().end = region.end();
+                } else {
+                    ranges.push_back({std::string(region.start()), std::string(region.end())});
+                }
+            }
+        }
+        return ranges;
+    }
+
+    /// Index of the only leaf that can hold a key.
+    [[nodiscard]] std::size_t leaf_of(std::string_view key) const { return count_up_to(key, _common, _heads, *this); }
+    [[nodiscard]] const Leaves& leaves() const noexcept { return _leaves; }
+    /// The addresses of all stores that lead Regions; empty strings for unknown addresses.
+    [[nodiscard]] const std::shared_ptr<const Addresses>& addresses() const noexcept { return _addresses; }
+
+    /// The start key of leaf `i + 1`.
+    [[nodiscard]] std::string_view key_at(std::size_t i) const noexcept { return _leaves[i + 1]->start(); }
+
+  private:
+    static constexpr std::size_t kGroup = 16;
+
+    /// How many Regions of a leaf start at or before a key. `leaf` must be `leaf_of(key)`.
+    [[nodiscard]] std::size_t count_in(std::size_t leaf, std::string_view key) const {
+        return leaf == 0 && key < _leaves[0]->start() ? 0 : _leaves[leaf]->place_of(key) + 1;
+    }
+
+    void find_group(std::span<const std::string_view> keys, std::span<const CachedRegion*> regions) const {
+        std::array<std::size_t, kGroup> places;
+        for (std::size_t i = 0; i != keys.size(); ++i) {
+            places[i] = leaf_of(keys[i]);
+            _leaves[places[i]]->prefetch();
+        }
+        for (std::size_t i = 0; i != keys.size(); ++i) {
+            if (const std::size_t count = count_in(places[i], keys[i]); count != 0) {
+                regions[i] = &_leaves[places[i]]->regions()[count - 1];
+                __builtin_prefetch(regions[i]);
+            }
+        }
+        for (std::size_t i = 0; i != keys.size(); ++i) {
+            const CachedRegion* const region = regions[i];
+            if (region != nullptr && !region->reaches_next && region->end_size != 0 && keys[i] >= region->end()) {
+                regions[i] = nullptr;
+            }
+        }
+    }
+
+    Leaves _leaves;
+    std::shared_ptr<const Addresses> _addresses;
+    CommonStart _common;  ///< common prefix of the start keys of all leaves but the first
+    std::vector<std::uint64_t> _heads;
+};
+
+/// The shared map. All methods are thread-safe.
+class RegionMap {
+  public:
+    /// With API V2 and for transactions, the bounds of Regions are in memcomparable encoding.
+    RegionMap(std::uint64_t max_execution_ms, std::uint64_t api_version, std::uint64_t keyspace_id = 0,
+              bool has_transactions = false, bool keeps_replicas = false)
+        : _max_execution_ms(max_execution_ms),
+          _api_version(api_version),
+          _keyspace_id(keyspace_id),
+          _has_encoded_bounds(api_version >= 2 || has_transactions),
+          _keeps_replicas(keeps_replicas) {}
+
+    /// Add Regions reported by PD or a store. Each replaces all cached Regions that it overlaps, unless one of those is
+    /// newer (by version, then by conf_ver). Returns whether the map has changed.
+    bool learn(std::vector<LedRegion> told) {
+        std::erase_if(told, [&](LedRegion& one) { return one.leader.id == 0 || !has_good_bounds(one.region); });
+        keep_newest(told);
+        const auto before = latest().first;
+        std::erase_if(told, [&](const LedRegion& one) { return is_known(*before, one); });
+        bool is_news = false;
+        for (std::span<const LedRegion> rest = told; !rest.empty();) {
+            const std::lock_guard lock(_writing);
+            const auto some = rest.first(count_near(rest));
+            is_news = merge(some) || is_news;
+            rest = rest.subspan(some.size());
+        }
+        return is_news;
+    }
+
+    /// Set the leader of the Region that holds a key. Does nothing and returns false if the cached Region no longer has
+    /// this revision.
+    bool set_leader(std::string_view key, std::uint64_t revision, const kvproto::Peer& leader) {
+        std::string text;
+        return edit(key, revision, [&](std::vector<CachedRegion>& regions, std::size_t place) {
+            CachedRegion& region = regions[place];
+            const std::string context = context_of(region.id, {region.conf_ver, region.version}, leader);
+            text.append(region.start()).append(region.end()).append(context).append(region.packed_replicas());
+            region.context_size = static_cast<std::uint16_t>(context.size());
+            region.set_text(text.data());
+            region.store_id = leader.store_id;
+            region.revision = ++_revisions;
+        });
+    }
+
+    /// Remove the Region that holds a key, if the cached Region still has this revision.
+    bool forget(std::string_view key, std::uint64_t revision) {
+        return edit(key, revision, [this](std::vector<CachedRegion>& regions, std::size_t place) {
+            _forgotten.push_back({std::string(regions[place].start()), std::string(regions[place].end())});
+            regions.erase(regions.begin() + static_cast<std::ptrdiff_t>(place));
+        });
+    }
+
+    /// The key ranges of the Regions that `forget` has removed since the last call.
+    std::vector<KeyRange> take_forgotten() {
+        const std::lock_guard lock(_writing);
+        return std::exchange(_forgotten, {});
+    }
+
+    /// Set the address of a store. An empty address removes it.
+    void set_address(std::uint64_t store_id, const std::string& address) {
+        const std::lock_guard lock(_writing);
+        const std::string* const known = _latest->address(store_id);
+        if (known == nullptr ? address.empty() : *known == address) {
+            return;
+        }
+        auto all = std::make_shared<RegionSnapshot::Addresses>(*_latest->addresses());
+        if (address.empty()) {
+            all->erase(store_id);
+        } else {
+            all->insert_or_assign(store_id, address);
+        }
+        publish(std::make_shared<RegionSnapshot>(_latest->leaves(), std::move(all)));
+    }
+
+    // ---- for readers
+
+    /// An encoded kvrpcpb.Context for a read at a follower.
+    [[nodiscard]] std::string follower_context(const CachedRegion& region, const Replica& follower) const {
+        return context_of(region.id, {region.conf_ver, region.version}, {follower.peer_id, follower.store_id}, true);
+    }
+
+    [[nodiscard]] std::uint64_t version() const noexcept { return _version.load(std::memory_order_acquire); }
+    /// The latest snapshot, and its version.
+    [[nodiscard]] std::pair<std::shared_ptr<const RegionSnapshot>, std::uint64_t> latest() const {
+        const std::lock_guard lock(_publishing);
+        return {_latest, version()};
+    }
+
+  private:
+    /// Limits on the Regions and leaves merged at once. They bound how long other writers wait for the lock.
+    static constexpr std::size_t kAtOnce = 1024;
+    static constexpr std::size_t kLeavesAtOnce = 32;
+
+    [[nodiscard]] bool has_good_bounds(kvproto::Region& region) const {
+        return (!_has_encoded_bounds || (decode_bound(region.start) && decode_bound(region.end))) &&
+               (region.end.empty() || region.start < region.end);
+    }
+
+    /// Whether the known Region is newer than `other`, so that `other` must be ignored.
+    [[nodiscard]] static bool is_newer(std::uint64_t id, const kvproto::Epoch& known,
+                                       const kvproto::Region& other) noexcept {
+        if (known.version != other.epoch.version) {
+            return known.version > other.epoch.version;
+        }
+        return id == other.id && known.conf_ver > other.epoch.conf_ver;
+    }
+
+    [[nodiscard]] static bool is_same(const CachedRegion& one, const CachedRegion& other) noexcept {
+        return one.start() == other.start() && one.end() == other.end() && one.context() == other.context();
+    }
+
+    /// Whether a snapshot already has this Region with this leader.
+    [[nodiscard]] bool is_known(const RegionSnapshot& snapshot, const LedRegion& told) const {
+        const auto& [region, leader] = told;
+        const CachedRegion* const known = snapshot.find(region.start);
+        return known != nullptr && known->start() == region.start && known->end() == region.end &&
+               known->context() == context_of(region.id, region.epoch, leader);
+    }
+
+    /// Sort the Regions, and keep only the newest of those that overlap.
+    static void keep_newest(std::vector<LedRegion>& told) {
+        std::ranges::sort(told, {}, [](const LedRegion& one) -> const std::string& { return one.region.start; });
+        std::vector<LedRegion> kept;
+        kept.reserve(told.size());
+        for (LedRegion& one : told) {
+            const auto overlaps = [&] {
+                return !kept.empty() && (kept.back().region.end.empty() || kept.back().region.end > one.region.start);
+            };
+            while (overlaps() && !is_newer(kept.back().region.id, kept.back().region.epoch, one.region)) {
+                kept.pop_back();
+            }
+            if (!overlaps()) {
+                kept.push_back(std::move(one));
+            }
+        }
+        told = std::move(kept);
+    }
+
+    [[nodiscard]] std::string context_of(std::uint64_t id, const kvproto::Epoch& epoch, const kvproto::Peer& peer,
+                                         bool is_replica_read = false) const {
+        kvproto::ContextSpec spec;
+        spec.region_id = id;
+        spec.epoch = epoch;
+        spec.peer = peer;
+        spec.is_replica_read = is_replica_read;
+        spec.max_execution_duration_ms = _max_execution_ms;
+        spec.api_version = _api_version;
+        spec.keyspace_id = _keyspace_id;
+        return kvproto::encode_context(spec);
+    }
+
+    [[nodiscard]] std::string packed_replicas_of(const kvproto::Region& region) const {
+        std::string packed;
+        for (const kvproto::Peer& peer : region.peers) {
+            if (_keeps_replicas && peer.role != kvproto::PeerRole::learner && !peer.is_witness) {
+                const Replica replica{peer.id, peer.store_id};
+                packed.append(reinterpret_cast<const char*>(&replica), sizeof replica);
+            }
+        }
+        return packed;
+    }
+
+    // ---- the caller must hold `_writing`
+
+    /// How many of these sorted Regions to merge at once. A merge copies all cached Regions between them.
+    [[nodiscard]] std::size_t count_near(std::span<const LedRegion> told) const {
+        const auto some = told.first(std::min(told.size(), kAtOnce));
+        const std::size_t behind = _latest->leaf_of(told.front().region.start) + kLeavesAtOnce;
+        if (behind >= _latest->leaves().size()) {
+            return some.size();
+        }
+        const auto far = std::ranges::partition_point(
+            some, [&](const LedRegion& one) { return one.region.start < _latest->leaves()[behind]->start(); });
+        return static_cast<std::size_t>(far - some.begin());
+    }
+
+    /// Merge sorted Regions that do not overlap into the cached ones. Returns whether the map has changed.
+    bool merge(std::span<const LedRegion> told) {
+        const auto& leaves = _latest->leaves();
+        const std::string& end = told.back().region.end;
+        const std::size_t first = leaves.empty() ? 0 : _latest->leaf_of(told.front().region.start);
+        const std::size_t behind = leaves.empty() || end.empty() ? leaves.size() : _latest->leaf_of(end) + 1;
+        std::vector<CachedRegion> known;
+        for (std::size_t i = first; i != behind; ++i) {
+            known.insert(known.end(), leaves[i]->regions().begin(), leaves[i]->regions().end());
+        }
+        std::vector<CachedRegion> merged;
+        merged.reserve(known.size() + told.size());
+        std::vector<std::string> texts;
+        texts.reserve(told.size());
+        bool is_news = false;
+        auto old = known.begin();
+        for (const auto& [region, leader] : told) {
+            while (old != known.end() && old->end_size != 0 && old->end() <= region.start) {
+                merged.push_back(*old++);
+            }
+            const std::string context = context_of(region.id, region.epoch, leader);
+            const std::string replicas = packed_replicas_of(region);
+            const std::string& text = texts.emplace_back(region.start + region.end + context + replicas);
+            CachedRegion made;
+            made.store_id = leader.store_id;
+            made.revision = _revisions + 1;
+            made.id = region.id;
+            made.version = region.epoch.version;
+            made.conf_ver = region.epoch.conf_ver;
+            made.start_size = static_cast<std::uint32_t>(region.start.size());
+            made.end_size = static_cast<std::uint32_t>(region.end.size());
+            made.context_size = static_cast<std::uint16_t>(context.size());
+            made.replicas = static_cast<std::uint32_t>(replicas.size() / sizeof(Replica));
+            made.set_text(text.data());
+            bool is_refused = false;
+            auto next = old;
+            for (; next != known.end() && (region.end.empty() || next->start() < region.end); ++next) {
+                is_refused =
+                    is_refused || is_newer(next->id, {next->conf_ver, next->version}, region) || is_same(*next, made);
+            }
+            if (!is_refused) {
+                merged.push_back(made);
+                ++_revisions;
+                old = next;
+                is_news = true;
+            }
+        }
+        merged.insert(merged.end(), old, known.end());
+        if (is_news) {
+            replace(first, behind, merged);
+        }
+        return is_news;
+    }
+
+    /// Call `change(regions, place)` with a copy of the leaf that holds the key's Region, and publish the result. Does
+    /// nothing and returns false if the cached Region no longer has this revision.
+    template <class Change>
+    bool edit(std::string_view key, std::uint64_t revision, Change&& change) {
+        const std::lock_guard lock(_writing);
+        const CachedRegion* const known = _latest->find(key);
+        if (known == nullptr || known->revision != revision) {
+            return false;
+        }
+        const std::size_t leaf = _latest->leaf_of(key);
+        const auto present = _latest->leaves()[leaf]->regions();
+        std::vector<CachedRegion> regions(present.begin(), present.end());
+        change(regions, static_cast<std::size_t>(known - present.data()));
+        replace(leaf, leaf + 1, regions);
+        return true;
+    }
+
+    /// Publish a snapshot in which these Regions replace the leaves from `first` to `behind` (exclusive).
+    void replace(std::size_t first, std::size_t behind, std::span<const CachedRegion> regions) {
+        const auto& present = _latest->leaves();
+        const std::size_t pieces = (regions.size() + RegionLeaf::kMost - 1) / RegionLeaf::kMost;
+        RegionSnapshot::Leaves leaves;
+        leaves.reserve(present.size() + first - behind + pieces);
+        leaves.assign(present.begin(), present.begin() + static_cast<std::ptrdiff_t>(first));
+        for (std::size_t i = 0; i != pieces; ++i) {
+            const std::size_t from = regions.size() * i / pieces;
+            const std::size_t to = regions.size() * (i + 1) / pieces;
+            leaves.push_back(std::make_shared<const RegionLeaf>(regions.subspan(from, to - from)));
+        }
+        leaves.insert(leaves.end(), present.begin() + static_cast<std::ptrdiff_t>(behind), present.end());
+        publish(std::make_shared<RegionSnapshot>(std::move(leaves), with_leaders_of(regions)));
+    }
+
+    /// The addresses of stores, with an empty entry for each new store that leads one of these Regions, or has a
+    /// replica that is kept.
+    [[nodiscard]] std::shared_ptr<const RegionSnapshot::Addresses> with_leaders_of(
+        std::span<const CachedRegion> regions) const {
+        std::shared_ptr<const RegionSnapshot::Addresses> all = _latest->addresses();
+        const auto add = [&all](std::uint64_t store_id) {
+            if (!all->contains(store_id)) {
+                auto more = std::make_shared<RegionSnapshot::Addresses>(*all);
+                more->try_emplace(store_id);
+                all = std::move(more);
+            }
+        };
+        for (const CachedRegion& region : regions) {
+            add(region.store_id);
+            for (std::size_t i = 0; i != region.replicas; ++i) {
+                add(region.replica(i).store_id);
+            }
+        }
+        return all;
+    }
+
+    void publish(std::shared_ptr<const RegionSnapshot> next) {
+        const std::lock_guard lock(_publishing);
+        _latest.swap(next);
+        _version.fetch_add(1, std::memory_order_release);
+    }
+
+    std::uint64_t _max_execution_ms;
+    std::uint64_t _api_version;
+    std::uint64_t _keyspace_id;
+    bool _has_encoded_bounds;
+    bool _keeps_replicas;
+    std::mutex _writing;             ///< held while a new snapshot is built
+    mutable std::mutex _publishing;  ///< held only while `_latest` is copied or replaced
+    std::shared_ptr<const RegionSnapshot> _latest = std::make_shared<RegionSnapshot>();
+    std::atomic<std::uint64_t> _version{0};
+    std::uint64_t _revisions = 0;
+    std::vector<KeyRange> _forgotten;
+};
+
+/// One thread's view of the map.
+class RegionReader {
+  public:
+    explicit RegionReader(const RegionMap& map) : _map(map) { refresh(); }
+
+    /// The Region that holds a key; null if it is unknown. The pointer is valid until the next call.
+    [[nodiscard]] const CachedRegion* find(std::string_view key) {
+        if (_map.version() != _version) [[unlikely]] {
+            refresh();
+        }
+        return _snapshot->find(key);
+    }
+
+    /// Find the Regions of several keys, which takes less time than one by one. The pointers are null for unknown
+    /// Regions, and valid until the next call of this method.
+    void find(std::span<const std::string_view> keys, std::span<const CachedRegion*> regions) {
+        if (_map.version() != _version) [[unlikely]] {
+            refresh();
+        }
+        if (_group != _snapshot) [[unlikely]] {
+            _group = _snapshot;
+        }
+        _group->find(keys, regions);
+    }
+
+    /// The latest snapshot. It stays valid while the caller keeps a copy of the pointer.
+    [[nodiscard]] const std::shared_ptr<const RegionSnapshot>& snapshot() {
+        refresh();
+        return _snapshot;
+    }
+
+    /// The address of a store as of the last call of `find`; null if it is unknown.
+    [[nodiscard]] const std::string* address(std::uint64_t store_id) const { return _snapshot->address(store_id); }
+
+  private:
+    void refresh() { std::tie(_snapshot, _version) = _map.latest(); }
+
+    const RegionMap& _map;
+    std::shared_ptr<const RegionSnapshot> _snapshot;
+    std::shared_ptr<const RegionSnapshot> _group;  ///< keeps the Regions of the last group valid
+    std::uint64_t _version = 0;
+};
+
+}  // namespace ycsbpy::tikv

@@ -1,0 +1,150 @@
+// Decides what an error proves about a write and what to do next. The rules are those of drivers/tikv/tikv_errors.py.
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <cstdint>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "tikv/kvproto/region_error.hpp"
+
+namespace ycsbpy::tikv {
+
+/// What a failed attempt proves.
+enum class Proof : std::uint8_t {
+    nothing,          ///< the request may have been applied, or may still be applied
+    attempt_dead,     ///< this attempt was not applied and never will be
+    request_refused,  ///< no attempt of the same request will ever be applied
+};
+
+/// What to do next if the operation may be retried.
+enum class Next : std::uint8_t {
+    at_once,     ///< retry immediately with the updated Region cache
+    relocate,    ///< ask PD for the Region, and retry after a short pause
+    pause,       ///< retry the same Region after a short pause
+    long_pause,  ///< retry after a long pause, because the store is overloaded
+    give_up,
+};
+
+struct Verdict {
+    Proof proof;
+    Next next;
+};
+
+[[nodiscard]] constexpr Verdict judge(kvproto::RegionErrorKind kind) noexcept {
+    using enum kvproto::RegionErrorKind;
+    switch (kind) {
+        case not_leader:
+        case epoch_not_match:
+            return {Proof::attempt_dead,
+                    Next::at_once};  // if the error has newer Region information; otherwise the caller relocates
+        case key_not_in_region:
+        case store_not_match:
+        case mismatch_peer_id:
+        case is_witness:
+        case recovery_in_progress:
+            return {Proof::attempt_dead, Next::relocate};
+        case server_is_busy:
+        case disk_full:
+            return {Proof::attempt_dead, Next::long_pause};
+        case region_not_initialized:
+        case max_timestamp_not_synced:
+        case proposal_in_merging_mode:
+        case flashback_in_progress:
+        case flashback_not_prepared:
+            return {Proof::attempt_dead, Next::pause};
+        case raft_entry_too_large:
+            return {Proof::request_refused, Next::give_up};
+        // Stores also return these errors for requests that were proposed before the peer lost its leadership or was
+        // removed. The new leader may still commit such a request.
+        case region_not_found:
+            return {Proof::nothing, Next::relocate};
+        case stale_command:
+        case read_index_not_ready:
+        case data_is_not_ready:
+        case bucket_version_not_match:
+        case undetermined_result:
+        case message_only:
+            return {Proof::nothing, Next::pause};
+    }
+    return {Proof::nothing, Next::pause};
+}
+
+/// The meaning of an error: a stable name and a verdict.
+struct Meaning {
+    std::string_view name;
+    Verdict verdict;
+};
+
+namespace detail {
+
+[[nodiscard]] constexpr char lower(char c) noexcept {
+    return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c;
+}
+
+/// Whether `text` contains `part`, ignoring case. `part` must be in lower case.
+[[nodiscard]] inline bool contains(std::string_view text, std::string_view part) noexcept {
+    return std::search(text.begin(), text.end(), part.begin(), part.end(),
+                       [](char a, char b) { return lower(a) == b; }) != text.end();
+}
+
+struct Known {
+    std::string_view part;  ///< substring of the message, in lower case
+    Meaning meaning;
+};
+
+/// The meaning of the first entry whose substring is in `text`; null if there is none.
+[[nodiscard]] inline const Meaning* meaning_of(std::string_view text, std::span<const Known> texts) noexcept {
+    const auto known = std::ranges::find_if(texts, [&](const Known& one) { return contains(text, one.part); });
+    return known == texts.end() ? nullptr : &known->meaning;
+}
+
+}  // namespace detail
+
+/// The meaning of a Region error. Some TiKV errors have no field in `errorpb.Error` and can only be recognised by their
+/// message. The messages listed here are sent before the request is proposed to Raft. Others (of the disk, the engine,
+/// a dropped callback) may be sent after that.
+[[nodiscard]] inline Meaning region_error(const kvproto::RegionError& error) noexcept {
+    static constexpr Verdict kNotProposed{Proof::attempt_dead, Next::pause};
+    static constexpr std::array<detail::Known, 3> kMessages{{
+        {"raft: proposal dropped", {"proposal_dropped", kNotProposed}},  // usually during a leader transfer
+        {"discard due to", {"request_discarded", kNotProposed}},         // the Region's queue was closed
+        {"deadline is exceeded", {"deadline_exceeded", kNotProposed}},   // newer versions return `server_is_busy`
+    }};
+    if (error.kind == kvproto::RegionErrorKind::message_only) {
+        if (const Meaning* const known = detail::meaning_of(error.message, kMessages)) {
+            return *known;
+        }
+    }
+    // Requests that still waited when the peer was removed. Others have the message "region N not found".
+    if (error.kind == kvproto::RegionErrorKind::region_not_found && error.message == "region is not found") {
+        return {"region_not_found", {Proof::attempt_dead, Next::relocate}};
+    }
+    return {kvproto::kRegionErrorNames[static_cast<std::size_t>(error.kind)], judge(error.kind)};
+}
+
+/// The meaning of the `error` text in a response. The texts listed here reject an invalid request. After any other, the
+/// request may have been applied.
+[[nodiscard]] inline Meaning store_error(std::string_view text) noexcept {
+    static constexpr Verdict kRefused{Proof::request_refused, Next::give_up};
+    static constexpr std::array<detail::Known, 12> kTexts{{
+        {"max key size exceeded", {"key_too_large", kRefused}},
+        {"keytoolarge", {"key_too_large", kRefused}},
+        {"invalid cf name", {"invalid_cf", kRefused}},
+        {"invalidcf", {"invalid_cf", kRefused}},
+        {"cf is deprecated", {"invalid_cf", kRefused}},
+        {"ttl is not enabled", {"ttl_not_enabled", kRefused}},
+        {"ttlnotenabled", {"ttl_not_enabled", kRefused}},
+        {"api version in request does not match", {"api_version_not_matched", kRefused}},
+        {"apiversionnotmatched", {"api_version_not_matched", kRefused}},
+        {"key mode mismatched", {"invalid_key_mode", kRefused}},
+        {"invalidkeymode", {"invalid_key_mode", kRefused}},
+        {"invalidkeyrangemode", {"invalid_key_mode", kRefused}},
+    }};
+    const Meaning* const known = detail::meaning_of(text, kTexts);
+    return known != nullptr ? *known : Meaning{"store_error", {Proof::nothing, Next::give_up}};
+}
+
+}  // namespace ycsbpy::tikv

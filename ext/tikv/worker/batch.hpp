@@ -1,0 +1,77 @@
+// The parts of a batch for TiKV.
+//
+// A batch is one operation of a client. It is divided into parts; the rows of a part belong to one Region and are sent
+// in one request. Each part is retried independently, and is divided again if its Region has split. Rows are sorted by
+// key, so a part is a contiguous range of rows.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "common/phase/batch_rows.hpp"
+#include "tikv/kvproto/answers.hpp"
+#include "tikv/regions/region_map.hpp"
+#include "tikv/worker/client.hpp"
+
+namespace ycsbpy::engine {
+
+/// Limits of one request. A store replicates a write request as one log entry, so large requests delay others.
+inline constexpr std::size_t kPartRows = 512;
+inline constexpr std::size_t kPartBytes = std::size_t{1} << 20;
+
+/// How many of a part's first rows fit in one request: rows of the given Region, up to the limits above. Rows with the
+/// same key stay together, because their order matters. `value_size(i)` is what row i adds to the request in addition
+/// to its key.
+template <class ValueSize>
+[[nodiscard]] std::size_t rows_that_fit(const Batch& batch, const std::vector<std::uint32_t>& part,
+                                        std::string_view prefix, const tikv::CachedRegion& region,
+                                        ValueSize&& value_size) {
+    std::size_t bytes = 0;
+    std::string key;
+    const auto is_new_key = [&](std::size_t i) { return batch.rows[part[i]].key != batch.rows[part[i - 1]].key; };
+    for (std::size_t i = 0; i < part.size(); ++i) {
+        const BatchRow& row = batch.rows[part[i]];
+        bytes += row.key.size() + value_size(part[i]);
+        const bool is_enough = i >= kPartRows || bytes > kPartBytes;
+        if (i != 0 && is_new_key(i) &&
+            (is_enough || !region.contains(prefix.empty() ? row.key : key.assign(prefix).append(row.key)))) {
+            return i;
+        }
+    }
+    return part.size();
+}
+
+/// The values in a RawBatchGet response, by key. Keys that do not exist are absent.
+class FoundValues {
+  public:
+    /// Returns false if the response cannot be decoded or reports an error for a key.
+    [[nodiscard]] bool read(const kvproto::Answer& answer) {
+        bool good = true;
+        _pairs.clear();
+        good = kvproto::each_pair(answer,
+                                  [&](const kvproto::Pair& pair) {
+                                      good = good && !pair.has_error;
+                                      _pairs.emplace_back(pair.key, pair.value);
+                                  }) &&
+               good;
+        std::sort(_pairs.begin(), _pairs.end(), [](const auto& a, const auto& b) { return a.first < b.first; });
+        return good;
+    }
+
+    /// Returns null if the key does not exist.
+    [[nodiscard]] const std::string_view* find(std::string_view key) const {
+        const auto place = std::lower_bound(_pairs.begin(), _pairs.end(), key,
+                                            [](const auto& pair, std::string_view k) { return pair.first < k; });
+        return place == _pairs.end() || place->first != key ? nullptr : &place->second;
+    }
+
+  private:
+    std::vector<std::pair<std::string_view, std::string_view>> _pairs;
+};
+
+}  // namespace ycsbpy::engine

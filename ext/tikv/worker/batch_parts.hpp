@@ -1,0 +1,181 @@
+// How a worker handles batches: it divides them into parts, and processes the responses to the parts.
+//
+// A part is represented by a `Client` of the worker, so it shares the code for timeouts, retries and finding Regions.
+// Only its requests and responses differ. The operation ends when its last part has ended.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <numeric>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "tikv/kvproto/answers.hpp"
+#include "tikv/worker/batch.hpp"
+#include "tikv/worker/calls.hpp"
+#include "tikv/worker/client.hpp"
+#include "tikv/worker/command_writer.hpp"
+#include "tikv/worker/row_check.hpp"
+
+namespace ycsbpy::engine {
+
+/// Base class of `Worker` (CRTP).
+template <class Worker>
+class BatchParts {
+  protected:
+    [[nodiscard]] Batch& batch_of(const Client& part) { return *self()._clients[part.owner].batch; }
+
+    /// Start with one part that has all rows.
+    void begin_parts(Client& client, std::uint32_t index) {
+        _all_rows.resize(client.batch->count);
+        std::iota(_all_rows.begin(), _all_rows.end(), 0U);
+        begin_part(client, index, self().first_stage(client.op.kind), _all_rows);
+    }
+
+    /// Start a part with these rows. `cut_part` divides it when it is sent.
+    void begin_part(Client& client, std::uint32_t index, Stage stage, const std::vector<std::uint32_t>& rows) {
+        client.wait = Wait::parts;
+        ++client.turn;
+        const std::uint32_t number = new_part(client, index);
+        Client& part = self()._clients[number];
+        part.stage = stage;
+        part.rows = rows;
+        part.key = client.batch->rows[part.rows.front()].key;
+        self().issue(number);
+    }
+
+    [[nodiscard]] std::uint32_t new_part(const Client& owner, std::uint32_t index) {
+        std::uint32_t number = static_cast<std::uint32_t>(self()._clients.size());
+        if (_free_parts.empty()) {
+            self()._clients.add();
+        } else {
+            number = _free_parts.back();
+            _free_parts.pop_back();
+        }
+        Client& part = self()._clients[number];
+        self().make_fresh(part);
+        part.owner = index;
+        part.times = {owner.times.kind};
+        part.call = owner.call;
+        part.op.kind = owner.op.kind;
+        part.op.number = owner.op.number;
+        part.deadline_ns = owner.deadline_ns;
+        part.sent_ns = loop::now_ns();
+        owner.batch->parts.push_back(number);
+        return number;
+    }
+
+    /// Keep in a part only the rows that fit in one request to the Region. Returns the number of a new part with the
+    /// other rows, or `kNoClient` if all fit.
+    [[nodiscard]] std::uint32_t cut_part(Client& part, const tikv::CachedRegion& region) {
+        const Batch& batch = batch_of(part);
+        const std::size_t stay =
+            rows_that_fit(batch, part.rows, self()._plan.key_prefix, region, [&](std::uint32_t row) {
+                return part.call != nullptr ? part.call->room[row].value.size()
+                                            : CommandWriter::value_size(part, batch.rows[row]);
+            });
+        if (stay == part.rows.size()) {
+            return kNoClient;
+        }
+        const std::uint32_t number = new_part(self()._clients[part.owner], part.owner);
+        Client& rest = self()._clients[number];
+        rest.stage = part.stage;
+        rest.uncertain = part.uncertain;
+        rest.rows.assign(part.rows.begin() + static_cast<std::ptrdiff_t>(stay), part.rows.end());
+        rest.key = batch.rows[rest.rows.front()].key;
+        part.rows.resize(stay);
+        return number;
+    }
+
+    /// Process the response to a part's read. Rows that exist continue to the next stage, if there is one.
+    void part_read(Client& part, std::uint32_t index, const kvproto::Answer& answer, std::int64_t now) {
+        Batch& batch = batch_of(part);
+        FoundValues found;
+        if (!found.read(answer)) {
+            return self().finish(part, index, Outcome::failed, "bad_row", "the answer cannot be read", now);
+        }
+        std::string whole;
+        std::erase_if(part.rows, [&](std::uint32_t number) {
+            BatchRow& row = batch.rows[number];
+            const std::string_view* const value = found.find(whole.assign(self()._plan.key_prefix).append(row.key));
+            return !row_read(part, batch, number, value);
+        });
+        if (part.rows.empty() || part.op.kind == OpKind::read) {
+            return self().finish(part, index, Outcome::ok, {}, {}, now);
+        }
+        part.key = batch.rows[part.rows.front()].key;
+        if (is_last_read(part)) {
+            chain(part, batch);
+        }
+        if (self()._plan.transactions.are_on) {  // all rows are written together when all parts have read
+            return self().finish(part, index, Outcome::ok, {}, {}, now);
+        }
+        self().next_stage(part, index, part.stage == Stage::read ? Stage::read_for_update : Stage::write);
+    }
+
+    /// Whether the values that the part reads are those that will be changed. A transaction reads them only once.
+    [[nodiscard]] bool is_last_read(const Client& part) {
+        return part.stage == Stage::read_for_update ||
+               (self()._plan.transactions.are_on && part.op.kind != OpKind::read);
+    }
+
+    /// If several rows of a part update the same record, apply each update to the result of the previous one.
+    void chain(const Client& part, Batch& batch) {
+        for (std::size_t i = 1; i < part.rows.size(); ++i) {
+            BatchRow& row = batch.rows[part.rows[i]];
+            const BatchRow& before = batch.rows[part.rows[i - 1]];
+            if (row.key == before.key) {
+                row.value = self()._writer.changed(before);
+            }
+        }
+    }
+
+    /// Check one row that was read. Returns false if its outcome is final.
+    bool row_read(const Client& part, Batch& batch, std::uint32_t number, const std::string_view* value) {
+        BatchRow& row = batch.rows[number];
+        if (const auto problem = self().problem_of(row.op, part.stage, row.key, value); !problem.error.empty()) {
+            batch.settle({number}, Outcome::failed, problem.error, problem.detail);
+            return false;
+        }
+        if (value == nullptr) {
+            batch.settle({number}, is_absent(row.op.record) ? Outcome::ok : Outcome::not_found, {}, {});
+            return false;
+        }
+        if (is_last_read(part)) {
+            row.value = *value;
+        }
+        return true;
+    }
+
+    void part_done(Client& part, std::uint32_t index, Outcome outcome, std::string_view error, std::string_view detail,
+                   std::int64_t now) {
+        Client& owner = self()._clients[part.owner];
+        Batch& batch = *owner.batch;
+        batch.settle(part.rows, outcome, error, detail);
+        batch.uncertain = batch.uncertain || part.uncertain;
+        self()._times.end_delay(part.times, now);
+        owner.sent_ns = now;
+        part.wait = Wait::nothing;
+        ++part.turn;
+        _free_parts.push_back(index);
+        std::erase(batch.parts, index);
+        if (batch.parts.empty()) {
+            if (self()._plan.transactions.are_on && self().continue_batch(owner, part.owner)) {
+                return;
+            }
+            const bool is_write = owner.op.kind != OpKind::read;
+            self().finish(owner, part.owner, batch.outcome(is_write), batch.error, batch.detail, now);
+        }
+    }
+
+  private:
+    [[nodiscard]] Worker& self() noexcept { return static_cast<Worker&>(*this); }
+
+    std::vector<std::uint32_t> _free_parts;
+    std::vector<std::uint32_t> _all_rows;  ///< keeps its memory
+};
+
+}  // namespace ycsbpy::engine

@@ -1,0 +1,55 @@
+// Writes the requests of calls from Python where they differ from those of drawn operations.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <string_view>
+
+#include "network/http2/buffer.hpp"
+#include "tikv/kvproto/commands.hpp"
+#include "tikv/kvproto/swap.hpp"
+#include "tikv/worker/calls.hpp"
+#include "tikv/worker/client.hpp"
+
+namespace ycsbpy::engine {
+
+/// How many rows the next request of a scan asks for.
+[[nodiscard]] inline std::uint64_t page_of(const Call& call) noexcept {
+    return std::min<std::uint64_t>(call.limit - call.count, kPageRows);
+}
+
+/// Where the next request of a scan begins. It ends at `call.bound`.
+[[nodiscard]] inline kvproto::SplitKey origin_of(const Call& call) noexcept {
+    return {call.is_reverse ? call.end : call.start, {}};
+}
+
+/// Write a raw request of a call, or of one of its parts.
+inline void write_raw_call(const Client& client, http2::Buffer& out, std::string_view context, std::string_view cf) {
+    namespace commands = kvproto::commands;
+    using kvproto::Command;
+    const Call& call = *client.call;
+    const kvproto::RawOptions options{cf, call.ttl, call.is_atomic && client.writes()};
+    const auto row = [&](std::size_t i) -> const CallRow& { return call.room[client.is_part() ? client.rows[i] : 0]; };
+    const auto key = [&](std::size_t i) { return kvproto::SplitKey{row(i).key, {}}; };
+    const auto size = [&](std::size_t i) { return row(i).value.size(); };
+    const auto value = [&](std::size_t i, char* place) { return std::ranges::copy(row(i).value, place).out; };
+    const bool is_read = client.stage == Stage::read;
+    if (call.kind == CallKind::scan) {
+        commands::raw_scan(out, context, origin_of(call), page_of(call), call.bound, options,
+                           {call.is_reverse, call.is_keys_only});
+    } else if (call.kind == CallKind::swap) {
+        kvproto::write_swap(out, context, key(0), call.expects_value ? &call.expected : nullptr, row(0).value, options);
+    } else if (client.stage == Stage::write && client.is_part()) {
+        commands::raw_batch_put(out, context, client.rows.size(), key, size, value, options);
+    } else if (client.stage == Stage::write) {
+        value(0, commands::raw_put(out, context, key(0), size(0), options));
+    } else if (client.is_part()) {
+        const Command command = is_read ? Command::raw_batch_get : Command::raw_batch_delete;
+        commands::raw_batch_keys(out, command, context, client.rows.size(), key, options);
+    } else {
+        commands::raw_key(out, is_read ? Command::raw_get : Command::raw_delete, context, key(0), options);
+    }
+}
+
+}  // namespace ycsbpy::engine

@@ -1,0 +1,78 @@
+// One client of the workload: its current operation and the progress of that operation.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/phase/phase_client.hpp"
+#include "tikv/worker/time_sums.hpp"
+
+namespace ycsbpy::engine {
+
+/// The most rows that one request of a scan asks for, as in TiKV's Go client. For a transactional scan, a store
+/// allocates room for all of them at once, and ends if it cannot.
+inline constexpr std::uint64_t kPageRows = 10'240;
+
+/// The current request of an operation: a raw command, or the one after the slash in a transaction.
+enum class Stage : std::uint8_t {
+    read,             ///< RawGet / KvGet of a read or read-modify-write
+    read_for_update,  ///< RawGet / KvGet for the row that an update changes
+    write,            ///< RawPut / KvPrewrite
+    remove,           ///< RawDelete / KvPrewrite
+    scan,             ///< RawScan / KvScan of one Region
+    commit,           ///< KvCommit or KvBatchRollback, only in transactions
+    lock,             ///< KvPessimisticLock, only in transactions
+};
+
+/// What a client is waiting for.
+enum class Wait : std::uint8_t {
+    nothing,    ///< the client has ended, or the worker is processing it
+    due,        ///< the intended start of its operation
+    pause,      ///< the end of the pause before the next attempt
+    sending,    ///< the end of the pass, which sends its request
+    region,     ///< the Region of its key
+    answer,     ///< the store's response
+    parts,      ///< the parts of its batch
+    timestamp,  ///< a timestamp from PD
+    lock,       ///< the control plane's answer to a question about a lock or its transaction
+};
+
+struct Call;
+struct Transaction;
+
+/// For a scan, `key` is the next start key, with the table's prefix.
+struct Client : PhaseClient {
+    std::string row;           ///< the row that an update has read and will change
+    std::int64_t sent_ns = 0;  ///< when the current attempt was sent
+    std::uint64_t scanned = 0;
+    std::uint32_t attempts = 0;                ///< attempts of the current request
+    std::uint32_t connection = 0;              ///< connection of the current attempt
+    std::uint32_t slot = 0;                    ///< slot of the current attempt on that connection
+    std::uint64_t revision = 0;                ///< revision of the cached Region that the current attempt used
+    std::uint64_t store_id = 0;                ///< store that the current attempt was sent to
+    std::uint32_t owner = kNoClient;           ///< for a part of a batch: the client that the batch belongs to
+    std::vector<std::uint32_t> rows;           ///< for a part of a batch: its rows, sorted by key
+    std::shared_ptr<Transaction> transaction;  ///< only if operations are transactions; parts of batches have none
+    Call* call = nullptr;                      ///< only if the operation, or that of this part, is a call from Python
+    Stage stage = Stage::read;
+    Wait wait = Wait::nothing;
+    bool uncertain = false;       ///< an earlier attempt of this write may have been applied
+    std::string_view last_error;  ///< a string literal
+    std::string last_detail;
+    TimeAccount times;
+
+    /// How many rows the next request of a drawn scan asks for.
+    [[nodiscard]] std::uint64_t page() const noexcept { return std::min(op.scan_length - scanned, kPageRows); }
+    [[nodiscard]] bool is_part() const noexcept { return owner != kNoClient; }
+    [[nodiscard]] bool writes() const noexcept {
+        return stage == Stage::write || stage == Stage::remove || stage == Stage::commit;
+    }
+};
+
+using Clients = ClientList<Client>;
+
+}  // namespace ycsbpy::engine

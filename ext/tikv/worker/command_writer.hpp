@@ -1,0 +1,140 @@
+// Writes a client's current request into a batch of commands. Values are generated directly in the send buffer.
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/generators/operation_source.hpp"
+#include "common/integrity/strict_data.hpp"
+#include "network/http2/buffer.hpp"
+#include "tikv/kvproto/commands.hpp"
+#include "tikv/worker/batch.hpp"
+#include "tikv/worker/client.hpp"
+#include "tikv/worker/row_update.hpp"
+#include "tikv/worker/shared.hpp"
+
+namespace ycsbpy::engine {
+
+class CommandWriter {
+  public:
+    CommandWriter(const Plan& plan, const OperationSource& source)
+        : _plan(plan), _source(source), _options{plan.column_family, plan.ttl} {}
+
+    /// Write the request of a client without batches.
+    void write(const Client& client, http2::Buffer& out, std::string_view context) const {
+        namespace commands = kvproto::commands;
+        const kvproto::SplitKey key{_plan.key_prefix, client.key};
+        switch (client.stage) {
+            case Stage::read:
+            case Stage::read_for_update:
+                commands::raw_key(out, kvproto::Command::raw_get, context, key, _options);
+                break;
+            case Stage::write:
+                write_value(client, [&](std::size_t size) {
+                    const std::uint64_t ttl = client.op.ttl != 0 ? client.op.ttl : _options.ttl;
+                    return commands::raw_put(out, context, key, size, {_options.cf, ttl});
+                });
+                break;
+            case Stage::remove:
+                commands::raw_key(out, kvproto::Command::raw_delete, context, key, _options);
+                break;
+            case Stage::scan:
+                commands::raw_scan(out, context, {client.key, {}}, client.page(), _plan.key_end, _options);
+                break;
+            case Stage::commit:  // only in transactions
+            case Stage::lock:
+                break;
+        }
+    }
+
+    /// Write the request of one part of a batch.
+    void write_part(const Client& part, const Batch& batch, http2::Buffer& out, std::string_view context) const {
+        const auto row = [&](std::size_t i) -> const BatchRow& { return batch.rows[part.rows[i]]; };
+        const auto key = [&](std::size_t i) { return kvproto::SplitKey{_plan.key_prefix, row(i).key}; };
+        const std::size_t count = part.rows.size();
+        if (part.stage != Stage::write) {
+            const auto command =
+                part.stage == Stage::remove ? kvproto::Command::raw_batch_delete : kvproto::Command::raw_batch_get;
+            kvproto::commands::raw_batch_keys(out, command, context, count, key, _options);
+        } else {
+            write_values(part, batch, [&](auto&& size, auto&& value) {
+                kvproto::commands::raw_batch_put(out, context, count, key, size, value, _options);
+            });
+        }
+    }
+
+    /// Write the new value of a client's row to `place_for(size)`.
+    template <class PlaceFor>
+    void write_value(const Client& client, PlaceFor&& place_for) const {
+        if (_source.spec().writes_blindly(client.op.kind)) {
+            write_row(client.op, client.key, place_for(OperationSource::row_size(client.op)));
+            return;
+        }
+        const RowUpdate update(client.row, client.op.values, client.op.given);
+        write_changed(update, client.op, client.key, place_for(update.size()));
+    }
+
+    /// Call `write(value_size, write_value)` with functions for the new values of a part's rows. `write_value(i, out)`
+    /// writes `value_size(i)` bytes and returns their end.
+    template <class Write>
+    void write_values(const Client& part, const Batch& batch, Write&& write) const {
+        const auto row = [&](std::size_t i) -> const BatchRow& { return batch.rows[part.rows[i]]; };
+        if (_source.spec().writes_blindly(part.op.kind)) {
+            write([&](std::size_t i) { return OperationSource::row_size(row(i).op); },
+                  [&](std::size_t i, char* place) { return write_row(row(i).op, row(i).key, place); });
+            return;
+        }
+        std::vector<RowUpdate> changed;
+        changed.reserve(part.rows.size());
+        for (std::size_t i = 0; i < part.rows.size(); ++i) {
+            changed.emplace_back(row(i).value, row(i).op.values, row(i).op.given);
+        }
+        write([&](std::size_t i) { return changed[i].size(); },
+              [&](std::size_t i, char* place) { return write_changed(changed[i], row(i).op, row(i).key, place); });
+    }
+
+    /// The new content of a row after its update is applied.
+    [[nodiscard]] std::string changed(const BatchRow& row) const {
+        const RowUpdate update(row.value, row.op.values, row.op.given);
+        std::string made(update.size(), '\0');
+        write_changed(update, row.op, row.key, made.data());
+        return made;
+    }
+
+    /// Approximate number of bytes that a row adds to a part's request in addition to its key.
+    [[nodiscard]] static std::size_t value_size(const Client& part, const BatchRow& row) noexcept {
+        if (part.stage != Stage::write) {
+            return 0;
+        }
+        return row.value.size() + OperationSource::row_size(row.op);
+    }
+
+  private:
+    char* write_row(const Operation& op, std::string_view key, char* out) const {
+        char* const end = _source.write_row(op, key, out);
+        stamp(op, out, end);
+        return end;
+    }
+
+    char* write_changed(const RowUpdate& update, const Operation& op, std::string_view key, char* out) const {
+        update.write(out,
+                     [&](const ValuePlan& plan, char* place) { return _source.write_value(op, plan, key, place); });
+        stamp(op, out, out + update.size());
+        return out + update.size();
+    }
+
+    void stamp(const Operation& op, char* row, const char* end) const {
+        if (_plan.strict != nullptr) {
+            _plan.strict->stamp(op.record, integrity::write_number(op.number, _plan.domain), row,
+                                static_cast<std::size_t>(end - row));
+        }
+    }
+
+    const Plan& _plan;
+    const OperationSource& _source;
+    kvproto::RawOptions _options;
+};
+
+}  // namespace ycsbpy::engine

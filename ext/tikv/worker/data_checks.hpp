@@ -1,0 +1,113 @@
+// How a worker checks the data that it reads (`dataintegrity`), and logs what it writes (`dataintegrity=strict`).
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "common/generators/operation_source.hpp"
+#include "common/integrity/strict_data.hpp"
+#include "common/phase/violations.hpp"
+#include "network/loop/clock.hpp"
+#include "tikv/worker/batch.hpp"
+#include "tikv/worker/client.hpp"
+#include "tikv/worker/row_check.hpp"
+#include "tikv/worker/shared.hpp"
+
+namespace ycsbpy::engine {
+
+/// Base class of `Worker` (CRTP).
+template <class Worker>
+class DataChecks {
+  protected:
+    /// Why a read has failed although the store has answered. `error` is empty if it has not.
+    struct Problem {
+        std::string_view error;
+        std::string detail;
+    };
+
+    /// Check the answer to a read: a value, or null if there is no record.
+    [[nodiscard]] Problem problem_of(const Operation& op, Stage stage, std::string_view key,
+                                     const std::string_view* value) {
+        if (is_absent(op.record)) [[unlikely]] {
+            const bool is_checked = self()._plan.strict != nullptr || self()._source.spec().dataintegrity;
+            return wrong(noted(key, is_checked && value != nullptr ? kNeverWritten : ""));
+        }
+        if (stage == Stage::read && self()._plan.strict != nullptr) {
+            return wrong(strictly_checked(op, key, value));  // also finds values that cannot be decoded
+        }
+        if (value != nullptr) {
+            if (std::string problem = row_problem(*value); !problem.empty()) {
+                return {"bad_row", std::move(problem)};
+            }
+        }
+        const WorkloadSpec& spec = self()._source.spec();
+        if (stage != Stage::read || !spec.dataintegrity) {
+            return {};
+        }
+        if (value != nullptr) {
+            return wrong(noted(key, difference(spec, key, op.read_field, *value)));
+        }
+        return wrong(noted(key, missing_record(spec)));
+    }
+
+    /// Log the writes of an operation that has ended.
+    void log_writes(const Client& client, Outcome outcome) const {
+        if (self()._plan.strict == nullptr || client.op.kind == OpKind::read || client.op.kind == OpKind::scan) {
+            return;
+        }
+        const std::int64_t now = loop::now_ns();  // after the answer has arrived, or writes could seem to be in order
+        if (client.batch == nullptr) {
+            return log_write(client.op, outcome, client.uncertain, client.start_ns, now);
+        }
+        for (std::size_t i = 0; i < client.batch->count; ++i) {
+            const BatchRow& row = client.batch->rows[i];
+            log_write(row.op, row.outcome, client.batch->uncertain, client.start_ns, now);
+        }
+    }
+
+  private:
+    [[nodiscard]] static Problem wrong(std::string detail) {
+        return detail.empty() ? Problem() : Problem{"wrong_data", std::move(detail)};
+    }
+
+    [[nodiscard]] std::string strictly_checked(const Operation& op, std::string_view key,
+                                               const std::string_view* value) {
+        integrity::StrictData& strict = *self()._plan.strict;
+        integrity::Difference difference = strict.check(op.record, value);
+        if (difference.owner) {
+            std::string owner(self()._source.key_room(), '\0');
+            owner.resize(self()._source.write_key(*difference.owner, owner.data()));
+            difference.found = "the value of " + owner + " (" + difference.found + ")";
+        }
+        if (strict.is_verifying() && (difference.is_uncertain || !difference.found.empty())) {
+            const auto* const region = self()._regions.find(std::string(self()._plan.key_prefix).append(key));
+            strict.add_finding({std::string(key), region == nullptr ? 0 : region->id,
+                                region == nullptr ? 0 : region->store_id, difference.expected, difference.found});
+        }
+        return difference.found.empty() ? std::string()
+                                        : noted(key, "expected " + difference.expected + ", found " + difference.found);
+    }
+
+    [[nodiscard]] std::string noted(std::string_view key, std::string_view problem) {
+        return problem.empty() ? std::string() : self()._violations.add(key, problem);
+    }
+
+    /// `uncertain`: an earlier attempt may still be applied, even if a later one has succeeded.
+    void log_write(const Operation& op, Outcome outcome, bool uncertain, std::int64_t began, std::int64_t ended) const {
+        const std::uint64_t number = integrity::write_number(op.number, self()._plan.domain);
+        integrity::WriteLog& log = self()._plan.strict->log();
+        if (outcome == Outcome::unknown || (outcome == Outcome::ok && uncertain)) {
+            log.add(op.record, number, began, ended, false);
+        }
+        if (outcome == Outcome::ok) {
+            log.add(op.record, number, began, ended, true);
+        }
+    }
+
+    [[nodiscard]] Worker& self() noexcept { return static_cast<Worker&>(*this); }
+    [[nodiscard]] const Worker& self() const noexcept { return static_cast<const Worker&>(*this); }
+};
+
+}  // namespace ycsbpy::engine

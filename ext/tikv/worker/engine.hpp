@@ -1,0 +1,91 @@
+// Runs one phase on TiKV.
+//
+// This header and those that it includes are all that the bindings see. `engine.cpp` includes the rest.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/phase/phase_engine.hpp"
+#include "tikv/worker/messages.hpp"
+#include "tikv/worker/plan.hpp"
+
+namespace ycsbpy::tikv {
+class RegionMap;
+}
+
+namespace ycsbpy::engine {
+
+class Engine final : public PhaseEngine {
+  public:
+    /// Throws std::invalid_argument if the plan is inconsistent or does not fit the workload.
+    Engine(Plan plan, const OperationSource& source);
+    /// An engine that draws nothing, for a plan with calls.
+    explicit Engine(Plan plan);
+    ~Engine() override;
+
+    /// Whether the engine was compiled with TLS.
+    [[nodiscard]] static bool has_tls() noexcept;
+
+    // ---- the control plane: call these from one thread, before and during the phase
+
+    /// Add the Regions in a response from PD to the map; see `kvproto::read_led_regions`. Throws std::invalid_argument
+    /// if the response cannot be decoded.
+    Learnt learn(std::string_view answer, std::uint32_t field);
+
+    /// Set the member of PD that gives out timestamps. Only for transactions.
+    void set_pd_leader(const std::string& address, std::uint64_t cluster_id);
+
+    /// Set the address of a store. An empty address removes it.
+    void set_address(std::uint64_t store_id, const std::string& address);
+
+    [[nodiscard]] tikv::RegionMap& regions() noexcept;
+
+    /// Stores that lead Regions but whose address is unknown.
+    [[nodiscard]] std::vector<std::uint64_t> stores_without_address() const;
+
+    /// Questions of the threads to PD. Waits up to `wait_ns` for the first one. Returns at once when the phase is over.
+    [[nodiscard]] Wanted questions(std::int64_t wait_ns);
+
+    /// Tell the threads that the last questions taken have been handled and the map is up to date. `problem` says why
+    /// PD could not answer, or is empty.
+    void answered(std::string problem);
+
+    /// The next question about transactions; see `LockQuestions::take`.
+    [[nodiscard]] std::optional<LockQuestion> lock_question(std::int64_t wait_ns);
+    void lock_answered(LockAnswer answer);
+
+    // ---- results, also during the phase
+
+    /// Stores that do not respond to any thread.
+    [[nodiscard]] std::vector<LostStore> lost_stores();
+
+    /// Addresses of the stores that lead Regions, by their id.
+    [[nodiscard]] std::map<std::uint64_t, std::string> addresses() const;
+
+    /// What each store answered since the last call.
+    [[nodiscard]] std::vector<StoreRow> take_store_counts();
+
+    /// Where the time went since the last call. Rows with the same kind and name must be added.
+    [[nodiscard]] std::vector<TimeRow> take_times();
+
+    /// A uniform sample of the requests since the last call.
+    [[nodiscard]] std::vector<SentKey> take_keys();
+
+  private:
+    [[nodiscard]] PhasePlan& plan() noexcept override;
+    [[nodiscard]] SharedPhase& shared() const noexcept override;
+    [[nodiscard]] std::vector<LoopThread*> make_workers() override;
+    void all_ended() override;
+
+    struct Parts;
+    std::unique_ptr<Parts> _parts;
+};
+
+}  // namespace ycsbpy::engine

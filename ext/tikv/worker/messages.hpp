@@ -1,0 +1,95 @@
+// What the engine for TiKV asks and reports.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "common/phase/reports.hpp"
+#include "tikv/regions/key_range.hpp"
+
+namespace ycsbpy::engine {
+
+// ---- questions, and the answers
+
+/// Questions that are asked together.
+struct Wanted {
+    std::vector<tikv::KeyRange> ranges;
+    std::vector<std::uint64_t> stores;
+    bool pd_leader = false;
+
+    [[nodiscard]] bool empty() const noexcept { return ranges.empty() && stores.empty() && !pd_leader; }
+};
+
+/// Identifies the client that waits for an answer.
+struct LockTicket {
+    std::uint32_t thread = 0;
+    std::uint32_t client = 0;
+    std::uint64_t turn = 0;
+    std::uint64_t lock_ts = 0;  ///< start timestamp of the lock's transaction
+};
+
+/// Either about a lock that a request has met, or, if `lock` is empty, whether the client's own transaction was
+/// committed.
+struct LockQuestion {
+    LockTicket ticket;
+    std::uint64_t start_ts = 0;
+    std::string lock;  ///< an encoded kvrpcpb.LockInfo
+    bool is_write = false;
+    std::string primary;
+    std::vector<std::string> keys;
+    std::int64_t deadline_ns = 0;  ///< the client waits until then
+};
+
+/// The first four values match `ycsbpy.drivers.tikv.lock_questions.LockState`.
+enum class LockState : std::uint8_t { removed = 0, ignored = 1, committed = 2, alive = 3, not_found_out = 4 };
+
+struct LockAnswer {
+    LockTicket ticket;
+    LockState state = LockState::not_found_out;
+    std::int64_t pause_ns = 0;
+    std::uint64_t commit_ts = 0;  ///< of the client's own transaction; 0: it was rolled back
+    std::string problem;          ///< for `not_found_out`
+};
+
+// ---- reports
+
+/// Summary of a response from PD: the number of Regions, and the end key of the last one as PD encodes it (empty: it is
+/// unbounded).
+struct Learnt {
+    std::size_t count = 0;
+    std::string end;
+};
+
+/// A store that does not respond to requests or refuses connections.
+struct LostStore {
+    std::uint64_t id = 0;
+    std::string address;
+    std::int64_t since_ns = 0;
+    std::uint64_t operations = 0;  ///< operations that have waited for the store since then
+};
+
+/// What one store answered. `service` is packed (`recording/coarse_counts.hpp`) and has the successful requests and
+/// those that got no answer; `failed` counts all but the successful ones, also if they were repeated.
+struct StoreRow {
+    std::uint64_t id = 0;
+    std::string service;
+    std::uint64_t failed = 0;
+};
+
+/// One sum over the operations of a kind (`time_sums.hpp`).
+struct TimeRow {
+    std::uint32_t kind = 0;
+    std::string name;
+    std::uint64_t sum = 0;
+};
+
+/// The first key of a request, and where it was sent.
+struct SentKey {
+    std::string key;
+    std::uint64_t region_id = 0;
+    std::uint64_t store_id = 0;
+};
+
+}  // namespace ycsbpy::engine

@@ -1,0 +1,128 @@
+// How a worker takes the pessimistic locks of a call: of the keys that it reads for a change, or before a commit, of
+// those that are not locked yet.
+//
+// Keys are locked in order, one Region after the other, so one call cannot cause a deadlock. Several calls can, if they
+// lock keys out of order. Such a transaction gives up when the store has let it wait in vain, so no deadlock lasts,
+// also if no store detects it.
+//
+// Locks last 20 seconds, unless Python renews them. Stores keep them only in memory, and lose them with their
+// leadership. So all locked keys are prewritten, also those that are not written: this fails if a lock was lost and
+// another transaction has used the key.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "tikv/kvproto/answers.hpp"
+#include "tikv/kvproto/pessimistic.hpp"
+#include "tikv/regions/region_map.hpp"
+#include "tikv/worker/batch.hpp"
+#include "tikv/worker/calls.hpp"
+#include "tikv/worker/client.hpp"
+#include "tikv/worker/transaction_writer.hpp"
+
+namespace ycsbpy::engine {
+
+/// Base class of `Worker` (CRTP). The client's `rows` are those that remain to be locked.
+template <class Worker>
+class PessimisticLocks {
+  protected:
+    void begin_locks(Client& client, std::uint32_t index, std::int64_t now) {
+        Call& call = *client.call;
+        Transaction& txn = *client.transaction;
+        txn.for_update_ts = std::max(txn.start_ts, call.transaction.for_update_ts);
+        if (call.transaction.primary.empty()) {
+            call.transaction.primary = call.room.front().key;
+        }
+        client.rows.clear();
+        for (std::uint32_t row = 0; row < call.count; ++row) {
+            if (!call.room[row].is_locked) {
+                client.rows.push_back(row);
+            } else if (call.room[row].key == call.transaction.primary) {
+                txn.primary = row;
+            }
+        }
+        lock_rest(client, index, now);
+    }
+
+    void write_lock(const Client& client, http2::Buffer& out, const tikv::CachedRegion& region) {
+        const Call& call = *client.call;
+        Transaction& txn = *client.transaction;
+        txn.locking =
+            rows_that_fit(*client.batch, client.rows, {}, region, [](std::uint32_t) { return std::size_t{0}; });
+        const kvproto::Locking locking{call.transaction.primary,
+                                       txn.start_ts,
+                                       txn.for_update_ts,
+                                       life_ms(client.sent_ns - client.start_ns),
+                                       call.transaction.last_locked.empty() && call.count == 1,
+                                       call.kind == CallKind::lock};
+        kvproto::commands::kv_lock(out, region.context(), locking, txn.locking,
+                                   [&](std::size_t i) { return std::string_view(call.room[client.rows[i]].key); });
+    }
+
+    void locked(Client& client, std::uint32_t index, const kvproto::Answer& answer, std::int64_t now) {
+        Call& call = *client.call;
+        const std::size_t count = client.transaction->locking;
+        const auto row = [&](std::size_t i) -> CallRow& { return call.room[client.rows[i]]; };
+        if (call.kind == CallKind::lock && !kvproto::read_locked(answer.body, count, row)) {
+            return self().finish(client, index, Outcome::failed, "store_error", "the answer cannot be read", now);
+        }
+        call.transaction.last_locked = std::max(call.transaction.last_locked, row(count - 1).key);
+        client.rows.erase(client.rows.begin(), client.rows.begin() + static_cast<std::ptrdiff_t>(count));
+        lock_rest(client, index, now);
+    }
+
+    [[nodiscard]] static bool locks_out_of_order(const Client& client) noexcept {
+        return client.stage == Stage::lock && client.key < client.call->transaction.last_locked;
+    }
+
+    /// Remove the locks of a call's rows in the background.
+    void unlock(Call& call) {
+        Transaction end;
+        end.start_ts = call.transaction.start_ts;
+        end.for_update_ts = call.transaction.for_update_ts;
+        std::vector<std::string> keys;
+        for (const CallRow& row : call.rows()) {
+            keys.push_back(row.key);
+        }
+        self().new_helper(end, std::move(keys));
+    }
+
+    /// Send a heartbeat in the background. The primary's lock decides how long all locks last.
+    void renew_locks(const CallTransaction& given, std::int64_t now) {
+        Transaction beat;
+        beat.start_ts = given.start_ts;
+        beat.renewal_ms = life_ms(now - given.began_ns);
+        self().new_helper(beat, {given.primary});
+    }
+
+  private:
+    static constexpr std::int64_t kLifeNs = 20'000'000'000;
+    static constexpr std::int64_t kSpareNs = 3'000'000'000;  ///< beyond a time limit that is shorter than that
+
+    [[nodiscard]] Worker& self() noexcept { return static_cast<Worker&>(*this); }
+
+    /// The time to live of a lock, which counts from the start of its transaction.
+    [[nodiscard]] std::uint64_t life_ms(std::int64_t age_ns) noexcept {
+        return static_cast<std::uint64_t>(age_ns + std::min(kLifeNs, self()._plan.timeout_ns + kSpareNs)) / 1'000'000;
+    }
+
+    void lock_rest(Client& client, std::uint32_t index, std::int64_t now) {
+        if (!client.rows.empty()) {
+            client.key = client.call->room[client.rows.front()].key;
+            self().next_stage(client, index, Stage::lock);
+        } else if (client.call->kind == CallKind::lock) {
+            self().finish(client, index, Outcome::ok, {}, {}, now);
+        } else {
+            client.stage = Stage::write;
+            self().begin_part(client, index, Stage::write, client.transaction->rows);
+        }
+    }
+};
+
+}  // namespace ycsbpy::engine

@@ -1,0 +1,202 @@
+// Queue of questions to PD: which Regions hold certain keys, which stores now lead the Regions of a store that cannot
+// be reached, and which member of PD is the leader.
+//
+// The control plane takes all due questions together. A question that several threads have is asked once. Repeated
+// questions are delayed with an increasing backoff to limit the load on PD.
+#pragma once
+
+#include <algorithm>
+#include <chrono>
+#include <condition_variable>
+#include <cstdint>
+#include <map>
+#include <mutex>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "common/generators/rng.hpp"
+#include "network/loop/clock.hpp"
+#include "tikv/regions/backoff.hpp"
+#include "tikv/regions/region_map.hpp"
+#include "tikv/worker/messages.hpp"
+
+namespace ycsbpy::engine {
+
+class Questions {
+  public:
+    /// Ask which Regions hold a range of keys.
+    void ask_range(tikv::KeyRange range) {
+        const std::lock_guard lock(_mutex);
+        if (!is_asked_already(range.start)) {
+            Topic& topic = _ranges[range.start];
+            topic.end = std::move(range.end);
+            topic.want(loop::now_ns());
+            _some.notify_one();
+        }
+    }
+
+    /// Ask for the address of a store and for the leaders of the Regions that it led. The question is repeated until
+    /// the store responds (`store_responded`) or `kSuspectNs` has passed, because PD learns of new leaders with a
+    /// delay.
+    void suspect_store(std::uint64_t store_id) {
+        const std::lock_guard lock(_mutex);
+        Topic& topic = _stores[store_id];
+        topic.wanted_until_ns = loop::now_ns() + kSuspectNs;
+        topic.want(loop::now_ns());
+        _some.notify_one();
+    }
+    /// Ask which member of PD is the leader.
+    void ask_pd_leader() {
+        const std::lock_guard lock(_mutex);
+        _pd_leader.want(loop::now_ns());
+        _some.notify_one();
+    }
+    /// Data was received from a store at `received_ns`: stop asking about it.
+    void store_responded(std::uint64_t store_id, std::int64_t received_ns) {
+        const std::lock_guard lock(_mutex);
+        const auto place = _stores.find(store_id);
+        if (place != _stores.end() && received_ns > place->second.wanted_until_ns - kSuspectNs) {
+            place->second.wanted_until_ns = 0;
+        }
+    }
+
+    /// Take all due questions. Waits up to `wait_ns` for the first one. Returns at once after `close`.
+    [[nodiscard]] Wanted take(std::int64_t wait_ns) {
+        const std::int64_t until = loop::now_ns() + wait_ns;
+        std::unique_lock lock(_mutex);
+        for (;;) {
+            const std::int64_t now = loop::now_ns();
+            Wanted wanted = take_due(now);
+            if (_is_closed || !wanted.empty() || now >= until) {
+                return wanted;
+            }
+            const std::int64_t due = next_due();
+            _some.wait_for(lock, std::chrono::nanoseconds((due < 0 ? until : std::min(due, until)) - now));
+        }
+    }
+
+    /// PD was asked these questions, successfully or not.
+    void answered(const Wanted& wanted) {
+        const std::lock_guard lock(_mutex);
+        const std::int64_t now = loop::now_ns();
+        if (wanted.pd_leader) {
+            _pd_leader.rest(now, _chance.next());
+        }
+        for (const tikv::KeyRange& range : wanted.ranges) {
+            if (const auto place = _ranges.find(range.start); place != _ranges.end()) {
+                place->second.rest(now, _chance.next());
+            }
+        }
+        for (const std::uint64_t store_id : wanted.stores) {
+            if (const auto place = _stores.find(store_id); place != _stores.end()) {
+                place->second.rest(now, _chance.next());
+                if (now < place->second.wanted_until_ns) {
+                    place->second.want(now);
+                }
+            }
+        }
+    }
+
+    /// When the next question is due; -1 if there is none.
+    [[nodiscard]] std::int64_t due_ns() {
+        const std::lock_guard lock(_mutex);
+        return next_due();
+    }
+
+    void close() {
+        {
+            const std::lock_guard lock(_mutex);
+            _is_closed = true;
+        }
+        _some.notify_all();
+    }
+
+  private:
+    static constexpr std::int64_t kSuspectNs = 20'000'000'000;
+    static constexpr std::int64_t kQuietNs = 1'000'000'000;  ///< idle time after which the backoff is reset
+
+    struct Topic {
+        std::string end;                   ///< for a key range: its exclusive end
+        std::int64_t wanted_until_ns = 0;  ///< for a store: repeat the question until then
+        std::int64_t due_ns = 0;           ///< earliest time of the next question
+        std::uint32_t times = 0;           ///< how often it was asked in short succession
+        bool is_wanted = false;
+        bool is_asked = false;  ///< asked, but not answered yet
+
+        [[nodiscard]] bool is_over(std::int64_t now) const noexcept {
+            return !is_wanted && !is_asked && now >= due_ns + kQuietNs;
+        }
+        void want(std::int64_t now) noexcept {
+            if (is_over(now)) {
+                times = 0;
+                due_ns = now;
+            }
+            is_wanted = !is_asked;
+        }
+        void rest(std::int64_t now, std::uint64_t chance) noexcept {
+            is_asked = false;
+            due_ns = now + tikv::pause_ns(tikv::Pause::region, ++times, chance);
+        }
+        [[nodiscard]] bool take(std::int64_t now) noexcept {
+            const bool is_due = is_wanted && due_ns <= now;
+            if (is_due) {
+                is_wanted = false;
+                is_asked = true;
+            }
+            return is_due;
+        }
+    };
+
+    [[nodiscard]] bool is_asked_already(std::string_view key) const {
+        const auto behind = _ranges.upper_bound(key);
+        if (behind == _ranges.begin()) {
+            return false;
+        }
+        const Topic& topic = std::prev(behind)->second;
+        return (topic.is_wanted || topic.is_asked) && (topic.end.empty() || key < topic.end);
+    }
+
+    [[nodiscard]] Wanted take_due(std::int64_t now) {
+        Wanted wanted;
+        std::erase_if(_ranges, [&](const auto& topic) { return topic.second.is_over(now); });
+        std::erase_if(_stores, [&](const auto& topic) { return topic.second.is_over(now); });
+        for (auto& [start, topic] : _ranges) {
+            if (topic.take(now)) {
+                wanted.ranges.push_back({start, topic.end});
+            }
+        }
+        for (auto& [store_id, topic] : _stores) {
+            if (topic.take(now)) {
+                wanted.stores.push_back(store_id);
+            }
+        }
+        wanted.pd_leader = _pd_leader.take(now);
+        return wanted;
+    }
+
+    [[nodiscard]] std::int64_t next_due() const noexcept {
+        std::int64_t first = _pd_leader.is_wanted ? _pd_leader.due_ns : -1;
+        const auto look = [&](const auto& topics) {
+            for (const auto& [name, topic] : topics) {
+                if (topic.is_wanted && (first < 0 || topic.due_ns < first)) {
+                    first = topic.due_ns;
+                }
+            }
+        };
+        look(_ranges);
+        look(_stores);
+        return first;
+    }
+
+    std::mutex _mutex;
+    std::condition_variable _some;
+    std::map<std::string, Topic, std::less<>> _ranges;  ///< by start key
+    std::map<std::uint64_t, Topic> _stores;
+    Topic _pd_leader;
+    SplitMix64 _chance{kGolden, kGolden};
+    bool _is_closed = false;
+};
+
+}  // namespace ycsbpy::engine

@@ -1,0 +1,125 @@
+// How a worker finds the Regions of its keys: it asks PD for unknown Regions and learns from Region errors.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "network/loop/clock.hpp"
+#include "tikv/kvproto/answers.hpp"
+#include "tikv/kvproto/region_error.hpp"
+#include "tikv/regions/region_map.hpp"
+#include "tikv/regions/verdict.hpp"
+#include "tikv/worker/client.hpp"
+#include "tikv/worker/shared.hpp"
+
+namespace ycsbpy::engine {
+
+/// Base class of `Worker` (CRTP).
+template <class Worker>
+class RegionSearch {
+  protected:
+    /// Ask PD for the Regions in the unknown key range around a key.
+    void ask(std::string_view key) {
+        tikv::KeyRange gap = self()._regions.snapshot()->gap_around(key);
+        const tikv::KeyRange table = table_of(key);
+        gap.start = std::max(gap.start, table.start);
+        gap.end = gap.end.empty() ? table.end : std::min(gap.end, table.end);
+        self()._shared.questions.ask_range(std::move(gap));
+    }
+
+    /// Ask PD again for the Region that holds a key. The cached Region stays in use until PD answers.
+    void ask_again(std::string_view key) {
+        if (const tikv::CachedRegion* const region = self()._regions.find(key); region != nullptr) {
+            self()._shared.questions.ask_range({std::string(region->start()), std::string(region->end())});
+        } else {
+            ask(key);
+        }
+    }
+
+    void take_inbox() {
+        const std::int64_t now = loop::now_ns();
+        const auto answers = self()._shared.inboxes[self()._number].take();
+        for (std::uint32_t index = 0; !answers.empty() && index < self()._clients.size(); ++index) {
+            Client& client = self()._clients[index];
+            if (client.wait != Wait::region) {
+                continue;
+            }
+            const std::string_view key = self().whole_key(client);
+            const auto answer =
+                std::ranges::find_if(answers, [&](const auto& one) { return one->has_no_leader_for(key); });
+            if (answer == answers.end() || self()._regions.snapshot()->locates(key)) {
+                client.sent_ns = now;
+                self().issue(index);
+                continue;
+            }
+            ++client.attempts;  // makes the next pause longer
+            const std::string_view problem = (*answer)->problem;
+            self().attempt_failed(client, index, "no_region",
+                                  problem.empty() ? "PD knows no leader of the Region" : problem,
+                                  {tikv::Proof::attempt_dead, tikv::Next::pause}, now);
+        }
+    }
+
+    void region_error(Client& client, std::uint32_t index, const kvproto::Answer& answer, std::int64_t now) {
+        kvproto::RegionError error;
+        if (!kvproto::read_region_error(answer.region_error, error)) {
+            self().attempt_failed(client, index, "region_error", "it cannot be read",
+                                  {tikv::Proof::nothing, tikv::Next::relocate}, now);
+            return;
+        }
+        if (error.kind == kvproto::RegionErrorKind::store_not_match) {  // another store has this address by now
+            self()._shared.questions.suspect_store(client.store_id);
+            self()._links.at(client.connection).leave();
+        }
+        auto [name, verdict] = tikv::region_error(error);
+        if (verdict.next == tikv::Next::at_once && !learn(client, error)) {
+            verdict.next = tikv::Next::relocate;
+            if (error.kind == kvproto::RegionErrorKind::not_leader) {
+                // The Region exists, but its new leader is unknown. PD may learn of it before this store does.
+                ask_again(self().whole_key(client));
+                verdict.next = tikv::Next::pause;
+            }
+        }
+        self().attempt_failed(client, index, name, error.message, verdict, now, error.backoff_ms);
+    }
+
+    /// Update the Region map from an error. Returns true if the request can be retried without a pause, because the map
+    /// has changed since it was sent. This is limited to the first `kQuickAttempts` attempts.
+    bool learn(const Client& client, kvproto::RegionError& error) {
+        const std::string_view key = self().whole_key(client);
+        if (error.kind == kvproto::RegionErrorKind::not_leader && error.leader.id != 0) {
+            self()._shared.regions.set_leader(key, client.revision, error.leader);
+        }
+        std::vector<tikv::LedRegion> told;
+        for (kvproto::Region& region : error.current) {
+            if (const kvproto::Peer* const here = region.peer_on(client.store_id); here != nullptr) {
+                const kvproto::Peer leader = *here;
+                told.push_back({std::move(region), leader});
+            }
+        }
+        self()._shared.regions.learn(std::move(told));
+        const tikv::CachedRegion* const region = self()._regions.find(key);
+        return client.attempts < kQuickAttempts && region != nullptr && region->revision != client.revision;
+    }
+
+  private:
+    static constexpr std::uint32_t kQuickAttempts = 8;  ///< attempts of one request without a pause
+
+    /// Calls can use any table. Its name follows the prefix of the keyspace, and ends with a colon.
+    [[nodiscard]] tikv::KeyRange table_of(std::string_view key) {
+        const Plan& plan = self()._plan;
+        if (plan.calls == nullptr) {
+            return {plan.key_prefix, plan.key_end};
+        }
+        const std::string name(key.substr(0, key.find(':', plan.api_version >= 2 ? 4 : 0)));
+        return {name + ':', name + ';'};
+    }
+
+    [[nodiscard]] Worker& self() noexcept { return static_cast<Worker&>(*this); }
+};
+
+}  // namespace ycsbpy::engine

@@ -1,0 +1,147 @@
+// How a worker sends requests. It queues them during a pass of the event loop and sends them at the end of the pass.
+//
+// The Regions of several requests are looked up together, because each look-up waits for memory if there are many
+// Regions.
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "network/http2/buffer.hpp"
+#include "tikv/regions/region_map.hpp"
+#include "tikv/worker/call_writer.hpp"
+#include "tikv/worker/client.hpp"
+
+namespace ycsbpy::engine {
+
+/// Base class of `Worker` (CRTP).
+template <class Worker>
+class RequestQueue {
+  protected:
+    /// Queue the client's current request.
+    void issue(std::uint32_t index) {
+        Client& client = self()._clients[index];
+        client.wait = Wait::sending;
+        _queue.push_back({index, ++client.turn});
+    }
+
+    /// Send all queued requests to the leaders of their Regions.
+    void send_queued() {
+        for (std::size_t next = 0; next != _queue.size();) {  // sending may queue more requests
+            std::array<Queued, kGroup> group;
+            std::array<std::string_view, kGroup> keys;
+            std::size_t count = 0;
+            for (; next != _queue.size() && count != kGroup; ++next) {
+                if (is_current(_queue[next])) {
+                    group[count] = _queue[next];
+                    keys[count] = self().whole_key(self()._clients[_queue[next].client], _room[count]);
+                    ++count;
+                }
+            }
+            std::array<const tikv::CachedRegion*, kGroup> regions;
+            self()._regions.find(std::span(keys).first(count), std::span(regions).first(count));
+            for (std::size_t i = 0; i != count; ++i) {
+                if (is_current(group[i])) {
+                    send(group[i].client, keys[i], regions[i]);
+                }
+            }
+        }
+        _queue.clear();
+    }
+
+  private:
+    static constexpr std::size_t kGroup = 16;
+
+    struct Queued {
+        std::uint32_t client;
+        std::uint64_t turn;
+    };
+
+    /// Whether the client still waits for this request to be sent. Its operation may have timed out.
+    [[nodiscard]] bool is_current(const Queued& queued) { return self()._clients[queued.client].turn == queued.turn; }
+
+    /// The first attempt of a read may go to a follower. All others go to the leader.
+    [[nodiscard]] const tikv::CachedRegion& replica_for(const Client& client, const tikv::CachedRegion& region) {
+        if (client.attempts != 0 || (client.stage != Stage::read && client.stage != Stage::scan)) {
+            return region;
+        }
+        return self()._followers.choose(region, self()._chance.next(), [this](std::uint64_t store_id) {
+            const std::string* const address = self()._regions.address(store_id);
+            return address != nullptr && !self().stores().is_unreachable(store_id, *address);
+        });
+    }
+
+    /// Send a request to the leader of its Region. If the leader is unknown, ask PD first.
+    void send(std::uint32_t index, std::string_view key, const tikv::CachedRegion* region) {
+        Client& client = self()._clients[index];
+        if (self()._plan.transactions.timestamps == 2 && self().takes_latest_timestamp(client, index)) {
+            return;
+        }
+        if (region != nullptr && region->replicas != 0) [[unlikely]] {
+            region = &replica_for(client, *region);
+        }
+        const std::string* const address = region == nullptr ? nullptr : self()._regions.address(region->store_id);
+        if (address == nullptr) {
+            client.wait = Wait::region;
+            ++client.turn;
+            if (region == nullptr) {
+                self().ask(key);
+            } else {
+                self()._shared.questions.suspect_store(region->store_id);
+            }
+            return;
+        }
+        if (client.call != nullptr && client.stage == Stage::scan && !self().cut_scan(client, *region)) {
+            return issue(index);
+        }
+        client.revision = region->revision;
+        client.store_id = region->store_id;
+        if (self().stores().is_unreachable(client.store_id, *address)) {
+            self().wait_for_store(client, index, *address);
+            return;
+        }
+        const bool is_transactional = self()._plan.transactions.are_on;
+        std::uint32_t rest = kNoClient;
+        if (client.is_part()) {
+            rest = self().cut_part(client, *region);
+        } else if (is_transactional) {
+            self().cut_commit(client, *region);
+        }
+        client.connection = self()._links.connection_to(client.store_id, *address);
+        ++client.attempts;
+        ++self()._requests;
+        self()._key_sample.sent(key, *region);
+        client.wait = Wait::answer;
+        ++client.turn;
+        auto& connection = self()._links.at(client.connection);
+        http2::Buffer& commands = client.call != nullptr && client.call->kind == CallKind::swap
+                                      ? connection.swap(index, client.slot)
+                                      : connection.command(index, client.slot, self()._plan.batch_limit);
+        self()._links.mark_dirty(client.connection);
+        if (is_transactional) {
+            self().write_transactional(client, commands, *region);
+        } else if (client.call != nullptr) {
+            write_raw_call(client, commands, region->context(), self()._plan.column_family);
+        } else if (client.is_part()) {
+            self()._writer.write_part(client, self().batch_of(client), commands, region->context());
+        } else {
+            self()._writer.write(client, commands, region->context());
+        }
+        if (rest != kNoClient) {
+            issue(rest);  // the rows that did not fit in this request
+        }
+    }
+
+    [[nodiscard]] Worker& self() noexcept { return static_cast<Worker&>(*this); }
+
+    std::vector<Queued> _queue;
+    std::array<std::string, kGroup> _room;  ///< for the keys of a group
+};
+
+}  // namespace ycsbpy::engine

@@ -1,0 +1,60 @@
+// Checks that a value can be decoded as a row and, with `dataintegrity`, that it has the expected content.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <span>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+
+#include "common/generators/row_codec.hpp"
+#include "common/generators/values.hpp"
+#include "common/generators/workload_spec.hpp"
+
+namespace ycsbpy::engine {
+
+[[nodiscard]] inline std::span<const unsigned char> as_row(std::string_view value) noexcept {
+    return {reinterpret_cast<const unsigned char*>(value.data()), value.size()};
+}
+
+/// Why a value cannot be decoded as a row; empty if it can.
+[[nodiscard]] inline std::string row_problem(std::string_view value) {
+    try {
+        row::Reader reader(as_row(value));
+        while (!reader.done()) {
+            static_cast<void>(reader.next());
+        }
+    } catch (const std::invalid_argument& error) {
+        return error.what();
+    }
+    return {};
+}
+
+/// The first difference between a valid row and what was written for its key; empty if there is none. `read_field` is
+/// the field to compare, or `kAllFields`.
+[[nodiscard]] inline std::string difference(const WorkloadSpec& spec, std::string_view key, std::int32_t read_field,
+                                            std::string_view value) {
+    std::map<std::int64_t, std::string_view> fields;
+    row::Reader reader(as_row(value));
+    while (!reader.done()) {
+        const row::Field field = reader.next();
+        fields[field.column] = {reinterpret_cast<const char*>(field.value.data()), field.value.size()};
+    }
+    std::string expected(spec.fieldlength, '\0');
+    for (std::size_t column = 0; column < spec.fieldnames.size(); ++column) {
+        if (read_field != kAllFields && static_cast<std::size_t>(read_field) != column) {
+            continue;
+        }
+        const auto found = fields.find(static_cast<std::int64_t>(column));
+        if (found == fields.end()) {
+            return "field " + spec.fieldnames[column] + " is missing";
+        }
+        if (!values::is_deterministic(found->second, key, spec.fieldnames[column], expected, spec.go_ycsb_values)) {
+            return "field " + spec.fieldnames[column] + " is not what was written";
+        }
+    }
+    return {};
+}
+
+}  // namespace ycsbpy::engine

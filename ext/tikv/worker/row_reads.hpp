@@ -1,0 +1,89 @@
+// How a worker handles the rows that a read or a scan returns: it checks them, and continues with the write of an
+// update or with the next Region of a scan.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "tikv/kvproto/answers.hpp"
+#include "tikv/regions/region_map.hpp"
+#include "tikv/worker/client.hpp"
+#include "tikv/worker/row_check.hpp"
+
+namespace ycsbpy::engine {
+
+/// Base class of `Worker` (CRTP).
+template <class Worker>
+class RowReads {
+  protected:
+    void read_done(Client& client, std::uint32_t index, const kvproto::Answer& answer, std::int64_t now) {
+        const auto problem =
+            self().problem_of(client.op, client.stage, client.key, answer.not_found ? nullptr : &answer.value);
+        if (!problem.error.empty()) {
+            return self().finish(client, index, Outcome::failed, problem.error, problem.detail, now);
+        }
+        if (answer.not_found && !is_absent(client.op.record)) {
+            return self().finish(client, index, Outcome::not_found, {}, {}, now);
+        }
+        if (client.stage == Stage::read) {
+            if (client.op.kind == OpKind::read) {
+                return self().finish(client, index, Outcome::ok, {}, {}, now);
+            }
+            client.read_ns = now;
+            if (!self()._plan.transactions.are_on) {  // a transaction would read the same value again
+                self().next_stage(client, index, Stage::read_for_update);
+                return;
+            }
+        }
+        client.row = answer.value;
+        self().next_stage(client, index, Stage::write);
+    }
+
+    void scan_done(Client& client, std::uint32_t index, const kvproto::Answer& answer, std::int64_t now) {
+        std::string problem;
+        std::uint64_t rows = 0;
+        std::string_view last;
+        const bool good = kvproto::each_pair(answer, [&](const kvproto::Pair& pair) {
+            ++rows;
+            last = pair.key;
+            if (pair.has_error) {
+                problem = "the store could not read a row";
+            } else if (problem.empty()) {
+                problem = row_problem(pair.value);
+            }
+        });
+        if (!good || !problem.empty()) {
+            return self().finish(client, index, Outcome::failed, "bad_row",
+                                 good ? problem : "the answer cannot be read", now);
+        }
+        client.scanned += rows;
+        if (client.scanned >= client.op.scan_length) {
+            return self().finish(client, index, Outcome::ok, {}, {}, now);
+        }
+        if (rows >= kPageRows) {  // the Region may have more
+            client.key.assign(last).push_back('\0');
+            return self().next_stage(client, index, Stage::scan);
+        }
+        const tikv::CachedRegion* const region = self()._regions.find(client.key);
+        if (region == nullptr || region->revision != client.revision) {
+            // The cached Region has changed since the request was sent. Restart the scan, because rows could be missed
+            // or counted twice.
+            client.scanned = 0;
+            client.key.assign(self()._plan.key_prefix);
+            client.key.append(self()._source.key_of(client.op, self()._key_room.data()));
+            return self().issue(index);
+        }
+        const std::string_view end = region->end();
+        if (end.empty() || end >= self()._plan.key_end) {  // a scan should find at least the record that it starts at
+            return self().finish(client, index, client.scanned == 0 ? Outcome::not_found : Outcome::ok, {}, {}, now);
+        }
+        client.key = end;
+        self().next_stage(client, index, Stage::scan);
+    }
+
+  private:
+    [[nodiscard]] Worker& self() noexcept { return static_cast<Worker&>(*this); }
+};
+
+}  // namespace ycsbpy::engine

@@ -1,0 +1,150 @@
+// Encodes an existing row with some fields changed, directly into the send buffer. The size is computed first.
+//
+// Fields stay in column order. Changed fields that the row did not have are added; fields of unknown columns are kept.
+// The caller must have checked that the row can be decoded (`row_problem`).
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <cstring>
+#include <limits>
+#include <span>
+#include <string_view>
+#include <vector>
+
+#include "common/generators/operation.hpp"
+#include "common/generators/row_codec.hpp"
+#include "tikv/worker/row_check.hpp"
+
+namespace ycsbpy::engine {
+
+class RowUpdate {
+  public:
+    /// `given` are the bytes of a given operation, which have the names of its fields that are not configured.
+    RowUpdate(std::string_view row, const std::vector<ValuePlan>& changes, std::span<const char> given = {}) {
+        if (changes.size() != 1 || changes.front().field >= row::kNamed || !cut_at(row, changes.front())) {
+            take_apart(row, changes, given);
+        }
+    }
+
+    [[nodiscard]] std::size_t size() const noexcept { return _size; }
+
+    /// Write exactly `size()` bytes. `write_value(plan, out)` writes a changed value and returns its end.
+    template <class WriteValue>
+    void write(char* out, WriteValue&& write_value) const {
+        if (_only != nullptr) {
+            out = row::write_header(_only->field, _only->length, out + _before.copy(out, _before.size()));
+            _after.copy(write_value(*_only, out), _after.size());
+            return;
+        }
+        if (_parts.empty()) {
+            *out = row::kEmptyRow;
+        }
+        for (const Part& part : _parts) {
+            out = row::write_header(part.column, part.length(), out);
+            if (part.change != nullptr) {
+                out = write_value(*part.change, out);
+            } else if (!part.value.empty()) {
+                std::memcpy(out, part.value.data(), part.value.size());
+                out += part.value.size();
+            }
+        }
+    }
+
+  private:
+    static constexpr std::size_t kUsualFields = 16;
+
+    struct Part {
+        std::int64_t column;
+        std::span<const unsigned char> value;
+        const ValuePlan* change;
+        [[nodiscard]] std::size_t length() const noexcept { return change != nullptr ? change->length : value.size(); }
+    };
+
+    /// The usual case: the columns are in order, and the one that changes exists. Then the others are copied in two
+    /// pieces. Returns false otherwise.
+    [[nodiscard]] bool cut_at(std::string_view row, const ValuePlan& change) {
+        row::Reader reader(as_row(row));
+        std::int64_t last = -1;
+        std::size_t begin = 0;
+        bool is_found = false;
+        while (!reader.done()) {
+            const row::Field field = reader.next();
+            if (field.column <= last) {
+                return false;
+            }
+            if (field.column == static_cast<std::int64_t>(change.field)) {
+                _before = row.substr(0, begin);
+                _after = row.substr(reader.position());
+                is_found = true;
+            }
+            last = field.column;
+            begin = reader.position();
+        }
+        if (is_found) {
+            _only = &change;
+            _size = _before.size() + row::header_size(change.field, change.length) + change.length + _after.size();
+        }
+        return is_found;
+    }
+
+    /// Change the field that has the name with which the new value begins, or add it after all others.
+    void change_named(const ValuePlan& change, std::span<const char> given) {
+        const std::string_view value(given.data() + change.state, change.length);
+        const std::string_view name = value.substr(0, value.find(row::kEndOfName) + 1);
+        std::int64_t column = row::kNamed + static_cast<std::int64_t>(_parts.size());
+        for (Part& part : _parts) {
+            const std::string_view stored(reinterpret_cast<const char*>(part.value.data()), part.value.size());
+            if (part.column >= row::kNamed && stored.starts_with(name)) {
+                part.change = &change;
+                return;
+            }
+            if (part.column >= column && part.column < std::numeric_limits<std::int64_t>::max()) {
+                column = part.column + 1;
+            }
+        }
+        _parts.push_back({column, {}, &change});
+    }
+
+    void take_apart(std::string_view row, const std::vector<ValuePlan>& changes, std::span<const char> given) {
+        _parts.reserve(kUsualFields);
+        row::Reader reader(as_row(row));
+        while (!reader.done()) {
+            const row::Field field = reader.next();
+            _parts.push_back({field.column, field.value, nullptr});
+        }
+        for (const ValuePlan& change : changes) {
+            if (change.field >= row::kNamed) {
+                change_named(change, given);
+                continue;
+            }
+            const auto column = static_cast<std::int64_t>(change.field);
+            const auto place =
+                std::find_if(_parts.begin(), _parts.end(), [&](const Part& p) { return p.column == column; });
+            if (place != _parts.end()) {
+                place->change = &change;
+            } else {
+                _parts.push_back({column, {}, &change});
+            }
+        }
+        const auto before = [](const Part& a, const Part& b) { return a.column < b.column; };
+        if (!std::is_sorted(_parts.begin(), _parts.end(), before)) {  // std::stable_sort always allocates
+            std::stable_sort(_parts.begin(), _parts.end(), before);
+        }
+        for (const Part& part : _parts) {
+            _size += row::header_size(part.column, part.length()) + part.length();
+        }
+        if (_parts.empty()) {
+            _size = 1;
+        }
+    }
+
+    std::string_view _before;
+    const ValuePlan* _only = nullptr;  ///< null: the row is in `_parts`
+    std::string_view _after;
+    std::vector<Part> _parts;
+    std::size_t _size = 0;
+};
+
+}  // namespace ycsbpy::engine

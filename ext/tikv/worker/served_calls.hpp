@@ -1,0 +1,250 @@
+// How a worker serves calls from Python (`calls.hpp`).
+//
+// Each call is the operation of a client, so it shares the code for Regions, retries, time limits, batches and
+// transactions with drawn operations. Only its keys and values come from elsewhere, and its result goes back there.
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "network/loop/clock.hpp"
+#include "tikv/kvproto/answers.hpp"
+#include "tikv/kvproto/swap.hpp"
+#include "tikv/regions/region_map.hpp"
+#include "tikv/worker/batch.hpp"
+#include "tikv/worker/call_writer.hpp"
+#include "tikv/worker/calls.hpp"
+#include "tikv/worker/client.hpp"
+#include "tikv/worker/transaction_writer.hpp"
+
+namespace ycsbpy::engine {
+
+/// Base class of `Worker` (CRTP).
+template <class Worker>
+class ServedCalls {
+  protected:
+    void take_calls() {
+        self()._plan.calls->sent.take(_taken);
+        const std::int64_t now = loop::now_ns();
+        for (Call* const call : _taken) {
+            begin_call(*call, now);
+        }
+    }
+
+    void return_calls() {
+        if (!_ended.empty()) {
+            const std::int64_t now = loop::now_ns();
+            for (Call* const call : _ended) {
+                call->ended_ns = now;
+            }
+            self()._plan.calls->ended.put(_ended);
+        }
+    }
+
+    /// Send the first requests of a call that takes no locks.
+    void begin_requests(Client& client, std::uint32_t index) {
+        const Call& call = *client.call;
+        if (client.batch != nullptr) {
+            return self().begin_parts(client, index);
+        }
+        if (call.kind == CallKind::scan) {
+            return scan_rest(client, index);
+        }
+        client.key = call.room.front().key;
+        self().issue(index);
+    }
+
+    /// Limit the next request of a scan to a Region. Returns false if it needs a later Region, which the client's key
+    /// names then.
+    [[nodiscard]] static bool cut_scan(Client& client, const tikv::CachedRegion& region) {
+        Call& call = *client.call;
+        const bool ends_early = !region.end().empty() && region.end() < call.end;
+        if (!call.is_reverse) {
+            call.bound = ends_early ? region.end() : call.end;
+        } else if (ends_early) {
+            client.key = region.end();
+            return false;
+        } else {
+            call.bound = std::max<std::string_view>(region.start(), call.start);
+        }
+        return true;
+    }
+
+    /// A store has answered a read or a raw write without an error.
+    void call_answered(Client& client, std::uint32_t index, const kvproto::Answer& answer, std::int64_t now) {
+        Call& call = *client.call;
+        if (client.writes()) {
+            self()._links.at(client.connection).write_succeeded(now);
+            if (call.kind == CallKind::swap) {
+                const kvproto::Swapped swapped = kvproto::read_swapped(answer.body);
+                call.has_swapped = swapped.has_swapped;
+                found(call.room.front(), swapped.was_absent ? nullptr : &swapped.before);
+            }
+        } else if (call.kind == CallKind::scan) {
+            return scanned(client, index, answer, now);
+        } else if (!client.is_part()) {
+            found(call.room.front(), answer.not_found ? nullptr : &answer.value);
+        } else if (_values.read(answer)) {
+            for (const std::uint32_t row : client.rows) {
+                found(call.room[row], _values.find(call.room[row].key));
+            }
+        } else {
+            return unreadable(client, index, answer, now);
+        }
+        self().finish(client, index, Outcome::ok, {}, {}, now);
+    }
+
+    void call_ended(Client& client, std::uint32_t index, Outcome outcome, std::string_view error,
+                    std::string_view detail) {
+        Call& call = *std::exchange(client.call, nullptr);
+        if (outcome != Outcome::ok) {
+            call.error = error;
+            call.detail = detail;
+        }
+        if (client.transaction != nullptr) {
+            call.transaction.start_ts = client.transaction->start_ts;
+            call.transaction.for_update_ts = client.transaction->for_update_ts;
+        }
+        self()._operations.remove(index);
+        --self()._running;
+        client.wait = Wait::nothing;
+        ++client.turn;
+        _free[client.batch != nullptr].push_back(index);
+        give_back(call, outcome);
+    }
+
+  private:
+    [[nodiscard]] Worker& self() noexcept { return static_cast<Worker&>(*this); }
+
+    void begin_call(Call& call, std::int64_t now) {
+        std::ranges::sort(call.rows(), {}, &CallRow::key);
+        if (call.kind == CallKind::roll_back) {
+            self().unlock(call);
+            return give_back(call, Outcome::ok);
+        }
+        if (call.kind == CallKind::renew) {
+            self().renew_locks(call.transaction, now);
+            return give_back(call, Outcome::ok);
+        }
+        const bool is_transactional = self()._plan.transactions.are_on;
+        const bool is_read = call.kind == CallKind::get || call.kind == CallKind::scan;
+        const std::uint32_t index = free_client(call.count > 1 || (is_transactional && !is_read));
+        Client& client = self()._clients[index];
+        client.call = &call;
+        client.op.kind = kind_of(call);
+        client.times = {call.operation};
+        client.start_ns = client.sent_ns = now;
+        client.deadline_ns = now + self()._plan.timeout_ns;
+        ++self()._running;
+        ++self()._begun;
+        self()._operations.add(index);
+        self().make_fresh(client);
+        if (client.batch != nullptr) {
+            client.batch->begin(call.count);
+            for (std::size_t i = 0; i < call.count; ++i) {
+                client.batch->rows[i].key = call.room[i].key;
+            }
+        }
+        if (is_transactional) {
+            self().resume_transaction(client, index, now);
+        } else {
+            begin_requests(client, index);
+        }
+    }
+
+    /// The drawn operation that takes the same steps.
+    [[nodiscard]] static OpKind kind_of(const Call& call) noexcept {
+        if (call.kind == CallKind::get || call.kind == CallKind::scan) {
+            return call.kind == CallKind::get ? OpKind::read : OpKind::scan;
+        }
+        return call.room.front().change == Change::remove ? OpKind::remove : OpKind::insert;
+    }
+
+    [[nodiscard]] std::uint32_t free_client(bool has_batch) {
+        if (std::vector<std::uint32_t>& free = _free[has_batch]; !free.empty()) {
+            const std::uint32_t index = free.back();
+            free.pop_back();
+            return index;
+        }
+        const auto index = static_cast<std::uint32_t>(self()._clients.size());
+        self()._clients.add();
+        Client& client = self()._clients[index];
+        client.batch = has_batch ? std::make_shared<Batch>() : nullptr;
+        client.transaction = self()._plan.transactions.are_on ? std::make_shared<Transaction>() : nullptr;
+        return index;
+    }
+
+    void give_back(Call& call, Outcome outcome) {
+        call.outcome = static_cast<int>(outcome);
+        _ended.push_back(&call);
+    }
+
+    static void found(CallRow& row, const std::string_view* value) {
+        row.exists = value != nullptr;
+        row.value = row.exists ? *value : std::string_view();
+    }
+
+    void unreadable(Client& client, std::uint32_t index, const kvproto::Answer& answer, std::int64_t now) {
+        kvproto::KeyError error;
+        bool good = true;
+        good = kvproto::each_pair(
+                   answer,
+                   [&](const kvproto::Pair& pair) { good = good && kvproto::read_key_error(pair.error, error); }) &&
+               good;
+        const bool has_text = good && error.kind == kvproto::KeyErrorKind::abort;
+        self().finish(client, index, Outcome::failed, "store_error",
+                      has_text ? error.body : "the answer cannot be read", now);
+    }
+
+    // ---- scans
+
+    /// A reverse scan looks for its Region with a key just below the end of its range; `cut_scan` corrects it.
+    void scan_rest(Client& client, std::uint32_t index) {
+        const Call& call = *client.call;
+        client.key = call.is_reverse ? call.end : call.start;
+        if (call.is_reverse && client.key.back() == '\0') {
+            client.key.pop_back();
+        } else if (call.is_reverse) {
+            client.key.back() = static_cast<char>(client.key.back() - 1);
+            client.key.append(8, '\xFF');
+        }
+        self().next_stage(client, index, Stage::scan);
+    }
+
+    void scanned(Client& client, std::uint32_t index, const kvproto::Answer& answer, std::int64_t now) {
+        Call& call = *client.call;
+        const std::uint64_t full = call.count + page_of(call);
+        bool good = true;
+        good = kvproto::each_pair(answer,
+                                  [&](const kvproto::Pair& pair) {
+                                      good = good && !pair.has_error && pair.key >= call.start && pair.key < call.end;
+                                      call.add({}, pair.key, pair.value, Change::none)->exists = true;
+                                  }) &&
+               good;
+        if (!good) {
+            return unreadable(client, index, answer, now);
+        }
+        if (call.count >= full) {  // the Region may have more
+            call.bound = call.rows().back().key;
+            call.bound.append(call.is_reverse ? 0 : 1, '\0');
+        }
+        (call.is_reverse ? call.end : call.start) = call.bound;
+        if (call.count >= call.limit || call.start >= call.end) {
+            return self().finish(client, index, Outcome::ok, {}, {}, now);
+        }
+        scan_rest(client, index);
+    }
+
+    std::vector<Call*> _taken;
+    std::vector<Call*> _ended;
+    std::array<std::vector<std::uint32_t>, 2> _free;  ///< clients without and with a batch
+    FoundValues _values;
+};
+
+}  // namespace ycsbpy::engine

@@ -1,0 +1,391 @@
+// One connection to a server, with one gRPC stream for requests and responses. Methods that the stream cannot carry
+// are unary calls beside it.
+//
+// All addresses of the server's host are tried in turn. If nothing is received for a while, the connection sends an
+// HTTP/2 PING, and closes if the PING is not answered. `flush`, called once per pass of the event loop, writes all
+// pending data with as few system calls as possible.
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <cstdint>
+#include <limits>
+#include <span>
+#include <string>
+#include <string_view>
+#include <system_error>
+#include <unordered_map>
+#include <utility>
+#include <vector>
+
+#include "network/grpc/call.hpp"
+#include "network/http2/connection.hpp"
+#include "network/loop/link.hpp"
+#include "network/loop/reactor.hpp"
+#include "network/loop/socket.hpp"
+
+namespace ycsbpy::engine {
+
+/// Base class of `StoreConnection` and `TimestampStream`.
+class ServerStream {
+  public:
+    enum class State : std::uint8_t { resolving, connecting, securing, open, lost };
+
+    ServerStream(const ServerStream&) = delete;
+    ServerStream& operator=(const ServerStream&) = delete;
+    virtual ~ServerStream() = default;
+
+    /// Number of requests without a response.
+    [[nodiscard]] virtual std::size_t in_flight() const noexcept = 0;
+
+    [[nodiscard]] int fd() const noexcept { return _link.fd(); }
+    [[nodiscard]] bool is_lost() const noexcept { return _state == State::lost; }
+    /// Whether the TCP connection is being established.
+    [[nodiscard]] bool is_connecting() const noexcept { return _state == State::connecting; }
+    [[nodiscard]] bool is_resolving() const noexcept { return _state == State::resolving; }
+    /// Whether the server has sent its HTTP/2 settings.
+    [[nodiscard]] bool is_ready() const noexcept { return _is_ready; }
+    /// Whether the connection failed or was closed because the server did not respond.
+    [[nodiscard]] bool is_unanswered() const noexcept { return !_is_ready || _is_silent; }
+    /// How many sockets were opened so far. Each new socket must be registered with the reactor.
+    [[nodiscard]] std::uint32_t sockets() const noexcept { return _sockets; }
+    [[nodiscard]] bool is_usable() const noexcept { return _state != State::lost && !_leaving; }
+    [[nodiscard]] const std::string& address() const noexcept { return _address; }
+    /// Why the connection was lost: the name of an error.
+    [[nodiscard]] std::string_view reason() const noexcept { return _reason; }
+    [[nodiscard]] const std::string& detail() const noexcept { return _detail; }
+    [[nodiscard]] bool wants_write() const noexcept { return _wants_write; }
+    /// When data was last received; 0 if never.
+    [[nodiscard]] std::int64_t received_ns() const noexcept { return _received_ns; }
+    /// Since when requests have been in flight without any data received; 0 if that is not the case. Updated by
+    /// `check_responses`.
+    [[nodiscard]] std::int64_t silent_ns() const noexcept { return _silent_ns; }
+
+    /// Whether requests have been in flight for at least a second without any data received. If the connection is
+    /// ready, this includes the time for the answer to a PING.
+    [[nodiscard]] bool is_late(std::int64_t now) const noexcept {
+        return _silent_ns != 0 && now - _silent_ns >= (_is_ready ? kSilentNs : kLateNs);
+    }
+
+    // ---- time
+
+    /// Check whether the server still responds. Call this a few times per second.
+    void check_responses(std::int64_t now) {
+        if (in_flight() == 0) {
+            _silent_ns = 0;
+        } else if (_silent_ns == 0 || _received_ns >= _silent_ns) {
+            _silent_ns = now;
+        }
+        if (_is_ready) {
+            ping_if_silent(now);
+        } else if (_state == State::connecting && now - _dialled_ns >= kConnectNs) {
+            dial_next("it did not accept the connection in time");
+        } else if (_state > State::connecting && now - _dialled_ns >= kReadyNs) {
+            lose("store_unreachable", "it accepted the connection, but does not answer");
+        }
+    }
+
+    // ---- the socket
+
+    /// Connect to the first of these endpoints that accepts the connection.
+    void dial(std::vector<loop::Endpoint> endpoints) {
+        _endpoints = std::move(endpoints);
+        dial_next("the host's name is not known");
+    }
+
+    /// Handle an event of the socket.
+    void event(bool writable, bool readable_now, std::span<std::byte> room, std::int64_t now_ns) {
+        if (_state == State::connecting && writable) {
+            connected();
+        } else if (_state == State::securing) {
+            secure();
+        }
+        if (_state == State::open && readable_now) {
+            readable(room, now_ns);
+        }
+    }
+
+    /// Write all pending data.
+    void flush() {
+        if (_state == State::lost) {
+            return;
+        }
+        prepare();
+        if (_state != State::open) {
+            return;
+        }
+        _wants_write = false;
+        std::array<iovec, 64> places;
+        for (;;) {
+            const std::size_t count = _http2.wants_write() ? _http2.gather(places) : 0;
+            if (count == 0) {
+                if (_link.has_unsent() && _link.write({}) == -2) {
+                    lose("connection_lost", _link.problem("the connection was reset"));
+                }
+                _wants_write = _link.has_unsent();
+                return;
+            }
+            std::size_t all = 0;
+            for (std::size_t i = 0; i < count; ++i) {
+                all += places[i].iov_len;
+            }
+            const auto written = _link.write(std::span(places).first(count));
+            _http2.wrote(written > 0 ? static_cast<std::size_t>(written) : 0);
+            if (written == -2) {
+                lose("connection_lost", _link.problem("the connection was reset"));
+                return;
+            }
+            if (static_cast<std::size_t>(written) < all) {
+                _wants_write = true;
+                return;
+            }
+        }
+    }
+
+    /// Send no new requests. The connection is closed when all requests have a response.
+    void leave() noexcept { _leaving = true; }
+
+    void lose(std::string_view reason, std::string detail) {
+        if (_state == State::lost) {
+            return;
+        }
+        _reason = reason;
+        _detail = std::move(detail);
+        _state = State::lost;
+        _http2.disconnect();
+    }
+
+    // ---- http2::Handler
+
+    void on_settings(const http2::PeerSettings&) {
+        if (!std::exchange(_is_ready, true)) {
+            ready();
+        }
+    }
+    void on_head(http2::StreamRef stream, http2::Fields fields, bool end) {
+        went_on(stream, call_of(stream).on_head(fields, end));
+    }
+    void on_data(http2::StreamRef stream, http2::Bytes data, bool end) {
+        const auto on_message = [&](http2::Bytes message) {
+            if (stream.id != _stream) {
+                _unary[stream.id].answer = http2::as_text(message);
+            } else if (!received(http2::as_text(message))) {
+                _broken = true;
+            }
+        };
+        went_on(stream, call_of(stream).on_data(data, end, on_message));
+    }
+    void on_trailers(http2::StreamRef stream, http2::Fields fields) {
+        went_on(stream, call_of(stream).on_trailers(fields));
+    }
+    void on_closed(http2::StreamRef stream, const http2::Closed& closed) {
+        went_on(stream, call_of(stream).on_closed(closed));
+    }
+    void on_released(std::uint64_t tag, http2::Sent sent) { released(tag, sent); }
+    void on_pong(std::uint64_t) noexcept {}
+    void on_goaway(std::uint32_t, http2::ErrorCode, std::string_view) noexcept { _leaving = true; }
+
+  protected:
+    /// Does not connect yet; see `dial`. Uses TLS if `tls` is not null. The TLS context must outlive the connection.
+    ServerStream(const std::string& address, const loop::TlsContext* tls, std::string_view path)
+        : _http2(http2::Role::client, config(), *this), _address(address), _tls(tls) {
+        _call.start(grpc::CallKind::streaming);
+        _stream = _http2.open(head_of(path), 0);
+    }
+
+    /// Send a message, which must stay unchanged until `released` is called with this tag.
+    void send(http2::Bytes message, std::uint64_t tag) {
+        if (!_http2.send(_stream, message, tag)) {
+            released(tag, http2::Sent::nothing);
+            _broken = true;  // the stream has ended; the next read of the socket tells why
+        }
+    }
+
+    /// Like `send`, as a unary call. `unary_ended` gets the `id`, unless the connection is lost before.
+    void send_unary(std::string_view path, http2::Bytes message, std::uint64_t tag, std::uint64_t id) {
+        const std::uint32_t stream = _http2.open(head_of(path), id);
+        if (stream != 0 && _http2.send(stream, message, tag, true)) {
+            _unary[stream].call.start(grpc::CallKind::unary);
+            return;
+        }
+        released(tag, http2::Sent::nothing);
+        grpc::Status refused;
+        refused.code = grpc::StatusCode::resource_exhausted;
+        refused.message = "the connection takes no more calls; increase tikv.conncount";
+        refused.unprocessed = true;
+        unary_ended(id, refused, {});
+    }
+
+    /// Close the socket after the connection was lost.
+    void close_socket() { _link = loop::Link(); }
+
+  private:
+    static constexpr std::int64_t kSecond = 1'000'000'000;
+    static constexpr std::int64_t kConnectNs = 2 * kSecond;     ///< time limit to connect to one address
+    static constexpr std::int64_t kReadyNs = 5 * kSecond;       ///< also including TLS and the HTTP/2 settings
+    static constexpr std::int64_t kLateNs = 1 * kSecond;        ///< silence before a PING if requests are in flight
+    static constexpr std::int64_t kSilentNs = 3 * kSecond / 2;  ///< the same, and time for the answer to the PING
+    static constexpr std::int64_t kIdleNs = 10 * kSecond;       ///< silence before a PING if no requests are in flight
+    static constexpr std::int64_t kPatienceNs = 3 * kSecond;    ///< time limit for the response to a PING
+
+    /// The server has sent its HTTP/2 settings for the first time.
+    virtual void ready() = 0;
+    /// `send` the requests that are ready. Data is written after it.
+    virtual void prepare() = 0;
+    /// Process a message. Returns false if it is invalid.
+    [[nodiscard]] virtual bool received(std::string_view message) = 0;
+    /// A message passed to `send` is no longer needed.
+    virtual void released(std::uint64_t tag, http2::Sent sent) = 0;
+    /// Whether nobody waits for a response.
+    [[nodiscard]] virtual bool is_idle() const noexcept = 0;
+
+    /// A call of `send_unary` has ended. If its status is OK, it has an answer.
+    virtual void unary_ended(std::uint64_t, const grpc::Status&, std::string_view) {}
+
+    struct Unary {
+        grpc::Call call{std::numeric_limits<std::uint32_t>::max()};
+        std::string answer;
+    };
+
+    [[nodiscard]] http2::hpack::Block head_of(std::string_view path) const {
+        return grpc::request_head({path, _address, "ycsbpy-native", _tls != nullptr});
+    }
+
+    [[nodiscard]] grpc::Call& call_of(http2::StreamRef stream) {
+        return stream.id == _stream ? _call : _unary[stream.id].call;
+    }
+
+    void went_on(http2::StreamRef stream, grpc::Progress progress) {
+        if (stream.id != _stream && progress == grpc::Progress::finished && _state != State::lost) {
+            const auto unary = _unary.extract(stream.id);
+            _http2.reset(stream.id, unary.mapped().call.reset_code());
+            unary_ended(stream.context, unary.mapped().call.status(), unary.mapped().answer);
+        }
+    }
+
+    [[nodiscard]] static http2::Config config() {
+        http2::Config config;
+        config.stream_window = 1U << 30;
+        config.connection_window = 1U << 30;
+        config.max_frame_size = 1U << 20;
+        return config;
+    }
+
+    /// The attempt to connect has succeeded or failed.
+    void connected() {
+        const int error = loop::connect_error(_link.fd());
+        if (error != 0) {
+            dial_next(std::system_category().message(error));
+        } else if (_link.is_plain()) {
+            opened();
+        } else {
+            _state = State::securing;
+            secure();
+        }
+    }
+
+    /// Continue the TLS handshake.
+    void secure() {
+        switch (_link.handshake()) {
+            case loop::TlsSession::Handshake::done:
+                opened();
+                break;
+            case loop::TlsSession::Handshake::failed:
+                lose("tls_failed", _link.problem(""));
+                break;
+            case loop::TlsSession::Handshake::waiting:
+                _wants_write = _link.has_unsent();
+        }
+    }
+
+    void readable(std::span<std::byte> room, std::int64_t now_ns) {
+        for (;;) {
+            const auto count = _link.read(room);
+            if (count == -1) {
+                return;
+            }
+            if (count <= 0) {
+                lose("connection_lost",
+                     count == 0 ? "the server closed the connection" : _link.problem("the connection was reset"));
+                return;
+            }
+            _received_ns = now_ns;
+            if (!_http2.receive(room.first(static_cast<std::size_t>(count)), static_cast<std::uint64_t>(now_ns))) {
+                lose("connection_lost", _http2.failure().reason);
+                return;
+            }
+            if (_call.progress() == grpc::Progress::finished || _broken) {
+                lose("connection_lost", _broken ? std::string("an answer cannot be read") : ended());
+                return;
+            }
+            if (static_cast<std::size_t>(count) < room.size()) {
+                return;
+            }
+        }
+    }
+
+    /// Connect to the next address; `problem` says why the last one failed.
+    void dial_next(std::string problem) {
+        while (_tried != _endpoints.size()) {
+            loop::Fd fd = loop::connect_to(_endpoints[_tried++]);
+            if (fd) {
+                _link = loop::Link(std::move(fd), _tls, loop::split_address(_address).host);
+                ++_sockets;
+                _dialled_ns = loop::now_ns();
+                _state = State::connecting;
+                return;
+            }
+            problem = std::system_category().message(errno);
+        }
+        lose("store_unreachable", std::move(problem));
+    }
+
+    void opened() {
+        _state = State::open;
+        _wants_write = true;
+    }
+
+    void ping_if_silent(std::int64_t now) {
+        if (_leaving && is_idle()) {
+            lose("connection_lost", "it is no longer used");
+        } else if (_pinged_ns > _received_ns) {
+            if (now - _pinged_ns >= kPatienceNs) {
+                _is_silent = true;
+                lose("connection_lost", "the server does not answer any more");
+            }
+        } else if (now - _received_ns >= (in_flight() != 0 ? kLateNs : kIdleNs)) {
+            _http2.ping(0);
+            _pinged_ns = now;
+        }
+    }
+
+    [[nodiscard]] std::string ended() const {
+        return std::string(grpc::name(_call.status().code)) + ": " + _call.status().message;
+    }
+
+    http2::Connection<ServerStream> _http2;
+    std::string _address;
+    const loop::TlsContext* _tls;
+    grpc::Call _call{std::numeric_limits<std::uint32_t>::max()};  ///< stores answer up to 128 requests in one message
+    std::uint32_t _stream = 0;
+    std::unordered_map<std::uint32_t, Unary> _unary;  ///< by their stream
+    std::vector<loop::Endpoint> _endpoints;
+    std::size_t _tried = 0;  ///< number of endpoints tried
+    loop::Link _link;
+    std::uint32_t _sockets = 0;
+    State _state = State::resolving;
+    bool _is_ready = false;
+    bool _leaving = false;
+    bool _broken = false;
+    bool _wants_write = true;
+    std::string_view _reason;
+    std::string _detail;
+    std::int64_t _received_ns = 0;
+    std::int64_t _silent_ns = 0;
+    std::int64_t _dialled_ns = 0;
+    std::int64_t _pinged_ns = 0;
+    bool _is_silent = false;  ///< closed because the server did not respond
+};
+
+}  // namespace ycsbpy::engine

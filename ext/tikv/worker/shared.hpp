@@ -1,0 +1,151 @@
+// State that the threads of a phase on TiKV share: the Regions, and the queues to and from the control plane.
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <iterator>
+#include <limits>
+#include <memory>
+#include <mutex>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "common/generators/operation.hpp"
+#include "common/generators/rng.hpp"
+#include "common/phase/shared_phase.hpp"
+#include "common/recording/samples.hpp"
+#include "network/loop/reactor.hpp"
+#include "network/loop/resolver.hpp"
+#include "network/loop/tls.hpp"
+#include "tikv/regions/region_map.hpp"
+#include "tikv/worker/lock_questions.hpp"
+#include "tikv/worker/plan.hpp"
+#include "tikv/worker/region_questions.hpp"
+
+namespace ycsbpy::engine {
+
+/// The member of PD that gives out timestamps.
+struct PdLeader {
+    std::string address;
+    std::uint64_t cluster_id = 0;
+};
+
+/// Tells threads that PD was asked about these key ranges. The Region map already has the result.
+struct Answered {
+    std::vector<tikv::KeyRange> ranges;                  ///< sorted, without overlaps
+    std::string problem;                                 ///< why PD could not be asked; empty: PD has answered
+    std::shared_ptr<const tikv::RegionSnapshot> result;  ///< the map after PD's answer
+    std::vector<tikv::KeyRange> forgotten;  ///< Regions that clients removed while PD was asked; sorted as well
+
+    /// Whether PD was asked about a key, and has named no leader. The present map cannot tell that: a client that gets
+    /// a Region error may remove the Region at any time after PD has told it.
+    [[nodiscard]] bool has_no_leader_for(std::string_view key) const {
+        return tikv::contains(ranges, key) && !result->locates(key) && !tikv::contains(forgotten, key);
+    }
+};
+
+/// Queue of messages from the control plane to one thread.
+class Inbox {
+  public:
+    void put(std::shared_ptr<const Answered> answered) {
+        {
+            const std::lock_guard lock(_mutex);
+            _answered.push_back(std::move(answered));
+        }
+        _nudge.give();
+    }
+    void put(LockAnswer answer) {
+        {
+            const std::lock_guard lock(_mutex);
+            _lock_answers.push_back(std::move(answer));
+        }
+        _nudge.give();
+    }
+    void nudge() const noexcept { _nudge.give(); }
+
+    [[nodiscard]] std::vector<std::shared_ptr<const Answered>> take() {
+        _nudge.take();
+        const std::lock_guard lock(_mutex);
+        return std::exchange(_answered, {});
+    }
+    [[nodiscard]] std::vector<LockAnswer> take_lock_answers() {
+        const std::lock_guard lock(_mutex);
+        return std::exchange(_lock_answers, {});
+    }
+    [[nodiscard]] int fd() const noexcept { return _nudge.fd(); }
+
+  private:
+    loop::Nudge _nudge;
+    std::mutex _mutex;
+    std::vector<std::shared_ptr<const Answered>> _answered;
+    std::vector<LockAnswer> _lock_answers;
+};
+
+struct Shared final : SharedPhase {
+    /// Throws std::runtime_error if TLS is configured but cannot be set up.
+    explicit Shared(Plan given)
+        : SharedPhase(given),
+          plan(std::move(given)),
+          tls(plan.tls.ca.empty() ? nullptr : std::make_unique<const loop::TlsContext>(plan.tls)),
+          regions(static_cast<std::uint64_t>(plan.timeout_ns / 1'000'000), plan.api_version, plan.keyspace_id,
+                  plan.transactions.are_on, plan.replica_read != ReplicaRead::leader),
+          inboxes(plan.threads) {}
+
+    Plan plan;                                          ///< constant while threads run
+    const std::unique_ptr<const loop::TlsContext> tls;  ///< null: no TLS
+    tikv::RegionMap regions;
+    Questions questions;
+    LockQuestions lock_questions;
+    loop::Resolver resolver;
+    std::vector<Inbox> inboxes;
+
+    /// The next questions for PD. For each store that may be down, they include the key ranges of its Regions.
+    [[nodiscard]] Wanted questions_due(std::int64_t wait_ns) {
+        Wanted wanted = questions.take(wait_ns);
+        regions.take_forgotten();  // PD's answer will be newer
+        const auto snapshot = regions.latest().first;
+        for (const std::uint64_t store_id : wanted.stores) {
+            std::ranges::move(snapshot->led_by(store_id), std::back_inserter(wanted.ranges));
+        }
+        return wanted;
+    }
+
+    /// Tell all threads that these questions were answered. Update the Region map with PD's response first.
+    void answer(Wanted wanted, std::string problem) {
+        questions.answered(wanted);
+        auto result = regions.latest().first;  // taken first, so that all that it lacks is among the forgotten Regions
+        const auto answered = std::make_shared<Answered>(tikv::joined(std::move(wanted.ranges)), std::move(problem),
+                                                         std::move(result), tikv::joined(regions.take_forgotten()));
+        for (Inbox& inbox : std::span(inboxes).first(plan.threads)) {  // there may be fewer threads than inboxes
+            inbox.put(answered);
+        }
+    }
+
+    /// Null if PD's leader is not known yet.
+    [[nodiscard]] std::shared_ptr<const PdLeader> pd_leader() {
+        const std::lock_guard lock(_pd_mutex);
+        return _pd_leader;
+    }
+    void set_pd_leader(PdLeader leader) {
+        const std::lock_guard lock(_pd_mutex);
+        _pd_leader = std::make_shared<const PdLeader>(std::move(leader));
+    }
+
+  private:
+    void wake_threads() noexcept override {
+        for (const Inbox& inbox : inboxes) {
+            inbox.nudge();
+        }
+    }
+
+    std::mutex _pd_mutex;
+    std::shared_ptr<const PdLeader> _pd_leader;
+};
+
+}  // namespace ycsbpy::engine

@@ -1,0 +1,159 @@
+// How a worker handles stores that do not respond: it detects them, reconnects, and redirects waiting requests to new
+// leaders.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "network/loop/clock.hpp"
+#include "tikv/regions/region_map.hpp"
+#include "tikv/regions/verdict.hpp"
+#include "tikv/worker/client.hpp"
+#include "tikv/worker/store_contacts.hpp"
+
+namespace ycsbpy::engine {
+
+/// Base class of `Worker` (CRTP).
+template <class Worker>
+class SilentStores {
+  protected:
+    [[nodiscard]] const StoreContacts& stores() const noexcept { return _stores; }
+
+    /// A store has sent its HTTP/2 settings on a new connection.
+    void store_ready(std::uint64_t store_id, std::int64_t now) { data_received(store_id, now); }
+
+    /// When `check_responses` should be called next.
+    [[nodiscard]] std::int64_t next_check_ns() const noexcept { return _next_check_ns; }
+
+    /// Check which stores do not respond. Does nothing unless `next_check_ns` has passed.
+    void check_responses(std::int64_t now) {
+        if (now < _next_check_ns) {
+            return;
+        }
+        const bool stood_still = _next_check_ns != 0 && now > _next_check_ns + 4 * kCheckNs;
+        _next_check_ns = now + kCheckNs;
+        if (stood_still) {
+            return;  // this thread was delayed: read waiting responses before judging the stores
+        }
+        self()._timestamps.check_responses(now);
+        _stores.forget_waiting();
+        const std::uint32_t oldest = self()._operations.oldest();
+        bool some_are_late =
+            oldest != kNoClient && self()._clients[oldest].deadline_ns - self()._plan.timeout_ns <= now - kLateNs;
+        self()._links.check_responses(now, [&](const auto& connection) {
+            some_are_late = some_are_late || connection.is_late(now);
+            data_received(connection.store_id(), connection.received_ns());
+            if (connection.is_late(now) && !connection.is_lost()) {
+                _stores.waiting(connection.store_id(), connection.address(), connection.silent_ns(),
+                                connection.in_flight());
+            }
+        });
+        if (some_are_late) {
+            look_for_new_leaders(now);
+        }
+        for (const std::uint64_t store_id : _stores.to_retry(now)) {  // also if no operation waits for the store
+            if (const std::string* const address = self()._regions.snapshot()->address(store_id); address != nullptr) {
+                self()._links.probe(store_id, *address);
+            } else {
+                _stores.forget(store_id);  // it was removed from the cluster
+            }
+        }
+    }
+
+    /// Remove lost connections, and retry or fail the requests that were in flight on them.
+    void drain_lost(std::int64_t now) {
+        while (const auto connection = self()._links.take_lost()) {
+            std::vector<std::pair<std::uint32_t, bool>> waiting;
+            connection->drain([&](std::uint32_t client, bool unsent) { waiting.emplace_back(client, unsent); });
+            _stores.data_received(connection->store_id(), connection->received_ns());
+            const std::string_view name = connection->is_ready() ? "connection_lost" : connection->reason();
+            if (!waiting.empty() || connection->is_unanswered()) {
+                const auto first_attempts = std::ranges::count_if(  // an operation is affected only once
+                    waiting, [&](const auto& each) { return self()._clients[each.first].last_error.empty(); });
+                _stores.lost(connection->store_id(), connection->address(), now,
+                             static_cast<std::uint64_t>(first_attempts));
+            }
+            if (connection->is_unanswered()) {  // otherwise, the next connection shows whether the store is reachable
+                self()._shared.questions.suspect_store(connection->store_id());
+                _stores.unreachable(connection->store_id(), now, name, connection->detail());
+            }
+            for (const auto& [index, unsent] : waiting) {
+                const bool is_dead = unsent || !connection->is_ready();
+                self().attempt_failed(self()._clients[index], index, name, connection->detail(),
+                                      {is_dead ? tikv::Proof::attempt_dead : tikv::Proof::nothing, tikv::Next::pause},
+                                      now);
+            }
+        }
+    }
+
+    /// The store that leads the client's Region is unreachable: try to reconnect, and ask PD for a new leader.
+    void wait_for_store(Client& client, std::uint32_t index, const std::string& address) {
+        const std::int64_t now = loop::now_ns();
+        if (client.last_error.empty()) {
+            _stores.count_waiting(client.store_id);
+        }
+        if (_stores.may_retry(client.store_id, now)) {
+            self()._links.probe(client.store_id, address);
+        }
+        self()._shared.questions.suspect_store(client.store_id);
+        ++client.attempts;
+        const auto [name, detail] = _stores.reason(client.store_id);
+        self().attempt_failed(client, index, name, detail, {tikv::Proof::attempt_dead, tikv::Next::pause}, now);
+    }
+
+  private:
+    static constexpr std::int64_t kCheckNs = 250'000'000;
+    static constexpr std::int64_t kLateNs = 1'000'000'000;  ///< a request is late after this time without a response
+
+    void data_received(std::uint64_t store_id, std::int64_t at) {
+        _stores.data_received(store_id, at);
+        self()._shared.questions.store_responded(store_id, at);
+    }
+
+    /// Other stores may lead the Regions of late requests by now. Ask PD, and redirect these requests. A store can be
+    /// late with requests although it answers PINGs and other requests, for example if its disk hangs.
+    void look_for_new_leaders(std::int64_t now) {
+        for (std::uint32_t index = 0; index < self()._clients.size(); ++index) {
+            Client& client = self()._clients[index];
+            if (client.wait != Wait::answer) {
+                continue;
+            }
+            auto& connection = self()._links.at(client.connection);
+            const bool is_silent = connection.is_late(now);
+            if (connection.is_lost() || (!is_silent && now - client.sent_ns < kLateNs)) {
+                continue;  // `drain_lost` handles the requests of lost connections
+            }
+            const std::string_view key = self().whole_key(client);
+            const tikv::CachedRegion* const region = self()._regions.find(key);
+            const bool has_moved = region != nullptr && region->store_id != client.store_id;
+            if (has_moved && !is_silent && !self().may_send_twice(client) &&
+                self()._links.is_writing(client.store_id, now)) {
+                continue;  // a store also answers the writes that it proposed before it lost the leadership
+            }
+            if (is_silent || has_moved) {  // all Regions of the store may have new leaders
+                self()._shared.questions.suspect_store(client.store_id);
+            } else {
+                self().ask_again(key);
+            }
+            if (!has_moved) {
+                continue;
+            }
+            const bool may_be_sent = connection.abandon(client.slot);
+            self().attempt_failed(
+                client, index, "store_silent", "the store did not answer, and another one leads by now",
+                {may_be_sent ? tikv::Proof::nothing : tikv::Proof::attempt_dead, tikv::Next::at_once}, now);
+        }
+    }
+
+    [[nodiscard]] Worker& self() noexcept { return static_cast<Worker&>(*this); }
+
+    StoreContacts _stores;
+    std::int64_t _next_check_ns = 0;
+};
+
+}  // namespace ycsbpy::engine

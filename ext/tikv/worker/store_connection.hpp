@@ -1,0 +1,271 @@
+// One connection to a store, with one BatchCommands stream for requests and responses.
+//
+// Commands are held back until the store has sent its HTTP/2 settings. The kernel accepts connections even for a
+// suspended process, and a write that was sent there could not safely be sent to another store. A command that is
+// abandoned before that is never sent.
+//
+// Commands are appended to an open batch, which is closed and sent at the end of a pass of the event loop. Responses
+// carry the ids of their commands. When the connection is lost, `drain` reports for each command in flight whether the
+// store can have received it.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "tikv/kvproto/answers.hpp"
+#include "tikv/kvproto/commands.hpp"
+#include "tikv/kvproto/swap.hpp"
+#include "tikv/worker/client.hpp"
+#include "tikv/worker/server_stream.hpp"
+
+namespace ycsbpy::engine {
+
+/// `Owner` is `Worker`; the connection calls its `store_ready` and `answered`. A template avoids a virtual call for
+/// each command.
+template <class Owner>
+class StoreConnection final : public ServerStream {
+  public:
+    /// Does not connect yet; see `dial`. Uses TLS if `tls` is not null. The TLS context must outlive the connection.
+    StoreConnection(Owner& owner, std::uint64_t store_id, const std::string& address, const loop::TlsContext* tls)
+        : ServerStream(address, tls, "/tikvpb.Tikv/BatchCommands"), _owner(owner), _store_id(store_id) {}
+
+    [[nodiscard]] std::uint64_t store_id() const noexcept { return _store_id; }
+    /// Number of commands without a response, including abandoned ones.
+    [[nodiscard]] std::size_t in_flight() const noexcept override { return _slots.size() - _free_slots.size(); }
+
+    /// A raw write has succeeded at time `now`.
+    void write_succeeded(std::int64_t now) noexcept { _written_ns = now; }
+    /// Whether a raw write has succeeded in the last seconds.
+    [[nodiscard]] bool is_writing(std::int64_t now) const noexcept { return now - _written_ns < kHungNs; }
+
+    // ---- commands
+
+    /// Whether the open batch has fewer than `fill` commands. False if there is no open batch.
+    [[nodiscard]] bool is_filling(std::size_t fill) const noexcept {
+        return _open != nullptr && !_open->is_swap && _open->ids.size() < fill;
+    }
+
+    /// Reserve a slot for a command of `client` and return the buffer to write the command to. Starts a new batch if
+    /// the open one has `limit` commands.
+    [[nodiscard]] http2::Buffer& command(std::uint32_t client, std::uint32_t& slot, std::uint32_t limit) {
+        if (_open == nullptr) {
+            begin_batch();
+        } else if (_open->ids.size() >= limit || _open->is_swap) {
+            close_batch();
+            begin_batch();
+        }
+        if (_free_slots.empty()) {
+            slot = static_cast<std::uint32_t>(_slots.size());
+            _slots.emplace_back();
+        } else {
+            slot = _free_slots.back();
+            _free_slots.pop_back();
+        }
+        Slot& place = _slots[slot];
+        place.client = client;
+        place.batch = _open->number;
+        _open->ids.push_back(std::uint64_t{place.generation} << kSlotBits | slot);
+        return _open->bytes;
+    }
+
+    /// Like `command`, for a compare-and-swap. It is alone in its batch, which is sent as a unary call.
+    [[nodiscard]] http2::Buffer& swap(std::uint32_t client, std::uint32_t& slot) {
+        http2::Buffer& bytes = command(client, slot, 1);
+        _open->is_swap = true;
+        return bytes;
+    }
+
+    /// Do not send the command in this slot if the store is not ready yet. Otherwise, ignore its response. Returns
+    /// whether the command may have been sent.
+    [[nodiscard]] bool abandon(std::uint32_t slot) noexcept {
+        _slots[slot].client = kNoClient;
+        _has_abandoned = _has_abandoned || !is_ready();
+        return is_ready();
+    }
+
+    /// After the connection was lost: call `on_lost(client, unsent)` for each command in flight that was not abandoned.
+    /// `unsent` is true if the store cannot have received the command.
+    template <class OnLost>
+    void drain(OnLost&& on_lost) {
+        if (_open != nullptr) {
+            _unsent.push_back(_open->number);
+            _open = nullptr;
+        }
+        for (const Batch* const batch : _held) {
+            _unsent.push_back(batch->number);
+        }
+        for (Slot& slot : _slots) {
+            if (slot.client != kNoClient) {
+                const std::uint32_t client = std::exchange(slot.client, kNoClient);
+                const bool unsent = std::find(_unsent.begin(), _unsent.end(), slot.batch) != _unsent.end();
+                on_lost(client, unsent);
+            }
+        }
+        _slots.clear();
+        _free_slots.clear();
+        close_socket();
+    }
+
+  private:
+    static constexpr unsigned kSlotBits = 24;
+    static constexpr std::size_t kKeep = std::size_t{4} << 20;
+    static constexpr std::int64_t kHungNs = 4'000'000'000;  ///< a store's disk hangs if no write succeeds for so long
+
+    struct Slot {
+        std::uint32_t client = kNoClient;
+        std::uint32_t generation = 0;
+        std::uint64_t batch = 0;
+    };
+    struct Batch {
+        http2::Buffer bytes;
+        std::vector<std::uint64_t> ids;
+        std::uint64_t number = 0;
+        std::uint64_t place = 0;
+        bool is_swap = false;
+    };
+
+    // ---- called by the base class
+
+    void ready() override {
+        _owner.store_ready(_store_id, received_ns());
+        if (_has_abandoned) {
+            take_back();
+        }
+    }
+
+    [[nodiscard]] bool is_idle() const noexcept override {
+        return std::ranges::all_of(_slots, [](const Slot& one) { return one.client == kNoClient; });
+    }
+
+    void prepare() override {
+        if (is_ready()) {
+            for (Batch* const batch : std::exchange(_held, {})) {
+                send_batch(*batch);
+            }
+        }
+        if (_open != nullptr) {
+            close_batch();
+        }
+    }
+
+    [[nodiscard]] bool received(std::string_view message) override {
+        return _reader.read(message,
+                            [this](std::uint64_t id, const kvproto::Answer& answer) { take_answer(id, answer); });
+    }
+
+    void released(std::uint64_t tag, http2::Sent sent) override {
+        Batch* const batch = _batches[tag].get();
+        if (sent != http2::Sent::all) {  // a store processes only complete messages
+            _unsent.push_back(batch->number);
+        }
+        batch->bytes.clear();
+        batch->bytes.shrink(kKeep);
+        batch->ids.clear();
+        _free_batches.push_back(tag);
+    }
+
+    void unary_ended(std::uint64_t id, const grpc::Status& status, std::string_view message) override {
+        constexpr auto kSwap = static_cast<std::uint32_t>(kvproto::Command::raw_swap);
+        kvproto::Answer answer;
+        const bool is_ok = status.code == grpc::StatusCode::ok;
+        if (is_ok ? kvproto::read_answer(kSwap, message, answer)
+                  : status.code == grpc::StatusCode::unimplemented && status.origin == grpc::Origin::server) {
+            return take_answer(id, answer);
+        }
+        std::erase(_unsent, _slots[slot_of(id)].batch);
+        if (const std::uint32_t client = free_slot(id); client != kNoClient) {
+            _owner.not_answered(client, is_ok ? "an answer cannot be read" : status.message, status.unprocessed);
+        }
+    }
+
+    // ---- batches
+
+    void send_batch(const Batch& batch) {
+        if (batch.is_swap) {
+            send_unary(kvproto::kSwapPath, batch.bytes.view(), batch.place, batch.ids.front());
+        } else {
+            send(batch.bytes.view(), batch.place);
+        }
+    }
+
+    void begin_batch() {
+        if (_free_batches.empty()) {
+            _free_batches.push_back(_batches.size());
+            _batches.push_back(std::make_unique<Batch>());
+            _batches.back()->place = _batches.size() - 1;
+        }
+        _open = _batches[_free_batches.back()].get();
+        _free_batches.pop_back();
+        _open->number = ++_last_batch;
+        _open->is_swap = false;
+        [[maybe_unused]] std::byte* const prefix = _open->bytes.extend(grpc::kPrefixSize);
+    }
+
+    void close_batch() {
+        Batch* const batch = std::exchange(_open, nullptr);
+        if (!batch->is_swap) {
+            kvproto::commands::close(batch->bytes, batch->ids);
+        }
+        grpc::write_prefix(batch->bytes.data(), static_cast<std::uint32_t>(batch->bytes.size() - grpc::kPrefixSize));
+        if (is_ready()) {
+            send_batch(*batch);
+        } else {
+            _held.push_back(batch);
+        }
+    }
+
+    /// Send none of the held batches, because they contain abandoned commands. The owner sends the others again.
+    void take_back() {
+        for (const Batch* const batch : std::exchange(_held, {})) {
+            released(batch->place, http2::Sent::nothing);
+        }
+        _free_slots.clear();
+        for (const Slot& slot : std::exchange(_slots, {})) {
+            if (slot.client != kNoClient) {
+                _owner.not_sent(slot.client, received_ns());
+            }
+        }
+    }
+
+    [[nodiscard]] static std::uint32_t slot_of(std::uint64_t id) noexcept {
+        return static_cast<std::uint32_t>(id & ((1U << kSlotBits) - 1));
+    }
+
+    /// A command has ended. Returns the client that waits for it, or `kNoClient`.
+    [[nodiscard]] std::uint32_t free_slot(std::uint64_t id) {
+        const std::uint32_t slot = slot_of(id);
+        if (slot >= _slots.size() || _slots[slot].generation != static_cast<std::uint32_t>(id >> kSlotBits)) {
+            return kNoClient;  // not a command in flight
+        }
+        ++_slots[slot].generation;
+        _free_slots.push_back(slot);
+        return std::exchange(_slots[slot].client, kNoClient);
+    }
+
+    void take_answer(std::uint64_t id, const kvproto::Answer& answer) {
+        if (const std::uint32_t client = free_slot(id); client != kNoClient) {
+            _owner.answered(client, answer, received_ns());
+        }
+    }
+
+    Owner& _owner;
+    std::uint64_t _store_id;
+    std::int64_t _written_ns = 0;  ///< when a raw write last succeeded; 0 if none has
+    std::uint64_t _last_batch = 0;
+    Batch* _open = nullptr;
+    std::vector<std::unique_ptr<Batch>> _batches;
+    std::vector<std::uint64_t> _free_batches;
+    std::vector<Batch*> _held;    ///< closed batches that wait for the store's settings
+    bool _has_abandoned = false;  ///< whether commands were abandoned before the store was ready
+    std::vector<std::uint64_t> _unsent;
+    std::vector<Slot> _slots;
+    std::vector<std::uint32_t> _free_slots;
+    kvproto::BatchReader _reader;
+};
+
+}  // namespace ycsbpy::engine

@@ -1,0 +1,173 @@
+// Gets timestamps from PD for the clients of one thread.
+//
+// One request is in flight at a time, and serves all clients that wait when it is sent. A client that begins to wait
+// later is served by the next one. So a timestamp is always newer than everything that had ended when the client asked
+// for it; `transactions.hpp` depends on this.
+//
+// If the connection is lost or PD does not answer, the control plane looks for PD's leader, and the request is
+// repeated. The clients wait until then, or until the time limit of their operations.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "tikv/kvproto/timestamps.hpp"
+#include "tikv/regions/backoff.hpp"
+#include "tikv/worker/connections.hpp"
+#include "tikv/worker/shared.hpp"
+#include "tikv/worker/timestamp_stream.hpp"
+
+namespace ycsbpy::engine {
+
+/// `Owner` is `Worker`; its `timestamp_arrived` is called for each client.
+template <class Owner>
+class Timestamps {
+  public:
+    /// Ids of PD's connections in the reactor start here.
+    static constexpr std::uint64_t kFirstId = std::uint64_t{1} << 32;
+
+    Timestamps(Owner& owner, Shared& shared, loop::Reactor& reactor)
+        : _owner(owner),
+          _shared(shared),
+          _links(*this, reactor, shared.resolver, 1, 1, shared.tls.get(), kFirstId),
+          _chance(SplitMix64{kGolden, kGolden}) {}
+
+    /// The client waits for a timestamp while it has this `turn`.
+    void want(std::uint32_t client, std::uint64_t turn) { _waiting.push_back({client, turn}); }
+
+    /// Connect to PD before the first timestamp is needed.
+    void prepare() {
+        if (const auto pd = _shared.pd_leader(); pd != nullptr) {
+            _links.prepare(kPd, pd->address);
+        }
+        static_cast<void>(_links.flush());
+    }
+    [[nodiscard]] bool is_opening() const { return _links.is_any_opening(); }
+
+    void socket_event(std::uint64_t id, std::uint32_t events) {
+        _links.socket_event(static_cast<std::uint32_t>(id - kFirstId), events);
+    }
+
+    /// Send a request if clients wait and none is in flight.
+    void flush(std::int64_t now) {
+        request(now);
+        while (_links.flush()) {
+            drain_lost(now);
+        }
+    }
+
+    /// When `flush` must be called next, although no event occurs; -1: not at all.
+    [[nodiscard]] std::int64_t next_try_ns() const noexcept {
+        return _asked.empty() && !_waiting.empty() ? _next_try_ns : -1;
+    }
+
+    /// Check whether PD still responds. Call this a few times per second.
+    void check_responses(std::int64_t now) {
+        if (_asked.empty()) {
+            _links.check_responses(now, [](const auto&) {});
+            return;
+        }
+        const std::int64_t waited_ns = now - _asked_ns;
+        if (waited_ns >= kLateNs) {
+            _shared.questions.ask_pd_leader();
+        }
+        const auto pd = _shared.pd_leader();
+        _links.check_responses(now, [&](auto& connection) {
+            const bool is_replaced = connection.address() != pd->address;
+            if (connection.in_flight() != 0 && (is_replaced || waited_ns >= kPatienceNs)) {
+                connection.lose("no_timestamp", is_replaced ? "PD has another leader" : "no answer in time");
+            }
+        });
+    }
+
+    /// Why PD has not answered so far; empty if there was no problem.
+    [[nodiscard]] const std::string& problem() const noexcept { return _problem; }
+
+    void close() { _links.close(); }
+
+    // ---- called by connections
+
+    [[nodiscard]] bool received(std::string_view message, std::int64_t now) {
+        kvproto::Timestamps told;
+        if (!kvproto::read_tso_response(message, told) || told.has_error || told.count != _asked.size() ||
+            told.last < _last + told.count) {
+            return false;
+        }
+        _last = told.last;
+        _failures = 0;
+        _problem.clear();
+        std::swap(_asked, _served);
+        std::uint64_t timestamp = told.last - told.count;
+        for (const Waiting& one : _served) {
+            _owner.timestamp_arrived(one.client, one.turn, ++timestamp, now);
+        }
+        _served.clear();
+        return true;
+    }
+
+  private:
+    static constexpr std::uint64_t kPd = 0;  ///< instead of the id of a store
+    static constexpr std::size_t kMost = 10'000;
+    static constexpr std::int64_t kLateNs = 1'000'000'000;      ///< before PD's leader is looked up again
+    static constexpr std::int64_t kPatienceNs = 3'000'000'000;  ///< before the request is repeated
+
+    struct Waiting {
+        std::uint32_t client;
+        std::uint64_t turn;
+    };
+
+    void request(std::int64_t now) {
+        if (_waiting.empty() || !_asked.empty() || now < _next_try_ns) {
+            return;
+        }
+        const auto pd = _shared.pd_leader();
+        if (pd == nullptr) {
+            failed("the leader of PD is not known", now);
+            return;
+        }
+        const auto first = _waiting.begin();
+        const auto last = first + static_cast<std::ptrdiff_t>(std::min(_waiting.size(), kMost));
+        _asked.assign(first, last);
+        _waiting.erase(first, last);
+        _asked_ns = now;
+        const std::uint32_t number = _links.connection_to(kPd, pd->address);
+        _links.at(number).ask(pd->cluster_id, _asked.size());
+        _links.mark_dirty(number);
+    }
+
+    void drain_lost(std::int64_t now) {
+        while (const auto connection = _links.take_lost()) {
+            if (connection->in_flight() != 0) {
+                _waiting.insert(_waiting.begin(), _asked.begin(), _asked.end());
+                _asked.clear();
+            }
+            failed(connection->address() + ": " + connection->detail(), now);
+        }
+    }
+
+    void failed(std::string problem, std::int64_t now) {
+        _problem = std::move(problem);
+        _next_try_ns = now + tikv::pause_ns(tikv::Pause::region, ++_failures, _chance.next());
+        _shared.questions.ask_pd_leader();
+    }
+
+    Owner& _owner;
+    Shared& _shared;
+    Connections<Timestamps, TimestampStream<Timestamps>> _links;
+    SplitMix64 _chance;
+    std::vector<Waiting> _waiting;
+    std::vector<Waiting> _asked;   ///< those that the request in flight serves
+    std::vector<Waiting> _served;  ///< empty between calls; keeps its memory
+    std::int64_t _asked_ns = 0;
+    std::int64_t _next_try_ns = 0;
+    std::uint64_t _last = 0;
+    std::uint32_t _failures = 0;
+    std::string _problem;
+};
+
+}  // namespace ycsbpy::engine

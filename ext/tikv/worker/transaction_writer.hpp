@@ -1,0 +1,194 @@
+// Writes the requests of transactions. Values are generated directly in the send buffer, as for the raw commands.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "network/http2/buffer.hpp"
+#include "tikv/kvproto/pessimistic.hpp"
+#include "tikv/kvproto/timestamps.hpp"
+#include "tikv/kvproto/transactions.hpp"
+#include "tikv/regions/region_map.hpp"
+#include "tikv/worker/batch.hpp"
+#include "tikv/worker/call_writer.hpp"
+#include "tikv/worker/client.hpp"
+#include "tikv/worker/command_writer.hpp"
+#include "tikv/worker/shared.hpp"
+
+namespace ycsbpy::engine {
+
+/// The state of one client's transaction. For parts of a batch, it is that of the client that the batch belongs to.
+struct Transaction {
+    std::uint64_t start_ts = 0;
+    std::uint64_t commit_ts = 0;
+    std::uint64_t for_update_ts = 0;  ///< of the latest pessimistic lock; 0: there is none
+    std::uint64_t latest_ts = 0;      ///< taken before the prewrite, with `txn.timestamps=2`
+    std::uint64_t renewal_ms = 0;     ///< not 0: the helper only gives the primary's lock this time to live
+    std::string seen_locks;           ///< `resolved_locks` and `committed_locks`, encoded as fields of a Context
+    std::vector<std::uint32_t> rows;  ///< for a batch: the rows to write, one for each key
+    std::size_t primary = 0;          ///< place of the primary in `rows`
+    std::size_t locking = 0;          ///< number of keys in the current request for pessimistic locks
+    std::vector<std::string> keys;    ///< the keys to commit, or to roll back
+    std::vector<std::string> others;  ///< keys for other requests, to commit after `keys`, which have the primary
+    std::uint32_t repeats = 0;        ///< how often the whole transaction was repeated
+    bool has_locks = false;           ///< a prewrite has succeeded
+    bool is_plain = false;            ///< a store has refused one-phase commit and async commit
+    bool may_commit_itself = false;   ///< a prewrite was sent that can commit without another request
+    bool is_committed = false;        ///< by one-phase commit
+    bool may_be_committed = false;    ///< by a prewrite whose answer was lost, although a later one needs a commit
+    bool is_settling = false;         ///< the control plane finds out whether it was committed
+    bool is_helper = false;           ///< commits or rolls back keys in the background
+};
+
+class TransactionWriter {
+  public:
+    TransactionWriter(const Plan& plan, const CommandWriter& rows) : _plan(plan), _rows(rows) {}
+
+    /// Write a read or a prewrite of a client without batches.
+    void write(const Client& client, Transaction& txn, http2::Buffer& out, const tikv::CachedRegion& region) {
+        namespace commands = kvproto::commands;
+        const std::string_view context = with_locks(region.context(), txn);
+        const kvproto::SplitKey key{_plan.key_prefix, client.key};
+        switch (client.stage) {
+            case Stage::read:
+            case Stage::read_for_update:
+                commands::kv_get(out, context, key, txn.start_ts);
+                break;
+            case Stage::scan:
+                if (const Call* const call = client.call) {
+                    commands::kv_scan(out, context, origin_of(*call), page_of(*call), call->bound, txn.start_ts,
+                                      {call->is_reverse, call->is_keys_only});
+                    break;
+                }
+                commands::kv_scan(out, context, {client.key, {}}, client.page(), end_of_scan(region), txn.start_ts);
+                break;
+            case Stage::write:
+                _rows.write_value(client, [&](std::size_t size) {
+                    return prewrite_one(client, txn, out, context, kvproto::MutationOp::put, size);
+                });
+                break;
+            case Stage::remove:
+                prewrite_one(client, txn, out, context, kvproto::MutationOp::remove, 0);
+                break;
+            case Stage::commit:  // see `write_end`
+            case Stage::lock:    // see `PessimisticLocks`
+                break;
+        }
+    }
+
+    /// Write a read or a prewrite of one part of a batch. `start_ns` is when the batch began.
+    void write_part(const Client& part, const Batch& batch, Transaction& txn, std::int64_t start_ns, http2::Buffer& out,
+                    std::string_view region_context) {
+        const std::string_view context = with_locks(region_context, txn);
+        const auto key_of = [&](std::uint32_t row) { return kvproto::SplitKey{_plan.key_prefix, batch.rows[row].key}; };
+        const auto key = [&](std::size_t i) { return key_of(part.rows[i]); };
+        const std::size_t count = part.rows.size();
+        if (!part.writes()) {
+            kvproto::commands::kv_batch_get(out, context, count, key, txn.start_ts);
+            return;
+        }
+        const bool is_all = count == txn.rows.size();
+        const kvproto::Prewrite prewrite = prewrite_of(txn, key_of(txn.rows[txn.primary]), part.sent_ns - start_ns,
+                                                       count, is_all, txn.rows.size() <= kAsyncKeys);
+        const bool has_primary = std::ranges::binary_search(part.rows, txn.rows[txn.primary]);
+        const std::size_t secondaries = prewrite.may_commit_async && has_primary ? txn.rows.size() - 1 : 0;
+        const auto secondary = [&](std::size_t i) { return key_of(txn.rows[i < txn.primary ? i : i + 1]); };
+        const auto write = [&](auto&& op, auto&& size, auto&& value) {
+            kvproto::commands::kv_prewrite(out, context, prewrite, op, count, key, size, value, secondaries, secondary);
+        };
+        if (part.call != nullptr) {
+            const auto row = [&](std::size_t i) -> const CallRow& { return part.call->room[part.rows[i]]; };
+            write([&](std::size_t i) { return static_cast<kvproto::MutationOp>(row(i).change); },
+                  [&](std::size_t i) { return row(i).value.size(); },
+                  [&](std::size_t i, char* place) { return std::ranges::copy(row(i).value, place).out; });
+        } else if (part.stage == Stage::remove) {
+            write(Always{kvproto::MutationOp::remove}, kNoSize, kNoValue);
+        } else {
+            _rows.write_values(
+                part, batch, [&](auto&& size, auto&& value) { write(Always{kvproto::MutationOp::put}, size, value); });
+        }
+    }
+
+    /// Write a commit, a rollback or a heartbeat.
+    static void write_end(const Transaction& txn, http2::Buffer& out, std::string_view context) {
+        if (txn.renewal_ms != 0) {
+            return kvproto::commands::kv_heart_beat(out, context, txn.keys.front(), txn.start_ts, txn.renewal_ms);
+        }
+        if (txn.commit_ts == 0 && txn.for_update_ts != 0) {
+            return kvproto::commands::kv_unlock(out, context, txn.start_ts, txn.for_update_ts, txn.keys);
+        }
+        kvproto::commands::kv_end(out, context, txn.start_ts, txn.commit_ts, txn.keys.size(),
+                                  [&](std::size_t i) { return kvproto::SplitKey{txn.keys[i], {}}; });
+    }
+
+  private:
+    static constexpr std::uint64_t kLockMs = 3000;  ///< others may remove a lock after this time
+    static constexpr std::uint64_t kLongLockMs = 20'000;
+    static constexpr std::uint64_t kCommitMs = 2000;  ///< how far a store may put the time of an async commit ahead
+    static constexpr std::size_t kAsyncKeys = 256;    ///< the primary's lock lists all keys
+    static constexpr auto kNoSize = [](std::size_t) { return std::size_t{0}; };
+    static constexpr auto kNoValue = [](std::size_t, char* out) { return out; };
+
+    struct Always {
+        kvproto::MutationOp op;
+        kvproto::MutationOp operator()(std::size_t) const noexcept { return op; }
+    };
+
+    /// Prewrite one key. Returns where to write its value, which has `size` bytes.
+    char* prewrite_one(const Client& client, Transaction& txn, http2::Buffer& out, std::string_view context,
+                       kvproto::MutationOp op, std::size_t size) const {
+        const kvproto::SplitKey key{_plan.key_prefix, client.key};
+        const kvproto::Prewrite prewrite = prewrite_of(txn, key, client.sent_ns - client.start_ns, 1, true, true);
+        char* value = nullptr;
+        kvproto::commands::kv_prewrite(
+            out, context, prewrite, Always{op}, 1, [&](std::size_t) { return key; }, [&](std::size_t) { return size; },
+            [&](std::size_t, char* place) {
+                value = place;
+                return place + size;
+            },
+            0, [&](std::size_t) { return key; });
+        return value;
+    }
+
+    /// `age_ns` is the time since the operation began. `is_all`: the request has all keys of the transaction.
+    ///
+    /// Other clients get a second timestamp before the prewrite, as the minimum for the commit. It is not needed here,
+    /// because the start timestamp is requested after the operation has begun. Every transaction that had ended before
+    /// that has a commit timestamp of at most the start timestamp, and this one commits later than its start timestamp.
+    /// Transactions that ended after the operation had begun ran at the same time, so any order is right.
+    [[nodiscard]] kvproto::Prewrite prewrite_of(Transaction& txn, const kvproto::SplitKey& primary, std::int64_t age_ns,
+                                                std::size_t count, bool is_all, bool is_small) const noexcept {
+        const std::uint64_t age_ms = static_cast<std::uint64_t>(age_ns) / 1'000'000;
+        kvproto::Prewrite prewrite{primary, txn.start_ts, age_ms + (is_small ? kLockMs : kLongLockMs), count, 0,
+                                   false,   false};
+        prewrite.for_update_ts = txn.for_update_ts;
+        prewrite.latest_ts = txn.latest_ts;
+        prewrite.may_commit_async = _plan.transactions.async_commit && !txn.is_plain && is_small;
+        prewrite.may_commit_at_once = _plan.transactions.one_pc && !txn.is_plain && is_all;
+        if (prewrite.may_commit_async || prewrite.may_commit_at_once) {
+            prewrite.max_commit_ts = txn.start_ts + kvproto::timestamp_of_ms(age_ms + kCommitMs);
+            txn.may_commit_itself = true;
+        }
+        return prewrite;
+    }
+
+    /// Stores refuse a transactional scan that goes beyond its Region.
+    [[nodiscard]] std::string_view end_of_scan(const tikv::CachedRegion& region) const noexcept {
+        return region.end().empty() ? _plan.key_end : std::min<std::string_view>(region.end(), _plan.key_end);
+    }
+
+    /// The Region's context, with the locks that the transaction may ignore.
+    [[nodiscard]] std::string_view with_locks(std::string_view context, const Transaction& txn) {
+        return txn.seen_locks.empty() ? context : _context.assign(context).append(txn.seen_locks);
+    }
+
+    const Plan& _plan;
+    const CommandWriter& _rows;
+    std::string _context;
+};
+
+}  // namespace ycsbpy::engine

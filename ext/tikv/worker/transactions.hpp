@@ -1,0 +1,577 @@
+// How a worker runs an operation, or a batch, as one transaction.
+//
+//     timestamp → reads → prewrite → (timestamp → commit of the primary)
+//
+// A transaction without writes ends after its reads. The last two steps are not needed if the stores agree to a
+// one-phase commit, which needs all keys in one request, or to an async commit. After an async commit, and for the
+// other keys after the primary's, helpers commit the keys while the client continues. A helper is a client of the
+// worker without an operation.
+//
+// A transaction from Python takes the same steps in several calls (`served_calls.hpp`), and may lock its keys first
+// (`pessimistic_locks.hpp`).
+//
+// All requests can be repeated: a store answers a repeated prewrite or commit like the first one. A transaction may
+// have been committed although its last answer is an error or was lost. Then the control plane settles it (`settle`),
+// and the result is only unknown if that fails.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "tikv/kvproto/answers.hpp"
+#include "tikv/kvproto/transactions.hpp"
+#include "tikv/regions/backoff.hpp"
+#include "tikv/regions/verdict.hpp"
+#include "tikv/worker/client.hpp"
+#include "tikv/worker/lock_questions.hpp"
+#include "tikv/worker/timestamps.hpp"
+#include "tikv/worker/transaction_writer.hpp"
+
+namespace ycsbpy::engine {
+
+/// Base class of `Worker` (CRTP). Its functions are only called if transactions are on, except where noted.
+template <class Worker>
+class Transactions {
+  protected:
+    static constexpr std::string_view kWriteConflict = "write_conflict";
+
+    /// Begin the transaction of a client whose operation is ready.
+    void begin_transaction(Client& client, std::uint32_t index) {
+        client.transaction->repeats = 0;
+        begin_anew(client, index);
+    }
+
+    /// Begin a call. The first one of a transaction gets the start timestamp.
+    void resume_transaction(Client& client, std::uint32_t index, std::int64_t now) {
+        CallTransaction& given = client.call->transaction;
+        client.start_ns = given.began_ns = given.began_ns != 0 ? given.began_ns : now;
+        if (given.start_ts == 0) {
+            return begin_transaction(client, index);
+        }
+        reset(*client.transaction);
+        client.transaction->for_update_ts = given.for_update_ts;
+        continue_with(client, index, given.start_ts, now);
+    }
+
+    /// A client that waits for a timestamp got one.
+    void continue_with(Client& client, std::uint32_t index, std::uint64_t timestamp, std::int64_t now) {
+        Transaction& txn = of(client);
+        client.sent_ns = now;
+        if (client.stage == Stage::commit || client.stage == Stage::lock) {
+            (client.stage == Stage::commit ? txn.commit_ts : txn.for_update_ts) = timestamp;
+            self().issue(index);
+            return;
+        }
+        if (txn.start_ts != 0) {
+            txn.latest_ts = timestamp;
+            return self().issue(index);
+        }
+        txn.start_ts = timestamp;
+        if (client.batch != nullptr && client.writes()) {
+            choose_rows(*client.batch, txn);
+            if (client.call != nullptr && client.call->transaction.is_pessimistic) {
+                return self().begin_locks(client, index, now);
+            }
+            self().begin_part(client, index, client.stage, txn.rows);
+        } else if (client.call != nullptr) {
+            self().begin_requests(client, index);
+        } else {
+            self().begin_steps(client, index);
+        }
+    }
+
+    // ---- requests and responses
+
+    /// For `txn.timestamps=2`: if the request is the first prewrite of a fast commit, let it wait for a timestamp.
+    [[nodiscard]] bool takes_latest_timestamp(Client& client, std::uint32_t index) {
+        const bool is_prewrite = client.stage == Stage::write || client.stage == Stage::remove;
+        if (!is_prewrite || of(client).latest_ts != 0 || !(options().one_pc || options().async_commit)) {
+            return false;
+        }
+        want_timestamp(client, index);
+        return true;
+    }
+
+    void write_transactional(const Client& client, http2::Buffer& out, const tikv::CachedRegion& region) {
+        Transaction& txn = of(client);
+        if (client.stage == Stage::commit) {
+            TransactionWriter::write_end(txn, out, region.context());
+        } else if (client.stage == Stage::lock) {
+            self().write_lock(client, out, region);
+        } else if (client.is_part()) {
+            self()._transaction_writer.write_part(client, self().batch_of(client), txn,
+                                                  self()._clients[client.owner].start_ns, out, region.context());
+        } else {
+            self()._transaction_writer.write(client, txn, out, region);
+        }
+    }
+
+    /// One request can only commit the keys in one Region, and not too many. The others are committed by helpers,
+    /// after the primary.
+    void cut_commit(const Client& client, const tikv::CachedRegion& region) {
+        if (client.stage != Stage::commit) {
+            return;
+        }
+        Transaction& txn = *client.transaction;
+        const auto first = std::partition_point(txn.keys.begin(), end_of_request(txn.keys.begin(), txn.keys.end()),
+                                                [&](const auto& key) { return region.contains(key); });
+        const auto place = std::ranges::lower_bound(txn.others, txn.keys.front());
+        txn.others.insert(place, std::make_move_iterator(first), std::make_move_iterator(txn.keys.end()));
+        txn.keys.erase(first, txn.keys.end());
+        if (txn.is_helper) {
+            end_others(txn);
+        }
+    }
+
+    /// A store has answered without a Region error.
+    void transaction_answered(Client& client, std::uint32_t index, const kvproto::Answer& answer, std::int64_t now) {
+        std::string_view error = answer.error;
+        if (!client.writes() && (client.stage == Stage::scan || client.is_part())) {
+            const bool good = kvproto::each_pair(
+                answer, [&](const kvproto::Pair& pair) { error = error.empty() ? pair.error : error; });
+            if (!good) {
+                return self().finish(client, index, Outcome::failed, "bad_row", "the answer cannot be read", now);
+            }
+        }
+        if (!error.empty()) {
+            key_error(client, index, error, now);
+            return;
+        }
+        if (client.stage == Stage::lock) {
+            self().locked(client, index, answer, now);
+        } else if (!client.writes()) {
+            self().succeeded(client, index, answer, now);
+        } else if (client.stage != Stage::commit) {
+            prewritten(client, index, kvproto::read_prewritten(answer.body), now);
+        } else {
+            end_others(*client.transaction);
+            committed(client, index, now);
+        }
+    }
+
+    // ---- the end of operations and of the steps of a batch
+
+    /// All parts of a batch have ended their current step. Returns whether the batch goes on with another one.
+    [[nodiscard]] bool continue_batch(Client& client, std::uint32_t index) {
+        Batch& batch = *client.batch;
+        Transaction& txn = *client.transaction;
+        if (client.op.kind == OpKind::read) {
+            return false;
+        }
+        if (batch.error_of >= Outcome::failed) {  // a transaction is written completely or not at all
+            client.uncertain = batch.error_of == Outcome::unknown;
+            batch.settle_all(batch.error_of);
+            return false;
+        }
+        if (client.writes()) {
+            return commit(client, index);
+        }
+        choose_rows(batch, txn);
+        if (txn.rows.empty()) {
+            return false;
+        }
+        client.stage = Stage::write;
+        self().begin_part(client, index, Stage::write, txn.rows);
+        return true;
+    }
+
+    /// Whether the client's operation has really ended. Otherwise, it goes on: its transaction is repeated after a
+    /// write conflict, or it must be found out whether it was committed.
+    [[nodiscard]] bool is_over(Client& client, std::uint32_t index, Outcome& outcome, std::string_view error,
+                               std::string_view detail, std::int64_t now) {
+        Transaction& txn = *client.transaction;
+        if (txn.is_helper) {
+            release_helper(client, index);
+            return false;
+        }
+        if (outcome == Outcome::failed && client.stage == Stage::commit && txn.may_be_committed && !txn.is_settling) {
+            outcome = Outcome::unknown;
+        }
+        if (outcome == Outcome::unknown && client.stage != Stage::commit && !txn.may_commit_itself) {
+            outcome = Outcome::failed;  // no commit was sent, and none will be
+        }
+        if (outcome == Outcome::unknown && !txn.is_settling && !self()._told_forced) {
+            settle(client, index, error, detail, now);
+            return false;
+        }
+        const bool may_repeat =
+            client.call != nullptr ? client.call->transaction.is_alone : txn.repeats < options().retries;
+        if (outcome == Outcome::failed && error == kWriteConflict && may_repeat && client.deadline_ns > now &&
+            !self()._told_forced) {
+            remove_locks(client);
+            ++txn.repeats;
+            self().make_fresh(client);
+            if (client.batch != nullptr) {
+                client.batch->begin(client.batch->count);
+            }
+            begin_anew(client, index);
+            return false;
+        }
+        if (outcome == Outcome::failed) {
+            remove_locks(client);
+        }
+        if (client.batch != nullptr && client.op.kind != OpKind::read && outcome >= Outcome::failed) {
+            client.batch->settle_all(outcome);
+        }
+        return true;
+    }
+
+    /// Create a helper that commits keys at the transaction's `commit_ts`, or rolls them back if it is 0.
+    void new_helper(const Transaction& txn, std::vector<std::string> keys) {
+        if (self()._told_forced) {
+            return;  // the next client that meets the locks removes them
+        }
+        std::uint32_t index = static_cast<std::uint32_t>(self()._clients.size());
+        if (_free_helpers.empty()) {
+            self()._clients.add();
+            self()._clients[index].transaction = std::make_shared<Transaction>();
+        } else {
+            index = _free_helpers.back();
+            _free_helpers.pop_back();
+        }
+        Client& client = self()._clients[index];
+        self().make_fresh(client);
+        client.stage = Stage::commit;
+        client.key = keys.front().substr(self()._plan.key_prefix.size());
+        client.sent_ns = loop::now_ns();
+        client.deadline_ns = client.sent_ns + self()._plan.timeout_ns;
+        Transaction& helper = *client.transaction;
+        helper.start_ts = txn.start_ts;
+        helper.commit_ts = txn.commit_ts;
+        helper.for_update_ts = txn.for_update_ts;
+        helper.renewal_ms = txn.renewal_ms;
+        helper.keys = std::move(keys);
+        helper.is_helper = true;
+        self()._operations.add(index);
+        ++_helpers;
+        self().issue(index);
+    }
+
+    [[nodiscard]] std::uint64_t helpers() const noexcept { return _helpers; }
+
+    // ---- the control plane
+
+    void take_lock_answers() {
+        const std::int64_t now = loop::now_ns();
+        for (const LockAnswer& answer : self()._shared.inboxes[self()._number].take_lock_answers()) {
+            const std::uint32_t index = answer.ticket.client;
+            Client& client = self()._clients[index];
+            if (client.turn != answer.ticket.turn) {
+                continue;  // the operation has timed out
+            }
+            if (of(client).is_settling) {
+                settled(client, index, answer, now);
+            } else {
+                lock_checked(client, index, answer, now);
+            }
+        }
+    }
+
+    /// Note why an operation has not ended in time if it waits for a timestamp. May be called without transactions.
+    void explain_wait(Client& client) {
+        if (client.wait == Wait::timestamp) {
+            const std::string& problem = self()._timestamps.problem();
+            client.last_error = "pd_unreachable";
+            client.last_detail = problem.empty() ? "PD gave no timestamp in time" : problem;
+        }
+    }
+
+  private:
+    static constexpr std::uint32_t kShortPauses = 4;  ///< before the control plane is asked about a lock
+
+    [[nodiscard]] Worker& self() noexcept { return static_cast<Worker&>(*this); }
+    [[nodiscard]] const TransactionOptions& options() noexcept { return self()._plan.transactions; }
+
+    /// The transaction that the client's request belongs to.
+    [[nodiscard]] Transaction& of(const Client& client) {
+        return *(client.is_part() ? self()._clients[client.owner] : client).transaction;
+    }
+
+    static void reset(Transaction& txn) noexcept {
+        txn.start_ts = txn.commit_ts = txn.for_update_ts = txn.latest_ts = 0;
+        txn.primary = 0;
+        txn.has_locks = false;
+        txn.seen_locks.clear();
+        txn.is_plain = txn.may_commit_itself = txn.is_committed = txn.may_be_committed = txn.is_settling = false;
+    }
+
+    void begin_anew(Client& client, std::uint32_t index) {
+        reset(*client.transaction);
+        want_timestamp(client, index);
+    }
+
+    void want_timestamp(Client& client, std::uint32_t index) {
+        client.wait = Wait::timestamp;
+        self()._timestamps.want(index, ++client.turn);
+    }
+
+    /// The rows that the batch will write. If several rows have the same key, the last one has the result of all.
+    static void choose_rows(const Batch& batch, Transaction& txn) {
+        txn.rows.clear();
+        for (std::uint32_t i = 0; i < batch.count; ++i) {
+            if (batch.rows[i].outcome != Outcome::ok) {
+                continue;
+            }
+            if (!txn.rows.empty() && batch.rows[txn.rows.back()].key == batch.rows[i].key) {
+                txn.rows.back() = i;
+            } else {
+                txn.rows.push_back(i);
+            }
+        }
+    }
+
+    // ---- commits
+
+    void prewritten(Client& client, std::uint32_t index, const kvproto::Prewritten& told, std::int64_t now) {
+        Transaction& txn = of(client);
+        txn.has_locks = true;
+        txn.is_committed = txn.is_committed || told.one_pc_commit_ts != 0;
+        txn.is_plain = txn.is_plain || (told.one_pc_commit_ts == 0 && told.min_commit_ts == 0);
+        txn.commit_ts = std::max(txn.commit_ts, told.min_commit_ts);
+        txn.may_be_committed = txn.may_be_committed || (client.uncertain && txn.may_commit_itself);
+        client.uncertain = false;
+        if (client.is_part() || !commit(client, index)) {
+            self().finish(client, index, Outcome::ok, {}, {}, now);
+        }
+    }
+
+    /// All keys were prewritten. Returns whether the client must commit the transaction; otherwise, it is committed.
+    [[nodiscard]] bool commit(Client& client, std::uint32_t index) {
+        Transaction& txn = *client.transaction;
+        if (txn.is_committed) {
+            return false;
+        }
+        if (!txn.is_plain) {
+            new_helper(txn, keys_of(client));
+            return false;
+        }
+        client.stage = Stage::commit;
+        client.attempts = 0;
+        txn.keys = keys_of(client);
+        const auto primary = txn.keys.begin() + static_cast<std::ptrdiff_t>(txn.primary);
+        txn.others.assign(txn.keys.begin(), primary);
+        txn.keys.erase(txn.keys.begin(), primary);
+        client.key = txn.keys.front().substr(self()._plan.key_prefix.size());
+        want_timestamp(client, index);
+        return true;
+    }
+
+    using KeyPlace = std::vector<std::string>::iterator;
+
+    /// Where the keys end that fit in one commit or rollback. Its log entry has each key several times, and the
+    /// values of up to 255 bytes.
+    [[nodiscard]] static KeyPlace end_of_request(KeyPlace first, KeyPlace last) noexcept {
+        std::size_t bytes = 0;
+        for (std::size_t count = 0; first != last && count < kPartRows && bytes < kPartBytes; ++count) {
+            bytes += (first++)->size();
+        }
+        return first;
+    }
+
+    void end_others(Transaction& txn) {
+        for (KeyPlace first = txn.others.begin(); first != txn.others.end();) {
+            const KeyPlace last = end_of_request(first, txn.others.end());
+            new_helper(txn, {std::make_move_iterator(first), std::make_move_iterator(last)});
+            first = last;
+        }
+        txn.others.clear();
+    }
+
+    /// End the operation of a transaction that was committed. Only rows that did not exist were not written.
+    void committed(Client& client, std::uint32_t index, std::int64_t now) {
+        Outcome outcome = Outcome::ok;
+        client.uncertain = false;  // no earlier attempt can change the data any more
+        if (client.batch != nullptr) {
+            client.batch->uncertain = false;
+            client.batch->settle_all(Outcome::ok);
+            outcome = client.batch->outcome(true);
+        }
+        self().finish(client, index, outcome, {}, {}, now);
+    }
+
+    /// All keys that the transaction writes, sorted, with the table's prefix.
+    [[nodiscard]] std::vector<std::string> keys_of(const Client& client) {
+        if (client.batch == nullptr) {
+            return {self()._plan.key_prefix + client.key};
+        }
+        std::vector<std::string> keys;
+        keys.reserve(client.transaction->rows.size());
+        for (const std::uint32_t row : client.transaction->rows) {
+            keys.push_back(self()._plan.key_prefix + client.batch->rows[row].key);
+        }
+        return keys;
+    }
+
+    /// Remove the locks that a transaction may have left. It was certainly not committed.
+    void remove_locks(const Client& client) {
+        const Transaction& txn = *client.transaction;
+        const bool may_have_locks = txn.has_locks || txn.for_update_ts != 0 || client.uncertain ||
+                                    (client.batch != nullptr && client.batch->uncertain);
+        if (may_have_locks && (client.writes() || client.stage == Stage::lock) && !txn.is_settling) {
+            Transaction end;
+            end.start_ts = txn.start_ts;
+            new_helper(end, keys_of(client));
+        }
+    }
+
+    // ---- helpers
+
+    void release_helper(Client& client, std::uint32_t index) {
+        self()._operations.remove(index);
+        client.wait = Wait::nothing;
+        ++client.turn;
+        --_helpers;
+        _free_helpers.push_back(index);
+    }
+
+    // ---- errors and locks
+
+    void key_error(Client& client, std::uint32_t index, std::string_view bytes, std::int64_t now) {
+        kvproto::KeyError error;
+        if (!kvproto::read_key_error(bytes, error)) {
+            error.kind = kvproto::KeyErrorKind::unknown;
+        }
+        const Transaction& txn = of(client);
+        if (txn.is_helper) {  // others have already removed the lock
+            return self().finish(client, index, Outcome::failed, "txn_aborted", {}, now);
+        }
+        const bool is_prewrite = client.stage == Stage::write || client.stage == Stage::remove;
+        const bool is_newer = is_prewrite && error.lock_ts > txn.start_ts;  // its commit will conflict with this one
+        if (error.kind == kvproto::KeyErrorKind::locked && !is_newer) {
+            return met_lock(client, index, error, now);
+        }
+        if (error.kind == kvproto::KeyErrorKind::commit_ts_expired) {  // a reader has increased the lock's minimum
+            client.uncertain = false;
+            return want_timestamp(client, index);
+        }
+        if (client.stage == Stage::lock && error.kind == kvproto::KeyErrorKind::conflict) {  // lock the newer version
+            note_lock(client);
+            return want_timestamp(client, index);
+        }
+        std::string_view name = kvproto::kKeyErrorNames[static_cast<std::size_t>(error.kind)];
+        std::string detail = "another transaction has written the key in the meantime";
+        if (is_newer) {
+            name = kWriteConflict;
+        } else if (error.kind == kvproto::KeyErrorKind::deadlock) {
+            detail = "transactions wait for each other's locks";
+        } else if (error.kind != kvproto::KeyErrorKind::conflict) {
+            const bool is_text =
+                error.kind == kvproto::KeyErrorKind::retryable || error.kind == kvproto::KeyErrorKind::abort;
+            detail = is_text ? std::string(error.body) : "the transaction cannot be committed";
+        }
+        if (error.kind == kvproto::KeyErrorKind::abort) {
+            const tikv::Meaning meaning = tikv::store_error(error.body);
+            name = meaning.verdict.proof == tikv::Proof::request_refused ? meaning.name : name;
+            if (error.body.find("PessimisticLockNotFound") != std::string_view::npos) {
+                name = "lock_lost";
+                detail = "a store has lost a lock of the transaction, and another one has used the key";
+            }
+        }
+        self()._attempts.add(name);
+        if (client.stage == Stage::commit) {
+            client.uncertain = true;  // others have probably rolled it back; the control plane finds out
+        }
+        self().finish(client, index, client.uncertain ? Outcome::unknown : Outcome::failed, name, detail, now);
+    }
+
+    void note_lock(Client& client) {
+        client.last_error = "locked";
+        client.last_detail = "another transaction has locked the key";
+        self()._attempts.add(client.last_error);
+    }
+
+    /// Most locks exist only for a few milliseconds, so first try again a few times. Then ask the control plane.
+    void met_lock(Client& client, std::uint32_t index, const kvproto::KeyError& error, std::int64_t now) {
+        note_lock(client);
+        if (of(client).start_ts == kLatest) {  // with a timestamp, later locks cannot hold it up too
+            return begin_anew(client, index);
+        }
+        if (client.attempts <= kShortPauses && client.stage != Stage::lock) {  // else the store has waited
+            return pause(client, index, short_pause_ns(client), now);
+        }
+        LockQuestion question;
+        question.start_ts = of(client).start_ts;
+        question.lock = error.body;
+        question.is_write = client.writes() || client.stage == Stage::lock;
+        ask_about(client, index, std::move(question), error.lock_ts);
+    }
+
+    [[nodiscard]] std::int64_t short_pause_ns(const Client& client) {
+        return tikv::pause_ns(tikv::Pause::region, client.attempts, self()._chance.next());
+    }
+    void pause(Client& client, std::uint32_t index, std::int64_t pause_ns, std::int64_t now) {
+        self().set_timer(client, index, std::min(now + pause_ns, client.deadline_ns), Wait::pause);
+    }
+
+    void ask_about(Client& client, std::uint32_t index, LockQuestion question, std::uint64_t lock_ts) {
+        client.wait = Wait::lock;
+        question.ticket = {self()._number, index, ++client.turn, lock_ts};
+        question.deadline_ns = client.deadline_ns;
+        self()._shared.lock_questions.ask(std::move(question));
+    }
+
+    void lock_checked(Client& client, std::uint32_t index, const LockAnswer& answer, std::int64_t now) {
+        constexpr std::uint32_t kResolvedLocks = 13;
+        constexpr std::uint32_t kCommittedLocks = 22;
+        if (answer.state == LockState::ignored || answer.state == LockState::committed) {
+            const std::uint32_t field = answer.state == LockState::ignored ? kResolvedLocks : kCommittedLocks;
+            std::string& locks = of(client).seen_locks;
+            const std::size_t size = locks.size();
+            locks.resize(size + kvproto::number_field_size(field, answer.ticket.lock_ts));
+            kvproto::write_number_field(locks.data() + size, field, answer.ticket.lock_ts);
+        } else if (answer.state == LockState::alive && self().locks_out_of_order(client)) {
+            return self().finish(client, index, Outcome::failed, "deadlock",
+                                 "it waited long for a lock while it held that of a later key", now);
+        } else if (answer.state == LockState::alive) {
+            return pause(client, index, std::min(answer.pause_ns, short_pause_ns(client)), now);
+        } else if (answer.state == LockState::not_found_out) {
+            client.last_detail = answer.problem;
+            return pause(client, index, short_pause_ns(client), now);
+        }
+        client.sent_ns = now;
+        client.attempts = kShortPauses;  // if it meets a lock again, that is another one, probably of the same client
+        self().issue(index);
+    }
+
+    /// Let the control plane find out whether the transaction was committed. The operation gets as much time for this
+    /// as it had at first, so it stays last in the order of deadlines.
+    void settle(Client& client, std::uint32_t index, std::string_view error, std::string_view detail,
+                std::int64_t now) {
+        Transaction& txn = *client.transaction;
+        txn.is_settling = true;
+        client.uncertain = true;
+        client.last_error = error;
+        client.last_detail = std::string(detail);
+        self()._operations.remove(index);
+        client.deadline_ns = now + self()._plan.timeout_ns;
+        self()._operations.add(index);
+        LockQuestion question;
+        question.start_ts = txn.start_ts;
+        question.keys = keys_of(client);
+        question.primary = question.keys[txn.primary];
+        ask_about(client, index, std::move(question), txn.start_ts);
+    }
+
+    void settled(Client& client, std::uint32_t index, const LockAnswer& answer, std::int64_t now) {
+        const std::string_view error = client.last_error;
+        const std::string detail = client.last_detail;
+        if (answer.state == LockState::not_found_out) {
+            self().finish(client, index, Outcome::unknown, error, detail + "; " + answer.problem, now);
+        } else if (answer.commit_ts != 0) {
+            committed(client, index, now);
+        } else {
+            client.uncertain = false;
+            self().finish(client, index, Outcome::failed, error, detail, now);
+        }
+    }
+
+    std::uint64_t _helpers = 0;  ///< number of running helpers
+    std::vector<std::uint32_t> _free_helpers;
+};
+
+}  // namespace ycsbpy::engine

@@ -1,0 +1,446 @@
+// One thread of the engine for TiKV: its connections, its cached Regions, and what an operation does between its begin
+// and its outcome. `ClientLoop` does the rest.
+//
+// Each pass of the loop reads responses and continues their operations, handles messages from the control plane, runs
+// timers, and writes pending requests with about one system call per connection. The loop does not use the Python
+// interpreter.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <memory>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "common/generators/operation_source.hpp"
+#include "common/phase/client_loop.hpp"
+#include "tikv/regions/backoff.hpp"
+#include "tikv/regions/follower_reads.hpp"
+#include "tikv/regions/region_map.hpp"
+#include "tikv/regions/verdict.hpp"
+#include "tikv/worker/batch_parts.hpp"
+#include "tikv/worker/client.hpp"
+#include "tikv/worker/command_writer.hpp"
+#include "tikv/worker/connections.hpp"
+#include "tikv/worker/data_checks.hpp"
+#include "tikv/worker/key_sample.hpp"
+#include "tikv/worker/messages.hpp"
+#include "tikv/worker/pessimistic_locks.hpp"
+#include "tikv/worker/region_search.hpp"
+#include "tikv/worker/request_queue.hpp"
+#include "tikv/worker/row_reads.hpp"
+#include "tikv/worker/served_calls.hpp"
+#include "tikv/worker/shared.hpp"
+#include "tikv/worker/silent_stores.hpp"
+#include "tikv/worker/store_connection.hpp"
+#include "tikv/worker/store_times.hpp"
+#include "tikv/worker/timestamps.hpp"
+#include "tikv/worker/transactions.hpp"
+
+namespace ycsbpy::engine {
+
+/// Its `_clients` are followed by the parts of batches, and by those that commit in the background.
+class Worker final : public ClientLoop<Worker, Client, Shared>,
+                     private BatchParts<Worker>,
+                     private DataChecks<Worker>,
+                     private SilentStores<Worker>,
+                     private RegionSearch<Worker>,
+                     private RequestQueue<Worker>,
+                     private PessimisticLocks<Worker>,
+                     private RowReads<Worker>,
+                     private ServedCalls<Worker>,
+                     private Transactions<Worker> {
+  public:
+    using Connection = StoreConnection<Worker>;
+
+    Worker(Shared& shared, std::uint32_t number, const OperationSource& source, std::uint64_t clients,
+           std::uint32_t connections)
+        : ClientLoop(shared, number, source, shared.plan.calls == nullptr ? clients : 0),
+          _writer(_plan, _source),
+          _transaction_writer(_plan, _writer),
+          _regions(shared.regions),
+          _chance(SplitMix64{mix64(number + 1), kGolden}),
+          _links(*this, _reactor, shared.resolver, connections, clients, shared.tls.get()),
+          _timestamps(*this, shared, _reactor) {
+        _reactor.add(_shared.inboxes[_number].fd(), loop::kReadable, kInbox);
+        for (std::size_t i = 0; i < _clients.size(); ++i) {
+            _clients[i].transaction = _plan.transactions.are_on ? std::make_shared<Transaction>() : nullptr;
+        }
+    }
+
+    /// Connect to the stores that lead Regions before the phase begins, so that the first operations do not have to
+    /// wait. Connections that are not ready at `until` continue during the phase. If the phase begins later, call this
+    /// again every few seconds: it answers the stores' PINGs, and replaces lost connections.
+    void connect(std::int64_t until) override {
+        for (auto events = _reactor.wait(0); !events.empty(); events = _reactor.wait(0)) {
+            handle_events(events);
+            flush_all(loop::now_ns());
+        }
+        const auto known = _regions.snapshot();
+        for (const auto& [store_id, address] : *known->addresses()) {
+            if (!address.empty()) {
+                _links.prepare(store_id, address);
+            }
+        }
+        _timestamps.prepare();
+        for (;;) {
+            flush_all(loop::now_ns());
+            const bool is_opening = _links.is_any_opening() || _timestamps.is_opening();
+            if (!is_opening || _shared.stop.load() != 0 || loop::now_ns() >= until) {
+                return;
+            }
+            handle_events(_reactor.wait(until));
+        }
+    }
+
+    // ---- results; other threads may call these only inside `between_passes`
+
+    [[nodiscard]] StoreCounts& store_counts() noexcept { return _store_counts; }
+    [[nodiscard]] TimeSums& times() noexcept { return _times; }
+    [[nodiscard]] KeySample& key_sample() noexcept { return _key_sample; }
+    using SilentStores<Worker>::stores;
+
+    // ---- called by connections
+
+    using SilentStores<Worker>::store_ready;
+
+    /// The client's command was not sent.
+    void not_sent(std::uint32_t index, std::int64_t now) {
+        _clients[index].sent_ns = now;
+        issue(index);
+    }
+
+    /// The client's unary call has failed, although its connection is not lost.
+    void not_answered(std::uint32_t index, std::string_view detail, bool is_dead) {
+        attempt_failed(_clients[index], index, "call_failed", detail,
+                       {is_dead ? tikv::Proof::attempt_dead : tikv::Proof::nothing, tikv::Next::pause}, loop::now_ns());
+    }
+
+    void answered(std::uint32_t index, const kvproto::Answer& answer, std::int64_t now) {
+        Client& client = _clients[index];
+        const std::int64_t sent_ns = std::exchange(client.sent_ns, now);  // the next request is usually sent at once
+        _times.answered(client.times, answer, sent_ns, now);
+        if (answer.command == 0) {
+            attempt_failed(client, index, "not_supported", "the store does not know this command",
+                           {tikv::Proof::attempt_dead, tikv::Next::give_up}, now);
+        } else if (answer.has_region_error) {
+            region_error(client, index, answer, now);
+        } else if (_plan.transactions.are_on) {
+            _store_counts.answered(client.store_id, now - sent_ns);
+            transaction_answered(client, index, answer, now);
+        } else if (!answer.error.empty()) {
+            const tikv::Meaning error = tikv::store_error(answer.error);
+            attempt_failed(client, index, error.name, answer.error, error.verdict, now);
+        } else {
+            _store_counts.answered(client.store_id, now - sent_ns);
+            succeeded(client, index, answer, now);
+        }
+    }
+
+    void timestamp_arrived(std::uint32_t index, std::uint64_t turn, std::uint64_t timestamp, std::int64_t now) {
+        if (Client& client = _clients[index]; client.turn == turn) {
+            _times.waited_for_timestamp(client.times, client.sent_ns, now);
+            continue_with(client, index, timestamp, now);
+        }
+    }
+
+  private:
+    friend class ClientLoop<Worker, Client, Shared>;
+    friend class BatchParts<Worker>;
+    friend class DataChecks<Worker>;
+    friend class PessimisticLocks<Worker>;
+    friend class RegionSearch<Worker>;
+    friend class RequestQueue<Worker>;
+    friend class RowReads<Worker>;
+    friend class ServedCalls<Worker>;
+    friend class SilentStores<Worker>;
+    friend class Transactions<Worker>;
+
+    static constexpr std::uint64_t kInbox = ~std::uint64_t{0};
+    static constexpr std::uint64_t kCalls = kInbox - 1;
+    static constexpr std::int64_t kLastNs = 2'000'000'000;  ///< time for the next commit in the background
+
+    // ---- the loop
+
+    void starting() {
+        if (_plan.calls != nullptr) {
+            _reactor.add(_plan.calls->sent.fd(), loop::kReadable, kCalls);
+        }
+    }
+
+    [[nodiscard]] bool has_work() const noexcept { return _running != 0 || (_plan.calls != nullptr && !_told_stop); }
+
+    void serve(std::span<const loop::Event> events) {
+        handle_events(events);
+        const std::int64_t now = loop::now_ns();
+        drain_lost(now);
+        run_timers(now);
+        check_responses(now);
+        flush_all(now);
+        return_calls();
+    }
+
+    void wind_up() {
+        wait_for_helpers();
+        _links.close();
+        _timestamps.close();
+    }
+
+    /// Wait for the last commits in the background, as long as they make progress.
+    void wait_for_helpers() {
+        for (std::int64_t until = loop::now_ns() + kLastNs; helpers() != 0 && loop::now_ns() < until;) {
+            const std::uint64_t before = helpers();
+            pass();
+            if (helpers() < before) {
+                until = loop::now_ns() + kLastNs;
+            }
+        }
+    }
+
+    /// Send all queued requests.
+    void flush_all(std::int64_t now) {
+        send_queued();
+        while (_links.flush()) {
+            drain_lost(now);  // this may queue requests again
+            send_queued();
+        }
+        if (_plan.transactions.are_on) {
+            _timestamps.flush(now);
+        }
+    }
+
+    void handle_events(std::span<const loop::Event> events) {
+        for (const loop::Event& event : events) {
+            if (event.data.u64 == kInbox) {
+                take_inbox();
+                take_lock_answers();
+            } else if (event.data.u64 == kCalls) {
+                take_calls();
+            } else if (event.data.u64 == kQueueNews) {
+                queue_has_nudged();
+            } else if (event.data.u64 >= Timestamps<Worker>::kFirstId) {
+                _timestamps.socket_event(event.data.u64, event.events);
+            } else {
+                _links.socket_event(static_cast<std::uint32_t>(event.data.u64), event.events);
+            }
+        }
+    }
+
+    [[nodiscard]] std::int64_t next_look_ns() const noexcept {
+        const std::int64_t next_try = _timestamps.next_try_ns();
+        return next_try >= 0 ? std::min(next_check_ns(), next_try) : next_check_ns();
+    }
+
+    // ---- time
+
+    void stopping() {
+        if (_plan.calls != nullptr) {
+            take_calls();  // the last rollbacks
+        }
+    }
+
+    void timer_rang(Client& client, std::uint32_t index, std::int64_t now) {
+        if (client.wait == Wait::pause && client.deadline_ns > now) {  // otherwise it times out
+            client.sent_ns = now;
+            issue(index);
+        }
+    }
+
+    void interrupt(Client& client, std::uint32_t index, std::int64_t now) {
+        if (client.wait != Wait::parts) {
+            abandon_attempt(client);
+            finish(client, index, outcome_without_answer(client), "interrupted", {}, now);
+        }
+    }
+
+    void timed_out(std::uint32_t index, std::int64_t now) {
+        Client& client = _clients[index];
+        if (client.wait == Wait::parts) {
+            for (const std::uint32_t part : std::vector(client.batch->parts)) {
+                timed_out(part, now);
+            }
+            return;
+        }
+        explain_wait(client);
+        const bool in_flight = client.wait == Wait::answer;
+        if (in_flight) {
+            _store_counts.failed(client.store_id, now - client.sent_ns);
+            ask_again(whole_key(client));  // the Region may have a new leader
+        }
+        if (client.wait == Wait::timestamp) {
+            _times.waited_for_timestamp(client.times, client.sent_ns, now);
+        } else if (client.times.delayed_ns == 0) {
+            _times.failed(client.times, client.sent_ns);
+        }
+        abandon_attempt(client);
+        const std::string_view name = in_flight || client.last_error.empty() ? "timeout" : client.last_error;
+        const std::string detail = in_flight || client.last_error.empty() ? std::string() : client.last_detail;
+        finish(client, index, outcome_without_answer(client), name, detail, now);
+    }
+
+    /// Abandon the current attempt. If it was a write that may have been sent, it remains unknown whether it was
+    /// applied.
+    void abandon_attempt(Client& client) {
+        if (client.wait == Wait::answer && _links.at(client.connection).abandon(client.slot)) {
+            client.uncertain = client.uncertain || client.writes();
+        }
+    }
+
+    [[nodiscard]] static Outcome outcome_without_answer(const Client& client) noexcept {
+        return client.writes() && client.uncertain ? Outcome::unknown : Outcome::failed;
+    }
+
+    // ---- beginning operations
+
+    static void drawn(Batch& batch) { batch.sort(); }
+
+    void begin_operation(Client& client, std::uint32_t index, std::int64_t now) {
+        client.times = {_plan.recorded_kind(client.op)};
+        client.sent_ns = now;
+        make_fresh(client);
+        if (_plan.transactions.are_on) {
+            begin_transaction(client, index);
+        } else {
+            begin_steps(client, index);
+        }
+    }
+
+    /// Send the first requests of an operation.
+    void begin_steps(Client& client, std::uint32_t index) {
+        if (client.batch != nullptr) {
+            begin_parts(client, index);
+            return;
+        }
+        client.key = _source.key_of(client.op, _key_room.data());
+        if (client.stage == Stage::scan) {
+            client.key.insert(0, _plan.key_prefix);
+        }
+        issue(index);
+    }
+
+    void make_fresh(Client& client) const {
+        client.stage = first_stage(client.op.kind);
+        client.uncertain = false;
+        client.read_ns = 0;
+        client.attempts = 0;
+        client.scanned = 0;
+        client.last_error = {};
+        client.last_detail.clear();
+    }
+
+    [[nodiscard]] Stage first_stage(OpKind kind) const noexcept {
+        static constexpr Stage kFirst[kOpKinds] = {Stage::read, Stage::read_for_update, Stage::write, Stage::scan,
+                                                   Stage::read, Stage::remove};
+        return _source.spec().writes_blindly(kind) ? Stage::write : kFirst[static_cast<std::size_t>(kind)];
+    }
+
+    // ---- requests
+
+    /// The client's key with the table's prefix. `room` stores it if necessary.
+    [[nodiscard]] std::string_view whole_key(const Client& client, std::string& room) const {
+        return client.stage == Stage::scan || _plan.key_prefix.empty()
+                   ? client.key
+                   : room.assign(_plan.key_prefix).append(client.key);
+    }
+    /// The same, valid until the next call.
+    [[nodiscard]] std::string_view whole_key(const Client& client) { return whole_key(client, _whole_key); }
+
+    // ---- answers
+
+    /// Whether the client's request may be sent again although an earlier attempt may have been applied.
+    [[nodiscard]] bool may_send_twice(const Client& client) const noexcept {
+        return !client.writes() || _plan.transactions.are_on ||
+               (_plan.repeats_writes && client.op.kind == OpKind::insert);
+    }
+
+    void attempt_failed(Client& client, std::uint32_t index, std::string_view name, std::string_view detail,
+                        tikv::Verdict verdict, std::int64_t now, std::uint64_t named_ms = 0) {
+        _attempts.add(name);
+        if (client.wait != Wait::region) {  // otherwise PD does not know the store
+            _store_counts.failed(client.store_id, client.wait == Wait::answer ? now - client.sent_ns : 0);
+        }
+        _times.failed(client.times, client.sent_ns);
+        client.last_error = name;
+        client.last_detail = detail;
+        if (client.writes() && verdict.proof == tikv::Proof::nothing) {
+            client.uncertain = true;
+        }
+        if (verdict.next == tikv::Next::give_up || (client.uncertain && !may_send_twice(client))) {
+            const bool certain = !client.writes() || !client.uncertain || verdict.proof == tikv::Proof::request_refused;
+            finish(client, index, certain ? Outcome::failed : Outcome::unknown, name, detail, now);
+            return;
+        }
+        if (verdict.next == tikv::Next::at_once) {
+            client.sent_ns = now;
+            issue(index);
+            return;
+        }
+        if (verdict.next == tikv::Next::relocate) {
+            _shared.regions.forget(whole_key(client), client.revision);
+        }
+        const std::uint32_t number = std::max<std::uint32_t>(client.attempts, 1);
+        const std::int64_t pause = verdict.next == tikv::Next::long_pause
+                                       ? tikv::busy_pause_ns(named_ms, number, _chance.next())
+                                       : tikv::pause_ns(tikv::Pause::region, number, _chance.next());
+        set_timer(client, index, std::min(now + pause, client.deadline_ns), Wait::pause);
+    }
+
+    void succeeded(Client& client, std::uint32_t index, const kvproto::Answer& answer, std::int64_t now) {
+        if (client.call != nullptr) {
+            return call_answered(client, index, answer, now);
+        }
+        if (client.is_part() && !client.writes()) {
+            return part_read(client, index, answer, now);
+        }
+        switch (client.stage) {
+            case Stage::read:
+            case Stage::read_for_update:
+                return read_done(client, index, answer, now);
+            case Stage::scan:
+                return scan_done(client, index, answer, now);
+            default:  // a raw write
+                _links.at(client.connection).write_succeeded(now);
+                return finish(client, index, Outcome::ok, {}, {}, now);
+        }
+    }
+
+    void next_stage(Client& client, std::uint32_t index, Stage stage) {
+        client.stage = stage;
+        client.attempts = 0;
+        issue(index);
+    }
+
+    void finish(Client& client, std::uint32_t index, Outcome outcome, std::string_view error, std::string_view detail,
+                std::int64_t now) {
+        if (client.is_part()) {
+            part_done(client, index, outcome, error, detail, now);
+            return;
+        }
+        if (_plan.transactions.are_on && !is_over(client, index, outcome, error, detail, now)) {
+            return;
+        }
+        _times.end_delay(client.times, now);
+        if (client.call != nullptr) {
+            return call_ended(client, index, outcome, error, detail);
+        }
+        log_writes(client, outcome);
+        end_operation(client, index, outcome, error, detail, now);
+    }
+
+    CommandWriter _writer;
+    TransactionWriter _transaction_writer;
+    tikv::RegionReader _regions;
+    SplitMix64 _chance;
+    Connections<Worker> _links;
+    Timestamps<Worker> _timestamps;  ///< only used by transactions, like `_transaction_writer`
+    std::string _whole_key;
+    StoreCounts _store_counts;
+    TimeSums _times;
+    KeySample _key_sample{_number};
+    tikv::FollowerReads _followers{_shared.regions, _plan.replica_read == ReplicaRead::mixed};
+};
+
+}  // namespace ycsbpy::engine
