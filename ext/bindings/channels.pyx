@@ -45,11 +45,11 @@ cdef class Statement:
 
 
 cdef class Channel:
-    """Moves bytes between a link and a codec, and watches the time. A subclass has the codec and the calls."""
+    """Moves bytes between a wire and a codec, and watches the time. A subclass has the codec and the calls."""
 
     cdef readonly str server
     cdef readonly bint is_open
-    cdef object link
+    cdef object wire
     cdef object read
     cdef object write
     cdef int fd
@@ -63,8 +63,8 @@ cdef class Channel:
     cdef object timer
     cdef int64_t timer_ns
 
-    cdef open(self, link, int fd, str server, size_t longest_message):
-        self.link, self.read, self.write = link, link.read, link.write
+    cdef open(self, wire, int fd, str server, size_t longest_message):
+        self.wire, self.read, self.write = wire, wire.read, wire.write
         self.fd = fd
         self.server = server
         self.longest_message = longest_message
@@ -105,7 +105,7 @@ cdef class Channel:
             self.loop.remove_writer(self.fd)
         if self.timer is not None:
             self.timer.cancel()
-        self.link.close()
+        self.wire.close()
         self.fail_calls(error, detail)
 
     @cython.final
@@ -117,7 +117,7 @@ cdef class Channel:
         except RuntimeError as error:
             return self.lose("connection_lost", str(error))
         out.drop_front(taken)
-        cdef bint is_blocked = out.size() != 0 or self.link.has_unsent()
+        cdef bint is_blocked = out.size() != 0 or self.wire.has_unsent()
         if is_blocked and not self.is_blocked:
             self.loop.add_writer(self.fd, self._go_on_sending)
         elif self.is_blocked and not is_blocked:

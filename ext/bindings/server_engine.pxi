@@ -57,7 +57,7 @@ cdef class Tls:
 
 
 @cython.final
-cdef class Link:
+cdef class Wire:
     cdef unique_ptr[CxxWire] _wire
 
     def __cinit__(self, int fd):
@@ -107,9 +107,9 @@ cdef class ServerEngine(PhaseEngine):
     cdef CxxServerEngine* checked(self) except NULL:
         return <CxxServerEngine*> self.phase()
 
-    def add(self, uint32_t thread, uint32_t pool, uint64_t ticket, Link link not None, login):
-        self.checked().add(thread, pool, ticket, dereference(link.checked()), encoded(login))
-        link.close()
+    def add(self, uint32_t thread, uint32_t pool, uint64_t ticket, Wire wire not None, login):
+        self.checked().add(thread, pool, ticket, dereference(wire.checked()), encoded(login))
+        wire.close()
 
     def lost_fd(self):
         return self.checked().lost_fd()

@@ -179,7 +179,7 @@ cdef class SqlChannel(Channel):
     cdef bint is_reversible  # whether the current statement cannot commit anything
     cdef str problem  # why it is closed
 
-    def __init__(self, link, int fd, str server, *, str codec, login, size_t most_prepared, size_t most_bytes, errors):
+    def __init__(self, wire, int fd, str server, *, str codec, login, size_t most_prepared, size_t most_bytes, errors):
         if codec == "postgres":
             self.codec.reset(new PostgresStatements(login[0].encode(), most_prepared))
         else:
@@ -187,7 +187,7 @@ cdef class SqlChannel(Channel):
         self.codec.get().reply.most_bytes = most_bytes
         self.errors = errors
         self.queued = _deque()
-        self.open(link, fd, server, most_bytes)
+        self.open(wire, fd, server, most_bytes)
 
     @property
     def is_busy(self):

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "check.hpp"
-#include "network/loop/link.hpp"
+#include "network/loop/wire.hpp"
 
 using namespace ycsbpy;
 
@@ -126,28 +126,28 @@ void wait_for(int fd, short events) {
     CHECK(::poll(&one, 1, 20'000) == 1);
 }
 
-loop::Link link_to(const std::string& address, const loop::TlsContext& context) {
+loop::Wire wire_to(const std::string& address, const loop::TlsContext& context) {
     return {loop::connect_to(loop::endpoints_of(address).front()), &context, loop::split_address(address).host};
 }
 
 /// Complete the handshake and return its result.
-loop::TlsSession::Handshake shake(loop::Link& link) {
-    wait_for(link.fd(), POLLOUT);
+loop::TlsSession::Handshake shake(loop::Wire& wire) {
+    wait_for(wire.fd(), POLLOUT);
     for (;;) {
-        const auto state = link.handshake();
+        const auto state = wire.handshake();
         if (state != loop::TlsSession::Handshake::waiting) {
             return state;
         }
-        wait_for(link.fd(), POLLIN);
+        wait_for(wire.fd(), POLLIN);
     }
 }
 
 void bytes_come_back(const Identity& who, int version) {
     const Echo echo(who, true, version);
     const loop::TlsContext context({certificate_of(who), {}, {}});
-    loop::Link link = link_to(echo.address(), context);
-    CHECK(link && !link.is_plain());
-    CHECK(shake(link) == loop::TlsSession::Handshake::done);
+    loop::Wire wire = wire_to(echo.address(), context);
+    CHECK(wire && !wire.is_plain());
+    CHECK(shake(wire) == loop::TlsSession::Handshake::done);
     std::string sent(3'000'000, '\0');
     for (std::size_t i = 0; i < sent.size(); ++i) {
         sent[i] = static_cast<char>(i * i >> 7);
@@ -159,15 +159,15 @@ void bytes_come_back(const Identity& who, int version) {
         const std::size_t small = std::min<std::size_t>(9, sent.size() - at);
         const std::size_t large = std::min<std::size_t>(200'000, sent.size() - at - small);
         std::array<iovec, 2> places{{{sent.data() + at, small}, {sent.data() + at + small, large}}};
-        const auto written = link.write(places);
+        const auto written = wire.write(places);
         CHECK(written >= 0);
         at += static_cast<std::size_t>(written);
-        const auto count = link.read(room);
+        const auto count = wire.read(room);
         CHECK(count == -1 || count > 0);
         if (count > 0) {
             back.append(reinterpret_cast<const char*>(room.data()), static_cast<std::size_t>(count));
-        } else if (at == sent.size() && !link.has_unsent()) {
-            wait_for(link.fd(), POLLIN);
+        } else if (at == sent.size() && !wire.has_unsent()) {
+            wait_for(wire.fd(), POLLIN);
         }
     }
     CHECK(back == sent);
@@ -177,9 +177,9 @@ void it_fails(const Identity& who, const Identity& trusted, const std::string& h
               const std::string& words) {
     const Echo echo(who, offers_h2, version);
     const loop::TlsContext context({certificate_of(trusted), {}, {}});
-    loop::Link link = link_to(host + echo.address().substr(echo.address().find(':')), context);
-    CHECK(shake(link) == loop::TlsSession::Handshake::failed);
-    CHECK(link.problem("").find(words) != std::string::npos);
+    loop::Wire wire = wire_to(host + echo.address().substr(echo.address().find(':')), context);
+    CHECK(shake(wire) == loop::TlsSession::Handshake::failed);
+    CHECK(wire.problem("").find(words) != std::string::npos);
 }
 
 void files_that_cannot_be_used(const Identity& one, const Identity& other) {

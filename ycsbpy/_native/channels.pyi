@@ -3,7 +3,7 @@
 from collections.abc import Callable, Generator, Iterable, Sequence
 from typing import Any, Self, final
 
-from ycsbpy._native.engine import Link
+from ycsbpy._native.engine import Wire
 
 class Statement:
     """Counts how often a statement or command was sent, and the time until its answer."""
@@ -84,7 +84,7 @@ class SqlChannel(Channel):
 
     def __init__(
         self,
-        link: Link,
+        wire: Wire,
         fd: int,
         server: str,
         *,
@@ -126,7 +126,7 @@ class RedisChannel(Channel):
     """Sends what is asked in one turn of the event loop with one write. The replies to one exchange may take
     ``seconds`` and have ``most_bytes``. ``errors`` makes the exceptions; see ``drivers/servers/redis/channels.py``."""
 
-    def __init__(self, link: Link, fd: int, server: str, *, seconds: float, most_bytes: int, errors: Any) -> None: ...
+    def __init__(self, wire: Wire, fd: int, server: str, *, seconds: float, most_bytes: int, errors: Any) -> None: ...
     def ask(self, commands: bytes, count: int) -> Exchange:
         """``commands`` are ``count`` packed commands, at least one."""
 

@@ -252,7 +252,7 @@ class Tls:
     def __init__(self, *, ca: bytes, ca_folder: bytes, cert: bytes, key: bytes, check: str, http2: bool) -> None: ...
 
 @final
-class Link:
+class Wire:
     """Owns a connected socket that does not block. No method waits. They raise ``RuntimeError`` if it is lost."""
 
     def __init__(self, fd: int) -> None: ...
@@ -286,7 +286,7 @@ class ServerEngine(PhaseEngine):
         longest_message: int,
         **general: Any,
     ) -> None: ...
-    def add(self, thread: int, pool: int, ticket: int, link: Link, login: Sequence[bytes | str | int]) -> None:
+    def add(self, thread: int, pool: int, ticket: int, wire: Wire, login: Sequence[bytes | str | int]) -> None:
         """Give a connection to a thread. ``ticket`` names it in ``take_lost``."""
 
     def lost_fd(self) -> int:

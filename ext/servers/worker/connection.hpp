@@ -12,37 +12,37 @@
 #include <utility>
 
 #include "network/loop/clock.hpp"
-#include "network/loop/link.hpp"
+#include "network/loop/wire.hpp"
 #include "servers/worker/codec.hpp"
 
 namespace ycsbpy::servers {
 
-/// `result` is what a read or a write of the link has returned.
-[[nodiscard]] inline std::string why_lost(const loop::Link& link, std::ptrdiff_t result) {
-    return result == 0 ? "the server closed the connection" : link.problem("the connection was reset");
+/// `result` is what a read or a write of the wire has returned.
+[[nodiscard]] inline std::string why_lost(const loop::Wire& wire, std::ptrdiff_t result) {
+    return result == 0 ? "the server closed the connection" : wire.problem("the connection was reset");
 }
 
 class Connection {
   public:
-    Connection(loop::Link link, std::unique_ptr<Session> session, std::uint64_t longest_message)
-        : _link(std::move(link)), _session(std::move(session)), _longest_message(longest_message) {}
+    Connection(loop::Wire wire, std::unique_ptr<Session> session, std::uint64_t longest_message)
+        : _wire(std::move(wire)), _session(std::move(session)), _longest_message(longest_message) {}
 
-    [[nodiscard]] int fd() const noexcept { return _link.fd(); }
+    [[nodiscard]] int fd() const noexcept { return _wire.fd(); }
     [[nodiscard]] Session& session() noexcept { return *_session; }
 
     /// Pass what has arrived to the session, and return the time at which it was read. `room` is scratch space.
     std::int64_t receive(std::span<std::byte> room) {
         for (;;) {
-            const std::ptrdiff_t count = _link.read(room);
+            const std::ptrdiff_t count = _wire.read(room);
             const std::int64_t now = loop::now_ns();
             if (count == -1) {
                 return now;
             }
             if (count <= 0) {
-                throw Lost(why_lost(_link, count));
+                throw Lost(why_lost(_wire, count));
             }
             offer(room.first(static_cast<std::size_t>(count)), now);
-            if (_link.is_plain() || static_cast<std::size_t>(count) < room.size()) {
+            if (_wire.is_plain() || static_cast<std::size_t>(count) < room.size()) {
                 return now;  // the reactor reports what is left in the socket, but not what TLS has kept
             }
         }
@@ -52,19 +52,19 @@ class Connection {
     [[nodiscard]] bool send() {
         _session->before_sending();
         Output& out = _session->out;
-        if (out.empty() && !_link.has_unsent()) {
+        if (out.empty() && !_wire.has_unsent()) {
             return false;
         }
         std::array<iovec, 1> place{{{out.data() + _sent, out.size() - _sent}}};
-        const std::ptrdiff_t written = _link.write(place);
+        const std::ptrdiff_t written = _wire.write(place);
         if (written < 0) {
-            throw Lost(why_lost(_link, written));
+            throw Lost(why_lost(_wire, written));
         }
         _sent += static_cast<std::size_t>(written);
         if (_sent >= out.size() - _sent) {  // a shared connection may never send all that it has
             out.drop_front(std::exchange(_sent, 0));
         }
-        return !out.empty() || _link.has_unsent();
+        return !out.empty() || _wire.has_unsent();
     }
 
     // ---- for the worker
@@ -93,7 +93,7 @@ class Connection {
         expect(_rest.size() <= _longest_message, "a message is longer than this workload can need");
     }
 
-    loop::Link _link;
+    loop::Wire _wire;
     std::unique_ptr<Session> _session;
     std::uint64_t _longest_message;
     http2::Buffer _rest;    ///< the beginning of a message

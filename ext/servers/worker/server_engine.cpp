@@ -4,7 +4,7 @@
 #include <stdexcept>
 #include <utility>
 
-#include "network/loop/link.hpp"
+#include "network/loop/wire.hpp"
 #include "servers/worker/server_worker.hpp"
 
 namespace ycsbpy::servers {
@@ -13,46 +13,46 @@ std::shared_ptr<loop::TlsContext> make_tls(const loop::TlsFiles& files, const lo
     return std::make_shared<loop::TlsContext>(files, rules);
 }
 
-Wire::Wire(int fd) : _link(std::make_unique<loop::Link>(loop::Fd(fd), nullptr, std::string())) {}
+Wire::Wire(int fd) : _wire(std::make_unique<loop::Wire>(loop::Fd(fd), nullptr, std::string())) {}
 
 Wire::~Wire() = default;
 
 void Wire::start_tls(const loop::TlsContext& tls, const std::string& host) {
-    _link->start_tls(tls, host);
+    _wire->start_tls(tls, host);
 }
 
 bool Wire::handshake() {
-    const auto state = _link->is_plain() ? loop::TlsSession::Handshake::failed : _link->handshake();
+    const auto state = _wire->is_plain() ? loop::TlsSession::Handshake::failed : _wire->handshake();
     if (state == loop::TlsSession::Handshake::failed) {
-        throw std::runtime_error("TLS failed: " + _link->problem("it was not started"));
+        throw std::runtime_error("TLS failed: " + _wire->problem("it was not started"));
     }
     return state == loop::TlsSession::Handshake::done;
 }
 
 std::string Wire::read(std::size_t count) {
     const auto room = std::make_unique_for_overwrite<char[]>(count);  // most replies are far shorter
-    const std::ptrdiff_t size = _link->read(std::as_writable_bytes(std::span(room.get(), count)));
+    const std::ptrdiff_t size = _wire->read(std::as_writable_bytes(std::span(room.get(), count)));
     if (size == 0 || size == -2) {
-        throw std::runtime_error(why_lost(*_link, size));
+        throw std::runtime_error(why_lost(*_wire, size));
     }
     return {room.get(), size < 0 ? 0 : static_cast<std::size_t>(size)};
 }
 
 std::size_t Wire::write(const std::string& bytes) {
     std::array<iovec, 1> place{{{const_cast<char*>(bytes.data()), bytes.size()}}};
-    const std::ptrdiff_t size = _link->write(place);
+    const std::ptrdiff_t size = _wire->write(place);
     if (size < 0) {
-        throw std::runtime_error(why_lost(*_link, size));
+        throw std::runtime_error(why_lost(*_wire, size));
     }
     return static_cast<std::size_t>(size);
 }
 
 bool Wire::has_unsent() const noexcept {
-    return _link->has_unsent();
+    return _wire->has_unsent();
 }
 
 std::string Wire::peer_certificate() const {
-    return _link->peer_certificate();
+    return _wire->peer_certificate();
 }
 
 struct ServerEngine::Parts {
@@ -79,7 +79,7 @@ ServerEngine::~ServerEngine() {
 }
 
 void ServerEngine::add(std::uint32_t thread, std::uint32_t pool, std::uint64_t ticket, Wire& wire, const Words& login) {
-    _parts->shared.mailboxes.at(thread).put(Arrival{std::exchange(*wire._link, {}), pool, ticket, login});
+    _parts->shared.mailboxes.at(thread).put(Arrival{std::exchange(*wire._wire, {}), pool, ticket, login});
 }
 
 int ServerEngine::lost_fd() const noexcept {

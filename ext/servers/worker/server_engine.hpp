@@ -16,7 +16,7 @@
 #include "servers/worker/words.hpp"
 
 namespace ycsbpy::loop {
-class Link;
+class Wire;
 class TlsContext;
 }  // namespace ycsbpy::loop
 
@@ -50,7 +50,7 @@ class Wire {
 
   private:
     friend class ServerEngine;
-    std::unique_ptr<loop::Link> _link;
+    std::unique_ptr<loop::Wire> _wire;
 };
 
 class ServerEngine final : public engine::PhaseEngine {

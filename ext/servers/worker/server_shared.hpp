@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "common/phase/shared_phase.hpp"
-#include "network/loop/link.hpp"
+#include "network/loop/wire.hpp"
 #include "servers/worker/server_engine.hpp"
 
 namespace ycsbpy::servers {
@@ -43,7 +43,7 @@ class Mailbox {
 
 /// A connection on which Python has logged in.
 struct Arrival {
-    loop::Link link;
+    loop::Wire wire;
     std::uint32_t pool = 0;
     std::uint64_t ticket = 0;
     Words login;

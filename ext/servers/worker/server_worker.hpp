@@ -173,7 +173,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         const std::uint32_t id = _unused_ids.back();
         _unused_ids.pop_back();
         _connections[id] =
-            std::make_unique<Connection>(std::move(arrival.link), _codec->open(arrival.login), _plan.longest_message);
+            std::make_unique<Connection>(std::move(arrival.wire), _codec->open(arrival.login), _plan.longest_message);
         Connection& connection = *_connections[id];
         connection.id = id;
         connection.added_ns = loop::now_ns();

@@ -21,9 +21,9 @@
 
 #include "network/grpc/call.hpp"
 #include "network/http2/connection.hpp"
-#include "network/loop/link.hpp"
 #include "network/loop/reactor.hpp"
 #include "network/loop/socket.hpp"
+#include "network/loop/wire.hpp"
 
 namespace ycsbpy::engine {
 
@@ -39,7 +39,7 @@ class ServerStream {
     /// Number of requests without a response.
     [[nodiscard]] virtual std::size_t in_flight() const noexcept = 0;
 
-    [[nodiscard]] int fd() const noexcept { return _link.fd(); }
+    [[nodiscard]] int fd() const noexcept { return _wire.fd(); }
     [[nodiscard]] bool is_lost() const noexcept { return _state == State::lost; }
     /// Whether the TCP connection is being established.
     [[nodiscard]] bool is_connecting() const noexcept { return _state == State::connecting; }
@@ -120,20 +120,20 @@ class ServerStream {
         for (;;) {
             const std::size_t count = _http2.wants_write() ? _http2.gather(places) : 0;
             if (count == 0) {
-                if (_link.has_unsent() && _link.write({}) == -2) {
-                    lose("connection_lost", _link.problem("the connection was reset"));
+                if (_wire.has_unsent() && _wire.write({}) == -2) {
+                    lose("connection_lost", _wire.problem("the connection was reset"));
                 }
-                _wants_write = _link.has_unsent();
+                _wants_write = _wire.has_unsent();
                 return;
             }
             std::size_t all = 0;
             for (std::size_t i = 0; i < count; ++i) {
                 all += places[i].iov_len;
             }
-            const auto written = _link.write(std::span(places).first(count));
+            const auto written = _wire.write(std::span(places).first(count));
             _http2.wrote(written > 0 ? static_cast<std::size_t>(written) : 0);
             if (written == -2) {
-                lose("connection_lost", _link.problem("the connection was reset"));
+                lose("connection_lost", _wire.problem("the connection was reset"));
                 return;
             }
             if (static_cast<std::size_t>(written) < all) {
@@ -218,7 +218,7 @@ class ServerStream {
     }
 
     /// Close the socket after the connection was lost.
-    void close_socket() { _link = loop::Link(); }
+    void close_socket() { _wire = loop::Wire(); }
 
   private:
     static constexpr std::int64_t kSecond = 1'000'000'000;
@@ -274,10 +274,10 @@ class ServerStream {
 
     /// The attempt to connect has succeeded or failed.
     void connected() {
-        const int error = loop::connect_error(_link.fd());
+        const int error = loop::connect_error(_wire.fd());
         if (error != 0) {
             dial_next(std::system_category().message(error));
-        } else if (_link.is_plain()) {
+        } else if (_wire.is_plain()) {
             opened();
         } else {
             _state = State::securing;
@@ -287,27 +287,27 @@ class ServerStream {
 
     /// Continue the TLS handshake.
     void secure() {
-        switch (_link.handshake()) {
+        switch (_wire.handshake()) {
             case loop::TlsSession::Handshake::done:
                 opened();
                 break;
             case loop::TlsSession::Handshake::failed:
-                lose("tls_failed", _link.problem(""));
+                lose("tls_failed", _wire.problem(""));
                 break;
             case loop::TlsSession::Handshake::waiting:
-                _wants_write = _link.has_unsent();
+                _wants_write = _wire.has_unsent();
         }
     }
 
     void readable(std::span<std::byte> room, std::int64_t now_ns) {
         for (;;) {
-            const auto count = _link.read(room);
+            const auto count = _wire.read(room);
             if (count == -1) {
                 return;
             }
             if (count <= 0) {
                 lose("connection_lost",
-                     count == 0 ? "the server closed the connection" : _link.problem("the connection was reset"));
+                     count == 0 ? "the server closed the connection" : _wire.problem("the connection was reset"));
                 return;
             }
             _received_ns = now_ns;
@@ -330,7 +330,7 @@ class ServerStream {
         while (_tried != _endpoints.size()) {
             loop::Fd fd = loop::connect_to(_endpoints[_tried++]);
             if (fd) {
-                _link = loop::Link(std::move(fd), _tls, loop::split_address(_address).host);
+                _wire = loop::Wire(std::move(fd), _tls, loop::split_address(_address).host);
                 ++_sockets;
                 _dialled_ns = loop::now_ns();
                 _state = State::connecting;
@@ -372,7 +372,7 @@ class ServerStream {
     std::unordered_map<std::uint32_t, Unary> _unary;  ///< by their stream
     std::vector<loop::Endpoint> _endpoints;
     std::size_t _tried = 0;  ///< number of endpoints tried
-    loop::Link _link;
+    loop::Wire _wire;
     std::uint32_t _sockets = 0;
     State _state = State::resolving;
     bool _is_ready = false;

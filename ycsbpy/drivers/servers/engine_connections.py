@@ -168,7 +168,7 @@ class EngineConnections(NativeEngine):
             rounds_before = self._server.renewals.rounds
             login = await self._server.logged_in(wire, slot.pool, slot.number)
             slot.server, slot.rounds_before, slot.is_outdated = self._server.server_of(wire), rounds_before, False
-            self.engine.add(slot.thread, slot.pool, slot.ticket, wire.link, login)
+            self.engine.add(slot.thread, slot.pool, slot.ticket, wire.native, login)
         slot.is_open = True
 
     def _take_lost(self) -> None:

@@ -7,7 +7,7 @@ import socket
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy._native.engine import HAS_TLS, Link
+from ycsbpy._native import engine
 from ycsbpy.drivers.native_path import NeedsPythonError
 from ycsbpy.drivers.servers.settings import address_text
 
@@ -24,7 +24,7 @@ _LONGEST_MESSAGE = 1 << 20
 class Wire:
     """Its methods raise ``OSError``, and have no time limit of their own."""
 
-    link: Link
+    native: engine.Wire
 
     def __init__(self) -> None:
         self.address = ""
@@ -52,16 +52,16 @@ class Wire:
         await self._connect(last[0], last[4])
 
     async def start_tls(self, context: TlsContext, host: str, *, http2: bool = False) -> None:
-        if not HAS_TLS:
+        if not engine.HAS_TLS:
             raise NeedsPythonError("the engine was built without OpenSSL, so it has no TLS")
         with _as_os_error():
-            self.link.start_tls(context.for_engine(http2=http2), host)
-            while not self.link.handshake():
-                await self._ready(to_write=self.link.has_unsent())
+            self.native.start_tls(context.for_engine(http2=http2), host)
+            while not self.native.handshake():
+                await self._ready(to_write=self.native.has_unsent())
 
     async def send(self, data: bytes) -> None:
         with _as_os_error():
-            while (data := data[self.link.write(data) :]) or self.link.has_unsent():
+            while (data := data[self.native.write(data) :]) or self.native.has_unsent():
                 await self._ready(to_write=True)
 
     async def receive(self, count: int) -> bytes:
@@ -71,14 +71,14 @@ class Wire:
         data = b""
         with _as_os_error():
             while len(data) < count:
-                if not (more := self.link.read(count - len(data))):
+                if not (more := self.native.read(count - len(data))):
                     await self._ready(to_write=False)
                 data += more
         return data
 
     def close(self) -> None:
         if self._fd >= 0:
-            self.link.close()
+            self.native.close()
             self._fd = -1
 
     async def _connect(self, family: int, place: Any) -> None:
@@ -89,7 +89,7 @@ class Wire:
                 own.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             await asyncio.get_running_loop().sock_connect(own, place)
             self._fd = own.detach()
-        self.link = Link(self._fd)
+        self.native = engine.Wire(self._fd)
 
     async def _ready(self, *, to_write: bool) -> None:
         loop, is_ready = asyncio.get_running_loop(), asyncio.Event()

@@ -71,7 +71,7 @@ class _Channels(Connector[RedisChannel]):
         try:
             await log_in(wire, self._connector)
             return RedisChannel(
-                wire.link, wire.fd, self.place, seconds=self._call_seconds, most_bytes=_MOST_BYTES, errors=self
+                wire.native, wire.fd, self.place, seconds=self._call_seconds, most_bytes=_MOST_BYTES, errors=self
             )
         except BaseException:
             wire.close()

@@ -50,7 +50,7 @@ class Channels(Connector[SqlChannel]):
         try:
             login = await self._path.logged_in(wire, 0, next(self._numbers))
             return SqlChannel(
-                wire.link,
+                wire.native,
                 wire.fd,
                 self._path.server_of(wire),
                 codec=self._path.codec,

@@ -322,7 +322,7 @@ class PostgresPath(SqlPath):
                 raise NeedsPythonError(f"the engine's TLS cannot honour {settings.beyond_engine}")
             handshake = Handshake(wire, settings, attempt)
             request = await handshake.begin()
-            await handshake.authenticate(request, wire.link.peer_certificate)
+            await handshake.authenticate(request, wire.native.peer_certificate)
             await handshake.finish()
 
         with reading_the_leader() if self._is_check else nullcontext():
