@@ -89,8 +89,10 @@ struct Endpoint {
     return getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &size) == 0 ? error : errno;
 }
 
-/// Returns the number of bytes read, 0 at the end of the stream, -1 if no data is available, -2 if the connection is
-/// lost.
+/// What a read or a write returns instead of a number of bytes.
+inline constexpr std::ptrdiff_t kNothingYet = -1, kConnectionLost = -2;
+
+/// Returns the number of bytes read, 0 at the end of the stream, `kNothingYet` or `kConnectionLost`.
 [[nodiscard]] inline std::ptrdiff_t read_some(int fd, std::span<std::byte> room) noexcept {
     for (;;) {
         const auto count = ::recv(fd, room.data(), room.size(), 0);
@@ -98,12 +100,12 @@ struct Endpoint {
             return count;
         }
         if (errno != EINTR) {
-            return errno == EAGAIN || errno == EWOULDBLOCK ? -1 : -2;
+            return errno == EAGAIN || errno == EWOULDBLOCK ? kNothingYet : kConnectionLost;
         }
     }
 }
 
-/// Returns the number of bytes written, 0 if the socket's buffer is full, -2 if the connection is lost.
+/// Returns the number of bytes written, 0 if the socket's buffer is full, or `kConnectionLost`.
 [[nodiscard]] inline std::ptrdiff_t write_some(int fd, std::span<iovec> places) noexcept {
     msghdr message{};
     message.msg_iov = places.data();
@@ -116,7 +118,7 @@ struct Endpoint {
             return count;
         }
         if (errno != EINTR) {
-            return errno == EAGAIN || errno == EWOULDBLOCK ? 0 : -2;
+            return errno == EAGAIN || errno == EWOULDBLOCK ? 0 : kConnectionLost;
         }
     }
 }

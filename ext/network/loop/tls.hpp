@@ -186,7 +186,7 @@ class TlsSession {
                                                     : fail("the server does not offer HTTP/2 by ALPN");
             }
             const std::ptrdiff_t count = pull(fd);
-            if (count == -1) {
+            if (count == kNothingYet) {
                 return Handshake::waiting;
             }
             if (count <= 0) {
@@ -209,14 +209,14 @@ class TlsSession {
             std::ptrdiff_t pulled = 0;
             switch (SSL_get_error(_ssl.get(), 0)) {
                 case SSL_ERROR_WANT_READ:
-                    pulled = is_drained && filled != 0 ? -1 : pull(fd);
+                    pulled = is_drained && filled != 0 ? kNothingYet : pull(fd);
                     is_drained = pulled < static_cast<std::ptrdiff_t>(kPulled);
                     break;
                 case SSL_ERROR_ZERO_RETURN:
                     break;
                 default:
                     _problem = detail::openssl_error("the TLS connection broke");
-                    pulled = -2;
+                    pulled = kConnectionLost;
             }
             if (pulled <= 0) {
                 return filled != 0 ? static_cast<std::ptrdiff_t>(filled) : pulled;
@@ -253,7 +253,7 @@ class TlsSession {
             }
             taken += count;
         }
-        return taken != 0 ? static_cast<std::ptrdiff_t>(taken) : -2;
+        return taken != 0 ? static_cast<std::ptrdiff_t>(taken) : kConnectionLost;
     }
 
     /// Whether encrypted data waits for the socket.
@@ -362,8 +362,8 @@ class TlsSession {
 
     TlsSession(const TlsContext&, const std::string&) {}
     [[nodiscard]] Handshake handshake(int) { return Handshake::failed; }
-    [[nodiscard]] std::ptrdiff_t read(int, std::span<std::byte>) { return -2; }
-    [[nodiscard]] std::ptrdiff_t write(int, std::span<const iovec>) { return -2; }
+    [[nodiscard]] std::ptrdiff_t read(int, std::span<std::byte>) { return kConnectionLost; }
+    [[nodiscard]] std::ptrdiff_t write(int, std::span<const iovec>) { return kConnectionLost; }
     [[nodiscard]] bool has_unsent() const noexcept { return false; }
     [[nodiscard]] std::string peer_certificate() const { return {}; }
     [[nodiscard]] const std::string& problem() const noexcept { return _problem; }

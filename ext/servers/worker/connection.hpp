@@ -35,7 +35,7 @@ class Connection {
         for (;;) {
             const std::ptrdiff_t count = _wire.read(room);
             const std::int64_t now = loop::now_ns();
-            if (count == -1) {
+            if (count == loop::kNothingYet) {
                 return now;
             }
             if (count <= 0) {

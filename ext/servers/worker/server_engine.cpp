@@ -32,7 +32,7 @@ bool Wire::handshake() {
 std::string Wire::read(std::size_t count) {
     const auto room = std::make_unique_for_overwrite<char[]>(count);  // most replies are far shorter
     const std::ptrdiff_t size = _wire->read(std::as_writable_bytes(std::span(room.get(), count)));
-    if (size == 0 || size == -2) {
+    if (size == 0 || size == loop::kConnectionLost) {
         throw std::runtime_error(why_lost(*_wire, size));
     }
     return {room.get(), size < 0 ? 0 : static_cast<std::size_t>(size)};

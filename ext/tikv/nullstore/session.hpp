@@ -78,7 +78,7 @@ class Session {
         const std::uint64_t before = _counts.commands;
         for (;;) {
             const auto count = loop::read_some(_fd.get(), room);
-            if (count == -1) {
+            if (count == loop::kNothingYet) {
                 break;
             }
             if (count <= 0) {
@@ -257,7 +257,7 @@ class Session {
             const std::size_t done = written > 0 ? static_cast<std::size_t>(written) : 0;
             _counts.bytes_out += done;
             _http2.wrote(done);
-            if (written == -2) {
+            if (written == loop::kConnectionLost) {
                 return false;
             }
             if (done < all) {

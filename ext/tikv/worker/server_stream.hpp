@@ -120,7 +120,7 @@ class ServerStream {
         for (;;) {
             const std::size_t count = _http2.wants_write() ? _http2.gather(places) : 0;
             if (count == 0) {
-                if (_wire.has_unsent() && _wire.write({}) == -2) {
+                if (_wire.has_unsent() && _wire.write({}) == loop::kConnectionLost) {
                     lose("connection_lost", _wire.problem("the connection was reset"));
                 }
                 _wants_write = _wire.has_unsent();
@@ -132,7 +132,7 @@ class ServerStream {
             }
             const auto written = _wire.write(std::span(places).first(count));
             _http2.wrote(written > 0 ? static_cast<std::size_t>(written) : 0);
-            if (written == -2) {
+            if (written == loop::kConnectionLost) {
                 lose("connection_lost", _wire.problem("the connection was reset"));
                 return;
             }
@@ -302,7 +302,7 @@ class ServerStream {
     void readable(std::span<std::byte> room, std::int64_t now_ns) {
         for (;;) {
             const auto count = _wire.read(room);
-            if (count == -1) {
+            if (count == loop::kNothingYet) {
                 return;
             }
             if (count <= 0) {
