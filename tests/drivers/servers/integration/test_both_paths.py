@@ -60,6 +60,7 @@ def remove(server, table, numbers):
     batches={"batch.size": 7, "readallfields": False},
     blind_batches={"batch.size": 7, "blindupdates": True},
 )
+@pytest.mark.sanitized
 def test_one_seed_gives_the_same_outcomes_and_the_same_table(server, table, settings):
     scans = {"scanproportion": 1, "maxscanlength": 5} if server.scans and "batch.size" not in settings else {}
     outcomes, tables = [], []
@@ -123,6 +124,7 @@ def test_latencies_include_the_delay_of_a_proxy_and_the_wait_for_a_client(server
 
 
 @without_redis_cluster
+@pytest.mark.sanitized
 def test_a_reply_that_is_not_understood_is_no_success_and_costs_its_connection(server, table, proxied):
     proxy, through = proxied
     work(ycsbpy.load, server, table, "native")

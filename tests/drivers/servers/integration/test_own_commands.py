@@ -30,6 +30,7 @@ def failure_of(server, function, **properties):
 
 
 @on_both
+@pytest.mark.sanitized
 def test_replies_are_bytes_numbers_lists_and_none(server, table):
     large = bytes(range(256)) * 5000
 

@@ -37,6 +37,7 @@ def outcome_of(summary):
     return {"ok": counts.ok, "failed": counts.failed, "unknown": counts.unknown}
 
 
+@pytest.mark.sanitized
 def test_values_come_back_alike_on_both_servers(server, table):
     is_mysql = server.database == "mysql"
     text, data, moment = (
@@ -154,6 +155,7 @@ def test_a_transaction_that_is_left_open_fails_and_reaches_no_other_operation(se
 
 
 @pytest.mark.parametrize(("transaction", "outcome"), [(True, "failed"), (False, "unknown")])
+@pytest.mark.sanitized
 def test_a_lost_connection_is_unknown_only_if_something_may_be_committed(server, counters, transaction, outcome):
     scenario = ycsbpy.Scenario("lost")
 
