@@ -14,7 +14,7 @@ from ycsbpy.version import __version__
 
 __all__ = ["NATIVE", "NativeModule", "native_modules", "version_lines"]
 
-NATIVE = ("workload", "recording", "engine", "calls", "nullstore")
+NATIVE = ("workload", "recording", "engine", "calls", "channels", "nullstore")
 
 _COMPILER = re.compile(rb"GCC: \([^)\0]{1,80}\) ([0-9.]+)|((?:Apple )?clang version [0-9.]+)")
 _FOLDER = Path(__file__).resolve().parents[1] / "_native"

@@ -68,7 +68,7 @@ def check_driver(job: Job, driver: DriverBase, intent: Intent) -> None:
     _check_limits(job, capabilities.data_limits)
     workload._ycsbpy_check_driver(driver)  # noqa: SLF001  ours
     if (
-        intent.loads
+        (intent.loads or "keys" not in capabilities.scenario_calls)
         and isinstance(workload, ScenarioWorkload)
         and not capabilities.needs_tikv
         and capabilities.keeps_data

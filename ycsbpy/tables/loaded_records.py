@@ -16,6 +16,7 @@ from ycsbpy.tables.deleted_records import deletes
 from ycsbpy.tables.insert_position import SAMPLE, exist, missing_share
 from ycsbpy.tables.load_parts import Part, first_missing
 from ycsbpy.tables.load_progress import stored_parts, stored_suspects
+from ycsbpy.tables.scenario_tables import ScenarioTables
 from ycsbpy.tables.table import Table
 from ycsbpy.tables.users import check_not_dropped
 from ycsbpy.workload.registry import make_workload
@@ -126,6 +127,8 @@ async def _check_never_loaded(job: Work, report: Report, table: Table) -> None:
     """The run would take each absent key for an answer, and look fast."""
     is_empty = await table.is_empty()
     text = f"{table} {'is empty' if is_empty else 'has keys, but no load is known'}"
+    if isinstance(table.catalog, ScenarioTables):
+        text = "this scenario's tables are empty or missing" if is_empty else "no load of this scenario is known"
     _tell(job, report, Problem("Not loaded", f"{text}; load it first, or write --ignore-manifest"), is_fatal=is_empty)
 
 
