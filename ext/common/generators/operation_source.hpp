@@ -118,7 +118,9 @@ class OperationSource {
     }
 
     /// Write exactly `plan.length` bytes and return their end. The key is used only with `dataintegrity`.
-    char* write_value(const Operation& op, const ValuePlan& plan, std::string_view key, char* out) const noexcept {
+    /// A call for each field would add 4 % to the instructions of a load.
+    [[gnu::always_inline]] char* write_value(const Operation& op, const ValuePlan& plan, std::string_view key,
+                                             char* out) const noexcept {
         if (op.is_given) {
             return std::copy_n(op.given.data() + plan.state, plan.length, out);
         }

@@ -23,7 +23,7 @@ namespace ycsbpy::values {
 }
 
 /// Write exactly `length` random bytes, starting with the next draw of `rng`. Returns their end.
-inline char* fill_random(SplitMix64 rng, char* out, std::size_t length) noexcept {
+[[gnu::always_inline]] inline char* fill_random(SplitMix64 rng, char* out, std::size_t length) noexcept {
     static const auto best = best_fill();
     return best(rng.state(), rng.gamma(), out, length);
 }

@@ -85,7 +85,7 @@ class SqlSession : public servers::Session {
             length(row.key.size());
             out.bytes(row.key);
         };
-        const auto value = [&](const Row& row, const ValuePlan& plan) {
+        const auto value = [&](const Row& row, const ValuePlan& plan) __attribute__((always_inline)) {
             length(plan.length);
             _call->write_value(row, plan, out.room(plan.length));
         };

@@ -64,7 +64,7 @@ class Call {
     // ---- sending
 
     /// Write the bytes of a value, exactly `plan.length`, and return their end.
-    char* write_value(const Row& row, const ValuePlan& plan, char* out) const noexcept {
+    [[gnu::always_inline]] char* write_value(const Row& row, const ValuePlan& plan, char* out) const noexcept {
         return _context->source().write_value(*row.op, plan, row.key, out);
     }
 
