@@ -191,13 +191,13 @@ class Config:
 
         Secrets are masked, because the result is printed and written to reports. Compare ``value`` instead.
         """
-        return {name: self._shown(name) for name, entry in self.properties.items() if not entry.ignored}
+        return {name: self._shown_value(name) for name, entry in self.properties.items() if not entry.ignored}
 
     def secret_names(self) -> set[str]:
         """The names of properties declared as secret, and of unknown ones: each can be a misspelt secret."""
         return {name for name, entry in self.properties.items() if entry.secret} | self._unused
 
-    def _shown(self, name: str) -> str:
+    def _shown_value(self, name: str) -> str:
         value = self.value(name)
         text = "" if value is None else shown(value)
         return MASK if text and self.properties[name].secret else masked(name, text)
@@ -210,7 +210,7 @@ class Config:
         """Return a copy with `name` set to `text`. `where` describes the source. Raises the same errors as
         ``load_config``."""
         remember(name, text, secret=self.properties[name].secret)
-        setting = _checked(self.properties[name], _Written(name, text, where, Rank.FLAG))
+        setting = _checked_setting(self.properties[name], _Written(name, text, where, Rank.FLAG))
         return dataclasses.replace(self, settings={**self.settings, name: setting})
 
     def without(self, *names: str) -> Config:
@@ -283,7 +283,7 @@ def written_value(
         *_written_as_flags(flags or {}),
     ]
     last = _last(written)
-    return _expanded(last[name.lower()], last)[0].text if name.lower() in last else None
+    return _expand_variables(last[name.lower()], last)[0].text if name.lower() in last else None
 
 
 def _written_by_name(*, as_go_ycsb: bool) -> Iterator[_Written]:
@@ -403,7 +403,7 @@ def _last(written: Iterable[_Written]) -> dict[str, _Written]:
     return last
 
 
-def _expanded(item: _Written, last: Mapping[str, _Written]) -> tuple[_Written, dict[str, bool]]:
+def _expand_variables(item: _Written, last: Mapping[str, _Written]) -> tuple[_Written, dict[str, bool]]:
     if item.where in (_ARGUMENT, IN_URL) or not references(item.text):
         return item, {}
     try:
@@ -435,11 +435,13 @@ def _build(written: Sequence[_Written], notes: list[str], *, lenient: bool, extr
             if name.partition(".")[0] in foreign:
                 notes.append(f"{item.where}: {printable(item.name)}: has no effect: it is for another database")
             elif name not in variables:
-                notes.append(_unknown(item, table, extra, lenient=lenient, with_hint=len(notes) < _MOST_WARNINGS))
+                notes.append(
+                    _unknown_property(item, table, extra, lenient=lenient, with_hint=len(notes) < _MOST_WARNINGS)
+                )
         elif entry.ignored:
             notes.extend(_note_on_ignored(entry, item))
         else:
-            final, used = _expanded(item, last)
+            final, used = _expand_variables(item, last)
             if any(one.lower() in secrets or is_secret(one, _value_of(one, last)) for one in used):
                 entry = table[entry.name] = dataclasses.replace(entry, secret=True)
             remember(item.name, final.text, secret=entry.secret)
@@ -466,10 +468,10 @@ def _notes_on_unset(item: _Written, unset: Sequence[str], *, has_secret: bool) -
 
 def _value_of(name: str, last: Mapping[str, _Written]) -> str:
     """What ``${name}`` stands for."""
-    return _expanded(_Written(name, f"${{{name}}}", "", Rank.DEFAULT), last)[0].text
+    return _expand_variables(_Written(name, f"${{{name}}}", "", Rank.DEFAULT), last)[0].text
 
 
-def _unknown(
+def _unknown_property(
     item: _Written, table: Mapping[str, Property], extra: Sequence[Property], *, lenient: bool, with_hint: bool
 ) -> str:
     """Raise the error for an unknown property, or return it as a warning."""
@@ -489,7 +491,7 @@ def _setting(entry: Property, item: _Written, notes: list[str]) -> Setting:
         notes.append(f"{item.where}: {item.name}: is {item.text.strip() or 'empty'}, so its default applies: {default}")
         return _default(entry)
     notes.extend(_notes_on_text(entry, item))
-    return _checked(entry, item)
+    return _checked_setting(entry, item)
 
 
 def _with_implied_records(config: Config) -> Config:
@@ -530,7 +532,7 @@ def _default(entry: Property) -> Setting:
     return Setting(entry.default_value, "default", Rank.DEFAULT)
 
 
-def _checked(entry: Property, written: _Written) -> Setting:
+def _checked_setting(entry: Property, written: _Written) -> Setting:
     try:
         value = entry.parse(go_ycsb.meant_text(entry.name, written.text))
     except ValueError as error:

@@ -411,7 +411,9 @@ def _stages(config: Config, command: Command) -> tuple[tuple[Stage, ...], list[s
     except ValueError as error:
         raise config.error("stages", str(error)) from None
     given = config.rank("operationcount") >= config.rank("stages") and config.integer("operationcount")
-    return stages, ["operationcount is not used: the stages define the length of the run"] * bool(given)
+    if given:
+        return stages, ["operationcount is not used: the stages define the length of the run"]
+    return stages, []
 
 
 def _operations_to_run(config: Config, *, staged: bool) -> int | None:

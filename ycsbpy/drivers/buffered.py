@@ -19,19 +19,19 @@ __all__ = ["BufferedTransaction", "checked_keys", "checked_pairs", "write_confli
 
 def checked_keys(keys: Iterable[bytes]) -> list[bytes]:
     """The different keys, in order. Raises ``TypeError``."""
-    return sorted({_checked(key, "key") for key in keys})
+    return sorted({_require_bytes(key, "key") for key in keys})
 
 
 def checked_pairs(pairs: Mapping[bytes, bytes]) -> dict[bytes, bytes]:
     """A copy in the order of the keys. Raises ``TypeError``."""
-    return {key: _checked(pairs[key], "value") for key in checked_keys(pairs)}
+    return {key: _require_bytes(pairs[key], "value") for key in checked_keys(pairs)}
 
 
 def write_conflict() -> AccessError:
     return AccessError(Outcome.FAILED, WRITE_CONFLICT, "another transaction has changed one of its keys")
 
 
-def _checked(data: object, noun: str) -> bytes:
+def _require_bytes(data: object, noun: str) -> bytes:
     if not isinstance(data, bytes):
         raise TypeError(f"a {noun} must be bytes, not {type(data).__name__}")
     return data

@@ -123,9 +123,11 @@ class _Transaction(Transaction):
     async def scan(
         self, start: bytes, end: bytes, count: int, *, reverse: bool = False, keys_only: bool = False
     ) -> list[Pair]:
-        return await self._known.scan(self._stored, start, end, count, reverse=reverse, keys_only=keys_only)
+        return await self._known.scan(self._stored_pairs, start, end, count, reverse=reverse, keys_only=keys_only)
 
-    async def _stored(self, start: bytes, end: bytes, count: int, *, reverse: bool, keys_only: bool) -> list[Pair]:
+    async def _stored_pairs(
+        self, start: bytes, end: bytes, count: int, *, reverse: bool, keys_only: bool
+    ) -> list[Pair]:
         pairs = self._pairs.scan(start, end, count, reverse=reverse)
         return [(key, b"") for key, _ in pairs] if keys_only else pairs
 

@@ -83,16 +83,16 @@ def driver_class(name: str) -> type[DriverBase]:
     imported."""
     name = current_driver(name)
     if name in _BUILT_IN:
-        return _own(name, _BUILT_IN[name])
+        return _built_in_class(name, _BUILT_IN[name])
     entries = _entry_points().get(name, [])
     if not entries and name in SERVER_DRIVERS:
         if line := missing_library(name):
             raise DriverError(line)
-        return _own(name, SERVER_DRIVERS[name].driver)
+        return _built_in_class(name, SERVER_DRIVERS[name].driver)
     if not entries and name == _BASIC:
         return driver_class("memory")
     if not entries:
-        raise _unknown(name)
+        raise _unknown_driver(name)
     if len(entries) > 1:
         homes = ", ".join(sorted(_home(entry) for entry in entries))
         raise DriverError(f'driver "{name}" is declared by several packages: {homes}')
@@ -145,7 +145,7 @@ def _misnomers(database: str) -> list[Misnomer]:
     return [Misnomer(f"{server.name}.{name}", Kind.TEXT, None, advice) for name, advice in others]
 
 
-def _unknown(name: str) -> UsageError:
+def _unknown_driver(name: str) -> UsageError:
     names = driver_names()
     if name in ONLY_IN_GO_YCSB:
         return NotSupportedError(
@@ -206,7 +206,7 @@ def _entry_points_in(_folders: object) -> dict[str, list[importlib.metadata.Entr
     return entries
 
 
-def _own(name: str, place: str) -> type[DriverBase]:
+def _built_in_class(name: str, place: str) -> type[DriverBase]:
     module, _, attribute = place.partition(":")
     return _load_driver_class(name, "ycsbpy", lambda: getattr(importlib.import_module(module), attribute))
 

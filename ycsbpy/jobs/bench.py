@@ -73,10 +73,10 @@ async def perform_async(
     running = RunningJob(job, observers, say, stop or StopSignal(), start or _own_start(job))
     reads = reading_the_leader() if job.existing_data else nullcontext()  # a verification must see every write
     with memory_errors_in_one_line(), logging_to(ConnectionLog()), reads:
-        return await _performed(running, has_client=start is not None)
+        return await _perform_steps(running, has_client=start is not None)
 
 
-async def _performed(running: RunningJob, *, has_client: bool) -> Document:
+async def _perform_steps(running: RunningJob, *, has_client: bool) -> Document:
     job, stop = running.job, running.stop
     database = check_job(job, running.warn_once, has_client=has_client)
     async with AsyncExitStack() as stack:

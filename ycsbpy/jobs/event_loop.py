@@ -105,11 +105,11 @@ def stopped_by_signals(loop: asyncio.AbstractEventLoop, stop: StopSignal, say: S
         again = bool(stop.reason)
         stop.request()
         with suppress(OSError):  # the terminal may be gone
-            say(
-                f"giving up the operations in flight{' (repeat to end without a report)' if stop.last_resort else ''} …"
-                if again
-                else "stopping; waiting for the operations in flight (repeat to give them up) …"
-            )
+            if again:
+                last_resort = " (repeat to end without a report)" if stop.last_resort else ""
+                say(f"giving up the operations in flight{last_resort} …")
+            else:
+                say("stopping; waiting for the operations in flight (repeat to give them up) …")
 
     previous = {number: signal.getsignal(number) for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)}
     if previous[signal.SIGHUP] is signal.SIG_IGN:

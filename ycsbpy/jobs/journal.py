@@ -45,7 +45,8 @@ class Journal(Silent):
     """
 
     def __init__(self, report: str | None = None) -> None:
-        self._places = [] if report is None else places_for("" if not report or is_stream(report) else report)
+        file = report if report and not is_stream(report) else ""
+        self._places = [] if report is None else places_for(file)
         self._folders: list[Unfinished] = []
         self._is_open = False
         """Whether the last of the folders can be written."""
@@ -141,7 +142,10 @@ class Journal(Silent):
         """Save in the first place that works. Return the reason if none does."""
         for window in phase.windows:
             self._windows.append(window)
-        document, reason = replace(self._document, phases=(_killed(self._plan, phase),), events=events), ""
+        document, reason = (
+            replace(self._document, phases=(_summary_of_killed_run(self._plan, phase),), events=events),
+            "",
+        )
         while self._is_open or self._places:
             try:
                 if not self._is_open:
@@ -157,12 +161,12 @@ class Journal(Silent):
         return reason
 
 
-def _killed(plan: PhasePlan, phase: Summary) -> Summary:
+def _summary_of_killed_run(plan: PhasePlan, phase: Summary) -> Summary:
     """Add the problems of a phase. Its operations in flight are of unknown outcome, which is no further problem."""
     text = f"killed after {seconds(phase.seconds)} or more; later operations are missing"
-    incomplete = Problem(
-        "Incomplete", text + ", and objectives are not judged" * bool(plan.objectives), RunError.exit_code
-    )
+    if plan.objectives:
+        text += ", and objectives are not judged"
+    incomplete = Problem("Incomplete", text, RunError.exit_code)
     problems = worst_first((incomplete, *problems_of(plan, phase, phase.problems)))
     ended = phase.accounting
     in_flight = Accounting(unknown=ended.planned - ended.done - ended.dropped - ended.not_started)

@@ -23,7 +23,7 @@ __all__ = ["saved", "saved_reports"]
 def saved(document: Document, path: str, write: Callable[[Document, str], None]) -> Document:
     """Write a document to a file, and return it. If this fails, it is written in another place, and the returned one
     has a problem that says where."""
-    return _saved(document, path, write)[0]
+    return _save_one(document, path, write)[0]
 
 
 def saved_reports(job: Job, document: Document) -> Document:
@@ -31,14 +31,14 @@ def saved_reports(job: Job, document: Document) -> Document:
     is_safe = not (job.json_file or job.html_file)
     for file, write in ((job.json_file, write_document), (job.html_file, write_page)):
         if file:
-            document, is_written = _saved(document, file, write)
+            document, is_written = _save_one(document, file, write)
             is_safe |= is_written
     if is_safe:
         job.journal.remove()
     return document
 
 
-def _saved(document: Document, path: str, write: Callable[[Document, str], None]) -> tuple[Document, bool]:
+def _save_one(document: Document, path: str, write: Callable[[Document, str], None]) -> tuple[Document, bool]:
     try:
         write_somewhere(path, lambda place: write(document, place))
     except RunError as error:

@@ -70,7 +70,7 @@ def with_watcher(job: Job, database: Database, driver: DriverBase) -> Job:
         summary = await watcher.end(summary)
         if summary.diagnosis is None:
             return summary
-        return _diagnosed(summary, summary.diagnosis, job, probes)
+        return _with_diagnosis(summary, summary.diagnosis, job, probes)
 
     return around_phases(job, lambda run: partial(watched, run))
 
@@ -95,7 +95,7 @@ async def _after_begin(watcher: Watcher, job: Job, run: Run) -> Summary:
         await asyncio.wait([later])
 
 
-def _diagnosed(summary: Summary, recorded: Diagnosis, job: Job, probes: tuple[Probe, ...]) -> Summary:
+def _with_diagnosis(summary: Summary, recorded: Diagnosis, job: Job, probes: tuple[Probe, ...]) -> Summary:
     from ycsbpy.diagnosis.conclusion import diagnose_again
 
     counters = counters_of(recorded)

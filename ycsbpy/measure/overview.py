@@ -65,7 +65,9 @@ class Glance:
             f"p99 {self.time(self.p99_ns):>{width}}",
             counted(self.failed, "error"),
         ]
-        return gap.join(parts + [f"{self.not_found:,} not found"] * (self.not_found > 0))
+        if self.not_found:
+            parts.append(f"{self.not_found:,} not found")
+        return gap.join(parts)
 
     def line(self, at_s: float) -> str:
         """Return the figures as a line of a log, with the time since the start."""

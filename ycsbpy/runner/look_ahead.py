@@ -61,7 +61,7 @@ class LookAhead:
             has_ttls=bool(workload.own_calls(driver, plan.phase)),  # only a replay's own calls come here
             due_ns=None if plan.recorded is None else plan.recorded.due_ns,
         )
-        self._count = self._needed()
+        self._count = self._needed_count()
         self._draw: Callable[[Phase, int], Any] = workload.draw if plan.batch == 1 else self._draw_batch
         self._is_over = False
         self._error: Exception | None = None
@@ -69,7 +69,7 @@ class LookAhead:
         """What ``_draw`` has returned, and the engine will not send."""
         self._watch = DrawingWatch(is_paced=self._times is not None)
 
-    def _needed(self) -> int:
+    def _needed_count(self) -> int:
         """How many operations the phase can reach. The first one that is due after its end lets it last until then."""
         plan = self._plan
         count = _ENDLESS if plan.operations is None else plan.operations

@@ -83,11 +83,11 @@ class DelayWatch:
 
     def problem(self, service_ns: int) -> Problem | None:
         """Whether Python has delayed the operations, which took ``service_ns`` together."""
-        if (blocked := self._blocked()) or self.load is None or self.load.cpu * self._elapsed_ns < _LEAST_NS:
+        if (blocked := self._blocking_problem()) or self.load is None or self.load.cpu * self._elapsed_ns < _LEAST_NS:
             return blocked
         return busy_problem(self.load, self._answers_waited_ns / max(1, service_ns))
 
-    def _blocked(self) -> Problem | None:
+    def _blocking_problem(self) -> Problem | None:
         """The problem if users' code has held up the thread."""
         elapsed, blocked = self._elapsed_ns, self._blocked_ns.total()
         # A database in this thread keeps it busy all the time, so even the lightest code has a notable share of it.

@@ -54,13 +54,13 @@ class InsertRetries:
 
     def coroutines(self, methods: Methods) -> Methods:
         """Return the methods with retries of inserts, for calls that are coroutines."""
-        return self._wrapped(methods, self._coroutine)
+        return self._wrap_methods(methods, self._coroutine)
 
     def blocking(self, methods: Methods) -> Methods:
         """Return the methods with retries of inserts, for blocking calls."""
-        return self._wrapped(methods, self._blocking)
+        return self._wrap_methods(methods, self._blocking)
 
-    def _wrapped(self, methods: Methods, wrap: Callable[[Callable[[Operation], Any]], Any]) -> Methods:
+    def _wrap_methods(self, methods: Methods, wrap: Callable[[Callable[[Operation], Any]], Any]) -> Methods:
         inserts = (*_INSERTS, *range(len(OpKind), len(methods))) if self._is_load else _INSERTS  # also own load steps
         return tuple(wrap(method) if kind in inserts else method for kind, method in enumerate(methods))
 

@@ -11,6 +11,7 @@ from ycsbpy.measure.problems import Problem
 from ycsbpy.measure.summary import Accounting, LostStore
 from ycsbpy.runner.run_problems import failed_operations, missing_records
 from ycsbpy.runner.stop import INTERRUPT, NO_PROGRESS
+from ycsbpy.wording import counted
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -152,6 +153,6 @@ class _Stores:
 
 def _lost(store: LostStore, now_ns: int, was: str) -> Problem:
     seconds = max(0, now_ns - store.since_ns) / NS_PER_SECOND
-    operations = f"{store.operations:,} operation{'s' * (store.operations != 1)} affected"
+    operations = f"{counted(store.operations, 'operation')} affected"
     text = f"store {store.store_id} at {store.address} {was} unreachable for {seconds:.0f} s; {operations}"
     return Problem("Store unreachable", text)

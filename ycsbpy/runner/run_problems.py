@@ -118,7 +118,7 @@ def problems_of(plan: PhasePlan, summary: Summary, seen: Sequence[Problem] = ())
     problems = (
         *(problem for problem in summary.problems if problem.title == PYTHON_DELAYS),
         _wrong_data(summary),
-        _stopped(plan, summary, seen),
+        _stop_problem(plan, summary, seen),
         missing_records(plan, summary.by_kind),
         *_events(summary),
         _nothing_found(summary),
@@ -226,7 +226,7 @@ def _wrong_data(summary: Summary) -> Problem | None:
     return Problem("Wrong data", text, DataIntegrityError.exit_code)
 
 
-def _stopped(plan: PhasePlan, summary: Summary, seen: Sequence[Problem]) -> Problem | None:
+def _stop_problem(plan: PhasePlan, summary: Summary, seen: Sequence[Problem]) -> Problem | None:
     """Return a problem if the phase ended before it was complete."""
     ended = summary.accounting
     if summary.stopped_by == INTERRUPT:
@@ -301,7 +301,7 @@ def _target_missed(summary: Summary, seen: Sequence[Problem] = ()) -> Problem | 
     if late_ns < max(LATE_NS, LATE_SHARE * summary.elapsed_ns):
         return None
     reached = (ended.done * summary.batch - summary.short_batch) / summary.seconds
-    target = f"{per_second(summary.target)} a second{' on average' * bool(summary.targets)}"
+    target = f"{per_second(summary.target)} a second{' on average' if summary.targets else ''}"
     absent = next((_ABSENT[problem.title] for problem in seen if problem.title in _ABSENT), "")
     reason = absent or _reason(summary, late_ns)
     return Problem(TARGET_MISSED, f"{per_second(reached)} of {target}; {reason}")

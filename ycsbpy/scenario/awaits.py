@@ -43,7 +43,7 @@ class _Hook:
         with self._lock:
             self._users += 1
             if self._users == 1 and hasattr(warnings, _HOOK):
-                self._own = partial(_dropped, getattr(warnings, _HOOK))
+                self._own = partial(_note_dropped_coroutine, getattr(warnings, _HOOK))
                 setattr(warnings, _HOOK, self._own)
 
     def release(self) -> None:
@@ -72,7 +72,7 @@ def noticing_awaits() -> Iterator[Client]:
         CLIENT.reset(token)
 
 
-def _dropped(warn: Callable[[object], None], coroutine: CoroutineType[Any, Any, object]) -> None:
+def _note_dropped_coroutine(warn: Callable[[object], None], coroutine: CoroutineType[Any, Any, object]) -> None:
     client = CLIENT.get()
     # What the garbage collector drops can be of any operation, such as one that a failed call has ended early.
     if client is None or client.db is None or gc.is_finalized(coroutine):

@@ -98,7 +98,7 @@ class Db(DbCalls):
         ``limit``. ``reverse`` begins at the last one. With ``keys_only``, the values are empty. Scans lock nothing."""
         start, end = _range(start, end, prefix)
         if limit is None:
-            return self._combined(_listed(self.iterate(start, end, reverse=reverse, keys_only=keys_only)), 0)
+            return self._combined(_as_list(self.iterate(start, end, reverse=reverse, keys_only=keys_only)), 0)
         if limit < 0:
             raise ValueError(f"limit must be 0 or more, not {limit}")
         if not limit or (end and start >= end):
@@ -248,7 +248,7 @@ def _check_new_event(event: object, others: int) -> None:
         raise UsageError(f"db.count: an operation can have at most {_MOST_EVENTS} events; leave keys out of the names")
 
 
-async def _listed(pairs: AsyncIterator[Pair]) -> list[Pair]:
+async def _as_list(pairs: AsyncIterator[Pair]) -> list[Pair]:
     return [pair async for pair in pairs]
 
 

@@ -127,10 +127,10 @@ def _call_lines(call: Call) -> list[str]:
             lines = [f"{_key(first)} = {_value(new)} if {_value(old)} -> {call.answer[0]}"]
         case "sql":
             lines = textwrap.wrap(printable(" ".join(first.split()), 2000), _TEXT_WIDTH)
-            values = ", ".join(f"${number} = {_shown(value)}" for number, value in enumerate(call.arguments[1], 1))
+            values = ", ".join(f"${number} = {_value_text(value)}" for number, value in enumerate(call.arguments[1], 1))
             return [*lines, *textwrap.wrap(values, _TEXT_WIDTH, max_lines=_SHOWN_KEYS, placeholder=" …")]
         case "command" if first and isinstance(first[0], Mapping):
-            text = printable(repr(_shortened(first[0])), 2000)
+            text = printable(repr(_shorten_parts(first[0])), 2000)
             return textwrap.wrap(text, _TEXT_WIDTH, max_lines=_SHOWN_KEYS, placeholder=" …")
         case "command":
             is_pipeline = len(first) == 1 and isinstance(first[0], list)
@@ -141,19 +141,19 @@ def _call_lines(call: Call) -> list[str]:
     return [*lines[:_SHOWN_KEYS], f"and {len(lines) - _SHOWN_KEYS:,} more"] if lines[_SHOWN_KEYS:] else lines or [""]
 
 
-def _shown(value: object) -> str:
+def _value_text(value: object) -> str:
     """A value for a mark of a statement."""
     if isinstance(value, str | bytes) and len(value) > _VALUE_BYTES:
         return f"{value[:_VALUE_BYTES]!r}…"
     return repr(value) if isinstance(value, str | bytes) else str(value)
 
 
-def _shortened(part: object) -> object:
+def _shorten_parts(part: object) -> object:
     """A document of MongoDB with only the beginnings of its long values, so that there is room for all fields."""
     if isinstance(part, Mapping):
-        return {name: _shortened(value) for name, value in part.items()}
+        return {name: _shorten_parts(value) for name, value in part.items()}
     if isinstance(part, list):
-        return [_shortened(value) for value in part]
+        return [_shorten_parts(value) for value in part]
     if isinstance(part, str) and len(part) > _KEY_BYTES:
         return f"{part[:_VALUE_BYTES]}…"
     return f"{len(part):,} bytes" if isinstance(part, bytes) and len(part) > _VALUE_BYTES else part
@@ -161,11 +161,11 @@ def _shortened(part: object) -> object:
 
 def _word(word: object) -> str:
     """A word of a command of Redis."""
-    return word if isinstance(word, str) and len(word) <= _KEY_BYTES and word.split() == [word] else _shown(word)
+    return word if isinstance(word, str) and len(word) <= _KEY_BYTES and word.split() == [word] else _value_text(word)
 
 
 def _key(key: bytes) -> str:
-    return repr(key[:_KEY_BYTES])[1:] + "…" * (len(key) > _KEY_BYTES)
+    return repr(key[:_KEY_BYTES])[1:] + ("…" if len(key) > _KEY_BYTES else "")
 
 
 def _value(value: bytes | None) -> str:

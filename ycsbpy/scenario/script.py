@@ -49,7 +49,7 @@ class Script:
             with path.open("rb") as file:
                 source = file.read(_MOST_BYTES + 1)
         except (OSError, RuntimeError, ValueError) as error:
-            hint = f"; for the shipped model, write {Path(name).stem}" * (Path(name).stem in models)
+            hint = f"; for the shipped model, write {Path(name).stem}" if Path(name).stem in models else ""
             raise UsageError(f"{printable(name)}: {getattr(error, 'strerror', None) or error}{hint}") from None
         if len(source) > _MOST_BYTES:
             raise UsageError(f"{printable(name)}: a scenario can have at most {_MOST_BYTES >> 20} MiB")

@@ -36,7 +36,7 @@ def _first_in(code: CodeType) -> tuple[str, int] | None:
     defined = [node for node in ast.walk(tree) if isinstance(node, _Definition)]
     reached = [node for node in defined if _first_line(node) == code.co_firstlineno]
     for definition in reached:  # it grows
-        if lines := list(_unawaited(definition)):
+        if lines := list(_lines_without_await(definition)):
             return code.co_filename, min(lines)
         names = _names(definition)
         reached += [node for node in defined if node.name in names and node not in reached]
@@ -47,7 +47,7 @@ def _first_line(definition: _Definition) -> int:
     return min([definition.lineno, *(decorator.lineno for decorator in definition.decorator_list)])
 
 
-def _unawaited(definition: _Definition) -> Iterator[int]:
+def _lines_without_await(definition: _Definition) -> Iterator[int]:
     """The lines of the calls that are neither awaited nor returned, by themselves or through a variable."""
     receivers = {"db", *(argument.arg for argument in definition.args.args[:1])}
     passing: list[ast.AST] = [node for node in ast.walk(definition) if isinstance(node, ast.Await | ast.Return)]

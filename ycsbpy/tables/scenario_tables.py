@@ -95,13 +95,15 @@ class ScenarioTables(Catalog):
         """Not even ``--all-keys`` deletes a table of somebody else."""
         state = await self._state(table)
         if state.foreign:
-            raise UsageError(f"{self._foreign(state)}, so nothing is dropped")
+            raise UsageError(f"{self._foreign_text(state)}, so nothing is dropped")
         await self.own.drop(state.ours, selection.say)
         await self.own.clear_load_log(table)
-        self._kept = await self._unnamed(state)
-        lines = [f"dropped {self._listed(state.ours)}" if state.ours else "the scenario has no data of its own to drop"]
+        self._kept = await self._tables_no_longer_named(state)
+        lines = [
+            f"dropped {self._names_text(state.ours)}" if state.ours else "the scenario has no data of its own to drop"
+        ]
         if self._kept:
-            lines.append(f"kept {self._listed(list(self._kept))}, which tables= does not name any more")
+            lines.append(f"kept {self._names_text(list(self._kept))}, which tables= does not name any more")
         return lines
 
     # -- for a load
@@ -114,10 +116,10 @@ class ScenarioTables(Catalog):
         state = await self._state(table)
         if state.foreign:
             advice = "use another database, or run the scenario without a load"
-            raise UsageError(f"{self._foreign(state)}, so nothing is loaded; {advice}")
+            raise UsageError(f"{self._foreign_text(state)}, so nothing is loaded; {advice}")
         if is_new_load and state.is_ready and state.ours and not await self.is_empty(table):
             raise UsageError(
-                f"an earlier load has filled {self._listed(state.ours)}; -p dropdata=true loads anew, and --resume "
+                f"an earlier load has filled {self._names_text(state.ours)}; -p dropdata=true loads anew, and --resume "
                 "continues that load"
             )
 
@@ -127,7 +129,7 @@ class ScenarioTables(Catalog):
         state = await self._state(table)
         if state.is_ready and state.ours and not (is_alone and await self.is_empty(table)):
             return
-        kept = await self._unnamed(state)
+        kept = await self._tables_no_longer_named(state)
         await self._note(table, {**kept, **state.created}, is_ready=False)  # proves that notes can be written
         await self.own.drop(state.ours, lambda _: None)
         await self.own.clear_load_log(table)
@@ -138,13 +140,17 @@ class ScenarioTables(Catalog):
         finally:
             missing = await asyncio.shield(self._claim(table, kept, is_ready=is_ready))
         if missing:
-            raise RunError(f"tables= names {self._listed(missing)}, which the scenario's schema does not create")
+            raise RunError(f"tables= names {self._names_text(missing)}, which the scenario's schema does not create")
 
     async def wait_until_created(self, table: str, say: Callable[[str], None]) -> None:
         """For the parts of a load that are not the first one."""
         for turn in range(round(_WAIT_S / _PAUSE_S) if self._keeps_notes and self._names else 0):
             state = await self._state(table)
-            if state.is_ready and not state.foreign and all(name in state.present for name in self._known(state)):
+            if (
+                state.is_ready
+                and not state.foreign
+                and all(name in state.present for name in self._expected_tables(state))
+            ):
                 return
             if turn == round(2 / _PAUSE_S):
                 say("waiting for the part of the load that begins with record 0, which creates the tables …")
@@ -154,7 +160,7 @@ class ScenarioTables(Catalog):
                 f"no part of the load has created its tables within {_WAIT_S:.0f} s; start the first one"
             )
 
-    def _known(self, state: _State) -> list[str]:
+    def _expected_tables(self, state: _State) -> list[str]:
         """The tables that must exist after the schema. A prefix of keys has no identity, and exists only with keys."""
         return [name for name in self._names if state.created.get(name) != ""]
 
@@ -182,15 +188,15 @@ class ScenarioTables(Catalog):
         except (AttributeError, KeyError, TypeError, ValueError, RecursionError):
             return _State({}, is_ready=False, present=present)
 
-    async def _unnamed(self, state: _State) -> dict[str, str]:
+    async def _tables_no_longer_named(self, state: _State) -> dict[str, str]:
         """The tables that an earlier form of the scenario has created, and that still exist."""
         others = {name: identity for name, identity in state.created.items() if name not in self._names}
         return {name: identity for name, identity in others.items() if await self.own.identity(name) == identity}
 
-    def _foreign(self, state: _State) -> str:
-        return f"this scenario's load has not created {self._listed(state.foreign)}"
+    def _foreign_text(self, state: _State) -> str:
+        return f"this scenario's load has not created {self._names_text(state.foreign)}"
 
-    def _listed(self, names: Sequence[str]) -> str:
+    def _names_text(self, names: Sequence[str]) -> str:
         noun = self.own.noun
         plural = f"{noun}es" if noun.endswith("x") else f"{noun}s"
         return f"the {noun if len(names) == 1 else plural} {printable(', '.join(names), 400)}"
@@ -214,4 +220,4 @@ class ScenarioKeys(ScenarioTables):
         if not await self.own.has_key_table(table):
             return lines
         await self.own.drop_key_table(table)
-        return [f"dropped {self._listed([table])}", *lines[1:]]
+        return [f"dropped {self._names_text([table])}", *lines[1:]]

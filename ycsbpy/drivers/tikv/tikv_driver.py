@@ -262,14 +262,14 @@ class TikvDriver(Driver):
         try:
             return self._row_read(await self._access(table, _READ).get(key), fields)
         except _FAILURES as error:
-            return _failed(error)
+            return _result_of_error(error)
 
     async def scan(self, table: str, start_key: bytes, count: int, fields: Sequence[str] | None) -> Result:
         try:
             pairs = await self._access(table, OpKind.SCAN).scan(start_key, b"", count)
             rows = [self._codec.decode(value, fields) for _, value in pairs]
         except _FAILURES as error:
-            return _failed(error)
+            return _result_of_error(error)
         except ValueError as error:
             return _bad_row(error)
         return Result(_OK, rows=rows, keys=[key for key, _ in pairs])
@@ -282,7 +282,7 @@ class TikvDriver(Driver):
                 return await self._perform_one(table, _INSERT, partial(_put, key, value, ttl))
             await self._access(table, _INSERT).put(key, value, ttl=ttl)
         except _FAILURES as error:
-            return _failed(error)
+            return _result_of_error(error)
         return _DONE
 
     async def update(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
@@ -293,7 +293,7 @@ class TikvDriver(Driver):
         return await self._perform_one(table, _UPDATE, update)
 
     async def delete(self, table: str, key: bytes) -> Result:
-        return await self._perform_one(table, OpKind.DELETE, lambda calls: _written(calls.delete(key)))
+        return await self._perform_one(table, OpKind.DELETE, lambda calls: _result_of_write(calls.delete(key)))
 
     async def read_modify_write(
         self, table: str, key: bytes, fields: Sequence[str] | None, values: Mapping[str, bytes]
@@ -331,7 +331,7 @@ class TikvDriver(Driver):
         try:
             stored = await self._access(table, OpKind.BATCH_READ).get_many([row.key for row in rows])
         except _FAILURES as error:
-            return [_failed(error)] * len(rows)
+            return [_result_of_error(error)] * len(rows)
         return [self._row_read(stored.get(row.key), row.fields) for row in rows]
 
     async def batch_insert(self, table: str, rows: Sequence[Operation]) -> list[Result]:
@@ -352,7 +352,7 @@ class TikvDriver(Driver):
     async def batch_delete(self, table: str, rows: Sequence[Operation]) -> list[Result]:
         keys = [row.key for row in rows]
         return [
-            await self._perform_one(table, OpKind.BATCH_DELETE, lambda calls: _written(calls.delete_many(keys)))
+            await self._perform_one(table, OpKind.BATCH_DELETE, lambda calls: _result_of_write(calls.delete_many(keys)))
         ] * len(rows)
 
     async def batch_read_modify_write(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
@@ -403,7 +403,7 @@ class TikvDriver(Driver):
             try:
                 return await work(self._access(table, kind))
             except _FAILURES as error:
-                return _failed(error)
+                return _result_of_error(error)
 
         async def listed(calls: Calls) -> list[Result]:
             return [await work(calls)]
@@ -416,7 +416,7 @@ class TikvDriver(Driver):
             access = self._access(table, kind)
             return await (self._transact(access, work, count) if self._is_txn else work(access))
         except _FAILURES as error:
-            return [_failed(error)] * count
+            return [_result_of_error(error)] * count
 
     async def _transact(self, access: Access, work: Work, count: int) -> list[Result]:
         settings = self.settings
@@ -441,17 +441,17 @@ def _bad_row(error: ValueError) -> Result:
     return Result(Outcome.FAILED, error="bad_row", detail=str(error))
 
 
-def _failed(error: Exception) -> Result:
+def _result_of_error(error: Exception) -> Result:
     if isinstance(error, AccessError):
         return error.result
     return Result(Outcome.FAILED, error=snake_case(type(error).__name__), detail=str(error))
 
 
 def _put(key: bytes, value: bytes, ttl: int | None, calls: Calls) -> Awaitable[Result]:
-    return _written(calls.put(key, value, ttl=ttl))
+    return _result_of_write(calls.put(key, value, ttl=ttl))
 
 
-async def _written(call: Awaitable[None]) -> Result:
+async def _result_of_write(call: Awaitable[None]) -> Result:
     await call
     return _DONE
 

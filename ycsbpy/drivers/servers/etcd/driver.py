@@ -129,7 +129,7 @@ class EtcdDriver(Driver):
 
     async def update(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
         key = record_key(table, key)
-        value = _changed(await self._calls.run(self.members, READS, Channel.call, RangeRequest(key=key)), values)
+        value = _changed_record(await self._calls.run(self.members, READS, Channel.call, RangeRequest(key=key)), values)
         if isinstance(value, Result):
             return value
         request = PutRequest(key=key, value=value, ignore_lease=True)
@@ -140,7 +140,7 @@ class EtcdDriver(Driver):
 
     async def delete(self, table: str, key: bytes) -> Result:
         (answer,) = await self._send(WRITES, [DeleteRangeRequest(key=record_key(table, key))])
-        return _deleted(answer)
+        return _result_of_delete(answer)
 
     async def batch_read(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
         requests = [RangeRequest(key=record_key(table, row.key), serializable=self._serializable) for row in rows]
@@ -162,7 +162,7 @@ class EtcdDriver(Driver):
 
     async def batch_delete(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
         answers = await self._send(WRITES, [DeleteRangeRequest(key=record_key(table, row.key)) for row in rows])
-        return [_deleted(answer) for answer in answers]
+        return [_result_of_delete(answer) for answer in answers]
 
     def _read(self, answer: Any, fields: Sequence[str] | None) -> Result:
         if isinstance(answer, Result):
@@ -172,7 +172,7 @@ class EtcdDriver(Driver):
     async def _update(self, changes: Mapping[bytes, Row]) -> dict[bytes, Result]:
         results, writes = {}, {}
         for key, read in zip(changes, await self._send(READS, [RangeRequest(key=key) for key in changes]), strict=True):
-            value = _changed(read, changes[key])
+            value = _changed_record(read, changes[key])
             if isinstance(value, Result):
                 results[key] = value
             else:
@@ -202,7 +202,7 @@ class EtcdDriver(Driver):
         return await self._calls.ask(self.members, Channel.call, request)
 
 
-def _changed(read: Any, values: Mapping[str, bytes]) -> bytes | Result:
+def _changed_record(read: Any, values: Mapping[str, bytes]) -> bytes | Result:
     """The value that an update writes after this answer to its read, or why it writes nothing."""
     if isinstance(read, Result):
         return read
@@ -216,7 +216,7 @@ def _put_unless_missing(key: bytes, value: bytes) -> TxnRequest:
     return TxnRequest(compare=[Compare(key=key)], failure=[RequestOp(put=PutRequest(key=key, value=value))])
 
 
-def _deleted(answer: Any) -> Result:
+def _result_of_delete(answer: Any) -> Result:
     if isinstance(answer, Result):
         return answer
     return DONE if answer.deleted else MISSING

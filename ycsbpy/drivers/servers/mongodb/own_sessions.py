@@ -174,11 +174,11 @@ class _MongoSession(Session):
 
     async def _send(self, command: Command) -> Document:
         may_commit = command.effect is not Effect.READS and not self.is_transaction
-        answer: Document = await self._counted(command, WRITES if may_commit else READS, self._exchange)
+        answer: Document = await self._send_and_count(command, WRITES if may_commit else READS, self._exchange)
         self._has_committed |= may_commit
         return answer
 
-    async def _counted(self, command: Command, if_lost: Outcome, work: Callable[..., Awaitable[Any]]) -> Any:
+    async def _send_and_count(self, command: Command, if_lost: Outcome, work: Callable[..., Awaitable[Any]]) -> Any:
         """``work`` returns a ``StatementError`` instead of raising it, because its connection stays usable."""
         counts, began_ns, has_failed = self._sessions.statements.counts_of(command.text), monotonic_ns(), True
         try:
@@ -287,7 +287,7 @@ class _MongoTransaction(_MongoSession):
     async def commit(self) -> None:
         self.has_ended = True
         if self._kept.session is not None:
-            await self._counted(_COMMIT, WRITES if self._has_written else READS, self._commit)
+            await self._send_and_count(_COMMIT, WRITES if self._has_written else READS, self._commit)
         if self._has_written:
             self._outer.note_commit()
         self.release()

@@ -151,7 +151,7 @@ class RedisDriver(Driver):
 
     async def delete(self, table: str, key: bytes) -> Result:
         key = record_key(table, key)
-        return _deleted(await self._router.send(WRITES, key, packed((b"DEL", key))))
+        return _result_of_delete(await self._router.send(WRITES, key, packed((b"DEL", key))))
 
     async def batch_read(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
         keys = [record_key(table, row.key) for row in rows]
@@ -172,7 +172,7 @@ class RedisDriver(Driver):
 
     async def batch_delete(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
         commands = [(key, packed((b"DEL", key))) for key, _ in _writes(table, rows)]
-        return [_deleted(reply) for reply in await self._router.send_all(WRITES, commands)]
+        return [_result_of_delete(reply) for reply in await self._router.send_all(WRITES, commands)]
 
     async def _without_fields(self, key: bytes) -> Result:
         """The result of a read that has found none of its fields."""
@@ -219,7 +219,7 @@ class RedisDriver(Driver):
     )
 
 
-def _deleted(reply: object) -> Result:
+def _result_of_delete(reply: object) -> Result:
     count = count_or_failure(reply)
     if isinstance(count, Result):
         return count

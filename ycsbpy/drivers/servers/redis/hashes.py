@@ -105,7 +105,7 @@ class Hashes(Layout):
             return [DONE] * len(writes)
         left = iter(replies)
         answers = [ended.get(key) or next(left) for key, _ in writes]
-        if added := _added(sent, replies):
+        if added := _added_fields(sent, replies):
             ended |= await self._undo_if_missing(added)
         pairs = zip(writes, answers, strict=True)
         return [answer if type(answer) is Result else ended.get(key, DONE) for (key, _), answer in pairs]
@@ -130,7 +130,7 @@ class Hashes(Layout):
             again = [write for write in added.items() if write[0] not in ended]
             replies = await self._write(list(map(_hset, again)))
             ended |= {key: reply for (key, _), reply in zip(again, replies, strict=True) if type(reply) is Result}
-            added = _added(again, replies)
+            added = _added_fields(again, replies)
             if not added or self._has_partial_records:
                 break
         return ended
@@ -165,7 +165,7 @@ def _hset(write: Write) -> tuple[bytes, bytes]:
     return key, packed((b"HSET", key, *chain.from_iterable(values.items())))
 
 
-def _added(writes: Sequence[Write], replies: Sequence[Any]) -> dict[bytes, dict[str, bytes]]:
+def _added_fields(writes: Sequence[Write], replies: Sequence[Any]) -> dict[bytes, dict[str, bytes]]:
     """The fields that these writes have certainly added, with their last values. A batch can have a key twice."""
     by_key: dict[bytes, list[tuple[Mapping[str, bytes], int]]] = {}
     for (key, values), reply in zip(writes, replies, strict=True):

@@ -131,7 +131,7 @@ class CommandTable:
             raise UsageError('pass each word of a command as an argument of its own, as in db.command("GET", key)')
         if name in self._with_subcommands and len(words) > 1:
             name = f"{name} {_name(words[1])}"
-        info = self._infos.get(name) or _guessed(name)
+        info = self._infos.get(name) or _guess_info(name)
         _check_harmless(info, words)
         if name in self._with_subcommands:  # the subcommand is missing, which the server will say
             return replace(info, name=f"{name} …")
@@ -213,7 +213,7 @@ def _name(word: object) -> str:
     return printable(command_word(word).upper().decode(errors="replace"))
 
 
-def _guessed(name: str) -> CommandInfo:
+def _guess_info(name: str) -> CommandInfo:
     """If the guess of the key is wrong, the cluster redirects the command."""
     if name in _SCRIPTS:
         return CommandInfo(name, only_reads=name.endswith("_RO"), key_place=3, key_count_place=2)

@@ -149,7 +149,7 @@ class Router:
         server = self.owner(key)
         reply = await self._calls.run(server, if_lost, Connection.ask, command)
         if type(reply) in _FAILURES:
-            return await self._redirected(if_lost, (key, command), server, reply)
+            return await self._follow_redirects(if_lost, (key, command), server, reply)
         return reply
 
     async def send_all(self, if_lost: Outcome, commands: Sequence[Command]) -> list[Any]:
@@ -167,7 +167,7 @@ class Router:
             for number, place in enumerate(places[server]):
                 replies[place] = answer if isinstance(answer, Result) else answer[number]
                 if type(replies[place]) in _FAILURES:
-                    replies[place] = await self._redirected(if_lost, commands[place], server, replies[place])
+                    replies[place] = await self._follow_redirects(if_lost, commands[place], server, replies[place])
 
         if len(places) == 1:
             await send_to(*places)
@@ -209,7 +209,7 @@ class Router:
         """A node that another one names. One without a host is on the same machine."""
         return self._server((host or _address_of(server)[0], port))
 
-    async def _redirected(self, if_lost: Outcome, command: Command, server: Server, reply: Any) -> Any:
+    async def _follow_redirects(self, if_lost: Outcome, command: Command, server: Server, reply: Any) -> Any:
         """A node that redirects a command has not executed it, so it can be sent again."""
         _, data = command
         for _ in range(self._settings.redirects if self._settings.is_cluster else 0):

@@ -27,7 +27,7 @@ class Strings(Layout):
 
     async def insert(self, writes: Sequence[Write]) -> list[Result]:
         commands = [(key, packed((b"SET", key, to_json(values)))) for key, values in writes]
-        return [_stored(reply, UNCONFIRMED) for reply in await self._router.send_all(WRITES, commands)]
+        return [_result_of_set(reply, UNCONFIRMED) for reply in await self._router.send_all(WRITES, commands)]
 
     async def update(self, writes: Sequence[Write]) -> list[Result]:
         keys = list({key: None for key, values in writes if not self._is_whole(values)})
@@ -35,16 +35,16 @@ class Strings(Layout):
         stored = dict(zip(keys, replies, strict=True))
         texts = []
         for key, values in writes:
-            text = _changed(stored[key], values) if key in stored else to_json(values)
+            text = _changed_record(stored[key], values) if key in stored else to_json(values)
             if key in stored:
                 stored[key] = text  # a later write of the batch keeps this one
             texts.append((key, text))
         commands = [(key, packed((b"SET", key, text, b"XX"))) for key, text in texts if isinstance(text, bytes)]
-        results = (_stored(reply, MISSING) for reply in await self._router.send_all(WRITES, commands))
+        results = (_result_of_set(reply, MISSING) for reply in await self._router.send_all(WRITES, commands))
         return [next(results) if isinstance(text, bytes) else text for _, text in texts]
 
 
-def _stored(reply: object, if_nil: Result) -> Result:
+def _result_of_set(reply: object, if_nil: Result) -> Result:
     """The result of a ``SET``."""
     if reply == b"OK":
         return DONE
@@ -53,7 +53,7 @@ def _stored(reply: object, if_nil: Result) -> Result:
     return reply if isinstance(reply, Result) else UNCONFIRMED
 
 
-def _changed(stored: bytes | Result | None, values: Mapping[str, bytes]) -> bytes | Result:
+def _changed_record(stored: bytes | Result | None, values: Mapping[str, bytes]) -> bytes | Result:
     if stored is None:
         return MISSING
     if isinstance(stored, Result):

@@ -109,7 +109,7 @@ class Checks:
 
     async def _check_rights(self, operations: set[str]) -> None:
         table, lacking = printable(self.intent.table), []
-        for right, sql, parameters in self._needed(operations):
+        for right, sql, parameters in self._needed_rights(operations):
             refusal = await self.catalog.refusal_of(sql, parameters)
             if refusal is not None and refusal.error == NOT_ALLOWED:
                 lacking.append(right)
@@ -121,7 +121,7 @@ class Checks:
                 f"this workload needs rights that the user {user} lacks; grant {rights} on the table {table}"
             )
 
-    def _needed(self, operations: set[str]) -> Iterator[tuple[str, str, int]]:
+    def _needed_rights(self, operations: set[str]) -> Iterator[tuple[str, str, int]]:
         """A statement for each right that is needed, with the number of its parameters."""
         statements, table, field = self.statements, self.intent.table, self.statements.fields[:1]
         if operations - {"INSERT"}:

@@ -51,7 +51,7 @@ class _SqlTables(OwnTables):
         return None if found is None else found.identity
 
     async def is_empty(self, name: str) -> bool:
-        return not await self._rows(f"SELECT 1 FROM {self._quoted(name)} LIMIT 1")
+        return not await self._rows(f"SELECT 1 FROM {self._quoted_name(name)} LIMIT 1")
 
     async def drop(self, names: Sequence[str], say: Callable[[str], None]) -> None:
         """Nothing cascades, so a view or a foreign key of somebody else keeps a table. MariaDB drops a table only after
@@ -60,7 +60,7 @@ class _SqlTables(OwnTables):
         while rest:
             try:
                 for kind in ("VIEW", "MATERIALIZED VIEW", "TABLE"):
-                    if listed := ", ".join(self._quoted(name) for name in rest if rest[name] == kind):
+                    if listed := ", ".join(self._quoted_name(name) for name in rest if rest[name] == kind):
                         await self._catalog.command_on_whole(f"DROP {kind} IF EXISTS {listed}")
             except ClusterError:
                 before, rest = rest, await self._kinds_of(list(rest))
@@ -71,7 +71,7 @@ class _SqlTables(OwnTables):
 
     async def analyze(self, name: str) -> None:
         if await self._kinds_of([name]) == {name: "TABLE"}:
-            await self._catalog.command_on_whole(f"{self._dialect.analyze} {self._quoted(name)}")
+            await self._catalog.command_on_whole(f"{self._dialect.analyze} {self._quoted_name(name)}")
 
     async def create_key_table(self, table: str) -> None:
         await KeyTable(self._dialect, self._catalog, table).create()
@@ -115,7 +115,7 @@ class _SqlTables(OwnTables):
         rows = await self._catalog.ask(lambda connection: connection.rows(sql, values), NO_TABLE)
         return [] if isinstance(rows, Result) else rows
 
-    def _quoted(self, name: str) -> str:
+    def _quoted_name(self, name: str) -> str:
         """A part of the name that the user has quoted stays as it is."""
         return ".".join(part if part[0] in '"`' else self._dialect.quoted(part) for part in _parts(name))
 
@@ -123,7 +123,7 @@ class _SqlTables(OwnTables):
 class PostgresTables(_SqlTables):
     async def _find(self, name: str) -> _Found | None:
         sql = "SELECT relkind::text, oid::text FROM pg_class WHERE oid = to_regclass($1::text)"
-        for kind, number in await self._rows(sql, self._quoted(name)):
+        for kind, number in await self._rows(sql, self._quoted_name(name)):
             return _Found({b"v": "VIEW", b"m": "MATERIALIZED VIEW"}.get(kind, "TABLE"), number.decode())
         return None
 
@@ -140,7 +140,7 @@ class MysqlTables(_SqlTables):
         """A view has no comment, and a user may lack the right to write one."""
         if (described := await self._kind_and_comment(name)) is not None and described[0] == "TABLE":
             comment = re.sub(r"['\\\0]", " ", described[1])[:1000]  # so that sql_mode cannot change its meaning
-            sql = f"ALTER TABLE {self._quoted(name)} COMMENT = '{f'{comment} (ycsbpy {secrets.token_hex(6)})'.strip()}'"
+            sql = f"ALTER TABLE {self._quoted_name(name)} COMMENT = '{f'{comment} (ycsbpy {secrets.token_hex(6)})'.strip()}'"
             await self._catalog.ask(lambda connection: connection.command(sql), NOT_ALLOWED)
         return await self.identity(name)
 

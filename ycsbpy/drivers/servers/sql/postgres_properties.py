@@ -35,7 +35,7 @@ def _choice(option: str, meaning: str, *choices: str) -> Property:
     return Property(f"pg.{option}", Kind.CHOICE, choices[0], meaning, choices=choices)
 
 
-def _refused(entry: Property, reason: str, *values: str) -> Property:
+def _refused_property(entry: Property, reason: str, *values: str) -> Property:
     return replace(entry, refused=(Refusal(reason, values),))
 
 
@@ -74,14 +74,14 @@ PROPERTIES = (
         *("disable", "prefer", "require"),
     ),
     Property("pg.krbsrvname", Kind.TEXT, "postgres", "The server's name for Kerberos."),
-    _refused(
+    _refused_property(
         _choice("gssencmode", "Whether Kerberos encrypts the connection.", "prefer", "disable", "require"),
         "only TLS can encrypt connections; set pg.sslmode",
         "require",
     ),
     Property("pg.requirepeer", Kind.TEXT, None, "The user who must run the server. With it, Unix sockets are refused."),
     # -- TLS
-    _refused(
+    _refused_property(
         _choice("sslcertmode", "Whether the client's certificate is sent.", "allow", "disable", "require"),
         "ycsbpy cannot tell whether the server has asked for the certificate; write allow",
         "require",
