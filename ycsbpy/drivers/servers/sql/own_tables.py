@@ -133,14 +133,18 @@ class MysqlTables(_SqlTables):
         if (described := await self._kind_and_comment(name)) is None:
             return None
         kind, comment = described
+        if kind == "VIEW":
+            return _Found(kind, "a view")
         mark = _MARK.search(comment)
         return _Found(kind, mark[0] if mark else "")
 
     async def claim(self, name: str) -> str | None:
         """A view has no comment, and a user may lack the right to write one."""
-        if (described := await self._kind_and_comment(name)) is not None and described[0] == "TABLE":
-            comment = re.sub(r"['\\\0]", " ", described[1])[:1000]  # so that sql_mode cannot change its meaning
-            sql = f"ALTER TABLE {self._quoted_name(name)} COMMENT = '{f'{comment} (ycsbpy {secrets.token_hex(6)})'.strip()}'"
+        kind, comment = await self._kind_and_comment(name) or ("", "")
+        if kind == "TABLE":
+            comment = re.sub(r"['\\\0]", " ", comment)[:1000]  # so that sql_mode cannot change its meaning
+            marked = f"{comment} (ycsbpy {secrets.token_hex(6)})".strip()
+            sql = f"ALTER TABLE {self._quoted_name(name)} COMMENT = '{marked}'"
             await self._catalog.ask(lambda connection: connection.command(sql), NOT_ALLOWED)
         return await self.identity(name)
 
