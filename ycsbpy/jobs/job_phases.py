@@ -102,7 +102,7 @@ async def _keeper(running: RunningJob, workload: Workload, table: Table | None) 
         return None
     keeper = running.keeper = ProgressKeeper(table, job.config, workload)
     connection_log().listeners.append(keeper.disturbances.server_lost)
-    if can_find_holes(job.config, workload):
+    if can_find_holes(job.config, workload) or await table.load_log() is not None:
         table.load = keeper.disturbances
     if table.keeps_notes:
         await running.stop.unless_requested(keeper.begin(job.seed, running.say, running.warn))

@@ -165,6 +165,27 @@ def test_resume_loads_a_block_that_the_server_has_lost(server, table, shop):
 
 
 @on(PostgreSQL)
+def test_a_disturbed_load_counts_the_blocks_that_the_server_has_lost(server, table):
+    scenario = ycsbpy.Scenario(table, recordcount=60, tables=[table])
+
+    @scenario.schema
+    async def create(db):
+        await db.sql(f"CREATE TABLE {table} (id int)")
+
+    @scenario.load
+    async def add(db, draw):
+        if draw.number == 59:
+            [(session,)] = await db.sql("SELECT pg_backend_pid()")
+            server.sql("DELETE FROM ycsbpy_notes WHERE about LIKE 'blocks of %' AND name = '13' AND note = '26'")
+            server.sql(f"SELECT pg_terminate_backend({session}, 60000)")
+        await db.sql(f"INSERT INTO {table} VALUES ($1)", draw.number)
+
+    problems = {problem.title: problem.text for problem in load(server, scenario, **{"batch.size": 13}).problems}
+    assert problems["Records lost"].startswith("13 acknowledged records are gone (between the numbers 13 and 25)")
+    assert "Load not checked" not in problems
+
+
+@on(PostgreSQL)
 def test_a_sweep_replaces_its_own_tables_and_keeps_those_of_the_user(server, table, shop, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     sweep = f"sweep {shop()} --repeat 1 -p operationcount=5"
