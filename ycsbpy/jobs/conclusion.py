@@ -5,21 +5,23 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ycsbpy.errors import UsageError
+from ycsbpy.errors import RunError, UsageError
 from ycsbpy.jobs.baseline import Baseline
 from ycsbpy.jobs.conflicts import with_conflicts_allowed
 from ycsbpy.jobs.existing_table import is_described
 from ycsbpy.jobs.job_files import inputs_of, measurement_files
 from ycsbpy.jobs.journal import Journal
-from ycsbpy.jobs.saving import saved, saved_reports
+from ycsbpy.jobs.running_job import not_written
 from ycsbpy.report.distinct_files import check_distinct, report_files
-from ycsbpy.report.files import check_writable
+from ycsbpy.report.document import write_document
+from ycsbpy.report.files import SavedElsewhereError, check_writable, write_somewhere
 from ycsbpy.report.junit import write_junit
+from ycsbpy.report.page.run_report import write_page
 from ycsbpy.report.recording import check_outputs
 from ycsbpy.tables.users import LOST_TABLE
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Callable, Sequence
 
     from ycsbpy.jobs.job import Job
     from ycsbpy.report.document import Document
@@ -71,8 +73,8 @@ def concluded(job: Job, document: Document) -> tuple[Document, list[str]]:
         document, comparison = job.baseline.compare(document)
         document, json_file = job.baseline.kept_from(document, job.json_file)
         job = replace(job, json_file=json_file)
-    document = saved_reports(job, document)
-    return saved(document, job.junit_file, write_junit) if job.junit_file else document, comparison
+    document = _save_reports(job, document)
+    return _save(document, job.junit_file, write_junit) if job.junit_file else document, comparison
 
 
 def with_advice(job: Job, document: Document) -> Document:
@@ -85,3 +87,30 @@ def with_advice(job: Job, document: Document) -> Document:
     if is_lost or not is_described(job.database, job.config, job.driver):
         return document
     return replace(document, warnings=(*document.warnings, _ADVICE))
+
+
+def _save(document: Document, path: str, write: Callable[[Document, str], None]) -> Document:
+    """Write a document to a file, and return it. If this fails, it is written in another place, and the returned one
+    has a problem that says where."""
+    return _save_one(document, path, write)[0]
+
+
+def _save_reports(job: Job, document: Document) -> Document:
+    """Like ``_save``, for all reports of a job. Its journal stays only if none could be written anywhere."""
+    is_safe = not (job.json_file or job.html_file)
+    for file, write in ((job.json_file, write_document), (job.html_file, write_page)):
+        if file:
+            document, is_written = _save_one(document, file, write)
+            is_safe |= is_written
+    if is_safe:
+        job.journal.remove()
+    return document
+
+
+def _save_one(document: Document, path: str, write: Callable[[Document, str], None]) -> tuple[Document, bool]:
+    try:
+        write_somewhere(path, lambda place: write(document, place))
+    except RunError as error:
+        problems = (*document.problems, not_written(str(error)))
+        return replace(document, problems=problems), isinstance(error, SavedElsewhereError)
+    return document, True

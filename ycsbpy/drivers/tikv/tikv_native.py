@@ -15,8 +15,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.drivers import access as contract
 from ycsbpy.drivers.native_path import NativeEngine, NativePath, NativeWork, RecordForm
 from ycsbpy.drivers.rowcodec import table_range
-from ycsbpy.drivers.tikv.call_engine import CallEngine
-from ycsbpy.drivers.tikv.engine_helpers import TikvEngine
+from ycsbpy.drivers.tikv.engine_helpers import CallEngine, TikvEngine
 from ycsbpy.drivers.tikv.pd_client import read_pem
 from ycsbpy.drivers.tikv.tikv_python import TikvPythonDriver
 from ycsbpy.errors import DriverError
