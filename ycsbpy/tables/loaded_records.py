@@ -127,8 +127,10 @@ async def _check_never_loaded(job: Work, report: Report, table: Table) -> None:
     """The run would take each absent key for an answer, and look fast."""
     is_empty = await table.is_empty()
     text = f"{table} {'is empty' if is_empty else 'has keys, but no load is known'}"
-    if isinstance(table.catalog, ScenarioTables):
-        text = "this scenario's tables are empty or missing" if is_empty else "no load of this scenario is known"
+    if isinstance(table.catalog, ScenarioTables) and not is_empty:
+        text = "no load of this scenario is known"
+    elif isinstance(table.catalog, ScenarioTables) and table.catalog.names:
+        text = "this scenario's tables are empty or missing"
     _tell(job, report, Problem("Not loaded", f"{text}; load it first, or write --ignore-manifest"), is_fatal=is_empty)
 
 

@@ -61,7 +61,7 @@ class ScenarioTables(Catalog):
         self._catalog = catalog
         self.own = own
         self.has_blocks = scenario.loads_in_blocks
-        self._names = scenario.tables
+        self.names = scenario.tables
         self._keeps_notes = keeps_notes
         self._kept: dict[str, str] = {}
         """After a drop: the tables that the load has created, and that the scenario does not name any more."""
@@ -82,13 +82,13 @@ class ScenarioTables(Catalog):
 
     async def is_empty(self, table: str) -> bool:
         """Nothing is known about the data of a scenario that names no tables."""
-        for name in self._names:
+        for name in self.names:
             if not await self.own.is_empty(name):
                 return False
-        return bool(self._names)
+        return bool(self.names)
 
     async def analyze(self, table: str) -> None:
-        for name in self._names:
+        for name in self.names:
             await self.own.analyze(name)
 
     async def drop(self, table: str, selection: Selection) -> Sequence[str]:
@@ -144,7 +144,7 @@ class ScenarioTables(Catalog):
 
     async def wait_until_created(self, table: str, say: Callable[[str], None]) -> None:
         """For the parts of a load that are not the first one."""
-        for turn in range(round(_WAIT_S / _PAUSE_S) if self._keeps_notes and self._names else 0):
+        for turn in range(round(_WAIT_S / _PAUSE_S) if self._keeps_notes and self.names else 0):
             state = await self._state(table)
             if (
                 state.is_ready
@@ -155,28 +155,28 @@ class ScenarioTables(Catalog):
             if turn == round(2 / _PAUSE_S):
                 say("waiting for the part of the load that begins with record 0, which creates the tables …")
             await asyncio.sleep(_PAUSE_S)
-        if self._keeps_notes and self._names:
+        if self._keeps_notes and self.names:
             raise ClusterError(
                 f"no part of the load has created its tables within {_WAIT_S:.0f} s; start the first one"
             )
 
     def _expected_tables(self, state: _State) -> list[str]:
         """The tables that must exist after the schema. A prefix of keys has no identity, and exists only with keys."""
-        return [name for name in self._names if state.created.get(name) != ""]
+        return [name for name in self.names if state.created.get(name) != ""]
 
     async def _claim(self, table: str, kept: Mapping[str, str], *, is_ready: bool) -> list[str]:
         """Note the tables that exist after the schema, and return the others."""
-        created = {name: identity for name in self._names if (identity := await self.own.claim(name)) is not None}
-        missing = [name for name in self._names if name not in created]
+        created = {name: identity for name in self.names if (identity := await self.own.claim(name)) is not None}
+        missing = [name for name in self.names if name not in created]
         await self._note(table, {**kept, **created}, is_ready=is_ready and not missing)
         return missing
 
     async def _note(self, table: str, created: Mapping[str, str], *, is_ready: bool) -> None:
-        if self._keeps_notes and self._names:
+        if self._keeps_notes and self.names:
             await self.write_note(table, CREATED, json.dumps({**FORMAT.marker, "tables": created, "ready": is_ready}))
 
     async def _state(self, table: str) -> _State:
-        present = {name: identity for name in self._names if (identity := await self.own.identity(name)) is not None}
+        present = {name: identity for name in self.names if (identity := await self.own.identity(name)) is not None}
         notes = await self.notes(table)
         description = Description.parse(notes.get(DESCRIPTION, ""), table)
         if description is not None and not description.is_scenario:
@@ -190,7 +190,7 @@ class ScenarioTables(Catalog):
 
     async def _tables_no_longer_named(self, state: _State) -> dict[str, str]:
         """The tables that an earlier form of the scenario has created, and that still exist."""
-        others = {name: identity for name, identity in state.created.items() if name not in self._names}
+        others = {name: identity for name, identity in state.created.items() if name not in self.names}
         return {name: identity for name, identity in others.items() if await self.own.identity(name) == identity}
 
     def _foreign_text(self, state: _State) -> str:
