@@ -15,11 +15,12 @@ import stat
 from pathlib import Path
 from typing import TYPE_CHECKING, Self
 
-from ycsbpy.config import go_ycsb, libpq
+from ycsbpy.config import go_ycsb
 from ycsbpy.config.expansion import expanded, references
 from ycsbpy.config.input_files import file_name
 from ycsbpy.config.masking import MASK, is_secret, masked, masked_unless_name, remember, safe_text
 from ycsbpy.config.properties import MAX_COUNT, PROPERTY_TABLE, find_property
+from ycsbpy.config.property_class import Property
 from ycsbpy.config.propsfile import read_properties
 from ycsbpy.config.shipped_workloads import shipped_workload, shipped_workloads
 from ycsbpy.config.unknown_names import Misnomer, hint_for
@@ -29,9 +30,7 @@ from ycsbpy.errors import DriverError, NotSupportedError, PropertyError, UsageEr
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
 
-    from ycsbpy.config.property_class import Property
-
-__all__ = ["Config", "Placed", "Rank", "Setting", "load_config", "make_config", "written_value"]
+__all__ = ["Config", "Placed", "Rank", "ServerHost", "Setting", "load_config", "make_config", "written_value"]
 
 
 _SHIPPED = "shipped "
@@ -219,6 +218,17 @@ class Config:
         return dataclasses.replace(self, settings={**self.settings, **defaults})
 
 
+class ServerHost(Property):
+    """The property for the host of a server whose own clients also take options from variables and files.
+
+    A URL may leave this host open. It then has an empty value for the property, which sets nothing.
+    """
+
+    def complete(self, config: Config, *, is_url: bool) -> Config:
+        """Set the properties that the user has left to those variables and files. Raises ``UsageError``."""
+        raise NotImplementedError
+
+
 def load_config(
     files: Sequence[str] = (),
     overrides: Sequence[str] = (),
@@ -241,20 +251,22 @@ def load_config(
     and ``DriverError`` if `extra` conflicts with known properties.
     """
     notes: list[str] = []
+    hosts = {entry.name: entry for entry in extra if isinstance(entry, ServerHost)}
+    in_url = {name for name, text in (flags or {}).items() if _place(text, "") == IN_URL}
+    set_flags = {name: text for name, text in (flags or {}).items() if text or name not in in_url & hosts.keys()}
     written = [
         *_written_by_user(user_file, notes),
         *_written_by_name(as_go_ycsb=as_go_ycsb),
         *_written_in_files(files, notes, as_go_ycsb=as_go_ycsb),
         *_written_as_options(overrides),
         *_written_as_arguments(arguments or {}, extra),
-        *_written_as_flags(flags or {}),
+        *_written_as_flags(set_flags),
     ]
     paths = [user_file, *(path for path, _ in _found_files(files))]
     config = _build(written, notes, lenient=lenient, extra=extra)
     config = dataclasses.replace(config, as_go_ycsb=as_go_ycsb, files=tuple(str(path) for path in paths if path))
-    if libpq.is_used_by(config):
-        is_url = any(_place(text, "") == IN_URL for text in (flags or {}).values())
-        config = libpq.with_service_and_variables(config, is_url=is_url)
+    for host in hosts.values():
+        config = host.complete(config, is_url=bool(in_url))
     return _with_note_on_shipped(_with_implied_records(config))
 
 
@@ -383,8 +395,6 @@ def _written_as_arguments(arguments: Mapping[str, object], extra: Sequence[Prope
 
 def _written_as_flags(flags: Mapping[str, str]) -> Iterator[_Written]:
     for name, text in flags.items():
-        if name == "pg.host" and not text and _place(text, "") == IN_URL:
-            continue  # the URL leaves the host to the properties and to libpq's variables
         entry = find_property(name)
         flag = entry.flag if entry is not None and entry.flag else f"--{name}"
         yield _Written(name, text, _place(text, flag), Rank.FLAG)

@@ -24,7 +24,7 @@ from ycsbpy.deprecated import OLD_DRIVERS, current_driver
 from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.database_names import database_hint
-from ycsbpy.drivers.servers.names import SERVER_DRIVERS, missing_library
+from ycsbpy.drivers.servers.names import SERVER_DRIVERS, SERVERS, missing_library
 from ycsbpy.errors import DriverError, NotSupportedError, UsageError, did_you_mean
 
 if TYPE_CHECKING:
@@ -40,6 +40,7 @@ __all__ = [
     "driver_class",
     "driver_names",
     "driver_properties",
+    "login_files",
     "own_properties",
 ]
 
@@ -136,6 +137,11 @@ def own_properties(driver: DriverBase | type[DriverBase]) -> list[Property]:
     capabilities = capabilities_of(driver)
     declared = (driver if isinstance(driver, type) else type(driver)).properties
     return [*declared, _DROPDATA] if capabilities.has_catalog and not capabilities.needs_tikv else [*declared]
+
+
+def login_files() -> list[tuple[str, Path | str]]:
+    """The files that the clients of any server read by convention, each after its name for messages."""
+    return [file for server in SERVERS for file in server.login_files()]
 
 
 def _misnomers(database: str) -> list[Misnomer]:

@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING
 from urllib.parse import unquote
 
 from ycsbpy.cluster.marker import MARKER
-from ycsbpy.config import libpq
 from ycsbpy.config.property_class import Section
 from ycsbpy.config.values import Kind
+from ycsbpy.drivers.registry import login_files
 from ycsbpy.measure.summary import INTENDED
 from ycsbpy.ops import TOTAL, Outcome
 from ycsbpy.report.distinct_files import NamedFile, named
@@ -28,7 +28,6 @@ __all__ = ["inputs_of", "measurement_files", "playground_files"]
 _NAME_OF_FILE = re.compile(r"(file|path|cert|key|[._-]ca)$", re.IGNORECASE)
 _OPTION_IN_URL = re.compile(r"[?&;]([\w.-]+)=([^&;]+)")
 _VARIABLES_OF_FILES = (
-    *("PGPASSFILE", "PGSERVICEFILE", "PGSSLROOTCERT", "PGSSLCERT", "PGSSLKEY", "PGSSLCRL"),
     *("SSL_CERT_FILE", "OPENSSL_CONF", "GRPC_DEFAULT_SSL_ROOTS_FILE_PATH"),
     *("KRB5_CONFIG", "KRB5CCNAME", "KRB5_CLIENT_KTNAME"),
     *("AWS_CONFIG_FILE", "AWS_SHARED_CREDENTIALS_FILE", "AWS_WEB_IDENTITY_TOKEN_FILE", "AZURE_FEDERATED_TOKEN_FILE"),
@@ -39,7 +38,8 @@ _VARIABLES_OF_FILES = (
 def inputs_of(config: Config) -> list[NamedFile]:
     """The files that a configuration was made of, and those that its properties or variables name."""
     files = named("the file of the settings", *config.files)
-    files += named("a file of PostgreSQL's clients", *libpq.usual_files())
+    for role, path in login_files():
+        files += named(role, path)
     for variable in _VARIABLES_OF_FILES:
         files += named(f"the file of {variable}", os.environ.get(variable, "").removeprefix("FILE:"))
     for name, entry in config.properties.items():

@@ -9,7 +9,8 @@ from importlib.machinery import PathFinder
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
+    from collections.abc import Callable, Iterable, Mapping
+    from pathlib import Path
 
     from ycsbpy.config.database_url import DatabaseUrl
 
@@ -45,6 +46,9 @@ class ServerEntry:
     """Schemes of URLs that we do not read, each with what to write instead."""
     other_properties: Mapping[str, str] = field(default_factory=dict)
     """Properties that only other tools have, in lower case and without the prefix, each with what to write instead."""
+    login_files: Callable[[], Iterable[tuple[str, Path | str]]] = tuple
+    """Lists the files that the server's clients read by convention, each after its name for messages. No output of a
+    job may replace them."""
 
 
 def install_command(*packages: str) -> str:

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ycsbpy.config import libpq
 from ycsbpy.config.config import IN_URL
 from ycsbpy.config.database_url import without_empty
 from ycsbpy.drivers.servers.entry import ServerEntry, UrlForm
+from ycsbpy.drivers.servers.sql import libpq
 
 if TYPE_CHECKING:
     from ycsbpy.config.database_url import DatabaseUrl
@@ -77,4 +77,5 @@ POSTGRESQL = ServerEntry(
     libraries=("asyncpg",),
     url=UrlForm(schemes=("postgres", "postgresql"), example="postgres://USER@HOST/DATABASE", read=_read_postgresql_url),
     other_names=("jdbc", "sql", "postgres", "postgrenosql", "psql", "pgsql", "cockroachdb", "yugabyte", "yugabytedb"),
+    login_files=libpq.login_files,
 )

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
+from dataclasses import fields, replace
 
+from ycsbpy.config.config import Config, ServerHost
 from ycsbpy.config.property_class import Property, Refusal
 from ycsbpy.config.values import Kind
+from ycsbpy.drivers.servers.sql import libpq
 from ycsbpy.drivers.servers.sql.settings import login_properties
 
 __all__ = ["PROPERTIES"]
@@ -17,8 +19,15 @@ _HOST = (
 )
 
 
+class _PostgresHost(ServerHost):
+    def complete(self, config: Config, *, is_url: bool) -> Config:
+        return libpq.with_service_and_variables(config, is_url=is_url)
+
+
 def _login_property(shared: Property) -> Property:
     """Add what only PostgreSQL has to a property that MySQL has too."""
+    if shared.name == "pg.host":
+        return _PostgresHost(**{field.name: getattr(shared, field.name) for field in fields(shared)})
     if shared.name == "pg.sslmode":
         more = (
             " allow uses TLS only if the server demands it. If pg.sslmode is not set, the mode is allow; with another "

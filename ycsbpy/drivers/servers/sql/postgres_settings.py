@@ -9,10 +9,10 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.config.libpq import is_socket_folder, password_file
 from ycsbpy.config.masking import remember
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.servers.settings import address_text, host_and_port
+from ycsbpy.drivers.servers.sql.libpq import is_socket_folder, password_file
 from ycsbpy.drivers.servers.sql.settings import Login, database_name, one_address, sslmode_check
 from ycsbpy.drivers.servers.tls import tls_context
 from ycsbpy.errors import PropertyError

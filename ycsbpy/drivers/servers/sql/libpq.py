@@ -11,7 +11,7 @@ from __future__ import annotations
 
 import os
 from pathlib import Path
-from typing import TYPE_CHECKING, NamedTuple, Protocol, Self, TypeVar
+from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.config.values import printable, shown
 from ycsbpy.errors import PropertyError
@@ -19,14 +19,12 @@ from ycsbpy.errors import PropertyError
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
-    from ycsbpy.config.property_class import Property
-    from ycsbpy.config.values import Value
+    from ycsbpy.config import Config
 
 __all__ = [
     "is_socket_folder",
-    "is_used_by",
+    "login_files",
     "password_file",
-    "usual_files",
     "with_ports_in_hosts",
     "with_service_and_variables",
 ]
@@ -63,23 +61,8 @@ _WITHOUT_EFFECT = {
     "PGDATESTYLE": "records have no dates",
     "PGGEQO": "workloads have no joins",
 }
+_VARIABLES_OF_FILES = ("PGPASSFILE", "PGSERVICEFILE", "PGSSLROOTCERT", "PGSSLCERT", "PGSSLKEY", "PGSSLCRL")
 _SYSTEM_FOLDER = "/etc/postgresql-common"
-
-
-class _Config(Protocol):
-    """The part of ``Config`` that is needed here. Its module imports this one."""
-
-    @property
-    def properties(self) -> Mapping[str, Property]: ...
-    def was_set(self, name: str) -> bool: ...
-    def value(self, name: str) -> Value | None: ...
-    def text(self, name: str) -> str: ...
-    def origin(self, name: str) -> str: ...
-    def with_value(self, name: str, text: str, where: str) -> Self: ...
-    def with_warning(self, text: str) -> Self: ...
-
-
-_AnyConfig = TypeVar("_AnyConfig", bound=_Config)
 
 
 class _Value(NamedTuple):
@@ -87,17 +70,12 @@ class _Value(NamedTuple):
     where: str
 
 
-def is_used_by(config: _Config) -> bool:
-    """Whether the properties are those of our driver for PostgreSQL."""
-    return "pg.target_session_attrs" in config.properties
-
-
 def is_socket_folder(host: str) -> bool:
     """Whether a host stands for a Unix socket. Linux's abstract ones begin with @."""
     return host.startswith(("/", "@"))
 
 
-def with_service_and_variables(config: _AnyConfig, *, is_url: bool) -> _AnyConfig:
+def with_service_and_variables(config: Config, *, is_url: bool) -> Config:
     """Set the properties that the user has left to libpq's conventions. Raises ``UsageError``."""
     has_host = config.was_set("pg.host") or config.was_set("pg.hostaddr")
     values: dict[str, _Value] = {}
@@ -127,7 +105,7 @@ def _unmet_condition(variable: str, *, is_url: bool, has_host: bool) -> str:
     return "a URL" if variable == "PGUSER" and not is_url else ""
 
 
-def _with_values(config: _AnyConfig, values: Mapping[str, _Value]) -> _AnyConfig:
+def _with_values(config: Config, values: Mapping[str, _Value]) -> Config:
     """Set those properties that are not set yet."""
     texts = {option: value.text for option, value in values.items() if not config.was_set(f"pg.{option}")}
     if "," in texts.get("port", ""):
@@ -143,7 +121,7 @@ def _with_values(config: _AnyConfig, values: Mapping[str, _Value]) -> _AnyConfig
     return config
 
 
-def _settings_without_effect(config: _Config) -> Iterator[str]:
+def _settings_without_effect(config: Config) -> Iterator[str]:
     for variable, reason in _WITHOUT_EFFECT.items():
         if os.environ.get(variable):
             yield f"{variable}: has no effect: {reason}"
@@ -181,7 +159,7 @@ def _host_with_port(host: str, port: str) -> str:
 # -- files
 
 
-def password_file(config: _Config) -> Path:
+def password_file(config: Config) -> Path:
     given = str(config.value("pg.passfile") or os.environ.get("PGPASSFILE", ""))
     return Path(os.path.expanduser(given or "~/.pgpass"))  # noqa: PTH111  this one raises nothing
 
@@ -192,12 +170,15 @@ def _service_files() -> list[Path]:
     return [Path(own), Path(os.environ.get("PGSYSCONFDIR") or _SYSTEM_FOLDER, "pg_service.conf")]
 
 
-def usual_files() -> list[Path]:
-    """The files with passwords and services that libpq reads although no property names them."""
-    return [Path(os.path.expanduser("~/.pgpass")), *_service_files()]  # noqa: PTH111
+def login_files() -> Iterator[tuple[str, Path | str]]:
+    """The files that libpq reads although no property names them, each after its name for messages."""
+    for path in (Path(os.path.expanduser("~/.pgpass")), *_service_files()):  # noqa: PTH111
+        yield "a file of PostgreSQL's clients", path
+    for variable in _VARIABLES_OF_FILES:
+        yield f"the file of {variable}", os.environ.get(variable, "")
 
 
-def _service(config: _Config, service: _Value) -> dict[str, _Value]:
+def _service(config: Config, service: _Value) -> dict[str, _Value]:
     """The options of a service, from the first file that has it."""
     files = _service_files()
     for file in files:
@@ -212,7 +193,7 @@ def _service(config: _Config, service: _Value) -> dict[str, _Value]:
     raise PropertyError("pg.service", f"there is no [{printable(service.text, 60)}] in {places}", service.where)
 
 
-def _section(config: _Config, file: Path, lines: list[str], first: int) -> dict[str, _Value]:
+def _section(config: Config, file: Path, lines: list[str], first: int) -> dict[str, _Value]:
     """No message quotes a line, because it can be a part of a password."""
     values: dict[str, _Value] = {}
     for number, line in enumerate(lines[first:], first + 1):
