@@ -21,6 +21,7 @@ from ycsbpy.scenario.config import ScenarioConfig
 from ycsbpy.tables.description import Description, is_explicit
 from ycsbpy.workload.core import CoreWorkload
 from ycsbpy.workload.given_table import with_default_table
+from ycsbpy.workload.registry import make_workload
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
@@ -86,6 +87,9 @@ class Tables:
                 self._told.add(key)
                 self._say(_using_line(config))
             return config
+        if self._keeps_its_table(config):
+            await self._load_class_table(case, config)
+            return config
         table = self._state.tables.get(key)
         if table and (table.state == "changed" or await asyncio.to_thread(is_empty, database, self._at(config, table))):
             await self.drop(case, config)
@@ -107,7 +111,11 @@ class Tables:
             self.forget(case)
 
     async def _drop(self, case: Case, own: Config) -> None:
-        self._say(f"dropping the table {own.text('table')}")
+        if self._keeps_its_table(own):  # an earlier release has noted a table that it never made
+            return
+        table = make_workload(own, 0).table  # a class may add a suffix to the name
+        own = with_default_table(own, table, _SWEEP)
+        self._say(f"dropping the table {printable(table)}")
         has_any_keys = not isinstance(case.job.workload, CoreWorkload)
         dropped = await asyncio.to_thread(drop, case.database, own, all_keys=has_any_keys, say=self._say)
         for remark in str(dropped).splitlines()[1:]:
@@ -117,6 +125,21 @@ class Tables:
         """The table of this variant is gone."""
         if self._state.tables.pop(self.key[case], None):
             self._folder.save()
+
+    def _keeps_its_table(self, config: Config) -> bool:
+        """Whether the workload is a class that ignores the sweep's name for a table. Its table is the user's."""
+        named = self._at(config, OwnTable(0, "loading"))
+        return named.text("table") not in make_workload(named, 0).table
+
+    async def _load_class_table(self, case: Case, config: Config) -> None:
+        """Such a table cannot be replaced, so each run gets its records by writing them again."""
+        workload = case.job.workload
+        name = f"{type(workload).__name__} keeps its own table {printable(workload.table)}"
+        if name not in self._told:
+            self._told.add(name)
+            self._say(f"{name}, which the sweep does not drop")
+        if workload.operation_names(Phase.LOAD):
+            await self._perform_load(Job.of("load", case.database, _for_load(config)))
 
     def _like_users_table(self, database: str, config: Config) -> tuple[Config, bool]:
         """Take what the user has not set from the table that ``run`` would use, and say whether that table fits. If
@@ -149,9 +172,12 @@ class Tables:
                 job = await asyncio.to_thread(resumed_job, database, config)
             else:
                 job = Job.of("load", database, config)
-            self._say(f"loading {job.settings.operations or 0:,} records into the table {job.workload.table}")
-            if (error := verdict(await self._perform(job))) is not None:
-                raise type(error)(f"its table was not loaded: {error}")
+            await self._perform_load(job)
+
+    async def _perform_load(self, job: Job) -> None:
+        self._say(f"loading {job.settings.operations or 0:,} records into the table {job.workload.table}")
+        if (error := verdict(await self._perform(job))) is not None:
+            raise type(error)(f"its table was not loaded: {error}")
 
     def _mark(self, key: str, state: str) -> OwnTable:
         """Note what will happen to a table before it does, in case the sweep is killed."""

@@ -37,6 +37,36 @@ def test_only_own_tables_grow_and_are_dropped(cluster, tmp_path) -> None:
     assert [table for table in (a, d, e, *tables) if exists(cluster, table)] == ["swept"]
 
 
+OWN_TABLES = """
+import ycsbpy
+
+class Keeps(ycsbpy.Workload):
+    table = "kept_by_class"
+
+    def draw(self, phase, number):
+        return ycsbpy.Operation(number, ycsbpy.OpKind.INSERT, b"key%d" % number, values={"field0": b"x"})
+
+class Suffixed(Keeps):
+    @classmethod
+    def from_config(cls, config, seed):
+        workload = cls()
+        workload.table = config.text("table") + "_more"
+        return workload
+"""
+
+
+@pytest.mark.parametrize(("name", "is_dropped"), [("Keeps", False), ("Suffixed", True)])
+def test_a_sweep_says_only_what_it_does_with_the_table_of_a_class(cluster, tmp_path, monkeypatch, name, is_dropped):
+    (tmp_path / "with_own_tables.py").write_text(OWN_TABLES)
+    monkeypatch.syspath_prepend(tmp_path)
+    flags = f"--pd {cluster.endpoints[0]} -p workload=with_own_tables:{name} -p recordcount=3 -p operationcount=3"
+    result = CliRunner().invoke(app, f"sweep {flags} --vary threadcount=1 --out {tmp_path / 'out'}")
+    assert result.exit_code == 0, result.output
+    [table] = re.findall(r"loading 3 records into the table (\S+)", result.output)
+    assert re.findall(r"dropping the table (\S+)", result.output) == ([table] if is_dropped else [])
+    assert ("which the sweep does not drop" in result.output, exists(cluster, table)) == (not is_dropped,) * 2
+
+
 def test_a_run_of_few_operations_says_why_it_has_no_cause(cluster) -> None:
     given = {"properties": {"tikv.pd": cluster.endpoints[0]}, "table": "brief", "recordcount": 5, "operationcount": 5}
     assert sweep("workloadc", vary={"threadcount": [1]}, **given).points[0].limit == "too short to tell"
