@@ -239,20 +239,27 @@ def test_a_run_that_stops_early_counts_only_what_it_sent(server, table, monkeypa
 @pytest.mark.parametrize("target", [0, 1000])
 @on(Redis)
 def test_a_slow_draw_is_said_and_lengthens_no_service_time(server, table, target, monkeypatch):
-    """A draw blocks until the only client has had the answers to 19 operations, and then for some more time."""
+    """A draw blocks until the only client has had the answers to 19 operations, and then for some more time.
+
+    The reads are drawn after that wait. However busy the machine is, one client does them between its end and the end
+    of the run. If their service times included the wait, they would not fit in there.
+    """
     monkeypatch.setattr(look_ahead.LookAhead, "draw_head_start", lambda _: None)
+    wait_ended_ns = []
 
     def operation(number):
         if number == 20:
             assert until(lambda: server.cli("EXISTS", f"{table}/key19").strip() == "1")
             time.sleep(0.6)
-        return insert(number)
+            wait_ended_ns.append(time.monotonic_ns())
+        return insert(number) if number < 20 else Operation(number, OpKind.READ, b"key0")
 
     summary = work(ycsbpy.run, server, Drawing(table, operation), operationcount=30, target=target, threadcount=1)
+    assert 0 < summary.series["READ"].service.sum_ns <= time.monotonic_ns() - wait_ended_ns[0]
     [delayed] = [problem.text for problem in summary.problems if problem.title == PYTHON_DELAYS]
     assert (summary.engine, summary.accounting.ok) == ("native", 30)
     assert ("response times include that wait" if target else "the throughput is not the database's") in delayed
-    assert not target or summary.series["INSERT"].response.max_ns >= 500_000_000
+    assert not target or summary.series["READ"].response.max_ns >= 500_000_000
 
 
 @pytest.mark.parametrize(
