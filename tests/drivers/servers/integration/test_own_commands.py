@@ -264,6 +264,18 @@ def test_commands_follow_a_slot_that_moves(server, table):
     assert answer_of(server, work) == [[2 * turn - 1, b"OK", b"QUEUED", [2 * turn], turn] for turn in (1, 2, 3)]
 
 
+@on_one
+def test_a_long_search_for_a_prefix_shows_progress(server, table, tmp_path, monkeypatch):
+    monkeypatch.setattr("ycsbpy.drivers.servers.redis.catalog.PROGRESS_S", 0)
+    script = tmp_path / "one.py"
+    script.write_text(
+        f"import ycsbpy\none = ycsbpy.Scenario('{table}', recordcount=1, tables=['{table}:'])\n"
+        f"@one.load\nasync def fill(db, draw): await db.command('SET', '{table}:1', 1)\n"
+        f"@one.operation\nasync def get(db, draw): await db.command('GET', '{table}:1')\n"
+    )
+    assert f"looking for keys of the prefix {table}: (none among about 2,000" in said(server, f"load -P {script}")
+
+
 @pytest.mark.long
 @pytest.mark.parametrize(
     "fault", [signal.SIGKILL, pytest.param(signal.SIGSTOP, marks=pytest.mark.release)], ids=["killed", "frozen"]

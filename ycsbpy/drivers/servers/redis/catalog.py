@@ -5,8 +5,10 @@ from __future__ import annotations
 import re
 from contextlib import aclosing
 from functools import partial
+from time import monotonic
 from typing import TYPE_CHECKING, Any
 
+from ycsbpy.config.values import printable
 from ycsbpy.drivers.catalog import Catalog
 from ycsbpy.drivers.servers.calls import READS, WRITES
 from ycsbpy.drivers.servers.records import from_json
@@ -18,14 +20,15 @@ from ycsbpy.errors import ClusterError
 from ycsbpy.ops import Result
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncGenerator, Mapping, Sequence
+    from collections.abc import AsyncGenerator, Callable, Mapping, Sequence
 
     from ycsbpy.drivers.catalog import Selection
     from ycsbpy.drivers.servers.redis.router import Router
     from ycsbpy.ops import Outcome, Row
 
-__all__ = ["RedisCatalog"]
+__all__ = ["PROGRESS_S", "RedisCatalog"]
 
+PROGRESS_S = 2.0
 _PAGE = 2000
 """The keys that one ``SCAN`` visits. The server does nothing else for that time, about a millisecond."""
 
@@ -36,6 +39,10 @@ class RedisCatalog(Catalog):
     def __init__(self, router: Router, keyprefix: str) -> None:
         self._router = router
         self._keyprefix = keyprefix
+        self._say: Callable[[str], None] = lambda _: None
+
+    def report_waits_to(self, say: Callable[[str], None]) -> None:
+        self._say = say
 
     async def notes(self, table: str) -> dict[str, str]:
         key = notes_key(table)
@@ -53,11 +60,20 @@ class RedisCatalog(Catalog):
         await self._for_each(WRITES, "HDEL", [notes_key(table)], name)
 
     async def is_empty(self, table: str) -> bool:
-        await self.check_can_list()
-        async with aclosing(self.pages(record_key(table, b""))) as pages:
+        return await self.has_no_keys(self.pages(record_key(table, b"")), f"the table {printable(table)}")
+
+    async def has_no_keys(self, pages: AsyncGenerator[list[bytes]], subject: str) -> bool:
+        """Whether all pages are empty. That takes long in a large database, so it shows progress."""
+        visited, said_s = 0, monotonic()
+        async with aclosing(pages):
+            await check_can_list(self._router)
             async for page in pages:
                 if page:
                     return False
+                visited += _PAGE
+                if monotonic() - said_s >= PROGRESS_S:
+                    said_s = monotonic()
+                    self._say(f"looking for keys of {subject} (none among about {visited:,} so far) …")
         return True
 
     async def drop(self, table: str, selection: Selection) -> Sequence[str]:
@@ -67,9 +83,6 @@ class RedisCatalog(Catalog):
             chosen = await selection.choose([key[len(prefix) :] for key in page], partial(self._rows, prefix))
             await self._for_each(WRITES, "DEL", [prefix + key for key in chosen])
         return ()
-
-    async def check_can_list(self) -> None:
-        await check_can_list(self._router)
 
     async def unlink(self, keys: Sequence[bytes]) -> None:
         """Delete keys that may be large. The server frees their memory in the background."""

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.own_tables import OwnTables
+from ycsbpy.drivers.servers.redis.catalog import PROGRESS_S
 from ycsbpy.drivers.servers.redis.layouts import notes_key
 from ycsbpy.errors import UsageError
 from ycsbpy.wording import counted
@@ -20,7 +21,6 @@ if TYPE_CHECKING:
 __all__ = ["RedisPrefixes"]
 
 _NOTES = notes_key("")
-_PROGRESS_S = 2.0
 
 
 class RedisPrefixes(OwnTables):
@@ -36,12 +36,7 @@ class RedisPrefixes(OwnTables):
         return ""
 
     async def is_empty(self, name: str) -> bool:
-        await self._catalog.check_can_list()
-        async with aclosing(self._pages(name)) as pages:
-            async for keys in pages:
-                if keys:
-                    return False
-        return True
+        return await self._catalog.has_no_keys(self._pages(name), f"the prefix {printable(name)}")
 
     async def drop(self, names: Sequence[str], say: Callable[[str], None]) -> None:
         deleted, said_s = 0, monotonic()
@@ -49,7 +44,7 @@ class RedisPrefixes(OwnTables):
             async for keys in self._pages(name):
                 await self._catalog.unlink(keys)
                 deleted += len(keys)
-                if monotonic() - said_s >= _PROGRESS_S:
+                if monotonic() - said_s >= PROGRESS_S:
                     said_s = monotonic()
                     say(f"deleted {counted(deleted, 'key')} so far, now with the prefix {printable(name)} …")
 
