@@ -104,7 +104,7 @@ def intent_of(job: Job, warn: Say, *, is_new: bool) -> Intent:
         largest_record=settings.largest_record if settings else 0,
         warn=warn,
         longest_key=_longest_key(settings) if settings else 0,
-        is_scenario=job.workload._ycsbpy_is_scenario,  # noqa: SLF001  ours
+        is_scenario=scenario is not None,
         own_tables=scenario.tables if scenario else (),
         has_transaction_steps=scenario is not None and any(step.transaction for step in scenario.steps),
         resumes=job.config.origin("insertstart") == RESUME,

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.jobs.scenario_schema import create_schema
 from ycsbpy.jobs.server_checks import user_of
+from ycsbpy.scenario.workload import ScenarioWorkload
 from ycsbpy.tables.analysis import analyze
 from ycsbpy.tables.deleted_records import noting_deletes
 from ycsbpy.tables.deletion import Deletion
@@ -44,7 +45,7 @@ async def _prepare(running: RunningJob, database: Database, ready: Ready, stack:
         await drop_data(job, table, running.say)
     if table is not None and job.writes:
         presence = await stack.enter_async_context(using(table, user_of(job), running.report, running.stop))
-        if not ready.workload._ycsbpy_is_scenario or database.capabilities.needs_tikv:  # noqa: SLF001  ours
+        if not isinstance(ready.workload, ScenarioWorkload) or database.capabilities.needs_tikv:
             await table.catalog.create(table.name)
         await stack.enter_async_context(noting_deletes(job, driver, table, ready.workload))
         await stack.enter_async_context(noting_inserts(job, driver, table, ready.workload))

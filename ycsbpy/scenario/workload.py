@@ -43,7 +43,6 @@ class ScenarioWorkload(StepSource, Workload):
     """Each step is a kind of operation. The load step is the last one."""
 
     describes_table = True
-    _ycsbpy_is_scenario = True
     seed: int
     _calls_of_database = ALL_CALLS
     """For a dry run; all of them until the database is known."""

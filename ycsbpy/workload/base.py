@@ -155,8 +155,6 @@ class Workload(ABC):
     def _ycsbpy_seed_values(self, seed: int) -> None:  # noqa: B027  optional
         """Give the values other bytes from now on, and change nothing else. At first, this seed is 0."""
 
-    _ycsbpy_is_scenario = False
-
     async def _ycsbpy_connect(self, driver: DriverBase, phase: Phase, clients: int) -> bool:
         """Get ready for a phase, before its clock starts. Return whether this has connected the clients."""
         return False
