@@ -23,14 +23,18 @@ _FIRST_S, _LONGEST_S = 2.0, 60.0
 
 
 async def analyze(table: Table, config: Config, say: Callable[[str], None], warn: Callable[[str], None]) -> None:
-    """Call this after a load has stored its progress. Of several load generators, the last one does the work."""
+    """Let the database update its statistics of the table. Call this after a load has stored its progress. Of several
+    load generators, the last one does the work."""
     try:
         if table.is_lost or await _others_are_loading(table, config):
             return
         began_s, pause_s = time.monotonic(), _FIRST_S
         work = asyncio.ensure_future(table.catalog.analyze(table.name))
         try:
-            while not (await asyncio.wait([work], timeout=pause_s))[0]:
+            while True:
+                done, _ = await asyncio.wait([work], timeout=pause_s)
+                if done:
+                    break
                 waited = f"{time.monotonic() - began_s:.0f} s"
                 say(f"updating the statistics of {table}, which may wait for a lock: {waited} so far …")
                 pause_s = min(2 * pause_s, _LONGEST_S)
@@ -42,7 +46,7 @@ async def analyze(table: Table, config: Config, say: Callable[[str], None], warn
 
 
 async def _others_are_loading(table: Table, config: Config) -> bool:
-    """Without notes nobody knows which shard is the last one, so each does the work."""
+    """Whether another part of this load is unfinished. Without notes that is unknown, so each shard does the work."""
     own = Part.of(config)
     if own.shards == 1 and (own.first, own.end) == (0, own.recordcount):
         return False

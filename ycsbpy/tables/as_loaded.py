@@ -25,25 +25,26 @@ _SAMPLE = 16
 
 
 async def as_loaded(driver: Driver | SyncDriver, table: Table, config: Config) -> Config:
-    """Raises ``PropertyError`` if the user has set a value that contradicts the description.
+    """Return the configuration with the properties that the table was loaded with. Raises ``PropertyError`` if the user
+    has set a value that contradicts the description.
 
-    The notes stay if go-ycsb drops a table and loads it anew. They do not count then, because the records with the
-    user's keys are there, and the described ones are not.
+    If go-ycsb drops a table and loads it anew, the old description stays. It is ignored then, because the records with
+    the user's keys are there, and the described records are not.
     """
     try:
-        return await _as_it_is(driver, table, config)
+        return await _complete_by_table(driver, table, config)
     except PropertyError:
         if (stored := table.description) is None or not capabilities_of(driver).has_server:
             raise
         first = range(min(_SAMPLE, stored.all_records, config.integer("recordcount") or _SAMPLE))
-        wanted = await exist(driver, _keys_of(Description.of(config), table.name), first)
-        if not all(wanted) or all(await exist(driver, _keys_of(stored, table.name), first)):
+        wanted = await exist(driver, _workload_for_keys(Description.of(config), table.name), first)
+        if not all(wanted) or all(await exist(driver, _workload_for_keys(stored, table.name), first)):
             raise
     config = config.with_warning(f"another tool has loaded {table} anew, so its description is not used")
     return config.with_value("ignoremanifest", "true", f"the records of {table}")
 
 
-async def _as_it_is(driver: Driver | SyncDriver, table: Table, config: Config) -> Config:
+async def _complete_by_table(driver: Driver | SyncDriver, table: Table, config: Config) -> Config:
     """Complete the configuration. Records that were added after the load count if the user asks for them."""
     text, stored = table.notes.get(DESCRIPTION, ""), table.description
     if stored is None or not stored.applies_to(config) or config.text("workload") not in CORE_NAMES:
@@ -51,7 +52,7 @@ async def _as_it_is(driver: Driver | SyncDriver, table: Table, config: Config) -
     has_count = is_explicit(config, "recordcount")
     if has_count and config.integer("recordcount") <= stored.all_records:
         return completed(config, text)
-    keys = _keys_of(stored, table.name)
+    keys = _workload_for_keys(stored, table.name)
     known = max(stored.all_records, await end_of_inserts(driver, table, keys, stored.all_records))
     records = await end_of_records(driver, keys, known)
     config = completed(config, text, records)
@@ -61,7 +62,7 @@ async def _as_it_is(driver: Driver | SyncDriver, table: Table, config: Config) -
     return config
 
 
-def _keys_of(stored: Description, table: str) -> Workload:
+def _workload_for_keys(stored: Description, table: str) -> Workload:
     """A workload that knows the keys of a described table, whatever the command asks for."""
     names = (
         "profile",

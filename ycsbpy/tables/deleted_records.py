@@ -79,9 +79,9 @@ class Deleted:
         return f"a run that was killed, or still runs, may have deleted {counted(count, 'record')}, now in doubt"
 
 
-class _Unfinished(NamedTuple):
-    """A run that has not noted its end. It has deleted the records before ``next``, and ``likely`` at most so many
-    more. Its deletes end in any order, up to ``in_flight`` at a time."""
+class _UnfinishedRun(NamedTuple):
+    """A run that has not noted its end. It has deleted the records before ``next``, and probably not more than
+    ``likely`` further ones. Its deletes end in any order, up to ``in_flight`` at a time."""
 
     next: int
     in_flight: int
@@ -93,7 +93,8 @@ def _join_ranges(parts: Iterable[range]) -> tuple[range, ...]:
 
 
 async def deleted_records(driver: Driver | SyncDriver, table: Table | None, workload: CoreWorkload) -> Deleted:
-    """What the table's notes say, checked by a few reads: another tool may have loaded the records again."""
+    """The records that runs have deleted, by the table's notes. A few reads check the notes, because another tool may
+    have loaded the records again."""
     if table is None or (stored := table.note(DELETES, FORMAT)) is None:
         return Deleted()
     try:
@@ -110,25 +111,28 @@ async def deleted_records(driver: Driver | SyncDriver, table: Table | None, work
     return Deleted(done, doubtful, is_suspect)
 
 
-def _parse_note(stored: dict[str, Any], table: Table) -> tuple[Deleted, _Unfinished | None]:
+def _parse_note(stored: dict[str, Any], table: Table) -> tuple[Deleted, _UnfinishedRun | None]:
     if "done" not in stored:  # an earlier release; if its run was killed, the note about the command is still there
-        oldest = _number(stored["oldest"])
+        oldest = _parse_number(stored["oldest"])
         was_killed = any(user.numbers for name, user in users_of(table).items() if name not in table.written)
-        return Deleted(_join_ranges([range(oldest)])), _Unfinished(oldest, GAP, 0) if was_killed else None
+        killed_run = _UnfinishedRun(next=oldest, in_flight=GAP, likely=0) if was_killed else None
+        return Deleted(_join_ranges([range(oldest)])), killed_run
     done, doubtful = (
-        _join_ranges(range(_number(a), _number(b)) for a, b in stored[name]) for name in ("done", "doubtful")
+        _join_ranges(range(_parse_number(a), _parse_number(b)) for a, b in stored[name])
+        for name in ("done", "doubtful")
     )
-    unfinished = _Unfinished(*map(_number, stored["unfinished"])) if stored["unfinished"] else None
+    unfinished = _UnfinishedRun(*map(_parse_number, stored["unfinished"])) if stored["unfinished"] else None
     return Deleted(done, doubtful, bool(stored["suspect"])), unfinished
 
 
-def _number(value: object) -> int:
+def _parse_number(value: object) -> int:
     if type(value) is not int or not 0 <= value <= MAX_COUNT:
         raise ValueError(value)
     return value
 
 
-async def _end_of_doubt(driver: Driver | SyncDriver, workload: CoreWorkload, run: _Unfinished) -> int:
+async def _end_of_doubt(driver: Driver | SyncDriver, workload: CoreWorkload, run: _UnfinishedRun) -> int:
+    """The number after the last record that an unfinished run seems to have deleted."""
     records = records_of(workload)
     first = await first_existing(driver, workload, run.next, max(1, len(records)), is_far=True)
     if first is None:
@@ -141,29 +145,30 @@ async def _end_of_doubt(driver: Driver | SyncDriver, workload: CoreWorkload, run
     return max((number + 1 for number, is_there in zip(near, existing, strict=True) if not is_there), default=first)
 
 
-class _Notes:
+class _NoteWriter:
     """Writes the note of one run, with what earlier runs have deleted."""
 
     def __init__(self, table: Table, workload: CoreWorkload, before: Deleted, in_flight: int) -> None:
         self._table, self._workload, self._before, self._in_flight = table, workload, before, in_flight
         self._drawn = records_of(workload).start
-        self._most = 0
-        """The most deletes between two notes."""
+        self._most_between_notes = 0
+        """The most records that the run has deleted between two notes."""
 
     def _advance(self) -> None:
         drawn = max(self._drawn, next_to_delete(self._workload))
         if drawn == self._workload.settings.recordcount:  # without inserts, the records end here at the latest
             drawn = max(self._drawn, records_of(self._workload).stop)
-        self._drawn, self._most = drawn, max(self._most, drawn - self._drawn)
+        self._drawn, self._most_between_notes = drawn, max(self._most_between_notes, drawn - self._drawn)
 
     async def renew(self) -> None:
         self._advance()
         done = max(records_of(self._workload).start, self._drawn - self._in_flight)
-        likely = min(MAX_COUNT, 2 * self._in_flight + _LIKELY_NOTES * self._most)
-        await self._write(done, _Unfinished(done, self._in_flight, likely))
+        likely = min(MAX_COUNT, 2 * self._in_flight + _LIKELY_NOTES * self._most_between_notes)
+        await self._write(done, _UnfinishedRun(done, self._in_flight, likely))
 
     async def end(self, driver: Driver | SyncDriver) -> None:
-        """The last deletes that were drawn may have failed, or not have begun."""
+        """Write the last note. The last records are read first, because deletes that were drawn may have failed, or not
+        have begun."""
         self._advance()
         first, done = records_of(self._workload).start, self._drawn
         with suppress(ClusterError, TimeoutError):
@@ -176,7 +181,7 @@ class _Notes:
                     done -= len(last)
         await self._write(done, None)
 
-    async def _write(self, end: int, unfinished: _Unfinished | None) -> None:
+    async def _write(self, end: int, unfinished: _UnfinishedRun | None) -> None:
         records = records_of(self._workload)
         loaded, inserted = range(records.start, min(end, records.stop)), range(self._workload.settings.recordcount, end)
         now = replace(self._before, done=_join_ranges((*self._before.done, loaded, inserted)))
@@ -200,7 +205,7 @@ async def noting_deletes(
         yield
         return
     before = await deleted_records(driver, table, workload)
-    notes = _Notes(table, workload, before, job.settings.threadcount * job.settings.batch)
+    notes = _NoteWriter(table, workload, before, job.settings.threadcount * job.settings.batch)
     await notes.renew()
     try:
         async with each_second(notes.renew):

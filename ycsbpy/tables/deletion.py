@@ -33,7 +33,7 @@ __all__ = ["Deletion", "Dropped"]
 
 FORMAT = Format("note of a drop", key="format")
 
-_VALUES = 256
+_ROWS_AT_ONCE = 256
 _PROGRESS_S = 2.0
 _LOOK_S = 5.0
 
@@ -74,7 +74,7 @@ class Dropped:
         return "\n".join([line, *self.remarks])
 
 
-class _FirstKeys(Exception):  # noqa: N818  not an error
+class _FirstKeysCounted(Exception):  # noqa: N818  not an error
     """Ends a look at the table: so many of the keys that were to be deleted first are still there."""
 
     def __init__(self, count: int) -> None:
@@ -98,7 +98,7 @@ class Deletion:
         self.result = Dropped(name, was_described=stored is not None, _is_of_scenario=has_own_tables)
         named = Description.of(config)
         self._records = OwnRecords(named, stored)
-        self._checked = 0
+        self._checked_records = 0
         self._has_rows = not (stored or named).is_scenario
         self._config = config
         self._pattern = None if all_keys or has_own_tables else key_pattern(config, of_load=True)
@@ -114,10 +114,11 @@ class Deletion:
         self._first_chosen: list[bytes] = []
         self._only_looks = False
         self.say = say
-        self._told = time.monotonic()
+        self._told_s = time.monotonic()
 
     async def perform(self) -> Dropped:
-        """Raises ``UsageError`` if another command writes to the table, and ``ClusterError`` if the database fails."""
+        """Delete the table and its notes. Raises ``UsageError`` if another command writes to the table, and
+        ``ClusterError`` if the database fails."""
         table = self._table
         try:
             if not table.notes and await self._needs_no_note():
@@ -136,8 +137,8 @@ class Deletion:
         return self.result
 
     async def _needs_no_note(self) -> bool:
-        """For a table without notes. A note could be the first raw key among transactions, and the table may be an
-        application's, whose database must stay as it is."""
+        """Whether a table that has no notes is dropped without writing one. A note could be the first raw key among
+        transactions, and the table may be an application's, whose database must stay as it is."""
         return getattr(self._table.catalog, "_ycsbpy_drops_whole", False) or await self._table.is_empty()
 
     async def _delete_without_note(self) -> None:
@@ -148,7 +149,8 @@ class Deletion:
             raise
 
     async def _delete_keys(self) -> None:
-        """If this is interrupted, the note says why records are missing, and the description still tells the keys."""
+        """Note the drop, and then delete the keys. If this is interrupted, the note says why records are missing, and
+        the description still tells the keys."""
         table, was_interrupted = self._table, DROPPING in self._table.notes
         await table.write(DROPPING, json.dumps(FORMAT.marker))
         self._is_untouched = False
@@ -161,7 +163,8 @@ class Deletion:
             raise
 
     async def _has_deleted_nothing(self, error: BaseException) -> bool:
-        """The database may have refused to list the keys, to delete the first ones, or to drop the table."""
+        """Whether the table is still whole after this error. The database may have refused to list the keys, to delete
+        the first ones, or to drop the table."""
         table, first = self._table, self._first_chosen
         if not first and isinstance(error, UsageError):
             return True
@@ -172,7 +175,7 @@ class Deletion:
                 if isinstance(error, YcsbpyError):
                     self._only_looks = True
                     await table.catalog.drop(table.name, self)
-        except _FirstKeys as found:
+        except _FirstKeysCounted as found:
             return found.count == len(first)
         except (YcsbpyError, TimeoutError):
             return not first
@@ -192,14 +195,14 @@ class Deletion:
     async def check_records(
         self, keys: Sequence[bytes], rows: Callable[[Sequence[bytes]], Awaitable[Mapping[bytes, Row | None]]]
     ) -> None:
-        if self._checked:
-            self._tell(f"checked {counted(self._checked, 'record')} (--all-keys skips this) …")
+        if self._checked_records:
+            self._tell_progress(f"checked {counted(self._checked_records, 'record')} (--all-keys skips this) …")
         others = [key for key in keys if not self._owns_by_name(key)]
-        for at in range(0, len(others), _VALUES):
-            for key, row in (await rows(others[at : at + _VALUES])).items():
+        for at in range(0, len(others), _ROWS_AT_ONCE):
+            for key, row in (await rows(others[at : at + _ROWS_AT_ONCE])).items():
                 if not self._records.is_record(key, row):
                     self.refuse(f"its record {repr(key[:60])[1:]} has other fields")
-        self._checked += len(keys)
+        self._checked_records += len(keys)
 
     def refuse(self, reason: str) -> None:
         if not self.all_keys:
@@ -207,9 +210,9 @@ class Deletion:
                 f"{self._table} is not that of a benchmark, so it stays: {reason}; drop --all-keys drops it anyway"
             )
 
-    def _tell(self, progress: str) -> None:
-        if time.monotonic() > self._told + _PROGRESS_S:
-            self._told = time.monotonic()
+    def _tell_progress(self, progress: str) -> None:
+        if time.monotonic() > self._told_s + _PROGRESS_S:
+            self._told_s = time.monotonic()
             self.say(progress)
 
     async def choose(
@@ -217,17 +220,20 @@ class Deletion:
     ) -> list[bytes]:
         if self._only_looks:
             first = self._first_chosen
-            found = [len(await rows(first[at : at + _VALUES])) for at in range(0, len(first), _VALUES)]
-            raise _FirstKeys(sum(found))
+            found = [len(await rows(first[at : at + _ROWS_AT_ONCE])) for at in range(0, len(first), _ROWS_AT_ONCE)]
+            raise _FirstKeysCounted(sum(found))
         result, chosen, others = self.result, list[bytes](), list[bytes]()
         if result.deleted:
-            self._tell(f"deleted {counted(result.deleted, 'key')} …")
+            self._tell_progress(f"deleted {counted(result.deleted, 'key')} …")
         if not self._knows_operations and not all(map(self._owns_by_name, keys)):
             await self._learn_operations()
         for key in keys:
-            (chosen if self._owns_by_name(key) else others).append(key)
-        for at in range(0, len(others), _VALUES):
-            for key, row in (await rows(others[at : at + _VALUES])).items():
+            if self._owns_by_name(key):
+                chosen.append(key)
+            else:
+                others.append(key)
+        for at in range(0, len(others), _ROWS_AT_ONCE):
+            for key, row in (await rows(others[at : at + _ROWS_AT_ONCE])).items():
                 if self._owns(key, row):
                     chosen.append(key)
                 else:
@@ -240,7 +246,8 @@ class Deletion:
         return chosen
 
     async def _learn_operations(self) -> None:
-        """A scenario's operations may do more than call the database, so they are rehearsed only for unknown keys."""
+        """Learn which keys a scenario's operations write. The operations may do more than call the database, so they
+        are rehearsed only when an unknown key is met."""
         self._pattern = await asyncio.to_thread(key_pattern, self._config)
         self._takes_any = self._may_take_any and self._pattern is None
         self._knows_operations = True
@@ -253,7 +260,8 @@ class Deletion:
         return self._takes_any and b":" not in key[len(self.start) :]
 
     def _owns(self, key: bytes, row: Row | None) -> bool:
-        """A row belongs to the table unless its key has a further colon. Only scenarios write other values."""
+        """Whether a key with this value is the table's. A row is, unless its key has a further colon. Only scenarios
+        write other values than rows."""
         if not self._records.is_record(key, row):
             return self._takes_any
         return self._has_rows and (b":" not in key[len(self.start) :] or self._records.is_numbered(key))

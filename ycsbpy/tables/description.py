@@ -62,10 +62,10 @@ _PROPERTIES = (
 """The properties that determine which records a table has, and what they contain."""
 
 _OF_LOAD = ("minfieldlength", "fieldlengthhistogram", "value.compressibility", "tikv.ttl")
-"""A run may change these, but a load that is continued may not."""
+"""The properties that a run may change, but a continued load may not."""
 
 _KEY_LENGTHS = {"minkeylength": "0", "maxkeylength": "0", "keylengthdistribution": "uniform"}
-"""These are stored only if they have other values."""
+"""The properties of the keys' lengths, with their usual values. Only other values are stored."""
 
 _BUILT_IN = ("", "core", CLOSED_ECONOMY)
 
@@ -89,7 +89,7 @@ def _parameters(config: Config) -> list[str]:
     return [name for name in sorted(names) if MASK not in config.everything()[name]]
 
 
-def _secrets(config: Config) -> dict[str, str]:
+def _secret_traces(config: Config) -> dict[str, str]:
     """A trace of each value that determines the records, but must not be stored."""
     parameters = config.table_properties() if isinstance(config, ConfigWithWorkload) else ()
     everything = config.everything()
@@ -124,26 +124,35 @@ class Description:
         of_load = {name: everything[name] for name in _OF_LOAD}
         workload = "core" if workload in CORE_NAMES else workload
         properties = description_of(config)
-        secrets = _secrets(config)
+        secrets = _secret_traces(config)
         given = tuple(name for name in properties | secrets if is_explicit(config, name))
-        return cls(properties, config.integer("recordcount"), seed, workload, of_load, given, secrets=secrets)
+        return cls(
+            properties=properties,
+            all_records=config.integer("recordcount"),
+            seed=seed,
+            workload=workload,
+            of_load=of_load,
+            given=given,
+            secrets=secrets,
+        )
 
     @classmethod
     def parse(cls, text: str, table: str) -> Description | None:
-        """``None`` if the text is no description. Raises ``NotSupportedError`` if it has a newer version."""
+        """Read a stored description; ``None`` if the text is none. Raises ``NotSupportedError`` for a newer version."""
         try:
             stored = json.loads(text)
             FORMAT.version_of(stored, f"table {printable(table)}")
+            usual = {name: str(stored[name]) for name in _PROPERTIES}
+            more = {name: str(value) for name, value in stored.get("more", {}).items()}
             return cls(
-                {name: str(stored[name]) for name in _PROPERTIES}
-                | {name: str(value) for name, value in stored.get("more", {}).items()},
-                max(int(stored.get("allrecords", 0)), int(str(stored["recordcount"]))),
-                int(stored["seed"]) if "seed" in stored else None,
-                str(stored.get("workload", "")),
-                {name: str(stored[name]) for name in _OF_LOAD if name in stored},
-                tuple(map(str, stored["given"])) if "given" in stored else None,
-                bool(stored.get("shared")),
-                {name: str(trace) for name, trace in stored.get("secrets", {}).items()},
+                properties=usual | more,
+                all_records=max(int(stored.get("allrecords", 0)), int(str(stored["recordcount"]))),
+                seed=int(stored["seed"]) if "seed" in stored else None,
+                workload=str(stored.get("workload", "")),
+                of_load={name: str(stored[name]) for name in _OF_LOAD if name in stored},
+                given=tuple(map(str, stored["given"])) if "given" in stored else None,
+                is_shared=bool(stored.get("shared")),
+                secrets={name: str(trace) for name, trace in stored.get("secrets", {}).items()},
             )
         except (AttributeError, KeyError, TypeError, ValueError, OverflowError, RecursionError):
             return None
@@ -202,7 +211,7 @@ class Description:
     def missing_secrets(self, config: Config) -> list[str]:
         """The secrets that the user has to repeat for more records like those of this load. Earlier releases have not
         stored whether a load had their defaults."""
-        unknown = [name for name in _secrets(config) if name not in self.secrets and name not in self.properties]
+        unknown = [name for name in _secret_traces(config) if name not in self.secrets and name not in self.properties]
         return [name for name in (*self.other_secrets(config), *unknown) if not is_explicit(config, name)]
 
     def taken(self, config: Config, values: Mapping[str, str], advice: str) -> Config:
@@ -219,7 +228,7 @@ class Description:
                 where = f"the description of the table {table}"
                 config = config if wanted[name] == stored else config.with_value(name, stored, where)
             elif stored not in (wanted[name], masked_broadly(name, wanted[name])):
-                _contradicts(config, name, f"was loaded with {printable(stored)}; {advice}")
+                _raise_contradiction(config, name, f"was loaded with {printable(stored)}; {advice}")
         return config
 
 
@@ -267,17 +276,20 @@ def completed(config: Config, text: str, records: int = 0) -> Config:
 
 
 def _with_misses(config: Config, records: int, advice: str) -> Config:
-    """go-ycsb's scripts get misses by a ``recordcount`` above that of the load. For others, that is a mistake."""
+    """Turn a ``recordcount`` above that of the load into reads of absent records, as go-ycsb's scripts mean it. For
+    other users it is a mistake, and raises ``PropertyError``."""
     wanted = config.integer("recordcount")
     values = {"recordcount": str(records), "absentreadfraction": f"{1 - records / wanted:.6g}"}
     flags = " ".join(f"-p {name}={text}" for name, text in values.items())
     is_plain = not any(config.value(name) for name in (*PROPORTIONS[1:], "insertstart", "insertcount"))
     if not (config.as_go_ycsb and is_plain):
-        _contradicts(config, "recordcount", f"has {records} records; {advice}; for reads that miss, write {flags}")
+        _raise_contradiction(
+            config, "recordcount", f"has {records} records; {advice}; for reads that miss, write {flags}"
+        )
     for name, text in values.items():
         config = config.with_value(name, text, config.origin("recordcount"))
     return config.with_warning(f"the table has only {records:,} of {wanted:,} records, so reads miss as with {flags}")
 
 
-def _contradicts(config: Config, name: str, fact: str) -> NoReturn:
+def _raise_contradiction(config: Config, name: str, fact: str) -> NoReturn:
     raise config.error(name, f"is {config.everything()[name]}, but the table {printable(config.text('table'))} {fact}")

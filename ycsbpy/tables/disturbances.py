@@ -51,7 +51,7 @@ class Disturbances:
         if window is not None and any(one.service.max_ns >= _STALL_NS for one in window.series.values()):
             self.suspects += Suspects(stalls=[range(self._positions[-1], position)])
         self._positions.append(position)
-        self._has_stood_still, self._window_s = self._stood_still(), monotonic()
+        self._has_stood_still, self._window_s = self._has_been_silent(), monotonic()
 
     def notes_went_back(self) -> None:
         """The database has lost a recent write of a note, and so probably the records of that time."""
@@ -62,9 +62,9 @@ class Disturbances:
     def explain_missing_notes(self) -> bool:
         """Whether the database has lost the notes. Otherwise another command may have dropped the table, which it does
         only if this process stands still."""
-        return self.servers_lost > 0 and not self._stood_still()
+        return self.servers_lost > 0 and not self._has_been_silent()
 
-    def _stood_still(self) -> bool:
+    def _has_been_silent(self) -> bool:
         return self._has_stood_still or monotonic() > self._window_s + self._silent_s
 
     def _position(self) -> int:

@@ -46,7 +46,7 @@ def _has_range(config: Config) -> bool:
     return is_explicit(config, "insertstart") or is_explicit(config, "insertcount")
 
 
-def _none_left(table: Table | None, deleted: Deleted, wanted: range, gaps: Gaps) -> RunError:
+def _no_records_error(table: Table | None, deleted: Deleted, wanted: range, gaps: Gaps) -> RunError:
     if gaps:
         reason = _gaps_line(gaps)
     elif not deleted:
@@ -76,8 +76,11 @@ async def _records_after_deletes(driver: Driver | SyncDriver, workload: CoreWork
     return range(start, min(last + 1, await first_free(driver, workload, max(start, wanted.stop))))
 
 
-async def _to_delete(driver: Driver | SyncDriver, workload: CoreWorkload, deleted: Deleted, config: Config) -> range:
-    """All records, from the oldest one that exists, or from a gap before that one. So the gap counts as deleted too."""
+async def _records_to_delete(
+    driver: Driver | SyncDriver, workload: CoreWorkload, deleted: Deleted, config: Config
+) -> range:
+    """The records of a run that deletes: all from the oldest one that exists. If only a gap lies before that record,
+    they begin with the gap, so that it counts as deleted too."""
     wanted, has_range = records_of(workload), _has_range(config)
     start = deleted.first_kept(wanted.start)
     oldest = await first_existing(driver, workload, start, len(wanted), is_far=not has_range)
@@ -103,12 +106,12 @@ async def on_remaining(
     if wanted and workload.native_source is not None:
         noted = await deleted_records(driver, table, workload)
         if deletes(workload):
-            records, deleted = await _to_delete(driver, workload, noted, job.config), noted
+            records, deleted = await _records_to_delete(driver, workload, noted, job.config), noted
         elif noted and not _has_range(job.config):
             records, deleted = await _records_after_deletes(driver, workload, noted), noted
     gaps = await narrow_gaps(driver, workload, records, _MOST_READS_OF_A_RUN)
     if wanted and not gaps.count_outside(records):
-        raise _none_left(table, deleted, wanted, gaps)
+        raise _no_records_error(table, deleted, wanted, gaps)
     if doubt := "; ".join(filter(None, (deleted.doubt(), _gaps_line(gaps)))):
         report(Problem("Records in doubt", doubt))
     lost = sum(map(known_gaps(workload).count_outside, deleted.kept(range(wanted.start, records.start))))
@@ -117,7 +120,8 @@ async def on_remaining(
         is_allowed = may_miss(job, lost, lost + len(records))
         report(Problem(NOT_FOUND, text, 0 if is_allowed else RunError.exit_code))
     if records == wanted:
-        return on_records(workload, records, gaps) if gaps else workload, ""
+        remaining = on_records(workload, records, gaps) if gaps else workload
+        return remaining, ""
     line = f"earlier runs have changed the table, so this one begins with the records {records[0]:,} to {records[-1]:,}"
     return on_records(workload, records, gaps), line
 
@@ -151,16 +155,18 @@ async def undeleted_records(
     for part in parts:
         gaps |= await narrow_gaps(driver, workload, part, say=say)
     if not (parts := [part for part in parts if gaps.count_outside(part)]):
-        raise _none_left(table, deleted, wanted, gaps)
+        raise _no_records_error(table, deleted, wanted, gaps)
     if not deleted:
         return Undeleted([config], _gaps_line(gaps), gaps=gaps)
     if wanted.start < parts[0].start and not doubt:
         config = config.with_warning(f"runs have deleted the records before {parts[0].start:,}")
     line = "; ".join(filter(None, (doubt, _gaps_line(gaps))))
-    return Undeleted([_on(config, part, table) for part in parts], line, deleted.is_suspect and bool(doubt), gaps)
+    return Undeleted(
+        [_config_for_records(config, part, table) for part in parts], line, deleted.is_suspect and bool(doubt), gaps
+    )
 
 
-def _on(config: Config, records: range, table: Table) -> Config:
+def _config_for_records(config: Config, records: range, table: Table) -> Config:
     end = max(records.stop, config.integer("recordcount"))
     for name, value in {"recordcount": end, "insertstart": records.start, "insertcount": len(records)}.items():
         config = config.with_value(name, str(value), f"the deletes from {table}")

@@ -33,7 +33,7 @@ __all__ = ["Acknowledged", "HoleSearch", "Holes", "numbers_its_records", "stretc
 
 _LEAST_STRETCH = 4096
 _AT_ONCE = 256
-_EXACT = 1_000_000
+_MOST_READ_EXACTLY = 1_000_000
 """A hole is read record by record up to this size. Beyond it, the search jumps to find where the hole ends."""
 _BEFORE_A_SIGN, _WITHIN_A_STALL, _MOST_GAPS = 64, 192, 64
 """How many records are read at a stall or at failed inserts, and at how many runs of failed inserts."""
@@ -129,7 +129,7 @@ class HoleSearch:
     async def find_all(self, suspects: Suspects) -> Holes:
         """Find and count the missing records around the suspect places, and around those that single reads miss."""
         places = [self._records.ranks(place) for place in suspects.places]
-        places += [range(rank, rank + 1) for rank in await self._missing(self._probes(suspects))]
+        places += [range(rank, rank + 1) for rank in await self._missing_ranks(self._probes(suspects))]
         read_until = 0
         for place in joined(places):
             await self._read_from(place.start, -1, limit=read_until, at_least=0)
@@ -140,12 +140,12 @@ class HoleSearch:
 
     async def finds_any(self, suspects: Suspects) -> bool:
         """Whether ``find_all`` would find a missing record. This ends at the first one."""
-        if await self._missing(self._probes(suspects)):
+        if await self._missing_ranks(self._probes(suspects)):
             return True
         places = map(self._records.ranks, suspects.places)
         for around in joined(range(one.start - self._stretch, one.stop + self._stretch) for one in places):
             for start in range(around.start, around.stop, _AT_ONCE):
-                if await self._missing(range(start, min(around.stop, start + _AT_ONCE))):
+                if await self._missing_ranks(range(start, min(around.stop, start + _AT_ONCE))):
                     return True
         return False
 
@@ -174,9 +174,9 @@ class HoleSearch:
         while distance < min(room, wanted):
             ranks = next_ranks(_AT_ONCE)
             distance += len(ranks)
-            if missing := await self._missing(ranks):
+            if missing := await self._missing_ranks(ranks):
                 self._add_hole(missing[0], missing[-1], len(missing))
-                if distance >= _EXACT and (skipped := next_ranks(distance // 8)):
+                if distance >= _MOST_READ_EXACTLY and (skipped := next_ranks(distance // 8)):
                     self._add_hole(skipped[0], skipped[-1], 0)
                     self.holes.is_exact = False
                     distance += len(skipped)
@@ -188,7 +188,7 @@ class HoleSearch:
         self.holes.ranges = joined([*self.holes.ranges, hole], gap=self._stretch)
         self.holes.missing += missing
 
-    async def _missing(self, ranks: Sequence[int]) -> list[int]:
+    async def _missing_ranks(self, ranks: Sequence[int]) -> list[int]:
         """Read the records with these ranks, as far as there are such, and return the ranks of the missing ones."""
         ranks, missing = [rank for rank in ranks if 0 <= rank < len(self._records)], []
         for at in range(0, len(ranks), _AT_ONCE):
@@ -202,7 +202,8 @@ class HoleSearch:
         return missing
 
     async def _exist(self, numbers: list[int]) -> list[bool]:
-        """After a restart, the first reads may still meet a dead connection or an old leader."""
+        """Whether each record exists. Failed reads are repeated, because the first ones after a restart may still meet
+        a dead connection or an old leader."""
         for pause_s in _RETRY_PAUSES_S:
             try:
                 return await exist(self._driver, self._workload, numbers)

@@ -49,7 +49,7 @@ async def first_free(driver: Driver | SyncDriver, workload: Workload, start: int
 
     A null store returns a record for every key; the result is then ``start``.
     """
-    if (await exist(driver, workload, [MAX_COUNT]))[0]:  # no run inserts this record
+    if await _exists(driver, workload, MAX_COUNT):  # no run inserts this record
         return start
     free = start
     if isinstance(workload, CoreWorkload):
@@ -67,12 +67,12 @@ async def first_free(driver: Driver | SyncDriver, workload: Workload, start: int
 async def _end_of_records(driver: Driver | SyncDriver, workload: Workload, start: int) -> int:
     """Return the first free number from ``start`` on, assuming that the records have no gaps."""
     step = 1
-    while start + step < MAX_COUNT and (await exist(driver, workload, [start + step - 1]))[0]:
+    while start + step < MAX_COUNT and await _exists(driver, workload, start + step - 1):
         step *= 2
     low, high = start + step // 2, start + step - 1  # records below low exist, high does not
     while low < high:
         middle = (low + high) // 2
-        if (await exist(driver, workload, [middle]))[0]:
+        if await _exists(driver, workload, middle):
             low = middle + 1
         else:
             high = middle
@@ -89,8 +89,8 @@ async def first_existing(
     async def exist_at(offsets: Iterable[int]) -> list[bool]:
         return await exist(driver, workload, [gaps.record_after(start, offset) for offset in offsets])
 
-    if (await exist_at([0]))[0]:
-        return gaps.record_after(start, 0)
+    if await _exists(driver, workload, first := gaps.record_after(start, 0)):
+        return first
     rounds = _FAR_ROUNDS if is_far else 0
     near = sorted({(size - 1) * step // _PROBES for step in range(_PROBES + 1)} | {size})
     far = range(size, min(MAX_COUNT - start, size * (1 + rounds * _PROBES // 2)), max(1, size // 2))
@@ -104,9 +104,11 @@ async def first_existing(
 
 
 async def _first_between(exist_at: Callable[[list[int]], Awaitable[list[bool]]], missing: int, existing: int) -> int:
+    """Find the first offset with a record, between one that has none and one that has one."""
     while existing - missing > 1:
         middle = (missing + existing) // 2
-        if (await exist_at([middle]))[0]:
+        (is_there,) = await exist_at([middle])
+        if is_there:
             existing = middle
         else:
             missing = middle
@@ -143,10 +145,15 @@ async def exist(driver: Driver | SyncDriver, workload: Workload, numbers: Iterab
             lambda: [driver.read(workload.table, key, None) for key in keys if not given_up.is_set()],
             cancel=given_up.set,
         )
-    return [_exists(result) for result in results]
+    return [_is_found(result) for result in results]
 
 
-def _exists(result: Result) -> bool:
+async def _exists(driver: Driver | SyncDriver, workload: Workload, number: int) -> bool:
+    (is_there,) = await exist(driver, workload, [number])
+    return is_there
+
+
+def _is_found(result: Result) -> bool:
     if result.outcome not in (Outcome.OK, Outcome.NOT_FOUND):
         raise ClusterError(f"cannot find the existing records: {result.error}: {result.detail}")
     return result.outcome is Outcome.OK

@@ -38,7 +38,7 @@ __all__ = ["end_of_inserts", "narrow_gaps", "noting_inserts", "read_gaps"]
 
 FORMAT = Format("note of inserts", key="format")
 
-_NAME = re.compile(rf"{INSERTS}(?:-([0-9]{{1,4}}))?")
+_NAME = re.compile(rf"{INSERTS}(?:-(?P<shard>[0-9]{{1,4}}))?")
 _READS_AT_ONCE = 256
 _PROGRESS_S = 5.0
 
@@ -69,8 +69,8 @@ def _name_of(shard: int) -> str:
 
 
 def _text_of(note: _Note) -> str:
-    """To keep the note short, a gap is its distance from the one before, its length, and unless it is exact, how many
-    of its records may be missing."""
+    """The stored form of a note. To keep it short, a gap is a list: its distance from the gap before, its length, and
+    unless it is exact, how many of its records may be missing."""
     gaps, previous_stop = [], 0
     for gap in note.gaps.at_most(MOST_GAPS):
         numbers = [gap.start - previous_stop, len(gap.records)]
@@ -85,20 +85,22 @@ def _text_of(note: _Note) -> str:
 def _parse(shard: int, stored: dict[str, Any]) -> _Note:
     gaps, stop = [], 0
     for distance, length, *most_missing in stored["gaps"]:
-        start = stop + _number(distance)
-        stop = _number(start + _number(length))
+        start = stop + _parse_number(distance)
+        stop = _parse_number(start + _parse_number(length))
         if most_missing:
-            gaps.append(Gap(start, stop, _number(most_missing[0]), is_exact=False))
+            gaps.append(Gap(start, stop, _parse_number(most_missing[0]), is_exact=False))
         else:
             gaps.append(Gap.of(range(start, stop)))
     rest = None
     if (members := stored["rest"]) is not None:
         numbering = Numbering(*(members["numbering"][name] for name in Numbering._fields))
-        rest = _Rest(_number(members["insert"]), _number(members["record"]), bool(members["may_be_sent"]), numbering)
-    return _Note(shard, Gaps.of(gaps), _number(stored["end"]), rest)
+        rest = _Rest(
+            _parse_number(members["insert"]), _parse_number(members["record"]), bool(members["may_be_sent"]), numbering
+        )
+    return _Note(shard, Gaps.of(gaps), _parse_number(stored["end"]), rest)
 
 
-def _number(value: object) -> int:
+def _parse_number(value: object) -> int:
     if type(value) is not int or not 0 <= value <= MAX_COUNT:
         raise ValueError(value)
     return value
@@ -109,12 +111,12 @@ def _notes_of(table: Table) -> list[_Note]:
     for name in table.notes:
         if (found := _NAME.fullmatch(name)) and (stored := table.note(name, FORMAT)) is not None:
             with suppress(KeyError, TypeError, ValueError):
-                notes.append(_parse(int(found[1] or 0), stored))
+                notes.append(_parse(int(found["shard"] or 0), stored))
     return notes
 
 
 def _gaps_of(notes: Iterable[_Note], workload: CoreWorkload, end: int) -> Gaps:
-    """All that the notes leave in doubt before the record ``end``."""
+    """The records before the number ``end`` that the notes leave in doubt."""
     gaps: list[Gap] = []
     for note in notes:
         gaps += note.gaps
@@ -125,7 +127,7 @@ def _gaps_of(notes: Iterable[_Note], workload: CoreWorkload, end: int) -> Gaps:
 
 
 def _records_of_rest(rest: _Rest, workload: CoreWorkload, end: int) -> list[range]:
-    """Which records a shard would have inserted follows from its seed."""
+    """The records that the rest of a shard's inserts would have written. They follow from the shard's seed."""
     if rest.numbering.shards == 1:
         return [range(rest.record, end)]
     no_records: dict[str, Any] = {"recordcount": 0, "insertstart": 0, "insertcount": 0}
@@ -217,7 +219,7 @@ class _NoteWriter:
         return _Note(results.numbering.shard, self._taken | results.own_gaps(), max(self._end, results.end), rest)
 
     async def renew(self) -> bool:
-        """Return whether the note was stored."""
+        """Store the note, and return whether that has succeeded."""
         return not await self._table.write(self._name, _text_of(self._note(has_ended=False)))
 
     async def end(self) -> None:
@@ -228,7 +230,7 @@ class _NoteWriter:
             await self._table.delete(self._name)
 
 
-def _inserts(workload: CoreWorkload) -> bool:
+def _has_inserts(workload: CoreWorkload) -> bool:
     return workload.native_source is not None and workload.settings.proportions[OpKind.INSERT] > 0
 
 
@@ -240,7 +242,7 @@ async def noting_inserts(
     if (
         job.command != "run"
         or not isinstance(workload, CoreWorkload)
-        or not _inserts(workload)
+        or not _has_inserts(workload)
         or not table.keeps_notes
     ):
         yield

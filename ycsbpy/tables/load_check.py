@@ -123,9 +123,9 @@ class LoadCheck:
         if self._share_gone and (table.is_cached or (self._why_unchecked and not is_disturbed)):
             text = f"{self._share_gone:.0%} of a sample of the acknowledged records are gone; load the table again"
             return Problem(LOST, f"{text}, or {FOR_A_CACHE}", RunError.exit_code)
-        return self._doubt() if is_disturbed and not table.is_cached else None
+        return self._unchecked_problem() if is_disturbed and not table.is_cached else None
 
-    def _doubt(self) -> Problem | None:
+    def _unchecked_problem(self) -> Problem | None:
         """A problem if a disturbed load was not searched."""
         text = "connections broke, so acknowledged records may be gone"
         exit_code = RunError.exit_code if self._is_complete else 0  # or the load has failed already

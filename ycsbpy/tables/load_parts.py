@@ -38,7 +38,15 @@ class Part(NamedTuple):
         settings = RunSettings.from_config(config, "load")
         first, shard = config.integer("insertstart"), settings.shard
         end = first + (settings.operations or 0)
-        return cls(first, first, end, shard.index, shard.count, settings.batch, config.integer("recordcount"))
+        return cls(
+            first=first,
+            next=first,
+            end=end,
+            shard=shard.index,
+            shards=shard.count,
+            batch=settings.batch,
+            recordcount=config.integer("recordcount"),
+        )
 
     def record_at(self, offset: int) -> int:
         """The number of a record of this shard, which counts its own records from 0. Shards take batches in turn."""
@@ -62,8 +70,9 @@ def first_missing(parts: Iterable[Part], start: int) -> int:
     loads = defaultdict(list)
     for part in parts:
         loads[part.end, part.shards, part.batch, part.recordcount].append(part)
-    whole = [load for load in loads.values() if len(load) == load[0].shards]
-    for first, behind in sorted((max(p.first for p in load), min(p.next for p in load)) for load in whole):
+    with_all_shards = [load for load in loads.values() if len(load) == load[0].shards]
+    written = [(max(part.first for part in load), min(part.next for part in load)) for load in with_all_shards]
+    for first, behind in sorted(written):
         if first <= start < behind:
             start = behind
     return start

@@ -132,6 +132,7 @@ class ProgressKeeper(Silent):
             )
 
     async def _is_shared(self, old: Description | None, new: Description) -> bool:
+        """Whether the table has keys that this scenario is not known to have written."""
         if old is not None and old.workload == new.workload:
             return old.is_shared
         if await self._table.is_empty():
@@ -155,7 +156,7 @@ class ProgressKeeper(Silent):
         await self._write_soon()
 
     async def replace_suspects(self, holes: list[range]) -> None:
-        """The suspect places of ``earlier`` and ``part`` were searched, and only these holes were found."""
+        """Store the holes that a search has found, in place of the suspect places of ``earlier`` and ``part``."""
         self.disturbances.suspects = self.disturbances.suspects.before(self.earlier.start) + Suspects(holes)
         await self._write_soon()
 
@@ -165,7 +166,7 @@ class ProgressKeeper(Silent):
         self._next = min(part.end, part.first + whole_turns * part.batch * part.shards)
 
     async def _write_soon(self) -> None:
-        """This takes a few seconds at most, also if the database is gone."""
+        """Store the progress within a few seconds, or give up if the database is gone."""
         with suppress(TimeoutError):
             async with asyncio.timeout(_LAST_S):
                 if self._writing is not None and not self._writing.done():

@@ -33,7 +33,7 @@ UNFINISHED, OTHER_KEYS = "Load unfinished", "Other keys"
 NOT_FOUND = "Records not found"
 
 _WITHIN_S = 5.0
-_FIRST = 256
+_FIRST_OF_REST = 256
 
 
 def may_miss(job: Work, missing: float, count: int) -> bool:
@@ -44,12 +44,12 @@ def may_miss(job: Work, missing: float, count: int) -> bool:
 async def check_records(
     job: Work, report: Report, driver: Driver | SyncDriver, table: Table | None, records: range
 ) -> None:
-    """Raises ``RunError`` if the load of these records is unfinished, or has written other keys: a run would call that
-    wrong data."""
+    """Check that the table has these records, and report what is wrong. Raises ``RunError`` if their load is
+    unfinished, or has written other keys: a run would call that wrong data."""
     with suppress(ClusterError, TimeoutError):  # the run itself reports what is wrong with the cluster
         async with asyncio.timeout(_WITHIN_S):
             if table is not None:
-                if parts := _parts(table, job.config):
+                if parts := _load_parts(table, job.config):
                     await _check_load(job, report, driver, parts, records)
                     await _check_holes(job, report, driver, table, records)
                 elif job.workload.needs_load and table.keeps_notes:
@@ -64,7 +64,7 @@ async def check_records(
                 await _check_sample(job, report, driver, records)
 
 
-def _parts(table: Table, config: Config) -> list[Part]:
+def _load_parts(table: Table, config: Config) -> list[Part]:
     """The progress of the table's loads. A scenario's parameters may have changed since."""
     stored = table.description
     loaded_with = stored.properties if stored and stored.is_scenario and stored.applies_to(config) else None
@@ -82,13 +82,13 @@ async def _check_load(
     rest = _maybe_unwritten_records(parts, records)
     share = await missing_share(driver, job.workload, rest) if rest else 0
     if share == 0 and rest:  # the load may have gone on after a few failed inserts, which are the first of the rest
-        share = (await exist(driver, job.workload, rest[:_FIRST])).count(False) / len(rest)
+        share = (await exist(driver, job.workload, rest[:_FIRST_OF_REST])).count(False) / len(rest)
     if share == 0:  # an earlier load may have written them
         return
     text = _unfinished_load_text(job.workload.table, rest)
     is_checked = job.workload.checks or job.workload.strict_data is not None
     matters = is_checked or not may_miss(job, (share or 1) * len(rest), len(records))
-    _tell(job, report, Problem(UNFINISHED, text), is_fatal=matters and (job.finds_all or share is None))
+    _report_or_raise(job, report, Problem(UNFINISHED, text), is_fatal=matters and (job.finds_all or share is None))
 
 
 async def _check_holes(job: Work, report: Report, driver: Driver | SyncDriver, table: Table, records: range) -> None:
@@ -110,7 +110,7 @@ async def check_finished(driver: Driver | SyncDriver, config: Config) -> None:
         return
     await table.refresh()
     await check_not_dropped(table)
-    if config.integer("recordcount") and (parts := _parts(table, config)):
+    if config.integer("recordcount") and (parts := _load_parts(table, config)):
         wanted = Part.of(config)
         if rest := _maybe_unwritten_records(parts, range(wanted.first, wanted.end)):
             raise DataIntegrityError(_unfinished_load_text(table.name, rest))
@@ -124,18 +124,21 @@ def _unfinished_load_text(table: str, rest: range) -> str:
 
 
 async def _check_never_loaded(job: Work, report: Report, table: Table) -> None:
-    """The run would take each absent key for an answer, and look fast."""
+    """Object to a table of which no load is known. The run would take each absent key for an answer, and look fast."""
     is_empty = await table.is_empty()
     text = f"{table} {'is empty' if is_empty else 'has keys, but no load is known'}"
     if isinstance(table.catalog, ScenarioTables) and not is_empty:
         text = "no load of this scenario is known"
     elif isinstance(table.catalog, ScenarioTables) and table.catalog.names:
         text = "this scenario's tables are empty or missing"
-    _tell(job, report, Problem("Not loaded", f"{text}; load it first, or write --ignore-manifest"), is_fatal=is_empty)
+    _report_or_raise(
+        job, report, Problem("Not loaded", f"{text}; load it first, or write --ignore-manifest"), is_fatal=is_empty
+    )
 
 
 async def _check_profile(job: Work, report: Report, driver: Driver | SyncDriver, records: range) -> None:
-    """go-ycsb hashes the numbers of records differently, and describes no table."""
+    """Object to a table that has the keys of the other profile. go-ycsb hashes the numbers of records differently, and
+    describes no table."""
     first = records[:3]
     if job.has_own_workload or await missing_share(driver, job.workload, first[1:] or first) != 1:
         return  # record 0 has the same key in both
@@ -143,11 +146,12 @@ async def _check_profile(job: Work, report: Report, driver: Driver | SyncDriver,
     other = make_workload(job.config.with_value("profile", profile, ""), job.seed)
     if await missing_share(driver, other, first) == 0:
         text = f"the table {printable(other.table)} was loaded with the keys of {tool}; write -p profile={profile}"
-        _tell(job, report, Problem(OTHER_KEYS, text), is_fatal=job.finds_all)
+        _report_or_raise(job, report, Problem(OTHER_KEYS, text), is_fatal=job.finds_all)
 
 
-def _tell(job: Work, report: Report, problem: Problem, *, is_fatal: bool) -> None:
-    """A verification goes on, and counts what is missing. So does a run that reads nothing."""
+def _report_or_raise(job: Work, report: Report, problem: Problem, *, is_fatal: bool) -> None:
+    """Raise ``RunError`` for a fatal problem, and report any other. A verification always goes on, to count what is
+    missing, and so does a run that reads nothing."""
     reads = set(job.workload.operation_names(Phase.RUN)) - {OpKind.INSERT.name, OpKind.BATCH_INSERT.name}
     if is_fatal and reads and not job.existing_data:
         raise RunError(problem.text)
@@ -155,8 +159,8 @@ def _tell(job: Work, report: Report, problem: Problem, *, is_fatal: bool) -> Non
 
 
 async def _check_sample(job: Work, report: Report, driver: Driver | SyncDriver, records: range) -> None:
-    """A scan succeeds with any later record, also with one that the run has inserted. Many databases call the
-    delete of a missing record a success. So these operations do not notice this."""
+    """Read a sample of the records, for a run whose operations would not notice that they are missing. A scan succeeds
+    with any later record, and many databases call the delete of a missing record a success."""
     share = await missing_share(driver, job.workload, records)
     if share is not None and share > 1 / SAMPLE and not may_miss(job, share * len(records), len(records)):
         text = (

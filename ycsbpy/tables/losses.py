@@ -41,12 +41,13 @@ async def loss_after(
                 text = f"{table} was dropped or emptied during this {job.command}; load it again"
                 return Problem(LOST_TABLE, text, RunError.exit_code)
             if job.command == "run" and isinstance(workload, CoreWorkload) and deletes(workload):
-                return _vain_deletes(workload, summary) or await _beside_deletes(job, driver, workload, summary)
+                return _vain_deletes(workload, summary) or await _unexplained_misses(job, driver, workload, summary)
     return None
 
 
 async def _was_emptied(job: Work, table: Table, workload: Workload, summary: Summary) -> bool:
-    """Another program has left the notes, so nothing has stopped the command."""
+    """Whether another program has emptied the table during the phase. Such a program leaves the notes, so nothing has
+    stopped the command."""
     if table.is_lost or not isinstance(workload, CoreWorkload) or deletes(workload) or may_miss(job, 1, 1):
         return False
     has_signs = summary.accounting.not_found or any(one.error in _WITHOUT_TABLE for one in summary.errors)
@@ -55,15 +56,15 @@ async def _was_emptied(job: Work, table: Table, workload: Workload, summary: Sum
 
 def _vain_deletes(workload: CoreWorkload, summary: Summary) -> Problem | None:
     """A problem if a run went on deleting when no record was left. Many databases call such a delete a success."""
-    inserted = max(workload.source.inserted, _rows(summary, OpKind.INSERT))
-    vain = _rows(summary, OpKind.DELETE) - summary.short_batch - len(records_of(workload)) - inserted
+    inserted = max(workload.source.inserted, _records_in_operations(summary, OpKind.INSERT))
+    vain = _records_in_operations(summary, OpKind.DELETE) - summary.short_batch - len(records_of(workload)) - inserted
     if vain <= 0:
         return None
     text = f"at least {vain:,} deletes had no record left to delete; load more records, or run fewer operations"
     return Problem("Table emptied", text, RunError.exit_code)
 
 
-def _rows(summary: Summary, kind: OpKind) -> int:
+def _records_in_operations(summary: Summary, kind: OpKind) -> int:
     names = (kind.name, kind.batch.name)
     return sum(ended.done for name, ended in summary.by_kind.items() if name in names) * summary.batch
 
@@ -77,16 +78,17 @@ def _misses_in_gaps(workload: CoreWorkload) -> int:
     return workload.source.chosen_holes + sum(gap.most_missing for gap in passed_gaps)
 
 
-async def _beside_deletes(
+async def _unexplained_misses(
     job: Work, driver: Driver | SyncDriver, workload: CoreWorkload, summary: Summary
 ) -> Problem | None:
-    """A delete can overtake the operations of the other clients, which then miss its record. That explains misses
-    only if there were enough deletes, and if the records that remain are all there."""
+    """A problem if the run's deletes do not explain its misses. A delete can overtake the operations of the other
+    clients, which then miss its record. That explains misses only if there were enough deletes, and if the records that
+    remain are all there."""
     ended = asking(summary.by_kind)
     misses = ended.not_found - _misses_in_gaps(workload)
     if may_miss(job, misses, ended.done):
         return None
-    overtaken = _rows(summary, OpKind.DELETE) * (summary.clients - 1)
+    overtaken = _records_in_operations(summary, OpKind.DELETE) * (summary.clients - 1)
     if may_miss(job, misses - overtaken, ended.done):
         oldest, end = next_to_delete(workload), records_of(workload).stop
         may_have_unknown_gaps = bool(summary.errors) and job.settings.shard.count > 1  # those of the other shards

@@ -21,7 +21,7 @@ class OwnRecords:
     def __init__(self, named: Description, stored: Description | None) -> None:
         loads = (stored or named, named)
         key_starts = [load.properties["keyprefix"].encode(errors="surrogateescape") for load in loads]
-        self._numbered_key = re.compile(b"(?:%s)-?([0-9]+)" % b"|".join(map(re.escape, key_starts)))
+        self._numbered_key = re.compile(b"(?:%s)-?(?P<number>[0-9]+)" % b"|".join(map(re.escape, key_starts)))
         field_starts = [load.properties["fieldnameprefix"].lower() for load in loads]
         self._field = re.compile(f"(?:{'|'.join(map(re.escape, field_starts))})[0-9]+")
         self._first_fields = {f"{start}0" for start in field_starts}
@@ -38,14 +38,15 @@ class OwnRecords:
     def was_loaded(self, key: bytes) -> bool:
         """Whether the described load writes such a key, so that its value need not be read."""
         found = self._numbered_key.fullmatch(key)
-        return found is not None and int(found[1][-30:]) in self._loaded
+        return found is not None and int(found["number"][-30:]) in self._loaded
 
     def is_field(self, name: str) -> bool:
         """Whether a name is the ``fieldnameprefix`` and a number. SQL databases change the case."""
         return self._field.fullmatch(name.lower()) is not None
 
     def is_record(self, key: bytes, row: Row | None) -> bool:
-        """Applications have a ``field1`` too. So under another key than a numbered one, the first field is needed."""
+        """Whether a key and its row look like a benchmark's. Applications have a ``field1`` too, so a row whose key is
+        not numbered must have the first field, ``field0``."""
         if not row or not all(map(self.is_field, row)):
             return False
         return self.is_numbered(key) or any(name.lower() in self._first_fields for name in row)

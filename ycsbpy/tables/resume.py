@@ -28,8 +28,8 @@ if TYPE_CHECKING:
 
 __all__ = ["rest_of_load"]
 
-_ANEW = "without --resume, a load writes over its records"
-_KEEP = "leave it out to continue that load"
+_ADVICE_TO_LOAD_ANEW = "without --resume, a load writes over its records"
+_ADVICE_TO_KEEP = "leave it out to continue that load"
 
 
 async def rest_of_load(driver: Driver | SyncDriver, table: Table, config: Config) -> Config | None:
@@ -39,14 +39,14 @@ async def rest_of_load(driver: Driver | SyncDriver, table: Table, config: Config
     config, description = config.without("dropdata"), table.description
     if description is None:
         if not await table.is_empty():
-            raise _refusal(config, f"has records, but no description of their load; {_ANEW}")
+            raise _refusal(config, f"has records, but no description of their load; {_ADVICE_TO_LOAD_ANEW}")
         return config
-    config = _as_described(config, description)
+    config = _with_description(config, description)
     stored = stored_parts(table, config)
     parts = [part for part in stored.values() if part is not None]
     same = [part for part in parts if part.recordcount == config.integer("recordcount")]
     if not same:  # machines that share a load may each have their own recordcount
-        description.taken(config, {"recordcount": description.properties["recordcount"]}, _KEEP)
+        description.taken(config, {"recordcount": description.properties["recordcount"]}, _ADVICE_TO_KEEP)
         if None in stored.values():
             raise _refusal(config, "was loaded with another batch.size, insertcount or shard; repeat those of the load")
     config = _with_range(config, same, parts)
@@ -56,15 +56,16 @@ async def rest_of_load(driver: Driver | SyncDriver, table: Table, config: Config
         if await _are_all_gone(driver, table, config, own._replace(next=start)):
             return config.with_warning("--resume: the records that the load had written are gone, so it begins again")
         start = await _start_for_holes(driver, table, config, start)
-    return None if start == own.end else _between(config, start, own.end)
+    return None if start == own.end else _with_records(config, start, own.end)
 
 
-def _as_described(config: Config, description: Description) -> Config:
+def _with_description(config: Config, description: Description) -> Config:
+    """Return the configuration with the properties of the described load. Raises ``UsageError`` if they contradict."""
     if not description.applies_to(config) or description.workload not in ("", Description.of(config).workload):
         workload = printable(description.workload or "core")
         raise _refusal(config, f"was loaded by the workload {workload}; name that one")
     if changes := description.changed_parameters(config):
-        raise _refusal(config, f"was loaded {changes}; {_ANEW}")
+        raise _refusal(config, f"was loaded {changes}; {_ADVICE_TO_LOAD_ANEW}")
     if names := description.missing_secrets(config):
         raise _refusal(config, f"has not stored the secret value of {' and '.join(names)}; repeat it with -p")
     if (names := description.other_secrets(config)) and not config.boolean("force"):
@@ -74,7 +75,7 @@ def _as_described(config: Config, description: Description) -> Config:
         del values["recordcount"]
     if config.value("seed") is None and description.seed is not None:
         config = config.with_value("seed", str(description.seed), RESUME)
-    return description.taken(config, values, _KEEP)
+    return description.taken(config, values, _ADVICE_TO_KEEP)
 
 
 def _with_range(config: Config, same: list[Part], parts: list[Part]) -> Config:
@@ -86,7 +87,7 @@ def _with_range(config: Config, same: list[Part], parts: list[Part]) -> Config:
             raise _refusal(config, "has several unfinished loads; choose one by its insertstart and insertcount")
         if len(unfinished or firsts) == 1:
             [(end, first)] = (unfinished or firsts).items()
-            config = _between(config, first, end)
+            config = _with_records(config, first, end)
     end = Part.of(config).end
     latest = max((part for part in same if part.end == end), key=lambda part: part.next, default=None)
     if latest is not None and not is_explicit(config, "batch.size"):
@@ -95,6 +96,7 @@ def _with_range(config: Config, same: list[Part], parts: list[Part]) -> Config:
 
 
 def _next_record(config: Config, own: Part, parts: list[Part]) -> int:
+    """The record at which this load generator continues, by the stored progress."""
     start = first_missing(parts, own.first)
     begun = [part for part in parts if part.end == own.end and part.first <= own.first < part.next]
     if start >= own.end or (own.shards == 1 and start > own.first):
@@ -148,7 +150,7 @@ def _turn_of(part: Part, record: int) -> int:
     return max(part.first, record - (record - part.first) % (part.batch * part.shards))
 
 
-def _between(config: Config, first: int, end: int) -> Config:
+def _with_records(config: Config, first: int, end: int) -> Config:
     config = config.with_value("insertstart", str(first), RESUME)
     return config.with_value("insertcount", str(end - first), RESUME)
 

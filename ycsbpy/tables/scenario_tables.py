@@ -34,7 +34,7 @@ _WAIT_S, _PAUSE_S = 120.0, 0.1
 
 @dataclass(frozen=True, slots=True)
 class _State:
-    """What the note and the database say."""
+    """Which of a scenario's tables its load has created, by the note, and which exist in the database."""
 
     created: Mapping[str, str]
     """The identities in the note."""
@@ -78,10 +78,10 @@ class ScenarioTables(Catalog):
     async def forget(self, table: str) -> None:
         await self._catalog.forget(table)
         if self._kept:
-            await self._note(table, self._kept, is_ready=False)
+            await self._write_created_note(table, self._kept, is_ready=False)
 
     async def is_empty(self, table: str) -> bool:
-        """Nothing is known about the data of a scenario that names no tables."""
+        """Whether all of the scenario's tables are empty. False if it names none, because its data are then unknown."""
         for name in self.names:
             if not await self.own.is_empty(name):
                 return False
@@ -92,8 +92,8 @@ class ScenarioTables(Catalog):
             await self.own.analyze(name)
 
     async def drop(self, table: str, selection: Selection) -> Sequence[str]:
-        """Not even ``--all-keys`` deletes a table of somebody else."""
-        state = await self._state(table)
+        """Drop the tables that the scenario's load has created. Not even ``--all-keys`` drops one of somebody else."""
+        state = await self._read_state(table)
         if state.foreign:
             raise UsageError(f"{self._foreign_text(state)}, so nothing is dropped")
         await self.own.drop(state.ours, selection.say)
@@ -113,7 +113,7 @@ class ScenarioTables(Catalog):
         part that ``is_first`` can tell, because the others may see its schema half done."""
         if not is_first:
             return
-        state = await self._state(table)
+        state = await self._read_state(table)
         if state.foreign:
             advice = "use another database, or run the scenario without a load"
             raise UsageError(f"{self._foreign_text(state)}, so nothing is loaded; {advice}")
@@ -126,11 +126,13 @@ class ScenarioTables(Catalog):
     async def create_with(self, table: str, schema: Callable[[], Awaitable[None]], *, is_alone: bool) -> None:
         """Call the ``schema`` unless its tables are ready, and note what it has created, also if it fails. A load that
         ``is_alone`` replaces empty tables, because the schema may have changed."""
-        state = await self._state(table)
+        state = await self._read_state(table)
         if state.is_ready and state.ours and not (is_alone and await self.is_empty(table)):
             return
         kept = await self._tables_no_longer_named(state)
-        await self._note(table, {**kept, **state.created}, is_ready=False)  # proves that notes can be written
+        await self._write_created_note(
+            table, {**kept, **state.created}, is_ready=False
+        )  # proves that notes can be written
         await self.own.drop(state.ours, lambda _: None)
         await self.own.clear_load_log(table)
         is_ready = False
@@ -143,9 +145,11 @@ class ScenarioTables(Catalog):
             raise RunError(f"tables= names {self._names_text(missing)}, which the scenario's schema does not create")
 
     async def wait_until_created(self, table: str, say: Callable[[str], None]) -> None:
-        """For the parts of a load that are not the first one."""
-        for turn in range(round(_WAIT_S / _PAUSE_S) if self._keeps_notes and self.names else 0):
-            state = await self._state(table)
+        """Wait until the first part of the load has created the tables. The other parts call this."""
+        if not self._keeps_notes or not self.names:
+            return
+        for turn in range(round(_WAIT_S / _PAUSE_S)):
+            state = await self._read_state(table)
             if (
                 state.is_ready
                 and not state.foreign
@@ -155,10 +159,7 @@ class ScenarioTables(Catalog):
             if turn == round(2 / _PAUSE_S):
                 say("waiting for the part of the load that begins with record 0, which creates the tables …")
             await asyncio.sleep(_PAUSE_S)
-        if self._keeps_notes and self.names:
-            raise ClusterError(
-                f"no part of the load has created its tables within {_WAIT_S:.0f} s; start the first one"
-            )
+        raise ClusterError(f"no part of the load has created its tables within {_WAIT_S:.0f} s; start the first one")
 
     def _expected_tables(self, state: _State) -> list[str]:
         """The tables that must exist after the schema. A prefix of keys has no identity, and exists only with keys."""
@@ -168,14 +169,14 @@ class ScenarioTables(Catalog):
         """Note the tables that exist after the schema, and return the others."""
         created = {name: identity for name in self.names if (identity := await self.own.claim(name)) is not None}
         missing = [name for name in self.names if name not in created]
-        await self._note(table, {**kept, **created}, is_ready=is_ready and not missing)
+        await self._write_created_note(table, {**kept, **created}, is_ready=is_ready and not missing)
         return missing
 
-    async def _note(self, table: str, created: Mapping[str, str], *, is_ready: bool) -> None:
+    async def _write_created_note(self, table: str, created: Mapping[str, str], *, is_ready: bool) -> None:
         if self._keeps_notes and self.names:
             await self.write_note(table, CREATED, json.dumps({**FORMAT.marker, "tables": created, "ready": is_ready}))
 
-    async def _state(self, table: str) -> _State:
+    async def _read_state(self, table: str) -> _State:
         present = {name: identity for name in self.names if (identity := await self.own.identity(name)) is not None}
         notes = await self.notes(table)
         description = Description.parse(notes.get(DESCRIPTION, ""), table)
@@ -203,10 +204,10 @@ class ScenarioTables(Catalog):
 
 
 class ScenarioKeys(ScenarioTables):
-    """For a scenario without ``tables=``, on a database that gives it a table when it first makes a call on keys."""
+    """The catalog of a scenario without ``tables=``, on a database that gives it a table at its first call on keys."""
 
     async def is_empty(self, table: str) -> bool:
-        """A load that has left no table of keys has written its data elsewhere."""
+        """Whether the scenario has no data. A load that has left no table of keys has written its data elsewhere."""
         if await self.own.has_key_table(table):
             return await self._catalog.is_empty(table)
         return self._keeps_notes and DESCRIPTION not in await self.notes(table)

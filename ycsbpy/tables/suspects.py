@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 __all__ = ["Suspects", "joined"]
 
 _MOST_STORED = 32
-"""A note has only a few kB. So it joins the nearest ranges if there are more than these."""
+"""The most ranges of one kind in a note, which has only a few kB. If there are more, the nearest ones are joined."""
 
 
 def joined(ranges: Iterable[range], gap: int = 0) -> list[range]:
@@ -30,7 +30,7 @@ def joined(ranges: Iterable[range], gap: int = 0) -> list[range]:
 
 @dataclass(frozen=True, slots=True)
 class Suspects:
-    """Ranges of the numbers of records."""
+    """Where a load may have lost records, as ranges of their numbers."""
 
     places: Sequence[range] = ()
     """Where a connection broke, a server changed its role, or a load ended; also holes that were found."""
@@ -66,14 +66,18 @@ class Suspects:
 
     def for_note(self) -> dict[str, list[list[int]]]:
         members = {"suspect": self.places, "stalls": self.stalls}
-        return {name: [[one.start, one.stop] for one in _few(ranges)] for name, ranges in members.items() if ranges}
+        return {
+            name: [[one.start, one.stop] for one in _joined_to_fit(ranges)]
+            for name, ranges in members.items()
+            if ranges
+        }
 
 
 def _ranges(pairs: Iterable[Sequence[int]]) -> list[range]:
     return [range(start, stop) for start, stop in pairs if 0 <= start <= stop <= MAX_COUNT + 1]
 
 
-def _few(ranges: Sequence[range]) -> Sequence[range]:
+def _joined_to_fit(ranges: Sequence[range]) -> Sequence[range]:
     if len(ranges) <= _MOST_STORED:
         return ranges
     gaps = sorted(later.start - earlier.stop for earlier, later in pairwise(ranges))

@@ -31,7 +31,8 @@ _WRITE_S, _DELETE_S = 5.0, 2.0
 
 
 class Table:
-    """``notes`` are those of the last ``refresh``. With ``--ignore-manifest`` none is read or written."""
+    """Reads and writes the notes about one table. ``notes`` are those of the last ``refresh``. With
+    ``--ignore-manifest`` none is read or written."""
 
     def __init__(self, catalog: Catalog, name: str, *, keeps_notes: bool = True, is_cached: bool = False) -> None:
         self.catalog = catalog
@@ -47,7 +48,7 @@ class Table:
         self.silent: dict[str, str] = {}
         """The notes of commands that seem to have been killed. One that changes shows that its command is alive."""
         self.is_lost = False
-        """Whether it was dropped or replaced while this command used it. No further note is written then."""
+        """Whether the table was dropped or replaced while this command used it. No further note is written then."""
         self.load: Disturbances | None = None
         """Set while this command loads records that it can look up. It then goes on if the database loses data."""
 
@@ -130,7 +131,7 @@ class Table:
         return None
 
     async def is_empty(self) -> bool:
-        """Raises ``ClusterError`` if the table cannot be read."""
+        """Whether the table has no records. Raises ``ClusterError`` if it cannot be read."""
         try:
             with reading_the_leader():
                 return await self.catalog.is_empty(self.name)

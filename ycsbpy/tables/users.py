@@ -104,7 +104,7 @@ def _killed_users(table: Table) -> list[str]:
     return [name for name, text in table.silent.items() if table.notes.get(name) == text]
 
 
-def _to_watch(table: Table, matters: Callable[[User], bool], own: str) -> dict[str, User]:
+def _users_to_watch(table: Table, matters: Callable[[User], bool], own: str) -> dict[str, User]:
     ignored = {own, *_killed_users(table)}
     return {name: user for name, user in users_of(table).items() if name not in ignored and matters(user)}
 
@@ -116,7 +116,7 @@ async def _first_alive(table: Table, matters: Callable[[User], bool], own: str =
     """
     first_seen: dict[str, User] = {}
     deadline = time.monotonic() + SILENT_S
-    while users := _to_watch(table, matters, own):
+    while users := _users_to_watch(table, matters, own):
         alive = {name: user for name, user in users.items() if first_seen.setdefault(name, user) != user}
         for name, user in alive.items():
             if user.is_admitted or name < own or time.monotonic() > deadline + SILENT_S:
@@ -158,7 +158,7 @@ class Presence:
         self.name = _PREFIX + secrets.token_hex(8)
         self._table, self._user, self._report, self._stop = table, user, report, stop
         self._seen: dict[str, User] = {}
-        self._told: set[str] = set()
+        self._told_titles: set[str] = set()
         self._is_listed = False
         """Whether the catalog has shown this note. Not every driver for TiKV can list notes."""
         self._was_described = False
@@ -178,7 +178,7 @@ class Presence:
             self._acknowledged, self._renewed_s = stamp, began_s
 
     async def enter(self) -> None:
-        """Raises ``UsageError`` if a living command contradicts this one."""
+        """Admit this command to the table. Raises ``UsageError`` if a living command contradicts it."""
         table, user = self._table, self._user
         await table.refresh()  # after writing, so that at least one of two commands sees the other
         other = await _first_alive(table, lambda other: bool(user.contradicts(other)), self.name)
@@ -191,7 +191,7 @@ class Presence:
         self._warn_of_collision()
 
     async def beat(self) -> None:
-        """The more shards there are, the more rarely each reads the notes of all."""
+        """Read the notes, and renew that of this command. The more shards there are, the more rarely each one reads."""
         async with self._lock:
             self._beats += 1
             is_turn = self._beats % (1 + len(self._table.notes) // _FEW_NOTES) == 0
@@ -231,7 +231,7 @@ class Presence:
         if self._table.is_cached and DROPPING not in self._table.notes and self._table.description is None:
             await self._restore(expected)
         elif self._is_listed and not self._table.is_lost and not await self._load_goes_on():
-            self._judge()
+            self._check_own_note()
         return True
 
     async def _load_goes_on(self) -> bool:
@@ -261,19 +261,21 @@ class Presence:
                 self._tell_once(Problem("Notes evicted", text))
                 await table.write(name, table.written.get(name) or table.known.get(name, ""))
 
-    def _judge(self) -> None:
+    def _check_own_note(self) -> None:
+        """Stop the command or warn, if its note or the table's description is gone, or its note has gone back."""
         table, is_described = self._table, self._is_described()
         is_gone = self.name not in table.notes and (DROPPING in table.notes or not table.is_cached)
         if is_gone or (self._was_described and not is_described):
-            self._lose(self._why_gone())
+            self._stop_for_lost_table(self._why_gone())
         elif self._is_outdated():
             if self._user.command == "load":
-                self._lose(_WRITES_LOST)
+                self._stop_for_lost_table(_WRITES_LOST)
             else:
                 self._tell_once(Problem("Writes lost", _WRITES_LOST))
         self._was_described = is_described
 
     def _is_outdated(self) -> bool:
+        """Whether the database shows an older note of this command than the last one that it has acknowledged."""
         own = users_of(self._table).get(self.name)
         return own is not None and own.written_s != self._acknowledged and own.written_s not in self._unanswered
 
@@ -292,7 +294,7 @@ class Presence:
             return "it was loaded with other records while this command stood still"
         return "the note of this command is gone, so another one has taken it, or the database has lost data"
 
-    def _lose(self, why: str) -> None:
+    def _stop_for_lost_table(self, why: str) -> None:
         self._table.is_lost = True
         text = f"this {self._user.command} has lost {self._table}: {why}; records may be missing or wrong"
         self._report(Problem(LOST_TABLE, f"{text}, so load it again", RunError.exit_code))
@@ -317,8 +319,8 @@ class Presence:
                 self._tell_once(Problem("Shared table", text))
 
     def _tell_once(self, problem: Problem) -> None:
-        if problem.title not in self._told:
-            self._told.add(problem.title)
+        if problem.title not in self._told_titles:
+            self._told_titles.add(problem.title)
             self._report(problem)
 
 

@@ -19,7 +19,7 @@ Report = Callable[[Problem], None]
 
 
 class Work(Protocol):
-    """The members of ``Job`` with these names."""
+    """The part of a ``Job`` that this package reads. ``Job`` itself is in a higher layer, and documents the members."""
 
     @property
     def command(self) -> Command: ...
