@@ -37,23 +37,25 @@ class _Hook:
     def __init__(self) -> None:
         self._lock = threading.Lock()
         self._users = 0
-        self._own: partial[None] | None = None
+        self._replacement: partial[None] | None = None
 
     def acquire(self) -> None:
         with self._lock:
             self._users += 1
             if self._users == 1 and hasattr(warnings, _HOOK):
-                self._own = partial(_note_dropped_coroutine, getattr(warnings, _HOOK))
-                setattr(warnings, _HOOK, self._own)
+                self._replacement = partial(_note_dropped_coroutine, getattr(warnings, _HOOK))
+                setattr(warnings, _HOOK, self._replacement)
 
     def release(self) -> None:
         with self._lock:
             self._users -= 1
-            if self._users == 0 and self._own is not None:
-                (original,) = self._own.args
-                if getattr(warnings, _HOOK, None) is self._own:  # else the program has put its own there meanwhile
+            if self._users == 0 and self._replacement is not None:
+                (original,) = self._replacement.args
+                if (
+                    getattr(warnings, _HOOK, None) is self._replacement
+                ):  # else the program has put its own there meanwhile
                     setattr(warnings, _HOOK, original)
-                self._own = None
+                self._replacement = None
 
 
 _hook = _Hook()
@@ -61,7 +63,7 @@ _hook = _Hook()
 
 @contextmanager
 def noticing_awaits() -> Iterator[Client]:
-    """For a task that does one operation after another."""
+    """Notice forgotten ``await``s in this block. The task must do one operation after another."""
     client = Client()
     token = CLIENT.set(client)
     _hook.acquire()

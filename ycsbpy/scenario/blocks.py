@@ -28,7 +28,8 @@ _FEWEST_BLOCKS = 256
 
 
 def block_size(recordcount: int) -> int:
-    """A load of few records may have large ones, such as whole warehouses, and all clients need work."""
+    """The default number of records in a block. A load of few records gets small blocks, because its records may be
+    large, such as whole warehouses, and all clients need work."""
     return max(1, min(_MOST_RECORDS, recordcount // _FEWEST_BLOCKS))
 
 
@@ -41,7 +42,7 @@ class _MergingSession(Protocol):
     async def send_merged(self) -> None: ...
 
 
-def _merging(load_block: Function) -> Function:
+def _with_merged_inserts(load_block: Function) -> Function:
     """Let a session that can do so merge the inserts of the block."""
 
     async def with_merged_inserts(db: Db, draw: Draw) -> None:
@@ -65,13 +66,13 @@ class Blocks:
     log: LoadLog | None = None
 
     def performer(self, step: Step, function: Function, table: Table) -> Performer:
-        """``function`` is that of the load step, with its parameters."""
+        """Return what loads one block in each operation. ``function`` is that of the load step, with its parameters."""
         source = DrawSource(self.seed, Phase.LOAD)
 
         async def in_one_transaction(db: Db, draw: Draw) -> None:
             transaction = db._calls
             try:
-                for records in self._missing(db, draw.number):
+                for records in self._missing_parts(db, draw.number):
                     if self.log is not None:
                         transaction.sql(*self.log.entry_for(records)).close()
                         transaction.end_record()
@@ -97,7 +98,9 @@ class Blocks:
             await function(db, source.draw(number))
 
         if not (table.has_sessions and table.access.merges_inserts):
-            return Performer(replace(step, transaction=False), _merging(one_by_one), table, self.seed, Phase.LOAD)
+            return Performer(
+                replace(step, transaction=False), _with_merged_inserts(one_by_one), table, self.seed, Phase.LOAD
+            )
         step = replace(step, transaction=step.transaction or True)
         return Performer(step, in_one_transaction, table, self.seed, Phase.LOAD, is_block=True)
 
@@ -105,7 +108,7 @@ class Blocks:
         first = (operation - self.records.start) * self.size
         return self.records[first : first + self.size]
 
-    def _missing(self, db: Db, operation: int) -> list[range]:
+    def _missing_parts(self, db: Db, operation: int) -> list[range]:
         """The parts of a block that no earlier load has committed."""
         block = self._block(operation)
         missing = [block] if self.log is None else self.log.missing(block)

@@ -46,8 +46,10 @@ async def run_checks(scenario: Scenario, config: Config, driver: DriverBase, say
             else:
                 errors.append(RunError(f"{name} could not be checked: {exception_text(step, error)}"))
         else:
-            if seen is None or seen is True or isinstance(seen, str):
-                passed.append(f"{name} holds" + (f": {printable(seen, 400)}" if seen and seen is not True else ""))
+            if isinstance(seen, str) and seen:
+                passed.append(f"{name} holds: {printable(seen, 400)}")
+            elif seen is None or seen is True or isinstance(seen, str):
+                passed.append(f"{name} holds")
             elif seen is False:
                 errors.append(DataIntegrityError(f"{name} does not hold: it returned False"))
             else:
@@ -65,7 +67,8 @@ class _EmptyTableError(Exception):
 
 
 async def _call_unless_empty(db: Db, check: Function) -> object:
-    """A database with sessions has other data too, so only the check itself shows whether it is about keys."""
+    """Call a check, but raise ``_EmptyTableError`` if it is about keys and the table has none. A database with sessions
+    has other data too, so there only the calls of the check show whether it is about keys."""
     if not db._table.has_sessions:  # noqa: SLF001  hidden from users
         await _require_keys(db)
         return await call_with(db, check)

@@ -22,22 +22,22 @@ if TYPE_CHECKING:
 
 __all__ = ["ScenarioConfig", "configured"]
 
-_DEFAULT = "the scenario"
+_SCENARIO_ORIGIN = "the scenario"
 """The origin of the values that a scenario sets."""
-_REFUSED = {
+_REFUSED_PROPERTIES = {
     "workload": "the scenario is the workload",
     "batch.size": "a scenario makes its own batches, with get_many and put_many",
     "dataintegrity": "a scenario has its own checks, which verify data runs",
     "history": "only operations on single records can be recorded, not those of a scenario",
 }
-_USED = {"workload", "table", "seed", "profile", "ignoremanifest", "presplit", "force", "operationcount",
+_USED_PROPERTIES = {"workload", "table", "seed", "profile", "ignoremanifest", "presplit", "force", "operationcount",
          "recordcount", "insertstart", "insertcount", "allowmisses", "batch.size"}  # fmt: skip
 """The properties of records and operations that are not only for the core workload."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class ScenarioConfig(ConfigWithWorkload):
-    """Has the parameters and weights of a scenario as further properties."""
+    """A configuration that carries a scenario, and has its parameters and weights as further properties."""
 
     source: Script | Scenario
 
@@ -46,7 +46,7 @@ class ScenarioConfig(ConfigWithWorkload):
         return scenario_in(self.source) if isinstance(self.source, Script) else self.source
 
     def is_example(self, name: str) -> bool:
-        return self.origin(name) == _DEFAULT
+        return self.origin(name) == _SCENARIO_ORIGIN
 
     def table_properties(self) -> Sequence[str]:
         step = self.scenario.load_step
@@ -60,7 +60,7 @@ class ScenarioConfig(ConfigWithWorkload):
         if command != "load" and not self.is_default("batch.size"):
             return self.without("batch.size").with_warning("batch.size: has no effect: it is for the scenario's load")
         if command == "load" and not self.was_set("batch.size"):
-            return self.with_value("batch.size", str(block_size(self.integer("recordcount"))), _DEFAULT)
+            return self.with_value("batch.size", str(block_size(self.integer("recordcount"))), _SCENARIO_ORIGIN)
         return self
 
     def make_workload(self, seed: int) -> ScenarioWorkload:
@@ -116,7 +116,7 @@ def _with_defaults(config: Config, scenario: Scenario, extra: Sequence[Property]
     except PropertyError as error:
         raise PropertyError(error.name, error.reason, f"scenario {scenario.name}") from None
     settings = {
-        name: Setting(defaults.value(name), _DEFAULT, Rank.FILE)
+        name: Setting(defaults.value(name), _SCENARIO_ORIGIN, Rank.FILE)
         for name in config.settings.keys() & defaults.settings.keys()
         if defaults.was_set(name) and config.rank(name) < Rank.FILE
     }
@@ -126,7 +126,7 @@ def _with_defaults(config: Config, scenario: Scenario, extra: Sequence[Property]
 def _check(config: Config, scenario: Scenario) -> None:
     from ycsbpy.scenario.steps import with_parameters
 
-    for name, reason in _REFUSED.items():
+    for name, reason in _REFUSED_PROPERTIES.items():
         if not config.is_default(name) and not (name == "batch.size" and scenario.loads_in_blocks):
             raise config.error(name, reason)
     if scenario.atomic and config.text("tikv.type") != "raw":
@@ -137,7 +137,7 @@ def _check(config: Config, scenario: Scenario) -> None:
 
 def _warnings(config: Config, scenario: Scenario) -> list[str]:
     steps = filter(None, (scenario.load_step, *scenario.operations.values()))
-    used = _USED | {argument.name for step in steps for argument in step.arguments}
+    used = _USED_PROPERTIES | {argument.name for step in steps for argument in step.arguments}
     unused = [
         name
         for name, entry in config.properties.items()

@@ -158,11 +158,11 @@ class Scenario:
         """
 
         def add(function: Function) -> Function:
-            step = _step(function, ("db", "draw"), name, transaction, weight)
+            step = _make_step(function, ("db", "draw"), name, transaction, weight)
             _check_name(step.name, "an operation")
             if step.name.upper() == TOTAL:
                 raise UsageError(f"{step.name}: results use this name for all operations together; choose another")
-            _put(self.operations, step)
+            _add_step(self.operations, step)
             if len(self.operations) > _MOST_OPERATIONS:
                 raise UsageError(f"a scenario can have at most {_MOST_OPERATIONS} operations")
             return function
@@ -178,7 +178,7 @@ class Scenario:
         is called for each number below ``recordcount``, in any order; ``--resume`` repeats a few."""
 
         def add(function: Function) -> Function:
-            step = _step(function, ("db", "draw"), "", transaction)
+            step = _make_step(function, ("db", "draw"), "", transaction)
             _check_name(step.name, "a load step")
             if self.load_step is not None and self.load_step.name not in (step.name, _ONLY_SCHEMA.name):
                 raise UsageError(f"{step.name}: there is one load step, {self.load_step.name}; let it write all keys")
@@ -189,17 +189,17 @@ class Scenario:
 
     def schema(self, function: Decorated, /) -> Decorated:
         """Decorate ``async def NAME(db)``, which creates the scenario's ``tables``. A load calls it first."""
-        _put(self.schema_steps, _step(function, ("db",), "", transaction=False))
+        _add_step(self.schema_steps, _make_step(function, ("db",), "", transaction=False))
         self.load_step = self.load_step or _ONLY_SCHEMA
         return function
 
     def before_run(self, function: Decorated, /) -> Decorated:
         """Decorate ``async def NAME(db)``, which reads what the operations need, such as the ids of an application's
         customers. It is called before the clock starts. Each operation with an argument ``NAME`` gets its result."""
-        step = _step(function, ("db",), "", transaction=False)
+        step = _make_step(function, ("db",), "", transaction=False)
         if step.name in self.parameters or find_property(step.name.lower()) is not None:
             raise UsageError(f"{step.name} is a parameter or a property already; choose another name")
-        _put(self.lookups, step)
+        _add_step(self.lookups, step)
         return function
 
     @overload
@@ -211,11 +211,11 @@ class Scenario:
         what it has seen. ``verify data`` and ``chaos`` call it."""
         if function is None:
             return self.check
-        _put(self.checks, _step(function, ("db",), "", transaction=False))
+        _add_step(self.checks, _make_step(function, ("db",), "", transaction=False))
         return function
 
 
-def _step(function: Function, first: tuple[str, ...], name: str, transaction: Mode, weight: float = 1) -> Step:
+def _make_step(function: Function, first: tuple[str, ...], name: str, transaction: Mode, weight: float = 1) -> Step:
     if not callable(function):
         raise UsageError(f"{function!r:.40} is not a function; name the decorator's arguments, as in weight=20")
     name = name or str(getattr(function, "__name__", ""))
@@ -233,8 +233,9 @@ def _step(function: Function, first: tuple[str, ...], name: str, transaction: Mo
     return Step(name, function, tuple(named), transaction, weight)
 
 
-def _put(steps: dict[str, Step], step: Step) -> None:
-    """Add a step. In a file, a second one of a name is a mistake. In a notebook, its cell was run again."""
+def _add_step(steps: dict[str, Step], step: Step) -> None:
+    """Add a step. In a file, a second step of the same name is a mistake. In a notebook it replaces the first, because
+    its cell was run again."""
     if step.name in steps and "__file__" in getattr(step.function, "__globals__", ()):
         raise UsageError(f"{step.name} is defined twice")
     steps[step.name] = step

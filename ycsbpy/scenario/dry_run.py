@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import textwrap
 from collections.abc import Mapping
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from ycsbpy.config.masking import safe_text
 from ycsbpy.config.values import printable
@@ -14,7 +14,7 @@ from ycsbpy.scenario.rehearsal import ALL_CALLS, Rehearsal
 from ycsbpy.wording import counted
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator
+    from collections.abc import Collection, Iterable, Iterator, Sequence
 
     from ycsbpy.config import Config
     from ycsbpy.scenario.definition import Scenario
@@ -23,8 +23,8 @@ if TYPE_CHECKING:
 
 __all__ = ["dry_run_lines"]
 
-_LOADED = 10_000
-_SEARCHED = 100_000
+_MOST_LOADED_RECORDS = 10_000
+_MOST_SEARCHED_OPERATIONS = 100_000
 _FIRST_OPERATIONS = 3
 _SHOWN_CALLS = 20
 _SHOWN_KEYS = 5
@@ -61,15 +61,22 @@ def dry_run_lines(
         created = rehearsal.perform(step, Phase.LOAD, [0])
         shown += [(one, "the schema") for one in created if "load" in commands or one.result.outcome]
     if scenario.load_step:
-        numbers = records[: _LOADED if "run" in commands else _FIRST_OPERATIONS]
+        numbers = records[: _MOST_LOADED_RECORDS if "run" in commands else _FIRST_OPERATIONS]
         loaded = rehearsal.perform(scenario.load_step, Phase.LOAD, numbers)
         wanted = _FIRST_OPERATIONS if "load" in commands else 0
         shown += [(one, "the load") for place, one in enumerate(loaded) if place < wanted or one.result.outcome]
         if "run" in commands and any(one.written for one in loaded):
             yield f"answers  from memory, with {len(loaded):,} of {counted(len(records), 'record')}"
-    for number, name in _examples(workload) if "run" in commands else ():
-        share = f"{100 * weights[name] / sum(weights.values()):.3g}% of the run"
-        shown += [(one, share) for one in rehearsal.perform(scenario.operations[name], Phase.RUN, [number])]
+    if "run" in commands:
+        for number, name in _examples(workload):
+            share = f"{100 * weights[name] / sum(weights.values()):.3g}% of the run"
+            shown += [(one, share) for one in rehearsal.perform(scenario.operations[name], Phase.RUN, [number])]
+    yield from _example_lines(shown)
+
+
+def _example_lines(shown: list[tuple[Rehearsed, str]]) -> Iterator[str]:
+    """The lines for operations, each with the part of the work that it stands for. After the last line, raises
+    ``RunError`` if one has failed."""
     for operation, part in shown:
         number_text = "" if part == "the schema" else f", number {operation.number}"
         yield f"\n{operation.name} ({part}){number_text}"
@@ -82,7 +89,7 @@ def dry_run_lines(
 def _examples(workload: Workload) -> Iterator[tuple[int, str]]:
     """The first operations of a run, and the first one of each other name."""
     missing = set(workload.operation_names(Phase.RUN))
-    for number in range(_SEARCHED if missing else 0):
+    for number in range(_MOST_SEARCHED_OPERATIONS if missing else 0):
         name = workload.kind_names[workload.draw(Phase.RUN, number).kind]
         if number < _FIRST_OPERATIONS or name in missing:
             missing.discard(name)
@@ -97,7 +104,10 @@ def _operation_lines(operation: Rehearsed) -> Iterator[str]:
             continue
         options = "".join(f", {name}" if on is True else f", {name} {on}" for name, on in call.options.items() if on)
         for place, line in enumerate(_call_lines(call)):
-            yield f"{'':14}{line}" if place else f"  {call.name:11} {line}".rstrip() + options
+            if place == 0:
+                yield f"  {call.name:11} {line}".rstrip() + options
+            else:
+                yield f"{'':14}{line}"
     if len(operation.calls) > _SHOWN_CALLS:
         yield f"  and {counted(len(operation.calls) - _SHOWN_CALLS, 'more call')}"
     if operation.needs_server:
@@ -108,40 +118,60 @@ def _operation_lines(operation: Rehearsed) -> Iterator[str]:
 
 def _call_lines(call: Call) -> list[str]:
     """What a call has asked and got, with a line for each key."""
-    first: Any = call.arguments[0] if call.arguments else None
-    match call.name:
-        case "get" | "get_many":
-            found = {first: call.answer} if call.name == "get" else {key: call.answer.get(key) for key in first}
-            lines = [f"{_key(key)} -> {_value(value)}" for key, value in found.items()]
-        case "put" | "put_many":
-            pairs = {first: call.arguments[1]} if call.name == "put" else first
-            lines = [f"{_key(key)} = {_value(value)}" for key, value in pairs.items()]
-        case "delete" | "delete_many":
-            lines = [_key(key) for key in ([first] if call.name == "delete" else first)]
-        case "scan":
-            _, end, limit = call.arguments
-            found_keys = counted(len(call.answer), "key")
-            lines = [f"from {_key(first)}", f"to {_key(end) if end else 'the end'}, limit {limit} -> {found_keys}"]
-        case "compare_and_swap":
-            _, old, new = call.arguments
-            lines = [f"{_key(first)} = {_value(new)} if {_value(old)} -> {call.answer[0]}"]
-        case "sql":
-            lines = textwrap.wrap(printable(" ".join(first.split()), 2000), _TEXT_WIDTH)
-            values = ", ".join(f"${number} = {_value_text(value)}" for number, value in enumerate(call.arguments[1], 1))
-            return [*lines, *textwrap.wrap(values, _TEXT_WIDTH, max_lines=_SHOWN_KEYS, placeholder=" …")]
-        case "command" if first and isinstance(first[0], Mapping):
-            text = printable(repr(_shorten_parts(first[0])), 2000)
-            return textwrap.wrap(text, _TEXT_WIDTH, max_lines=_SHOWN_KEYS, placeholder=" …")
-        case "command":
-            is_pipeline = len(first) == 1 and isinstance(first[0], list)
-            commands = first[0] if is_pipeline else [first]
-            lines = [printable(" ".join(map(_word, words)), 2 * _TEXT_WIDTH) for words in commands]
+    match call.name, call.arguments:
+        case "get", (key, *_):
+            lines = [f"{_key_text(key)} -> {_bytes_text(call.answer)}"]
+        case "get_many", (keys, *_):
+            lines = [f"{_key_text(key)} -> {_bytes_text(call.answer.get(key))}" for key in dict.fromkeys(keys)]
+        case "put", (key, value, *_):
+            lines = [f"{_key_text(key)} = {_bytes_text(value)}"]
+        case "put_many", (pairs, *_):
+            lines = [f"{_key_text(key)} = {_bytes_text(value)}" for key, value in pairs.items()]
+        case "delete", (key, *_):
+            lines = [_key_text(key)]
+        case "delete_many", (keys, *_):
+            lines = [_key_text(key) for key in keys]
+        case "scan", (start, end, limit):
+            end_text = _key_text(end) if end else "the end"
+            lines = [f"from {_key_text(start)}", f"to {end_text}, limit {limit} -> {counted(len(call.answer), 'key')}"]
+        case "compare_and_swap", (key, old, new):
+            is_swapped, _ = call.answer
+            lines = [f"{_key_text(key)} = {_bytes_text(new)} if {_bytes_text(old)} -> {is_swapped}"]
+        case "sql", (statement, parameters, *_):
+            return _statement_lines(statement, parameters)
+        case "command", (words, *_):
+            return _command_lines(words)
         case _:
             lines = []
-    return [*lines[:_SHOWN_KEYS], f"and {len(lines) - _SHOWN_KEYS:,} more"] if lines[_SHOWN_KEYS:] else lines or [""]
+    return _first_lines(lines)
 
 
-def _value_text(value: object) -> str:
+def _statement_lines(statement: str, parameters: Iterable[object]) -> list[str]:
+    lines = textwrap.wrap(printable(" ".join(statement.split()), 2000), _TEXT_WIDTH)
+    values = ", ".join(f"${number} = {_parameter_text(value)}" for number, value in enumerate(parameters, 1))
+    return [*lines, *textwrap.wrap(values, _TEXT_WIDTH, max_lines=_SHOWN_KEYS, placeholder=" …")]
+
+
+def _command_lines(arguments: Sequence[object]) -> list[str]:
+    """The lines for the arguments of ``db.command``: a document for MongoDB, or a pipeline or one command for Redis."""
+    match arguments:
+        case [Mapping() as document, *_]:
+            text = printable(repr(_shorten_parts(document)), 2000)
+            return textwrap.wrap(text, _TEXT_WIDTH, max_lines=_SHOWN_KEYS, placeholder=" …")
+        case [list() as pipeline]:
+            return _first_lines([_command_text(words) for words in pipeline])
+        case _:
+            return [_command_text(arguments)]
+
+
+def _first_lines(lines: list[str]) -> list[str]:
+    """At most a few of the lines, and at least one."""
+    if len(lines) > _SHOWN_KEYS:
+        return [*lines[:_SHOWN_KEYS], f"and {len(lines) - _SHOWN_KEYS:,} more"]
+    return lines or [""]
+
+
+def _parameter_text(value: object) -> str:
     """A value for a mark of a statement."""
     if isinstance(value, str | bytes) and len(value) > _VALUE_BYTES:
         return f"{value[:_VALUE_BYTES]!r}…"
@@ -159,17 +189,24 @@ def _shorten_parts(part: object) -> object:
     return f"{len(part):,} bytes" if isinstance(part, bytes) and len(part) > _VALUE_BYTES else part
 
 
-def _word(word: object) -> str:
+def _command_text(words: Iterable[object]) -> str:
+    """A command of Redis in one line."""
+    return printable(" ".join(map(_word_text, words)), 2 * _TEXT_WIDTH)
+
+
+def _word_text(word: object) -> str:
     """A word of a command of Redis."""
-    return word if isinstance(word, str) and len(word) <= _KEY_BYTES and word.split() == [word] else _value_text(word)
+    return (
+        word if isinstance(word, str) and len(word) <= _KEY_BYTES and word.split() == [word] else _parameter_text(word)
+    )
 
 
-def _key(key: bytes) -> str:
+def _key_text(key: bytes) -> str:
     return repr(key[:_KEY_BYTES])[1:] + ("…" if len(key) > _KEY_BYTES else "")
 
 
-def _value(value: bytes | None) -> str:
+def _bytes_text(value: bytes | None) -> str:
     if value is None:
         return "absent"
     is_short_text = len(value) <= _VALUE_BYTES and value.isascii() and value.decode().isprintable()
-    return _key(value) if is_short_text else counted(len(value), "byte")
+    return _key_text(value) if is_short_text else counted(len(value), "byte")

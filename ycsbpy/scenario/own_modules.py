@@ -26,7 +26,7 @@ _SHARED = ("__main__", "ycsbpy")
 
 
 class OwnModules:
-    """Those of one scenario, also from folders that it adds to ``sys.path``."""
+    """The modules of one scenario: those from its folder, and from folders that it adds to ``sys.path``."""
 
     _current: ClassVar[OwnModules | None] = None
 
@@ -37,7 +37,7 @@ class OwnModules:
         self._others: set[str] = set()  # the names in sys.modules when its turn began
         self._files: list[str] = []
         self.checksum = ""
-        """Of the files that it has imported at its start; empty if there are none."""
+        """The checksum of the files that the scenario has imported at its start; empty if there are none."""
 
     @contextmanager
     def importing(self, script: ModuleType) -> Iterator[None]:
@@ -47,8 +47,8 @@ class OwnModules:
         path, keeps_bytecode = list(sys.path), sys.dont_write_bytecode
         late = [entry for entry in path if _is_of_program(entry)]
         importlib.invalidate_caches()
-        rivals = _loaded_from([entry for entry in late if Path(entry).resolve() != Path(self._folder).resolve()])
-        hidden = {name: sys.modules.pop(name) for name in rivals if self._has(name.partition(".")[0])}
+        rivals = _modules_from([entry for entry in late if Path(entry).resolve() != Path(self._folder).resolve()])
+        hidden = {name: sys.modules.pop(name) for name in rivals if self._has_module(name.partition(".")[0])}
         self._others = set(sys.modules)
         self._modules[script.__name__] = sys.modules[script.__name__] = script  # dataclasses and pickle look there
         sys.path[:] = [*(entry for entry in path if entry not in late), self._folder, *late]
@@ -62,7 +62,7 @@ class OwnModules:
             added = [entry for entry in dict.fromkeys(sys.path) if entry not in path]
             self._paths = [entry for entry in added if not _is_installed(entry)]
             sys.path[:] = [*path, *added]
-            found = self._note([self._folder, *self._paths])
+            found = self._adopt_modules([self._folder, *self._paths])
             sys.modules.update(hidden)
             self._files = [file for _, module in sorted(found.items()) if (file := vars(module).get("__file__"))]
             self.checksum = _checksum(self._files)
@@ -79,7 +79,7 @@ class OwnModules:
     @classmethod
     @contextmanager
     def set_aside(cls) -> Iterator[None]:
-        """No scenario has its turn in this block, so a new process does not inherit the folders of one."""
+        """Take the modules of all scenarios away in this block, so that no new process inherits their folders."""
         last, cls._current = cls._current, None
         if last is not None:
             last._put_away()  # noqa: SLF001  of the same class
@@ -92,7 +92,7 @@ class OwnModules:
     def have_changed(self) -> bool:
         return _checksum(self._files) != self.checksum
 
-    def _has(self, name: str) -> bool:
+    def _has_module(self, name: str) -> bool:
         spec = PathFinder.find_spec(name, [self._folder])
         return spec is not None and spec.origin is not None
 
@@ -102,7 +102,7 @@ class OwnModules:
             last._put_away()  # noqa: SLF001  of the same class
 
     def _put_away(self) -> None:
-        self._note(self._paths)
+        self._adopt_modules(self._paths)
         for name, module in self._modules.items():
             if sys.modules.get(name) is module:
                 del sys.modules[name]
@@ -110,8 +110,9 @@ class OwnModules:
             if entry in sys.path:
                 sys.path.remove(entry)
 
-    def _note(self, folders: Collection[str]) -> dict[str, ModuleType]:
-        loaded = _loaded_from(folders)
+    def _adopt_modules(self, folders: Collection[str]) -> dict[str, ModuleType]:
+        """Keep and return the modules that were imported from these folders during the scenario's turn."""
+        loaded = _modules_from(folders)
         found = {
             name: module
             for name, module in loaded.items()
@@ -131,7 +132,7 @@ def _is_of_program(entry: str) -> bool:
     return (entry in ("", sys.path[0]) or Path(entry).resolve() == Path.cwd()) and not _is_installed(entry)
 
 
-def _loaded_from(folders: Collection[str]) -> dict[str, ModuleType]:
+def _modules_from(folders: Collection[str]) -> dict[str, ModuleType]:
     """The modules that were found in these folders, with their submodules. Compiled ones cannot be loaded twice, so
     their packages are left out."""
     if not folders:

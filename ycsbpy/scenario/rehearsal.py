@@ -50,7 +50,7 @@ class Call(NamedTuple):
 
 
 class Rehearsed(NamedTuple):
-    """One operation."""
+    """An operation that was done in memory, with its calls and its result."""
 
     name: str
     number: int
@@ -65,9 +65,11 @@ class Rehearsed(NamedTuple):
         pairs = {}
         for call in self.calls:
             if call.name == "put_many":
-                pairs.update(call.arguments[0])
+                (many,) = call.arguments
+                pairs.update(many)
             elif call.name in ("put", "compare_and_swap"):
-                pairs[call.arguments[0]] = call.arguments[-1]
+                key, *_, value = call.arguments
+                pairs[key] = value
         return pairs
 
 
@@ -86,7 +88,7 @@ class Rehearsal:
         self._scenario, self._config, self._seed = scenario, config, seed
         self._calls: list[Call] = []
         table = table_of(scenario, config, MemoryDriver())
-        noting = _Noting(table.access, self._calls, table.is_raw, calls, check_command)
+        noting = _NotingAccess(table.access, self._calls, table.is_raw, calls, check_command)
         has_own_calls = any(call in calls for call in _OWN_CALLS)
         self._table = replace(table, access=noting, database="this database", is_rehearsal=has_own_calls)
 
@@ -126,7 +128,7 @@ async def _without_draw(function: Function, db: object, _draw: object) -> None:
 
 
 @dataclass
-class _Noting:
+class _NotingAccess:
     """Passes calls on and notes them. It refuses what TiKV does not have for transactional data."""
 
     target: Any
@@ -136,7 +138,7 @@ class _Noting:
     check_command: CommandCheck | None
     locks: bool = False
 
-    def begin(self, *, pessimistic: bool) -> _Noting:
+    def begin(self, *, pessimistic: bool) -> _NotingAccess:
         self.calls.append(Call("begin", (), {"pessimistic": pessimistic}))
         return replace(self, target=self.target.begin(pessimistic=pessimistic), locks=pessimistic)
 

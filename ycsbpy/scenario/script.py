@@ -54,10 +54,10 @@ class Script:
         if len(source) > _MOST_BYTES:
             raise UsageError(f"{printable(name)}: a scenario can have at most {_MOST_BYTES >> 20} MiB")
         with _lock:
-            known = _known.get((str(path), source))
-            if known is None or known.modules.have_changed():
-                known = _known[str(path), source] = _run(str(path), source)
-        return cls(str(path), source, known.modules.checksum)
+            loaded = _loaded_scripts.get((str(path), source))
+            if loaded is None or loaded.modules.have_changed():
+                loaded = _loaded_scripts[str(path), source] = _run(str(path), source)
+        return cls(str(path), source, loaded.modules.checksum)
 
     @property
     def checksum(self) -> str:
@@ -72,12 +72,12 @@ class Script:
                 scenario_in(self)
 
 
-class _Known(NamedTuple):
+class _LoadedScript(NamedTuple):
     scenario: Scenario
     modules: OwnModules
 
 
-_known: dict[tuple[str, bytes], _Known] = {}
+_loaded_scripts: dict[tuple[str, bytes], _LoadedScript] = {}
 _lock = threading.RLock()
 
 
@@ -85,17 +85,17 @@ def scenario_in(script: Script) -> Scenario:
     """The scenario of a script, whose modules imports now find. Like an import, this runs it only once. Raises
     ``UsageError``."""
     with _lock:
-        known = _known.get((script.path, script.source))
-        if known is None or known.modules.checksum != script.modules:  # a worker can live longer than a command
-            known = _known[script.path, script.source] = _run(script.path, script.source)
-        if known.modules.checksum != script.modules:
+        loaded = _loaded_scripts.get((script.path, script.source))
+        if loaded is None or loaded.modules.checksum != script.modules:  # a worker can live longer than a command
+            loaded = _loaded_scripts[script.path, script.source] = _run(script.path, script.source)
+        if loaded.modules.checksum != script.modules:
             name = printable(script.path)
             raise UsageError(f"{name}: the modules beside it are not those with which the command has begun")
-        known.modules.use()
-        return known.scenario
+        loaded.modules.use()
+        return loaded.scenario
 
 
-def _run(file: str, source: bytes) -> _Known:
+def _run(file: str, source: bytes) -> _LoadedScript:
     """Run a file as a new module, which can import those beside it. Raises ``UsageError`` if that fails."""
     path = Path(file)
     module, modules = ModuleType(f"scenario_{Script(file, source).checksum}"), OwnModules(path.parent)
@@ -112,7 +112,7 @@ def _run(file: str, source: bytes) -> _Known:
     found = {value for value in vars(module).values() if isinstance(value, Scenario)}
     if len(found) != 1:
         raise UsageError(f'{path.name}: has {len(found)} scenarios; write one, as NAME = ycsbpy.Scenario("NAME")')
-    return _Known(found.pop(), modules)
+    return _LoadedScript(found.pop(), modules)
 
 
 def file_of(function: Function) -> str:

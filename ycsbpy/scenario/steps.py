@@ -32,7 +32,8 @@ _DONE = Result(Outcome.OK)
 
 
 def table_of(scenario: Scenario, config: Config, driver: DriverBase) -> Table:
-    """Raises ``NotSupportedError`` if the driver has no calls on keys."""
+    """The table on which the calls of a scenario's ``db`` work. Raises ``NotSupportedError`` if the driver has no calls
+    on keys."""
     if not isinstance(driver, Driver):
         raise NotSupportedError(f"{driver.name} has no calls on keys and values, which a scenario needs")
     timestamps = config.boolean("scenario.readtimestamps")
@@ -93,6 +94,7 @@ class Performer(StepCall):
             self.tally.statements = table.access.statements
 
     def _failed(self, db: Db, error: BaseException) -> Result:
+        """The result of an operation whose function has raised an exception. ``StepCall`` calls this."""
         of_transaction = error if self._is_transaction and isinstance(error, AccessError) else None
         failure = database_failure(db, of_transaction)
         if failure is None:
@@ -108,11 +110,17 @@ def exception_text(step: Step, error: BaseException) -> str:
     while isinstance(error, BaseExceptionGroup):
         error = error.exceptions[0]
     if isinstance(error, MissingAwaitError):
-        line = (unawaited_line(step.function) if error.is_of_db else None) or error.line
-        place = f"{Path(line[0]).name}:{line[1]}" if line else place_of(step.function)
+        line = error.line
+        if error.is_of_db:
+            line = unawaited_line(step.function) or line
+        place = _line_text(*line) if line else place_of(step.function)
         return f"{place}: in {step.name}, {error}"
     if isinstance(error, StatementError) and error.line is not None:
-        return f"{Path(error.line[0]).name}:{error.line[1]}: {error.result.detail}"
+        return f"{_line_text(*error.line)}: {error.result.detail}"
     if isinstance(error, AccessError):
         return located(error, file_of(step.function), error.result.detail)
     return located(error, file_of(step.function))
+
+
+def _line_text(file: str, number: int) -> str:
+    return f"{Path(file).name}:{number}"

@@ -40,12 +40,12 @@ _SAMPLE_FOR_SIZE = 200
 
 
 class ScenarioWorkload(StepSource, Workload):
-    """Each step is a kind of operation. The load step is the last one."""
+    """Lets the runner run a scenario. Each step is a kind of operation, and the load step is the last kind."""
 
     describes_table = True
     seed: int
     _calls_of_database = ALL_CALLS
-    """For a dry run; all of them until the database is known."""
+    """The kinds of call that a dry run accepts; all of them until the database is known."""
     _check_command: CommandCheck | None = None
 
     def __init__(self, scenario: Scenario, config: Config, seed: int, script: Script | None = None) -> None:
@@ -58,7 +58,7 @@ class ScenarioWorkload(StepSource, Workload):
         self._first = config.integer("insertstart")
         super().__init__(seed, weights, _FIRST_KIND, len(self.kind_names) - 1, self._first)
         self.needs_load = scenario.load_step is not None
-        self._found: dict[str, object] = {}
+        self._lookup_results: dict[str, object] = {}
         """The results of the functions of ``before_run``. Workloads with other seeds share them."""
         self.checks_table = bool(scenario.checks)
         self._blocks = Blocks(self.records, config.integer("batch.size"), seed) if scenario.loads_in_blocks else None
@@ -78,7 +78,7 @@ class ScenarioWorkload(StepSource, Workload):
         calls = {}
         for kind, step in enumerate(self._steps, _FIRST_KIND):
             counted = replace(table, access=table.access.counted_as(kind))
-            function = with_parameters(step, self.scenario, self.config, self._found)
+            function = with_parameters(step, self.scenario, self.config, self._lookup_results)
             if step is self.scenario.load_step and self._blocks is not None:
                 calls[kind] = self._blocks.performer(step, function, counted).perform
             else:
@@ -86,7 +86,8 @@ class ScenarioWorkload(StepSource, Workload):
         return calls
 
     async def create_schema(self, driver: DriverBase, say: Callable[[str], None]) -> None:
-        """Raises ``RunError`` for a mistake of the scenario, and ``ClusterError`` if the database fails."""
+        """Call the functions that create the scenario's tables. Raises ``RunError`` for a mistake of the scenario, and
+        ``ClusterError`` if the database fails."""
         for name, step in self.scenario.schema_steps.items():
             say(f"creating the schema: {name} …")
             await call_once(step, self.scenario, self.config, driver, only_reads=False)
@@ -95,8 +96,10 @@ class ScenarioWorkload(StepSource, Workload):
         own_tables = capabilities_of(driver).own_tables
         if phase != Phase.LOAD:
             for name, step in self.scenario.lookups.items():
-                if name not in self._found:
-                    self._found[name] = await call_once(step, self.scenario, self.config, driver, only_reads=True)
+                if name not in self._lookup_results:
+                    self._lookup_results[name] = await call_once(
+                        step, self.scenario, self.config, driver, only_reads=True
+                    )
         elif self._blocks is not None and own_tables is not None and not self.config.boolean("ignoremanifest"):
             self._blocks.log = await own_tables(driver).load_log(self.table)
         table = table_of(self.scenario, self.config, driver)
@@ -140,7 +143,7 @@ class ScenarioWorkload(StepSource, Workload):
 
     def with_seed(self, seed: int) -> Self:
         other = type(self)(self.scenario, self.config, seed, self.script)
-        other._found = self._found  # noqa: SLF001  of the same class
+        other._lookup_results = self._lookup_results  # noqa: SLF001  of the same class
         return other
 
     @property
