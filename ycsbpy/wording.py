@@ -8,8 +8,8 @@ _UNITS = ((1e9, "s"), (1e6, "ms"), (1e3, "µs"))
 
 
 def counted(number: int, noun: str) -> str:
-    """``1 Region``, ``1,000 Regions``, ``0 Regions``."""
-    return f"{number:,} {noun}{'s' * (number != 1)}"
+    """Format a number with its noun: ``1 Region``, ``1,000 Regions``, ``0 Regions``."""
+    return f"{number:,} {noun}" if number == 1 else f"{number:,} {noun}s"
 
 
 def duration(ns: float) -> str:

@@ -89,12 +89,12 @@ def load(arguments: BenchArguments, dry_run: bool, how: Perform | None, resume: 
     else:
         try:
             job = resumed_job(arguments.database, arguments.config())
-            report(job, arguments, how, first_line=_resumed_at)
+            report(job, arguments, how, first_line=_resume_line)
         except LoadComplete:
             click.echo("the load is complete; nothing was written")
 
 
-def _resumed_at(job: Job) -> str:
+def _resume_line(job: Job) -> str:
     return f"--resume: the load begins at record {job.config.integer('insertstart'):,}"
 
 
@@ -156,10 +156,11 @@ def report(
     line = live_line()
     printer = printer_for(job, line, verbose=arguments.verbose, summary=arguments.summary)
 
-    untold = list(job.config.warnings)
+    unprinted_warnings = list(job.config.warnings)
 
     def begin(complete: Job) -> None:
-        untold.clear()
+        """Start to print, once the job has taken its properties from the table."""
+        unprinted_warnings.clear()
         printer.follow(complete)
         if first_line is not None:
             printer.notify(first_line(complete))
@@ -172,15 +173,15 @@ def report(
         job = replace(job, completion=replace(job.completion, then=begin))
     stop, problems = StopSignal(last_resort=end_at_once), []
 
-    def lost(error: OSError) -> None:
+    def on_lost_output(error: OSError) -> None:
         if error.errno in (errno.EPIPE, errno.EIO):  # the reader or the terminal was closed
             if not stop.reason:  # a second request would interrupt the operations in flight
                 stop.request()
         else:
             problems.append(not_written(f"standard output: {error.strerror}"))
 
-    with stopped_by_sigterm(), output_may_be_lost(lost):
-        with line or nullcontext(), _warning_on_failure(untold, printer.notify):
+    with stopped_by_sigterm(), output_may_be_lost(on_lost_output):
+        with line or nullcontext(), _warning_on_failure(unprinted_warnings, printer.notify):
             document = perform(job, observer=printer, say=printer.notify, stop=stop, how=how)
         document = checked(document)
         with saving_first():  # before anything else, so that problems with standard output cannot prevent it

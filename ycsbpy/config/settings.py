@@ -212,7 +212,7 @@ class RunSettings:
             raise config.error("target", f"{shown(target)} is too small; the least is {_LEAST_TARGET} per second")
         paced = paced or bool(target or stages)
         latency, latency_warnings = _latency(config, paced=paced)
-        warnings += [*latency_warnings, *_without_effect(config, paced=paced)]
+        warnings += [*latency_warnings, *_warnings_without_effect(config, paced=paced)]
         if command == "run":
             _check_mix(config)
             warnings += _mix_warnings(config)
@@ -290,8 +290,9 @@ class TikvSettings:
             raise clash(config, "set both the certificate and its key, or neither", "tikv.cert", "tikv.key")
         if cert is not None and ca is None:
             raise clash(config, "a client certificate needs TLS; set tikv.ca too", "tikv.cert", "tikv.ca")
-        if ca is not None and (wrong := file_problem(ca, cert, key)) is not None:
-            raise config.error(f"tikv.{wrong[0]}", printable(wrong[1]))
+        if ca is not None and (problem := file_problem(ca, cert, key)) is not None:
+            which_file, reason = problem
+            raise config.error(f"tikv.{which_file}", printable(reason))
         _check_transactions(config)
         return cls(
             pd=tuple(_endpoint(config, text) for text in config.items("tikv.pd")),
@@ -348,22 +349,21 @@ def _request_distribution(config: Config) -> str:
 
 
 def _exponent_warnings(config: Config) -> list[str]:
-    if config.number("zipfian.exponent") == YCSB_EXPONENT or _request_distribution(config) in (
-        "zipfian-exact",
-        "latest",
-    ):
+    uses_exponent = _request_distribution(config) in ("zipfian-exact", "latest")
+    if uses_exponent or config.number("zipfian.exponent") == YCSB_EXPONENT:
         return []
-    return [f"{_said(config, 'zipfian.exponent')} has no effect with {_said(config, 'requestdistribution')}"]
+    exponent = _value_and_origin(config, "zipfian.exponent")
+    return [f"{exponent} has no effect with {_value_and_origin(config, 'requestdistribution')}"]
 
 
 def clash(config: Config, reason: str, *names: str) -> PropertyError:
     """Create an error about several properties. It is reported at the one that was set last."""
     blamed = max(names, key=config.rank)
-    said = ", ".join(_said(config, name) for name in names)
+    said = ", ".join(_value_and_origin(config, name) for name in names)
     return config.error(blamed, f"{reason}: {said}")
 
 
-def _said(config: Config, name: str) -> str:
+def _value_and_origin(config: Config, name: str) -> str:
     value = config.value(name)
     written = "unset" if value is None or value == "" else printable(shown(value))
     return f"{name}={written} ({config.origin(name)})"
@@ -374,7 +374,8 @@ def _records(config: Config) -> tuple[int, int, int]:
     recordcount, insertstart = config.integer("recordcount"), config.integer("insertstart")
     insertcount = config.optional_integer("insertcount")
     if recordcount == 0 and insertstart:
-        reason = f"{_zero(config, 'recordcount')}, and {_said(config, 'insertstart')} needs it; write recordcount=N"
+        start = _value_and_origin(config, "insertstart")
+        reason = f"{_zero_or_unset(config, 'recordcount')}, and {start} needs it; write recordcount=N"
         raise config.error("recordcount", reason)
     if insertstart > recordcount:
         raise clash(config, "the first record is after the last", "insertstart", "recordcount")
@@ -390,7 +391,7 @@ def _records_to_load(config: Config) -> int:
     recordcount, _, insertcount = _records(config)
     if recordcount == 0:
         raise config.error(
-            "recordcount", f"{_zero(config, 'recordcount')}, so there is nothing to load; write recordcount=N"
+            "recordcount", f"{_zero_or_unset(config, 'recordcount')}, so there is nothing to load; write recordcount=N"
         )
     if insertcount == 0:
         raise clash(config, "no record is left to load", "insertcount", "insertstart", "recordcount")
@@ -419,11 +420,11 @@ def _stages(config: Config, command: Command) -> tuple[tuple[Stage, ...], list[s
 def _operations_to_run(config: Config, *, staged: bool) -> int | None:
     """The operations of a run; None if time or stages limit it."""
     recordcount, _, insertcount = _records(config)
-    asks = any(config.number(name) > 0 for name in PROPORTIONS if name != "insertproportion")
-    if asks and recordcount == 0:
+    needs_records = any(config.number(name) > 0 for name in PROPORTIONS if name != "insertproportion")
+    if needs_records and recordcount == 0:
         why = "a run needs the number of loaded records (YCSB and go-ycsb would assume 2147483647)"
-        raise config.error("recordcount", f"{_zero(config, 'recordcount')}; {why}; write recordcount=N")
-    if asks and insertcount == 0:
+        raise config.error("recordcount", f"{_zero_or_unset(config, 'recordcount')}; {why}; write recordcount=N")
+    if needs_records and insertcount == 0:
         raise clash(config, "there are no records to read", "insertcount", "insertstart", "recordcount")
     is_timed = config.number("maxexecutiontime") > 0
     by_flag = config.rank("maxexecutiontime") is Rank.FLAG and config.rank("operationcount") <= Rank.FILE
@@ -431,11 +432,11 @@ def _operations_to_run(config: Config, *, staged: bool) -> int | None:
     count = 0 if staged or only_time else config.integer("operationcount")
     if not staged and count == 0 and not is_timed:
         reason = "and there is no time limit; write operationcount=N or maxexecutiontime=SECONDS"
-        raise config.error("operationcount", f"{_zero(config, 'operationcount')} {reason}")
+        raise config.error("operationcount", f"{_zero_or_unset(config, 'operationcount')} {reason}")
     return count or None
 
 
-def _zero(config: Config, name: str) -> str:
+def _zero_or_unset(config: Config, name: str) -> str:
     return "is 0" if config.was_set(name) else "is not set"
 
 
@@ -537,7 +538,8 @@ def _check_strict(config: Config) -> None:
 
 
 def _most_key_bytes(config: Config) -> int:
-    """TiKV's limit includes the prefix of a keyspace, and for transactions, 9 bytes for each 8 and an end."""
+    """The length of the longest key that TiKV accepts. Its limit includes the prefix of a keyspace, and for
+    transactions, 9 bytes for each 8 and an end."""
     most = MAX_KEY_BYTES // 9 * 8 - 1 if config.text("tikv.type") == "txn" else MAX_KEY_BYTES
     return most - 4 if config.text("tikv.apiversion") == "V2" else most
 
@@ -602,17 +604,17 @@ def _mix_warnings(config: Config) -> list[str]:
         return []
     mix = ", ".join(f"{name.removesuffix('proportion')} {share / total:.1%}" for name, share in shares.items() if share)
     by_default = [name for name in shares if shares[name] and not config.was_set(name)]
-    hint = f" ({', '.join(_said(config, name) for name in by_default)})" if by_default else ""
+    hint = f" ({', '.join(_value_and_origin(config, name) for name in by_default)})" if by_default else ""
     return [f"proportions sum to {total:.6g}{hint} and are scaled to 1: {mix}"]
 
 
-def _without_effect(config: Config, *, paced: bool) -> list[str]:
+def _warnings_without_effect(config: Config, *, paced: bool) -> list[str]:
     """Warnings about properties that need another one."""
     needs = {} if paced else dict.fromkeys(("arrivals", "catchup"), "a target rate (--target or --stages)")
     if not config.items("slo"):
         needs["slo.abort"] = "an objective (--slo)"
     return [
-        f"{_said(config, name)} has no effect without {needed}"
+        f"{_value_and_origin(config, name)} has no effect without {needed}"
         for name, needed in needs.items()
         if not config.is_default(name)
     ]

@@ -96,7 +96,8 @@ async def _perform_steps(running: RunningJob, *, has_client: bool) -> Document:
 
 
 async def _write(running: RunningJob, database: Database, ready: Ready, *, has_client: bool) -> None:
-    """A worker ``has_client``, which shows the progress."""
+    """The third step: prepare the table and run the phases. On a worker, ``has_client`` is True, and that client shows
+    the progress."""
     job = running.job = with_watcher(running.job, database, ready.driver)
     with (
         recording(job.outputs, job.settings.shown_latency, job.workload.kind_names) as files,

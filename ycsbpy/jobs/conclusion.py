@@ -74,7 +74,9 @@ def concluded(job: Job, document: Document) -> tuple[Document, list[str]]:
         document, json_file = job.baseline.kept_from(document, job.json_file)
         job = replace(job, json_file=json_file)
     document = _save_reports(job, document)
-    return _save(document, job.junit_file, write_junit) if job.junit_file else document, comparison
+    if job.junit_file:
+        document, _ = _save_one(document, job.junit_file, write_junit)
+    return document, comparison
 
 
 def with_advice(job: Job, document: Document) -> Document:
@@ -89,14 +91,8 @@ def with_advice(job: Job, document: Document) -> Document:
     return replace(document, warnings=(*document.warnings, _ADVICE))
 
 
-def _save(document: Document, path: str, write: Callable[[Document, str], None]) -> Document:
-    """Write a document to a file, and return it. If this fails, it is written in another place, and the returned one
-    has a problem that says where."""
-    return _save_one(document, path, write)[0]
-
-
 def _save_reports(job: Job, document: Document) -> Document:
-    """Like ``_save``, for all reports of a job. Its journal stays only if none could be written anywhere."""
+    """Save the JSON report and the page of a job. The job's journal stays only if neither could be written anywhere."""
     is_safe = not (job.json_file or job.html_file)
     for file, write in ((job.json_file, write_document), (job.html_file, write_page)):
         if file:
@@ -108,6 +104,8 @@ def _save_reports(job: Job, document: Document) -> Document:
 
 
 def _save_one(document: Document, path: str, write: Callable[[Document, str], None]) -> tuple[Document, bool]:
+    """Write a document to a file, or to another place if that fails. Return the document, then with a problem that says
+    where it is, and whether it was written anywhere."""
     try:
         write_somewhere(path, lambda place: write(document, place))
     except RunError as error:

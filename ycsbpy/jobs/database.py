@@ -49,7 +49,8 @@ def database_of(name: str, config: Config, driver: DriverBase | None = None) -> 
 
 
 class Database:
-    """``given`` is the user's open driver. ``facts`` are for the report."""
+    """What a job knows of its database, and the hooks that it calls in each of its steps. ``given`` is the user's open
+    driver. ``facts`` are for the report."""
 
     def __init__(self, choice: DriverChoice, config: Config, given: Driver | SyncDriver | None = None) -> None:
         self.choice = choice
@@ -58,9 +59,9 @@ class Database:
         self.capabilities = capabilities_of(choice.driver_class if given is None else given)
         self.facts = {"kind": "none"}
         self.is_fresh = False
-        """Whether it was started for this command."""
-        self._made: Driver | SyncDriver | None = None
-        self._asked = _AskedSettings(config.settings)
+        """Whether the database was started for this command."""
+        self._driver: Driver | SyncDriver | None = None
+        self._driver_settings = _TrackedSettings(config.settings)
 
     # -- without a server
 
@@ -69,10 +70,10 @@ class Database:
         ``UsageError`` if it does not support the properties."""
         if self.given is not None:
             return self.given
-        if self._made is None:
-            self._asked = _AskedSettings(self.config.settings)
-            self._made = self._new_driver(replace(self.config, settings=self._asked))
-        return self._made
+        if self._driver is None:
+            self._driver_settings = _TrackedSettings(self.config.settings)
+            self._driver = self._new_driver(replace(self.config, settings=self._driver_settings))
+        return self._driver
 
     def second_driver(self) -> Driver | SyncDriver:
         """A new driver like that of the job, which shares no connection with it."""
@@ -86,9 +87,9 @@ class Database:
     def reconfigure(self, config: Config) -> bool:
         """Take other properties. Return whether that needs another driver, because this one has read some of them."""
         self.config = self.placed(config)
-        if self._asked.change_to(self.config.settings):
+        if self._driver_settings.change_to(self.config.settings):
             return False
-        self._made = None
+        self._driver = None
         return True
 
     def driver_to_check(self) -> DriverBase | None:
@@ -102,7 +103,7 @@ class Database:
 
     @property
     def is_named(self) -> bool:
-        """Whether the properties say where it is."""
+        """Whether the properties say where the database is."""
         return True
 
     def address(self) -> str:
@@ -111,7 +112,7 @@ class Database:
         return "" if address is None else f"server at {printable(address(self.driver()), 200)}"
 
     def placed(self, config: Config) -> Config:
-        """Return properties with the address at which it was found."""
+        """Return properties with the address at which the database was found."""
         return config
 
     def for_other_loop(self) -> Database:
@@ -122,25 +123,26 @@ class Database:
 
     @asynccontextmanager
     async def found(self, say: Say, *, may_start: bool = True) -> AsyncIterator[None]:
-        """Find it, or start it for the time of the block. Raises ``NoClusterError`` instead without ``may_start``."""
+        """Find the database, or start one for the time of the block. Without ``may_start``, raise ``NoClusterError``
+        instead of starting one."""
         yield
 
     @asynccontextmanager
     async def guarded(self, running: RunningJob, driver: Driver | SyncDriver, intent: Intent) -> AsyncIterator[None]:
-        """Refuse a job that would harm it. While the block runs, stop one that begins to."""
+        """Refuse a job that would harm the database. While the block runs, stop a job that begins to harm it."""
         yield
 
     async def check_calls(self, say: Say) -> None:
-        """Raise ``UsageError`` if any call on the table would harm it."""
+        """Raise ``UsageError`` if any call on the table would harm the database."""
 
     def check_writes(self, say: Say) -> None:
-        """The same for writes."""
+        """Raise ``UsageError`` if writes would harm the database."""
 
     def check_beside(self, others: Iterable[Database]) -> None:
-        """The same for commands whose work would harm that of commands on these other databases."""
+        """Raise ``UsageError`` if commands on this database would harm the work of commands on the ``others``."""
 
     async def check_drop(self, say: Say) -> None:
-        """The same for deleting the table."""
+        """Raise ``UsageError`` if deleting the table would harm the database."""
 
     def drop_question(self, *, all_keys: bool) -> str:
         """What the user has to confirm."""
@@ -167,11 +169,11 @@ class Database:
 
     @contextmanager
     def shown(self, observer: Observer) -> Iterator[Observer]:
-        """Add an observer by which it shows what is measured, if it has one."""
+        """Add an observer by which the database shows what is measured, if it has such a display."""
         yield observer
 
 
-class _AskedSettings(Mapping[str, Setting]):
+class _TrackedSettings(Mapping[str, Setting]):
     """The settings of a driver's configuration. They remember which of them the driver has read."""
 
     def __init__(self, settings: Mapping[str, Setting]) -> None:

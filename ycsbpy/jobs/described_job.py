@@ -28,8 +28,8 @@ if TYPE_CHECKING:
 
 __all__ = ["LoadComplete", "described_job", "job_for", "resumed_job"]
 
-_OF_RUNS = {"recordcount": "1000"}
-_OF_LOADS = {**_OF_RUNS, "seed": "0"}
+_STAND_INS_OF_RUNS = {"recordcount": "1000"}
+_STAND_INS_OF_LOADS = {**_STAND_INS_OF_RUNS, "seed": "0"}
 """Values that stand in for those which the user has left to the table."""
 
 
@@ -54,7 +54,7 @@ def described_job(make: Callable[[Config], Job], database: str, config: Config, 
     """The run that ``make`` returns for the configuration, once the description of the table has completed that."""
     if not is_described(database, config, driver):
         return make(config)
-    return _to_complete(Completion(config, as_loaded, make), _OF_RUNS, database, driver)
+    return _job_to_complete(Completion(config, as_loaded, make), _STAND_INS_OF_RUNS, database, driver)
 
 
 def resumed_job(database: str, config: Config, *, driver: DriverBase | None = None) -> Job:
@@ -71,16 +71,22 @@ def resumed_job(database: str, config: Config, *, driver: DriverBase | None = No
             raise NotSupportedError(f"--resume: {type(job.workload).__name__} stores no progress (describes_table)")
         return job
 
-    return _to_complete(Completion(config.without("dropdata"), _rest, make), _OF_LOADS, database, driver)
+    return _job_to_complete(
+        Completion(config.without("dropdata"), _config_for_rest_of_load, make), _STAND_INS_OF_LOADS, database, driver
+    )
 
 
-async def _rest(driver: Driver | SyncDriver, table: Table, config: Config) -> Config:
+async def _config_for_rest_of_load(driver: Driver | SyncDriver, table: Table, config: Config) -> Config:
     if (rest := await rest_of_load(driver, table, config)) is None:
         raise LoadComplete
     return rest
 
 
-def _to_complete(completion: Completion, stand_ins: Mapping[str, str], database: str, driver: DriverBase | None) -> Job:
+def _job_to_complete(
+    completion: Completion, stand_ins: Mapping[str, str], database: str, driver: DriverBase | None
+) -> Job:
+    """Make a job that its table will complete. If the user's properties are not enough for a job, try them with the
+    ``stand_ins``, and at last read the table now."""
     config = completion.config
     try:
         return replace(completion.make(config), completion=completion)

@@ -44,9 +44,9 @@ Say = Callable[[str], None]
 Perform = Callable[..., Coroutine[Any, Any, "Document"]]
 """Does a job, with the arguments of ``perform_async``: in this process, or on other machines."""
 
-_OF_RECORDS = attrgetter("table", "insertstart", "insertcount", "fieldnames", "fieldlength", "keyprefix", "zeropadding",
-                         "insertorder", "dataintegrity")  # fmt: skip
-_OF_PROPERTIES = ("config", "settings", "seed", "workload", "outputs", "warnings")
+_shape_of_records = attrgetter("table", "insertstart", "insertcount", "fieldnames", "fieldlength", "keyprefix",
+                               "zeropadding", "insertorder", "dataintegrity")  # fmt: skip
+_FIELDS_FROM_PROPERTIES = ("config", "settings", "seed", "workload", "outputs", "warnings")
 _SEED_BITS = 53
 """Tools like jq change larger numbers in a JSON document."""
 
@@ -60,9 +60,10 @@ class Completion:
     read: Callable[[Driver | SyncDriver, Table, Config], Awaitable[Config]]
     make: Callable[[Config], Job]
     otherwise: UsageError | None = None
-    """Why there is no job without the table. The present one then only stands in for it."""
+    """The error to raise if the table does not supply what the properties lack. While it is set, the job is only a
+    stand-in."""
     then: Callable[[Job], None] = lambda _: None
-    """Gets the completed job."""
+    """Is called with the completed job."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -136,8 +137,19 @@ class Job:
         outputs = OutputSettings.from_config(config)
         of_workload = (*workload.warnings, *table_warnings(workload, config))
         warnings = dict.fromkeys((*config.warnings, *settings.warnings, *of_workload, *outputs.warnings))
-        job = cls(command, database, config, settings, seed, workload, driver, outputs, tuple(warnings), objectives)
-        return replace(job, has_own_workload=is_own)
+        return cls(
+            command=command,
+            database=database,
+            config=config,
+            settings=settings,
+            seed=seed,
+            workload=workload,
+            driver=driver,
+            outputs=outputs,
+            warnings=tuple(warnings),
+            objectives=objectives,
+            has_own_workload=is_own,
+        )
 
     def completed(self, config: Config) -> Job:
         """This job with the properties that its ``completion`` has read. Raises ``UsageError``."""
@@ -145,7 +157,7 @@ class Job:
         assert completion is not None
         if config != completion.config or completion.otherwise is not None:
             new = completion.make(config)
-            job = replace(job, **{name: getattr(new, name) for name in _OF_PROPERTIES})
+            job = replace(job, **{name: getattr(new, name) for name in _FIELDS_FROM_PROPERTIES})
         completion.then(job)
         return job
 
@@ -177,14 +189,16 @@ class Job:
     def writes(self) -> bool:
         """Whether the job may write."""
         reads = {OpKind.READ.name, OpKind.BATCH_READ.name, OpKind.SCAN.name}
-        return self.command == "load" or bool(self.preload) or not reads >= {*self.workload.operation_names(Phase.RUN)}
+        if self.command == "load" or self.preload:
+            return True
+        return any(name not in reads for name in self.workload.operation_names(Phase.RUN))
 
     @property
     def follows_properties(self) -> bool:
         """Whether the properties describe the records. A workload that was passed as an object may have its own."""
         if self.has_own_workload and (own := settings_of(self.workload)):
             named = WorkloadSettings.from_config(self.config)
-            return self.workload.describes_table and _OF_RECORDS(own) == _OF_RECORDS(named)
+            return self.workload.describes_table and _shape_of_records(own) == _shape_of_records(named)
         return self.workload.describes_table and self.workload.table == self.config.text("table")
 
     def chosen_properties(self) -> dict[str, str]:

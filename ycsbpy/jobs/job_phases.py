@@ -59,7 +59,7 @@ async def run_phases(
                 if plan.phase == Phase.LOAD:
                     running.say(f"loading {counted(plan.count or 0, 'record')} first, unmeasured")
                 await _run_unmeasured(running, plan, workload, driver, clock)
-        keeper = None if stop.reason else await _keeper(running, workload, table)
+        keeper = None if stop.reason else await _begin_keeping_progress(running, workload, table)
         if keeper is not None and table is not None and keeper.earlier:
             await _fill_holes(running, keeper, table, driver, clock)
         if not stop.reason:
@@ -88,14 +88,16 @@ async def _run_unmeasured(
     if running.stop.reason:
         running.phases.append(summary)
     elif bad := summary.accounting.failed + summary.accounting.unknown:
-        most, done = summary.errors[0], summary.accounting.done
-        line = f"{bad} of {done} operations failed in the {summary.phase}; {most.error}: {most.example}"
+        commonest, done = summary.errors[0], summary.accounting.done
+        line = f"{bad} of {done} operations failed in the {summary.phase}; {commonest.error}: {commonest.example}"
         if is_load:
             raise ClusterError(line)
         running.warn(line)
 
 
-async def _keeper(running: RunningJob, workload: Workload, table: Table | None) -> ProgressKeeper | None:
+async def _begin_keeping_progress(
+    running: RunningJob, workload: Workload, table: Table | None
+) -> ProgressKeeper | None:
     """If the job loads a table that stays: describe the table, and return what stores the progress there."""
     job = running.job
     if job.command != "load" or not job.follows_properties or table is None:

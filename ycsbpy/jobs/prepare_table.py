@@ -66,6 +66,7 @@ async def drop_data(job: Job, table: Table, say: Say) -> None:
 
 
 async def _conclude(running: RunningJob, ready: Ready, presence: Presence | None) -> None:
+    """After the last phase: look for lost records, and let the server analyze a table that was loaded."""
     job, table, summary, stop = running.job, ready.table, running.phases[-1], running.stop
     problem = await stop.unless_requested(loss_after(job, ready.driver, table, ready.workload, summary))
     if problem is None and table is not None and presence is not None and running.keeper is not None:

@@ -31,8 +31,9 @@ if TYPE_CHECKING:
 
 __all__ = ["Collector", "ErrorLog", "new_recorder", "window_of"]
 
-type_key = tuple[int, int, bool]
-Counts = dict[type_key, LatencyCounts]
+CountsKey = tuple[int, int, bool]
+"""The kind of operation, its outcome, and whether the latencies are response times instead of service times."""
+Counts = dict[CountsKey, LatencyCounts]
 
 
 def new_recorder(*, paced: bool, samples: SampleQueue | None = None, names: Sequence[str] = KIND_NAMES) -> Recorder:
@@ -65,11 +66,12 @@ class ErrorLog:
 
     def counts(self) -> tuple[ErrorCount, ...]:
         """Return the errors, the most frequent first."""
-        ordered = sorted(self._counts.items(), key=lambda item: (-item[1], item[0]))
-        return tuple(
-            ErrorCount(self._names[kind], Outcome(outcome).name, error, count, self._examples[kind, outcome, error])
-            for (kind, outcome, error), count in ordered
-        )
+        errors = []
+        for key in sorted(self._counts, key=lambda key: (-self._counts[key], key)):
+            kind, outcome, error = key
+            count, example = self._counts[key], self._examples[key]
+            errors.append(ErrorCount(self._names[kind], Outcome(outcome).name, error, count, example))
+        return tuple(errors)
 
 
 class Collector:
@@ -152,8 +154,8 @@ class Collector:
             start,
             self._last_take,
             self._series(window),
-            self._series(_copied(self._totals)),  # the totals continue to change
-            self._by_name(_copied(self._inner_totals)),
+            self._series(_copy_counts(self._totals)),  # the totals continue to change
+            self._by_name(_copy_counts(self._inner_totals)),
             self._by_name(inner_window),
         )
 
@@ -199,20 +201,20 @@ class Collector:
             series[TOTAL] = Series(total, total_response)
         return series
 
-    def _by_name(self, counts: Mapping[type_key, LatencyCounts]) -> dict[str, Series]:
+    def _by_name(self, counts: Mapping[CountsKey, LatencyCounts]) -> dict[str, Series]:
         series: dict[str, Series] = {}
-        for kind, outcome in sorted({key[:2] for key in counts}):
+        for kind, outcome in sorted({(kind, outcome) for kind, outcome, _ in counts}):
             service = counts.get((kind, outcome, False)) or LatencyCounts()  # empty if all due operations were dropped
             name = series_name(kind, outcome, self._names)
             series[name] = Series(service, counts.get((kind, outcome, True)) if self._paced else None)
         return series
 
 
-def _copied(counts: Counts) -> Counts:
+def _copy_counts(counts: Counts) -> Counts:
     return {key: latencies.copy() for key, latencies in counts.items()}
 
 
-def _merge(into: Counts, fresh: Mapping[type_key, LatencyCounts]) -> None:
+def _merge(into: Counts, fresh: Mapping[CountsKey, LatencyCounts]) -> None:
     """Add ``fresh`` to ``into``. New entries are copied, because other dictionaries may hold the same objects."""
     for key, counts in fresh.items():
         if key in into:

@@ -44,7 +44,8 @@ class _State(Enum):
 
 
 class _Silence(NamedTuple):
-    """Its times are those of whole windows, since the phase began."""
+    """A time in which no operation was answered. It consists of whole windows, and counts from the start of the
+    phase."""
 
     start_ns: int
     end_ns: int
@@ -63,16 +64,17 @@ def no_answers(summary: Summary) -> Problem | None:
     states = {_state_of_server(summary, silence) for silence in found} - {_State.UNKNOWN}
     if states == {_State.STOPPED}:
         probes = [probe for silence in found for probe in _probes_in(summary, silence)]
-        return Problem(NO_ANSWERS, _who_stopped(probes, _when(found)))
-    text = f"operations got no answer {_when(found)}"
+        return Problem(NO_ANSWERS, _stopped_servers_text(probes, _times_text(found)))
+    text = f"operations got no answer {_times_text(found)}"
     if states == {_State.ALIVE}:
         text += "; the server answered other questions meanwhile, so they waited for something like a lock, a replica "
         text += "or a pooler's connection"
     return Problem(NO_ANSWERS, text)
 
 
-def _who_stopped(probes: Sequence[Probe], when: str) -> str:
-    """One dead server of several can hold up all clients, because each of them soon needs one of its keys."""
+def _stopped_servers_text(probes: Sequence[Probe], when: str) -> str:
+    """Say which servers stopped answering. One dead server of several can hold up all clients, because each client soon
+    needs a key of that server."""
     servers = max(probe.servers for probe in probes)
     silent = sorted({address for probe in probes for address in probe.silent})
     if len(silent) >= servers or servers == 1:
@@ -83,7 +85,7 @@ def _who_stopped(probes: Sequence[Probe], when: str) -> str:
     return f"operations got no answer {when}; {', '.join(silent)} stopped answering, while {others} answered"
 
 
-def _when(found: Sequence[_Silence]) -> str:
+def _times_text(found: Sequence[_Silence]) -> str:
     first, last = found[0], found[-1]
     if not first.start_ns:
         text = "from the start"

@@ -62,7 +62,7 @@ INTENDED = "Intended-"
 
 
 def series_name(kind: int, outcome: int, names: Sequence[str] = KIND_NAMES) -> str:
-    """``READ``, ``READ-FAILED``, …"""
+    """The name of the series for a kind of operation and an outcome: ``READ``, ``READ-FAILED``, …"""
     name = names[kind]
     return name if outcome == Outcome.OK else f"{name}-{Outcome(outcome).name}"
 
@@ -132,11 +132,10 @@ class ClientLoad:
     def of(cls, threads: Iterable[tuple[int, int, int]]) -> ClientLoad | None:
         """Compute the load from each thread's lifetime, CPU time and waiting time in nanoseconds. ``None`` without
         threads."""
-        measured = [thread for thread in threads if thread[0] > 0]
-        if not measured:
+        shares = [(cpu / lifetime, waited / lifetime) for lifetime, cpu, waited in threads if lifetime > 0]
+        if not shares:
             return None
-        shares = [(cpu / lifetime, waited / lifetime) for lifetime, cpu, waited in measured]
-        return cls(len(measured), *max(shares, key=sum))
+        return cls(len(shares), *max(shares, key=sum))
 
     @property
     def is_limit(self) -> bool:
@@ -455,14 +454,14 @@ class Summary:
 
     def _p99_over_time(self, names: Collection[str], *, service: bool) -> dict[str, tuple[int | None, ...]]:
         values: dict[str, list[int | None]] = {name: [] for name in names}
-        seconds = [0.0, 0.0]
+        previous_seconds = last_seconds = 0.0
         for window in self.windows:
-            seconds = [seconds[1], window.seconds]
+            previous_seconds, last_seconds = last_seconds, window.seconds
             for name in names:
                 series = window.get(name)
                 latencies = series.latencies(service=service) if series else None
                 values[name].append(latencies.value_at_percentile(99) if latencies and latencies.total else None)
-        if seconds[1] < seconds[0] / 2:  # the last window is too short
+        if last_seconds < previous_seconds / 2:  # the last window is too short
             for each in values.values():
                 each[-2:] = over_time(each[-2:], 1)
         return {name: tuple(each) for name, each in values.items()}

@@ -43,7 +43,7 @@ async def run_coroutines(phase: PhaseState, driver: Driver) -> ClientsResult:
     tasks = [asyncio.create_task(clients.run_one()) for _ in range(phase.plan.busy_clients)]
     watchdog = asyncio.create_task(clients.stop_at_deadline()) if phase.dispenser.schedule else None
 
-    def stopped() -> None:
+    def on_stop() -> None:
         phase.dispenser.stop(phase.stop.reason, phase.clock.now_ns())
         if phase.retries is not None:
             phase.retries.stopped.set()
@@ -51,8 +51,8 @@ async def run_coroutines(phase: PhaseState, driver: Driver) -> ClientsResult:
             task.cancel()
 
     try:
-        with phase.stop.listening(stopped), DelayWatch(lambda: phase.dispenser.begun, driver) as watch:
-            await _all_done(tasks)
+        with phase.stop.listening(on_stop), DelayWatch(lambda: phase.dispenser.begun, driver) as watch:
+            await _wait_for_all(tasks)
     finally:
         if watchdog is not None:
             watchdog.cancel()
@@ -94,13 +94,15 @@ class _Clients(ClientLoop):
                 place.leave()
 
     def _checked(self, answer: object) -> Result:
+        """The result for a driver's answer of an unexpected type. The native loop calls this."""
         return checked(answer)
 
     def _failed(self, kind: int, error: Exception | asyncio.CancelledError) -> Result:
+        """The result of a call that has raised an exception or was cancelled. The native loop calls this."""
         return raised(kind, error) if isinstance(error, Exception) else abandoned(kind)
 
 
-async def _all_done(tasks: list[asyncio.Task[None]]) -> None:
+async def _wait_for_all(tasks: list[asyncio.Task[None]]) -> None:
     """Wait for all tasks. A second stop may have cancelled some, also between two operations. If one raises (which is a
     bug) or the caller is cancelled, end the others first."""
     try:

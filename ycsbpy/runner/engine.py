@@ -80,9 +80,9 @@ async def serving_engine(path: NativePath, table: str, stop: StopSignal, clients
 
 
 async def _prepare(native: NativeEngine, stop: StopSignal) -> None:
-    stopped = partial(_cancel, native)
-    with stop.listening(stopped):
-        await to_its_end(partial(native.connect, _CONNECT_S), cancel=stopped)
+    cancel = partial(_cancel, native)
+    with stop.listening(cancel):
+        await to_its_end(partial(native.connect, _CONNECT_S), cancel=cancel)
 
 
 def _cancel(native: NativeEngine) -> None:
@@ -157,9 +157,11 @@ class ReadyEngine(CountingEngine):
         nobody answers their PINGs."""
         waiting = asyncio.create_task(begins())
         try:
-            while not (await asyncio.wait([waiting], timeout=_PING_S))[0]:
+            while True:
+                done, _ = await asyncio.wait([waiting], timeout=_PING_S)
+                if done:
+                    return waiting.result()
                 await to_its_end(partial(self._engine.connect, 0))
-            return waiting.result()
         finally:
             waiting.cancel()
 
@@ -172,7 +174,7 @@ class ReadyEngine(CountingEngine):
         engine, stop = self._engine, self._stop
         stopped_ns = 0
 
-        def stopped() -> None:
+        def on_stop() -> None:
             nonlocal stopped_ns
             stopped_ns = stopped_ns or clock.now_ns()
             engine.stop(at_once=stop.forced)
@@ -180,7 +182,7 @@ class ReadyEngine(CountingEngine):
         engine.start(origin_ns, -1 if deadline_ns is None else deadline_ns)
         self._native.start()
         try:
-            with stop.listening(stopped):
+            with stop.listening(on_stop):
                 await to_its_end(engine.join, cancel=partial(engine.stop, at_once=True))
         finally:
             await self.close()
@@ -222,7 +224,7 @@ def _make_engine(
         catch_up=CATCH_UP[plan.catch_up],
         repeats_writes=plan.phase == Phase.LOAD and queue is None,  # a load in Python may write a key twice
         batch_size=plan.batch,
-        recorded_as=_recorded_as(plan.batch),
+        recorded_as=_kinds_to_record(plan.batch),
         absent_as=len(workload.kind_names) - 1 if workload.absent_share else 0,
         samples=sinks.samples,
         samples_inner=sinks.samples_inner,
@@ -230,7 +232,7 @@ def _make_engine(
     )
 
 
-def _recorded_as(batch_size: int) -> list[int]:
+def _kinds_to_record(batch_size: int) -> list[int]:
     """The kind under which the engine counts each of the six kinds. Batches have their own kinds; scans have none."""
     kinds = list(OpKind)[:6]
     return [int(kind if batch_size == 1 or kind is OpKind.SCAN else kind.batch) for kind in kinds]

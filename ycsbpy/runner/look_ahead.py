@@ -47,7 +47,7 @@ _ENDLESS = 2**62
 
 
 class LookAhead:
-    """Fills the ``queue`` of one phase."""
+    """Draws the operations of one phase into the ``queue``, from which the engine takes them."""
 
     def __init__(self, plan: PhasePlan, workload: Workload, driver: DriverBase, path: NativePath) -> None:
         self._plan, self._workload = plan, workload
@@ -146,7 +146,7 @@ class LookAhead:
         return queue.put_block()
 
     def _count_delay(self, state: PhaseState, place: int, waiting_since_ns: int) -> None:
-        """A client has waited for the operation at this place."""
+        """Count the time that a client has waited for the operation at this place in the queue."""
         schedule, deadline_ns = state.dispenser.schedule, state.dispenser.deadline_ns
         due_ns = 0 if schedule is None else schedule.due_ns(self._number_at(place))
         now_ns = state.clock.now_ns()
@@ -173,7 +173,9 @@ class LookAhead:
         drawn = self._not_sent
         if not drawn and self.queue.obstacle:
             drawn = [self.queue.refused]
-        return _Continued(self._workload, drawn if self._plan.batch == 1 else (row for rows in drawn for row in rows))
+        if self._plan.batch > 1:
+            drawn = [operation for batch in drawn for operation in batch]
+        return _ContinuedWorkload(self._workload, drawn)
 
     def _obstacle(self) -> str:
         if not self.queue.obstacle:
@@ -181,7 +183,7 @@ class LookAhead:
         return f"operation {self._number_at(self.queue.count):,} {self.queue.obstacle}"
 
 
-class _Continued(Workload):
+class _ContinuedWorkload(Workload):
     """A workload whose next operations have been drawn already."""
 
     def __init__(self, workload: Workload, drawn: Iterable[Operation]) -> None:

@@ -22,7 +22,8 @@ def not_native(driver: DriverBase, workload: Workload, plan: PhasePlan) -> str:
     """Why the engine cannot run the clients of a phase; an empty string if it can. The driver need not be open."""
     if plan.engine == "python":
         return "engine=python is set"
-    if workload.native_source is None and (reason := _needs_results(workload) or _not_drawn_ahead(workload, plan)):
+    is_drawn_in_python = workload.native_source is None
+    if is_drawn_in_python and (reason := _why_results_are_needed(workload) or _why_not_drawn_ahead(workload, plan)):
         return reason
     if plan.insert_retries.limit:
         return "the engine leaves retries of inserts to Python"
@@ -31,7 +32,7 @@ def not_native(driver: DriverBase, workload: Workload, plan: PhasePlan) -> str:
     return path.obstacle(NativeWork(operations_of(workload, plan.phase), plan.batch, workload.strict_data is not None))
 
 
-def _needs_results(workload: Workload) -> str:
+def _why_results_are_needed(workload: Workload) -> str:
     """Why a workload must see the result of each operation, which the engine does not give it."""
     if _function_of(workload.own_calls) not in (Workload.own_calls, ReplayWorkload.own_calls):  # the engine has TTLs
         return "the workload makes its own calls"
@@ -44,7 +45,7 @@ def _needs_results(workload: Workload) -> str:
     return ""
 
 
-def _not_drawn_ahead(workload: Workload, plan: PhasePlan) -> str:
+def _why_not_drawn_ahead(workload: Workload, plan: PhasePlan) -> str:
     """Any other reason why Python cannot draw the operations in advance and leave the rest to the engine."""
     if len(workload.kind_names) < len(KIND_NAMES):
         return "the workload names only some kinds of operations (kind_names)"

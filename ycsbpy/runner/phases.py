@@ -78,7 +78,7 @@ async def run_phase(
         clients = await stack.enter_async_context(connected_clients(plan, workload, driver, path, stop, sinks))
         engine = clients.engine
         counting = engine or await clients.serving_engine()
-        origin_ns, late_ns = await _beginning(start, plan, clock, stop, engine)
+        origin_ns, late_ns = await _wait_for_start(start, plan, clock, stop, engine)
         in_engine = engine is not None
         state = PhaseState(plan, clients.workload, driver, clock, stop, sinks, in_engine=in_engine, origin_ns=origin_ns)
         connections.clear()
@@ -97,7 +97,7 @@ async def try_clients(plan: PhasePlan, workload: Workload, driver: Driver | Sync
             await clients.engine.close()
 
 
-async def _beginning(
+async def _wait_for_start(
     start: CommonStart | None, plan: PhasePlan, clock: Clock, stop: StopSignal, engine: ReadyEngine | None
 ) -> tuple[int | None, int]:
     """Wait for the common start. Return it, or ``None`` to begin now, and by how much it was missed."""
@@ -109,7 +109,9 @@ async def _beginning(
         return None, 0
     late_ns = clock.now_ns() - start_ns
     start.late_ns = late_ns if late_ns >= LATE_START_NS else 0
-    return None if start.late_ns else start_ns, start.late_ns
+    if start.late_ns:
+        return None, start.late_ns
+    return start_ns, 0
 
 
 class _PhaseRun:
@@ -136,7 +138,7 @@ class _PhaseRun:
         unreachable = driver.unreachable_stores if capabilities_of(driver).finds_unreachable else None
         self._watch = Watch(state.plan, state.stop, observer, state.origin_ns, unreachable)
         self._objectives = LiveObjectives(state.plan, state.stop, self._target_at)
-        self._clients = ClientEstimate(state.plan, observer, self._so_far)
+        self._clients = ClientEstimate(state.plan, observer, self._summary_so_far)
         followers: list[WindowSink] = [self._objectives] if state.plan.objectives else []
         self._lost_stores: Sequence[LostStore] = ()
         """Stores that the engine cannot reach."""
@@ -239,6 +241,7 @@ class _PhaseRun:
                 next_window += (1 + (now - next_window) // window) * window
 
     def _show(self, now: int) -> None:
+        """End a window, let the watchers look at it, and report the progress."""
         self._collect_counts()
         window = self._collector.take(now, stores=self._stores)
         if self._dispenser.schedule:
@@ -249,17 +252,17 @@ class _PhaseRun:
         middle = now - self._state.origin_ns if window is None else (window.start_ns + window.end_ns) // 2
         self._observer.progress(
             Progress(
-                self._plan.phase,
-                self._state.recorder.recorded,
-                self._plan.operations,
-                now - self._state.origin_ns,
-                self._plan.seconds,
-                len(self._state.errors),
-                window,
-                self._dispenser.begun,
-                self._target_at(middle),
-                self._objectives.verdicts,
-                tuple(self._lost_stores),
+                phase=self._plan.phase,
+                ended=self._state.recorder.recorded,
+                planned=self._plan.operations,
+                elapsed_ns=now - self._state.origin_ns,
+                seconds=self._plan.seconds,
+                errors=len(self._state.errors),
+                window=window,
+                begun=self._dispenser.begun,
+                target=self._target_at(middle),
+                objectives=self._objectives.verdicts,
+                lost_stores=tuple(self._lost_stores),
                 batch=self._plan.batch,
                 keys=tuple(self._keys),
                 error_counts=self._state.errors.counts(),
@@ -270,9 +273,9 @@ class _PhaseRun:
     def _target_at(self, offset_ns: int) -> float | None:
         """The target rate at a time since the start."""
         schedule = self._dispenser.schedule
-        return (
-            None if schedule is None else schedule.times.rate_at(offset_ns) * self._plan.batch / self._plan.shard.count
-        )
+        if schedule is None:
+            return None
+        return schedule.times.rate_at(offset_ns) * self._plan.batch / self._plan.shard.count
 
     def _end_ns(self, last_ended_ns: int) -> int:
         """When the phase ended: after the last operation, and not before its scheduled time was over. Ten operations at
@@ -304,7 +307,7 @@ class _PhaseRun:
         last = -(-plan.count // plan.batch) - 1
         return (last + 1) * plan.batch - plan.count if last % plan.shard.count == plan.shard.index else 0
 
-    def _so_far(self) -> Summary:
+    def _summary_so_far(self) -> Summary:
         """The figures of the operations that have ended."""
         state, by_kind = self._state, self._collector.accounting()
         return Summary(
@@ -330,11 +333,9 @@ class _PhaseRun:
     def _summary(self, result: ClientsResult, cpu_ns: int) -> Summary:
         retries = self._state.retries
         never = self._dispenser.not_begun()
-        so_far = self._so_far()
+        so_far = self._summary_so_far()
         done = so_far.accounting
-        accounting = Accounting(
-            never.planned, done.ok, done.not_found, done.failed, done.unknown, never.dropped, never.not_started
-        )
+        accounting = replace(done, planned=never.planned, dropped=never.dropped, not_started=never.not_started)
         if not accounting.adds_up:  # a bug in ycsbpy: report no wrong numbers
             raise AssertionError(f"operations do not add up: {accounting}")
         summary = replace(

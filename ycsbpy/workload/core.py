@@ -165,11 +165,11 @@ class CoreWorkload(Workload):
         if operation.kind not in (OpKind.READ, OpKind.READ_MODIFY_WRITE):
             return ""
         if self.asks_for_absent(operation):
-            return "" if result.row is None else f"{_key(operation)}: there is a record that was never written"
+            return "" if result.row is None else f"{_key_text(operation)}: there is a record that was never written"
         if result.row is not None:
             return self._compare(operation, result.row)
         if result.outcome == Outcome.NOT_FOUND and not self._deletes:
-            return f"{_key(operation)}: the record is missing"
+            return f"{_key_text(operation)}: the record is missing"
         return ""
 
     def asks_for_absent(self, operation: Operation) -> bool:
@@ -180,9 +180,11 @@ class CoreWorkload(Workload):
         for name, expected in self._source.expected_values(operation.key, wanted).items():
             value = row.get(name)
             if value is None:
-                return f"{_key(operation)}: field {name} is missing"
+                return f"{_key_text(operation)}: field {name} is missing"
             if value != expected and not self._source.is_expected(operation.key, name, bytes(value)):
-                return f"{_key(operation)}: field {name} is {_shown(value)}, should be {_shown(expected)}"
+                return (
+                    f"{_key_text(operation)}: field {name} is {_value_text(value)}, should be {_value_text(expected)}"
+                )
         return ""
 
     def for_thread(self) -> Self:
@@ -241,9 +243,9 @@ def _new_strict_data(settings: WorkloadSettings) -> StrictData:
     return StrictData(writer=randbits(_WRITER_BITS), first_record=settings.insertstart, origin_ns=monotonic_ns())
 
 
-def _key(operation: Operation) -> str:
+def _key_text(operation: Operation) -> str:
     return operation.key.decode("utf-8", "backslashreplace")
 
 
-def _shown(value: bytes, length: int = 40) -> str:
+def _value_text(value: bytes, length: int = 40) -> str:
     return repr(value) if len(value) <= length else f"{value[:length]!r}… ({len(value)} bytes)"
