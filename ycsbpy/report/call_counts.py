@@ -27,13 +27,13 @@ _FLOW_TITLES = {"hit_ratio": "hit ratio", "read_mb_s": "MB/s read", "written_mb_
 
 
 def call_lines(summary: Summary) -> list[tuple[str, str]]:
-    """What matters, as pairs of a title and a sentence. Most healthy runs have none."""
+    """Remarks on the calls and events of a scenario, as pairs of a title and a sentence. Most runs have none."""
     lines = []
     for name, counts in sorted(summary.calls.items()):
         if remarks := "; ".join(_remarks(summary, name, counts)):
             lines.append(("Calls", f"{name}: {remarks}"))
     for name, counts in sorted(summary.calls.items()):
-        events = [f"{count:,} x {event}" for event, count in _most_first(counts)]
+        events = [f"{count:,} x {event}" for event, count in _events_by_count(counts)]
         if len(events) > _SHOWN_EVENTS:
             events[_SHOWN_EVENTS:] = [f"and {len(events) - _SHOWN_EVENTS} more"]
         if events:
@@ -71,7 +71,7 @@ def event_rows(summary: Summary) -> list[list[str]]:
     return [
         [name, event, f"{count:,}"]
         for name, counts in sorted(summary.calls.items())
-        for event, count in _most_first(counts)
+        for event, count in _events_by_count(counts)
     ]
 
 
@@ -85,7 +85,9 @@ def statement_rows(summary: Summary) -> list[list[str]]:
             times = [duration(each.sum_ns / max(1, each.count)), duration(each.max_ns)]
             share = f"{each.sum_ns / max(1, whole_ns):.0%}"
             rows.append([name, printable(text, 400), f"{each.count:,}", f"{each.failed:,}", *times, share])
-    return [["Operation", "Statement", "sent", "failed", "mean", "max", "share"], *rows] if rows else []
+    if not rows:
+        return []
+    return [["Operation", "Statement", "sent", "failed", "mean", "max", "share"], *rows]
 
 
 def flow_lines(summary: Summary) -> list[tuple[str, str]]:
@@ -106,7 +108,7 @@ def flow_figures(counts: CallCounts, seconds: float) -> dict[str, float]:
 
 
 def flow_text(counts: CallCounts, seconds: float) -> str:
-    """``hit ratio 93.1%, 12.5 MB/s read, 0.84 MB/s written``"""
+    """The ``flow_figures`` in words: ``hit ratio 93.1%, 12.5 MB/s read, 0.84 MB/s written``."""
     cells = _flow_cells(counts, seconds).items()
     return ", ".join(f"{title} {cell}" if title == "hit ratio" else f"{cell} {title}" for title, cell in cells)
 
@@ -144,5 +146,6 @@ def _mean_own_ns(summary: Summary, name: str) -> float:
     return summary.calls[name].own_ns / ended.done if ended and ended.done else 0.0
 
 
-def _most_first(counts: CallCounts) -> list[tuple[str, int]]:
-    return sorted(counts.events.items(), key=lambda item: (-item[1], item[0]))
+def _events_by_count(counts: CallCounts) -> list[tuple[str, int]]:
+    names = sorted(counts.events, key=lambda name: (-counts.events[name], name))
+    return [(name, counts.events[name]) for name in names]

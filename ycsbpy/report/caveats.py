@@ -74,7 +74,7 @@ def assumed_spread(runs: int) -> str:
 
 
 def some_of(names: Iterable[str]) -> str:
-    """``a, b, c, d and 2 more``"""
+    """A list of the first few names: ``a, b, c, d and 2 more``."""
     distinct = list(dict.fromkeys(names))
     text = ", ".join(distinct[:_MOST_NAMES])
     if len(distinct) > _MOST_NAMES:

@@ -42,6 +42,16 @@ class Line:
     def style(self) -> str:
         return self.colour if isinstance(self.colour, str) else f"c{self.colour % COLOURS}"
 
+    @property
+    def values(self) -> list[float | None]:
+        return [value for _, value in self.points]
+
+    @property
+    def end(self) -> float:
+        """The position of the last point."""
+        position, _ = self.points[-1]
+        return position
+
 
 @dataclass(frozen=True, slots=True)
 class Level:
@@ -75,7 +85,7 @@ class Panel:
     @property
     def says_something(self) -> bool:
         """Whether any line changes. Constant values do not need a chart."""
-        return any(value != line.points[0][1] for line in self.lines for _, value in line.points)
+        return any(len(set(line.values)) > 1 for line in self.lines)
 
 
 @dataclass(frozen=True, slots=True)
@@ -155,7 +165,7 @@ def _panel(panel: Panel, axes: _Axes) -> dict[str, Any]:
     data: dict[str, Any] = {"title": panel.title, "unit": panel.unit}
     data |= {name: True for name in ("stepped", "log", "dots", "filled", "apart", "unordered") if getattr(panel, name)}
     if panel.levels:
-        data["levels"] = [[_value(level.value), level.text] for level in panel.levels]
+        data["levels"] = [[_rounded_value(level.value), level.text] for level in panel.levels]
     data["lines"] = [_line(line, panel, axes) for line in panel.lines if line.points]
     return data
 
@@ -166,23 +176,27 @@ def _line(line: Line, panel: Panel, axes: _Axes) -> dict[str, Any]:
         "name": line.name,
         "colour": line.style,
         "x": axes.index(at for at, _ in line.points),
-        "y": [_value(value, exact=exact) for _, value in line.points],
+        "y": [_rounded_value(value, exact=exact) for value in line.values],
     }
-    whole = line.points[-1][1] if panel.stepped and line.whole is None else line.whole
+    whole = line.values[-1] if panel.stepped and line.whole is None else line.whole
     if whole is not None:
         data["whole"] = round(whole, _DIGITS)
     if line.intervals:
-        data["low"], data["high"] = ([_value(end) for end in ends] for ends in zip(*line.intervals, strict=True))
+        data["low"], data["high"] = (
+            [_rounded_value(end) for end in ends] for ends in zip(*line.intervals, strict=True)
+        )
     if any(line.hollow):
         data["hollow"] = [int(each) for each in line.hollow]
     return data
 
 
-def _value(value: float | None, *, exact: bool = False) -> float | None:
-    """Latencies and differences have three digits, and counts all of them. This keeps a page small."""
+def _rounded_value(value: float | None, *, exact: bool = False) -> float | None:
+    """Round a value, to keep a page small. Latencies and differences keep three digits, and counts all of them."""
     if value is None:
         return None
-    return _short_number(value if exact else float(f"{value:.{_DIGITS}g}"), 1 if exact else _DIGITS)
+    if exact:
+        return _short_number(value, 1)
+    return _short_number(float(f"{value:.{_DIGITS}g}"), _DIGITS)
 
 
 def _short_number(value: float, digits: int) -> float:

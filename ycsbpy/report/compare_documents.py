@@ -101,7 +101,7 @@ def compare_documents(
         warnings=(*warnings, *_differences(runs), *_cluster_differences(old[-1], new[-1])),
         notes=(*_notes(old, new, rows, conditions), *filter(None, [assumed_spread(min(len(old), len(new)))])),
         failed=failed,
-        behind=() if is_search else tuple(_behind(old, new)),
+        behind=() if is_search else tuple(_problems_of_falling_behind(old, new)),
         labels=(old_label, new_label) if old_label != new_label else ("", ""),
         conditions=tuple(conditions),
         fail_inconclusive=fail_inconclusive,
@@ -131,7 +131,7 @@ def _checks(conditions: Sequence[FailOn], rows: Sequence[ComparisonRow]) -> list
     return [Check(each, row) for each in conditions for row in rows if each.concerns(row.kind, row.rank)]
 
 
-def _narrow(conditions: Sequence[FailOn], kind: str, rank: float | None) -> float:
+def _smallest_relevant_change(conditions: Sequence[FailOn], kind: str, rank: float | None) -> float:
     """The smallest change of a figure that matters."""
     return min([NARROW, *(each.share for each in conditions if each.concerns(kind, rank))])
 
@@ -151,14 +151,18 @@ def _rows(
         sides = [[each.latencies(kind, ranks, level, service=service) for each in side] for side in (old, new)]
         for rank in ranks:
             ours, theirs = ([run[rank] for run in side] for side in sides)
-            rows.append(ComparisonRow(kind, rank, compare(ours, theirs, level, narrow=_narrow(conditions, kind, rank))))
+            rows.append(
+                ComparisonRow(
+                    kind, rank, compare(ours, theirs, level, narrow=_smallest_relevant_change(conditions, kind, rank))
+                )
+            )
     return rows
 
 
 def _capacity_rows(
     old: Sequence[NamedDocument], new: Sequence[NamedDocument], conditions: Sequence[FailOn]
 ) -> list[ComparisonRow]:
-    """No row if the new searches found no rate; they have failed then."""
+    """The row that compares the rates which searches have found; none if the new ones found no rate, and so failed."""
     for each in (*old, *new):
         if each.document.capacity is None:
             raise UsageError(f"{each.name} has no capacity; compare runs with runs, and searches with searches")
@@ -172,7 +176,7 @@ def _rate_row(
     kind: str, old: Sequence[NamedDocument], new: Sequence[NamedDocument], level: float, conditions: Sequence[FailOn]
 ) -> ComparisonRow:
     ours, theirs = ([each.rate() for each in side] for side in (old, new))
-    change = compare(ours, theirs, level, more_is_faster=True, narrow=_narrow(conditions, kind, None))
+    change = compare(ours, theirs, level, more_is_faster=True, narrow=_smallest_relevant_change(conditions, kind, None))
     return ComparisonRow(kind, None, change)
 
 
@@ -195,7 +199,7 @@ def _failure(named: NamedDocument) -> Problem | None:
     return Problem(named.name, f"{failed:,} of {ended.done:,} operations failed") if failed else None
 
 
-def _behind(old: Sequence[NamedDocument], new: Sequence[NamedDocument]) -> Iterator[Problem]:
+def _problems_of_falling_behind(old: Sequence[NamedDocument], new: Sequence[NamedDocument]) -> Iterator[Problem]:
     for each in new:
         target = each.run.target
         if target and each.missed_target and all(run.kept_up_with(target) for run in old):
@@ -240,6 +244,7 @@ def _embedded_warnings(runs: Sequence[NamedDocument]) -> Iterator[str]:
 
 
 def _scripts_of_redis(runs: Sequence[NamedDocument]) -> Iterator[str]:
+    """A warning if only some of the runs wrote to Redis as an earlier release did."""
     drivers = {each.name: each.document.driver for each in runs}
     on_hiredis = [name for name, driver in drivers.items() if driver.get("client", "").startswith("hiredis ")]
     older = [name for name in on_hiredis if "writes" not in drivers[name]]

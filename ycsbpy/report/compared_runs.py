@@ -27,12 +27,13 @@ def conditions_of(fail_on: str | Sequence[str]) -> tuple[FailOn, ...]:
 def old_runs(
     old: Sequence[NamedDocument], new: Sequence[NamedDocument] = (), last: int | None = None
 ) -> list[NamedDocument]:
-    """The old runs that count, in the order of their dates. Their folder may also hold the new runs, and nights
-    without a result, and runs that have failed their gate."""
+    """The old runs that count, in the order of their dates; with ``last``, only so many. Their folder may also hold the
+    new runs, runs without a result, and runs that have failed their gate. These are left out if others remain."""
     known = {_identity(each) for each in new}
     runs = [each for each in distinct(old) if _identity(each) not in known and each.has_figures] or distinct(old)
     runs = [each for each in runs if not _FAILED.search(each.name)] or runs
-    return sorted(runs, key=lambda each: each.started_s)[-(last or 0) :]
+    runs = sorted(runs, key=lambda each: each.started_s)
+    return runs[-last:] if last else runs
 
 
 def name_for_failed(path: str) -> str:
@@ -43,7 +44,7 @@ def name_for_failed(path: str) -> str:
 
 
 def distinct(runs: Sequence[NamedDocument]) -> list[NamedDocument]:
-    """A run that is named twice would look like two runs that agree perfectly."""
+    """Each run once. A run that is named twice would look like two runs that agree perfectly."""
     return list({_identity(each): each for each in runs}.values())
 
 

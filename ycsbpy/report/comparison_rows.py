@@ -63,13 +63,17 @@ class FailOn:
     @property
     def rank(self) -> float | None:
         """The percentile that it is about; None for the rate."""
-        return None if self.name in (RATE, CAPACITY) else float(self.name.rpartition("p")[2])
+        if self.name in (RATE, CAPACITY):
+            return None
+        _, _, digits = self.name.rpartition("p")
+        return float(digits)
 
     def concerns(self, kind: str, rank: float | None) -> bool:
         """Whether it is about this figure."""
         if rank is None:
             return self.name in (RATE, kind)
-        return rank == self.rank and self.name.rpartition(".p")[0].upper() in ("", kind.upper())
+        own_kind, _, _ = self.name.rpartition(".p")
+        return rank == self.rank and own_kind.upper() in ("", kind.upper())
 
 
 class Check(NamedTuple):
@@ -89,7 +93,7 @@ class Check(NamedTuple):
 
 
 def change_text(change: float) -> str:
-    """A change in percent, like the limits of a gate. Nothing that is left is rounded to -100 %."""
+    """A change in percent, like the limits of a gate. Only a fall to nothing is shown as -100 %."""
     if -1 < change < -0.99:
         return f"{max(change, -0.999):+.1%}"
     return f"{change:+z,.0%}"

@@ -25,7 +25,7 @@ _FEW_MISSES = 0.001
 
 def details(summary: Summary, show: Latency = Latency.BOTH) -> list[tuple[str, str]]:
     """Return details of a phase as pairs of a title and a sentence."""
-    lines = [("Operations", _operations(summary))]
+    lines = [("Operations", _operations_text(summary))]
     if (reads := summary.by_kind.get("READ")) and reads.not_found > _FEW_MISSES * reads.ok:
         answered = reads.ok + reads.not_found
         found = f"{reads.ok:,} of {counted(answered, 'read')} found a record"
@@ -42,11 +42,12 @@ def details(summary: Summary, show: Latency = Latency.BOTH) -> list[tuple[str, s
         lines.append(("Wrong data", f"{wrong} returned wrong data, first: {summary.integrity_example}"))
     lines += flow_lines(summary)
     lines += call_lines(summary)
-    lines.append(("Latency", _latency(summary, show)))
+    lines.append(("Latency", _latency_text(summary, show)))
     lines += [("Objectives", f"{'✓' if verdict.met else '✗'} {verdict.text}") for verdict in summary.objectives]
     if summary.attempts is not None and summary.attempts.failed:
-        most_first = sorted(summary.attempts.failed.items(), key=lambda item: (-item[1], item[0]))
-        reasons = ", ".join(f"{count:,} x {name}" for name, count in most_first)
+        failed = summary.attempts.failed
+        most_first = sorted(failed, key=lambda name: (-failed[name], name))
+        reasons = ", ".join(f"{failed[name]:,} x {name}" for name in most_first)
         lines.append(("Requests", f"{summary.attempts.requests:,}, some repeated after {reasons}"))
     if summary.recovery is not None:
         lines.append(("Recovery", summary.recovery.text))
@@ -54,7 +55,7 @@ def details(summary: Summary, show: Latency = Latency.BOTH) -> list[tuple[str, s
         lines.append(("Writes", writes))
     if layout := layout_text(setup_of(summary)):
         lines.append(("Layout", layout))
-    if client := _client(summary):
+    if client := _client_text(summary):
         lines.append(("Client", client))
     for generator in summary.load_generators:
         shown = replace(generator, load=None) if is_too_short(summary) else generator
@@ -88,7 +89,7 @@ def _origin(document: Document) -> list[tuple[str, str]]:
     return pairs
 
 
-def _operations(summary: Summary) -> str:
+def _operations_text(summary: Summary) -> str:
     done = summary.accounting
     count = f"{done.done:,}"
     if done.planned > done.done:  # the endings add up to the first number
@@ -99,13 +100,13 @@ def _operations(summary: Summary) -> str:
     if summary.stopped_by:
         text += f", stopped by {summary.stopped_by}"
     if any(problem.title == "Worker lost" for problem in summary.problems):
-        return f"{text}, as far as reported: {_endings(done).replace(' (no client was free in time)', '')}"
+        return f"{text}, as far as reported: {_endings_text(done).replace(' (no client was free in time)', '')}"
     if done.ok == done.planned:
         return f"{text}, all successful"
-    return f"{text}: {_endings(done)}"
+    return f"{text}: {_endings_text(done)}"
 
 
-def _endings(done: Accounting) -> str:
+def _endings_text(done: Accounting) -> str:
     endings = {
         "successful": done.ok,
         "not found": done.not_found,
@@ -117,12 +118,12 @@ def _endings(done: Accounting) -> str:
     return ", ".join(f"{count:,} {ending}" for ending, count in endings.items() if count)
 
 
-def _latency(summary: Summary, show: Latency) -> str:
+def _latency_text(summary: Summary, show: Latency) -> str:
     if summary.target is None:
         return "from sending an operation to its answer"
     if show is Latency.OP:
         return "from sending an operation to its answer, without the time that it waited for a free client"
-    text = f"from the time at which an operation was due, at {_target(summary, summary.target)} a second"
+    text = f"from the time at which an operation was due, at {_target_text(summary, summary.target)} a second"
     series = summary.series.get(TOTAL)
     if show is Latency.INTENDED or series is None:
         return text
@@ -130,18 +131,18 @@ def _latency(summary: Summary, show: Latency) -> str:
     return f"{text}; from sending it: p50 {duration(sent[50.0])}, p99 {duration(sent[99.0])}"
 
 
-def _target(summary: Summary, average: float) -> str:
+def _target_text(summary: Summary, average: float) -> str:
     rates = [rate for _, rate in summary.targets]
     return f"{per_second(min(rates))} to {per_second(max(rates))}" if rates else per_second(average)
 
 
-def _client(summary: Summary) -> str:
+def _client_text(summary: Summary) -> str:
     parts = []
     if summary.client_load is not None:
         busy = summary.client_load.cpu + summary.client_load.waiting
         parts.append(f"{busy:.0%} busy")
         if summary.client_load.is_limit and not is_too_short(summary):
-            parts[0] += ", which limited the rate"
+            parts.append("which limited the rate")
     if summary.accounting.done and summary.cpu_ns:
         parts.append(f"{duration(summary.cpu_ns / summary.accounting.done)} of CPU time per operation")
     if summary.engine == "native":

@@ -29,7 +29,8 @@ _NEVER_REPLACED = {
     "a key or a certificate": re.compile(rb"^-----BEGIN [A-Z0-9 ]+-----", re.MULTILINE),
     SWEEP_STATE: re.compile(rb'\A\{\s*"version": \d+,\s*"identity": '),
 }
-"""These are known by their content, because libraries find keys by themselves, and no command names a sweep's state."""
+"""Files that no output may replace. They are known by their content, because libraries find keys by themselves, and no
+command names a sweep's state."""
 _BEGINNING = 1 << 14
 
 
@@ -60,8 +61,8 @@ def check_files(inputs: Iterable[NamedFile], outputs: Iterable[NamedFile]) -> No
 
 def check_distinct(inputs: Iterable[NamedFile], outputs: Iterable[NamedFile]) -> None:
     """Raise ``UsageError`` if an output is an input, another output, or the file that gets what the command prints."""
-    read = {_existing(0 if file.path == "-" else _as_read(file.path)): file for file in inputs}
-    printed = {_existing(descriptor): name for name, descriptor in _STREAMS.items()}
+    read = {_identity_of_existing(0 if file.path == "-" else _path_as_read(file.path)): file for file in inputs}
+    printed = {_identity_of_existing(descriptor): name for name, descriptor in _STREAMS.items()}
     written: dict[Hashable, NamedFile] = {}
     for output in outputs:
         identity, name = _identity(output.path), printable(output.path)
@@ -84,7 +85,7 @@ def check_distinct(inputs: Iterable[NamedFile], outputs: Iterable[NamedFile]) ->
 
 def is_same_file(read: str, written: str) -> bool:
     """Whether writing the second file would replace the first one."""
-    identity = _existing(_as_read(read))
+    identity = _identity_of_existing(_path_as_read(read))
     return identity is not None and identity == _identity(written)
 
 
@@ -94,7 +95,7 @@ def _name_in_message(file: NamedFile, output: NamedFile) -> str:
     return f"{file.role} ({printable(file.path)})"
 
 
-def _as_read(path: str) -> str:
+def _path_as_read(path: str) -> str:
     return path if os.path.exists(path) else _expand_home(path)  # noqa: PTH110  it raises nothing
 
 
@@ -104,7 +105,7 @@ def _expand_home(path: str) -> str:
     return path
 
 
-def _existing(file: str | int) -> Hashable | None:
+def _identity_of_existing(file: str | int) -> Hashable | None:
     """What identifies a regular file; ``None`` for anything else."""
     with suppress(OSError, ValueError):
         found = os.stat(file)  # noqa: PTH116  it also takes descriptors
@@ -114,13 +115,13 @@ def _existing(file: str | int) -> Hashable | None:
 
 
 def _identity(path: str) -> Hashable | None:
-    """Like ``_existing``, but also for a file that is still to be created, perhaps through a link."""
+    """Like ``_identity_of_existing``, but also for a file that is still to be created, perhaps through a link."""
     path = _expand_home(path)
     with suppress(OSError, ValueError):
         if not os.path.exists(path):  # noqa: PTH110
             path = os.path.realpath(path)  # writers do that too, which also resolves missing/../name
         if os.path.exists(path):  # noqa: PTH110
-            return _existing(path)
+            return _identity_of_existing(path)
         return path
     return None
 
@@ -128,7 +129,7 @@ def _identity(path: str) -> Hashable | None:
 def _precious_content(path: str) -> str | None:
     """What a file has that no output may replace, even if the command does not name it."""
     real = os.path.realpath(_expand_home(path))
-    if _existing(real) is None:
+    if _identity_of_existing(real) is None:
         return None
     if real.endswith(".py"):  # scenarios, workloads and drivers can import any module, also while they run
         return "Python code"

@@ -42,7 +42,7 @@ def exported(exporter: str, summary: Summary, show: Latency, ranks: Sequence[flo
 def rendered(exporter: str, figures: Sequence[Figure]) -> str:
     """Return figures in the exporter's format. Like Java, it writes integers and other numbers differently."""
     if exporter == "text":
-        return "".join(f"[{metric}], {measurement}, {_java(value)}\n" for metric, measurement, value in figures)
+        return "".join(f"[{metric}], {measurement}, {_java_number(value)}\n" for metric, measurement, value in figures)
     objects = [_object(*figure) for figure in figures]
     return f"[ {', '.join(objects)} ]\n" if exporter == "jsonarray" else " ".join(objects) + "\n"
 
@@ -91,10 +91,10 @@ def ordinal(rank: float) -> str:
 
 def _object(metric: str, measurement: str, value: float) -> str:
     lines = (f'  "{name}" : {json.dumps(text)}' for name, text in (("metric", metric), ("measurement", measurement)))
-    return "{\n" + ",\n".join((*lines, f'  "value" : {_java(value)}')) + "\n}"
+    return "{\n" + ",\n".join((*lines, f'  "value" : {_java_number(value)}')) + "\n}"
 
 
-def _java(value: float) -> str:
+def _java_number(value: float) -> str:
     return str(value) if isinstance(value, int) else repr(float(value))
 
 

@@ -57,7 +57,9 @@ class Successor:
         earlier = target.stat() if os.path.lexists(target) else None
         if growing and (earlier is None or not earlier.st_size):
             return
-        mode = (0o666 if earlier is None else earlier.st_mode & 0o666 | 0o200) & (0o600 if private else 0o666)
+        mode = 0o666 if earlier is None else earlier.st_mode & 0o666 | 0o200
+        if private:
+            mode &= 0o600
         partial = target.with_name(f"{target.name[:50]}.{os.urandom(4).hex()}.partial")
         try:
             partial.touch(mode, exist_ok=False)
@@ -93,8 +95,8 @@ class Successor:
 
 
 class GrowingFiles:
-    """Files that are written while a phase runs. Until ``complete``, each has another name if an earlier file has its
-    own."""
+    """Files that are written while a phase runs. One that replaces an earlier file has a temporary name until
+    ``complete``."""
 
     def __init__(self) -> None:
         self._successors: dict[str, Successor] = {}
@@ -219,7 +221,8 @@ def _expand_home(path: str) -> Path:
 
 
 def _exists(path: Path) -> bool:
-    """Raises ``OSError`` if the name cannot be used. ``Path.exists`` hides that from Python 3.14 on."""
+    """Whether a file exists. Raises ``OSError`` if the name cannot be used, which ``Path.exists`` hides from Python
+    3.14 on."""
     try:
         path.stat()
     except FileNotFoundError:

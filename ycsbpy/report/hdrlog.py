@@ -97,7 +97,7 @@ class IntervalLog(_Log):
         self._file.flush()
 
     def close(self) -> None:
-        """Raises ``RunError`` if the log is incomplete."""
+        """Finish the log. Raises ``RunError`` if it is incomplete."""
         self._close(self._path, [self._file])
 
 
@@ -127,7 +127,7 @@ class SeriesLogs(_Log):
         file.flush()
 
     def close(self) -> None:
-        """Raises ``RunError`` if a log is incomplete."""
+        """Finish the logs. Raises ``RunError`` if one is incomplete."""
         self._close(f"{self._prefix}*.hdr", self._files.values())
 
 

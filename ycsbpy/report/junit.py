@@ -33,7 +33,7 @@ def write_junit(document: Document, path: str) -> None:
     the file cannot be written."""
     verdicts = [verdict for phase in document.phases for verdict in phase.objectives]
     own = {verdict.problem for verdict in verdicts}
-    cases = [_whole(document.command, (problem for problem in document.headlines if problem not in own))]
+    cases = [_case_for_problems(document.command, (problem for problem in document.headlines if problem not in own))]
     cases += [_Case(str(each.objective), each.text, "" if each.met else "failure") for each in verdicts]
     if (capacity := document.capacity) is not None:
         name = " and ".join(capacity.objectives)
@@ -48,7 +48,7 @@ def comparison_junit(comparison: Comparison) -> str:
     outcomes: dict[str, _Outcome] = {"failed": "failure", "slower": "failure"}
     outcomes["inconclusive"] = "failure" if comparison.fail_inconclusive else "skipped"
     tests = [(f"{check.row.name} ({check.condition})", check.row, str(check.result)) for check in comparison.checks]
-    cases = [_whole("new runs", (*comparison.failed, *comparison.behind))]
+    cases = [_case_for_problems("new runs", (*comparison.failed, *comparison.behind))]
     for name, row, result in tests or [(row.name, row, row.change.speed.value) for row in comparison.rows]:
         _, old, new, _, interval, _ = cells(row)
         text = f"{result}: from {old} to {new}"
@@ -58,7 +58,7 @@ def comparison_junit(comparison: Comparison) -> str:
     return _xml("ycsbpy.compare", cases, 0.0)
 
 
-def _whole(name: str, problems: Iterable[Problem]) -> _Case:
+def _case_for_problems(name: str, problems: Iterable[Problem]) -> _Case:
     found = list(problems)
     return _Case(name, "; ".join(map(str, found)), "failure" if any(each.exit_code for each in found) else "")
 
@@ -72,6 +72,9 @@ def _xml(name: str, cases: Sequence[_Case], seconds: float) -> str:
     for case in cases:
         test = ET.SubElement(suite, "testcase", classname=name, name=printable(case.name))
         text = printable(case.text, 4000)  # XML cannot contain control characters
-        ET.SubElement(test, case.outcome or "system-out", {"message": text} if case.outcome else {}).text = text
+        if case.outcome:
+            ET.SubElement(test, case.outcome, message=text).text = text
+        else:
+            ET.SubElement(test, "system-out").text = text
     ET.indent(root)
     return f'<?xml version="1.0" encoding="utf-8"?>\n{ET.tostring(root, encoding="unicode")}\n'

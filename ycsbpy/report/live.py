@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 __all__ = ["LiveLine", "event_line", "facts", "live_line", "stores_line"]
 
-_WORDS = 78
+_TEXT_WIDTH = 78
 """The width of the line without its progress bar."""
 
 
@@ -60,7 +60,7 @@ class LiveLine:
         self._bars: Bars = WithLines(
             SpinnerColumn(),
             TextColumn("{task.description}"),
-            BarColumn(bar_width=min(24, max(4, console.width - _WORDS))),
+            BarColumn(bar_width=min(24, max(4, console.width - _TEXT_WIDTH))),
             TextColumn("{task.fields[facts]}"),
             console=console,
             transient=True,
@@ -142,7 +142,7 @@ def stores_line(progress: Progress) -> str:
 
 
 def event_line(event: ClusterEvent) -> str:
-    """``14:03:12  store 4 at 10.0.0.4:20160 does not answer``"""
+    """An event with its time of day: ``14:03:12  store 4 at 10.0.0.4:20160 does not answer``."""
     return f"{datetime.fromtimestamp(event.wall_ns / NS_PER_SECOND):%H:%M:%S}  {event.text}"  # noqa: DTZ006  local time
 
 

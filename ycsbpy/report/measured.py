@@ -29,10 +29,10 @@ __all__ = ["NamedDocument", "differing"]
 
 _FULL_S = 0.9
 """A window that is shorter is the last one of a run, and incomplete."""
-_PACED = 0.002
+_PACED_SPREAD = 0.002
 """The spread between the rates of runs that keep up with their target."""
 _NOT_ABOUT_THE_RUN = ("Got slower", "Not compared", "Inconclusive", "File not written")
-_NO_MATTER = re.compile(
+_IRRELEVANT_PROPERTIES = re.compile(
     r"seed|label|tikv\.pd|exporter|exportfile|operationcount|maxexecutiontime|allowerrors|giveupafter|events|force"
     r"|allowmisses|diagnosis|histogram.*|writelog"
     r"|(measurement|metrics|status|output|hdrhistogram|slo|start).*"
@@ -60,7 +60,9 @@ class NamedDocument:
     @property
     def settings(self) -> dict[str, str]:
         """The properties that change what is measured."""
-        settings = {name: text for name, text in self.document.everything.items() if not _NO_MATTER.fullmatch(name)}
+        settings = {
+            name: text for name, text in self.document.everything.items() if not _IRRELEVANT_PROPERTIES.fullmatch(name)
+        }
         if settings.get("table", "").startswith("sweep_"):  # each load of a sweep has another name
             del settings["table"]
         capacity = self.document.capacity
@@ -139,7 +141,7 @@ class NamedDocument:
         value = math.log(run.throughput * answers / run.accounting.ok)
         if run.target and (run.target_share or 0.0) > 0.98:
             is_random = self.document.everything.get("arrivals") == "poisson"
-            return Estimate(value, answers**-0.5 if is_random else 0.0, _PACED)
+            return Estimate(value, answers**-0.5 if is_random else 0.0, _PACED_SPREAD)
         return self.latencies(TOTAL, (), 0.05)[RATE]._replace(value=value)
 
     def latencies(

@@ -100,7 +100,8 @@ class Metrics(Silent):
         )
         successful = [part for name, part in self._series.items() if "-" not in name]
         if successful and last.elapsed_ns:
-            total = sum(successful[1:], successful[0])
+            first, *others = successful
+            total = sum(others, first)
             records = total.count * last.batch
             series = {**self._series, TOTAL: total}
             share = answered(series) * last.batch / self._due if self._due else None
@@ -196,4 +197,5 @@ async def serving(metrics: Metrics, host: str, port: int) -> AsyncIterator[str]:
     except OSError as error:
         raise UsageError(f"--metrics-listen {host}:{port}: cannot listen: {error.strerror}") from None
     async with webserver.serving(listener, shown, host):
-        yield f"http://{host}:{listener.getsockname()[1]}/metrics"
+        _, bound_port, *_ = listener.getsockname()
+        yield f"http://{host}:{bound_port}/metrics"

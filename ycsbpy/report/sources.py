@@ -32,7 +32,7 @@ def read_reports(sources: Sources, name: str = "run") -> Iterator[NamedDocument]
     for number, source in enumerate(items, 1):
         own = f"{name} {number}" if len(items) > 1 else name
         if isinstance(source, Summary):
-            yield NamedDocument(own, Document(source.phase, "", "", 0, {}, {}, {}, {}, (source,)))
+            yield NamedDocument(own, _document_of(source))
         elif isinstance(source, Document):
             yield NamedDocument(own, source)
         elif not isinstance(source, str | os.PathLike):
@@ -47,6 +47,21 @@ def folders_in(sources: Sources) -> tuple[str, ...]:
     """The sources that are folders."""
     paths = [os.fspath(source) for source in _as_sequence(sources) if isinstance(source, str | os.PathLike)]
     return tuple(filter(os.path.isdir, paths))
+
+
+def _document_of(summary: Summary) -> Document:
+    """A document that has only this phase, and knows nothing of its settings."""
+    return Document(
+        command=summary.phase,
+        database="",
+        profile="",
+        seed=0,
+        config={},
+        everything={},
+        cluster={},
+        driver={},
+        phases=(summary,),
+    )
 
 
 def _as_sequence(sources: Sources) -> Sequence[Source]:

@@ -25,7 +25,9 @@ def stage_rows(summary: Summary, *, service: bool = False) -> list[list[str]]:
         rates = per_second(stage.target), per_second(total.rate)
         figures = total.time(total.p50_ns), total.time(total.p99_ns), f"{total.failed:,}", f"{total.not_found:,}"
         rows.append([str(stage.number), clock(round(stage.end_s)), *rates, *figures])
-    return rows if any(stage.total.not_found for stage in stages) else [row[:-1] for row in rows]
+    if any(stage.total.not_found for stage in stages):
+        return rows
+    return [row[:-1] for row in rows]  # without the column "not found"
 
 
 def stage_lines(summary: Summary, *, service: bool = False) -> list[str]:

@@ -24,7 +24,7 @@ __all__ = ["check_figures", "summary_from_json", "summary_to_json"]
 declare(Recovery, Verdict, Window)
 
 _MOST_SERIES = 2048
-"""Each takes half a megabyte of memory, however short its text is."""
+"""The most series of a phase. Each takes half a megabyte of memory, however short its text is."""
 _LONGEST_NS = 10 * 366 * 86_400 * NS_PER_SECOND
 
 
@@ -49,10 +49,10 @@ def summary_from_json(data: Mapping[str, Any]) -> Summary:
     return made_of(
         Summary,
         data,
-        series=checked(_all_series, data.get("series"), "series"),
-        inner=checked(_all_series, data.get("inner", {}), "inner"),
-        objectives=checked(_verdicts, data.get("objectives", []), "objectives"),
-        windows=checked(_windows, data.get("windows", []), "windows"),
+        series=checked(_read_all_series, data.get("series"), "series"),
+        inner=checked(_read_all_series, data.get("inner", {}), "inner"),
+        objectives=checked(_read_verdicts, data.get("objectives", []), "objectives"),
+        windows=checked(_read_windows, data.get("windows", []), "windows"),
     )
 
 
@@ -73,13 +73,14 @@ def check_figures(summary: Summary) -> None:
             raise InvalidFieldError("has an impossible value", name)
 
 
-def _verdicts(data: object) -> tuple[Verdict, ...]:
+def _read_verdicts(data: object) -> tuple[Verdict, ...]:
     return tuple(made_of(Verdict, one, objective=Objective.parse(one["objective"])) for one in checked(list, data))
 
 
-def _windows(data: list[Any]) -> Sequence[Window]:
-    """A long run has many windows, so they are kept in a temporary file if possible."""
-    kind = WindowStats if checked(list, data) and len(data[0]) == 3 else Window
+def _read_windows(data: list[Any]) -> Sequence[Window]:
+    """Read the windows of a phase. A long run has many, so they are kept in a temporary file if possible."""
+    is_schema_1 = checked(list, data) and len(data[0]) == 3
+    kind = WindowStats if is_schema_1 else Window
 
     def each() -> Iterator[Window]:
         for place, stored in enumerate(data):
@@ -103,17 +104,17 @@ def _series_to_json(series: Series) -> dict[str, Any]:
     }
 
 
-def _all_series(data: dict[str, Any]) -> dict[str, Series]:
+def _read_all_series(data: dict[str, Any]) -> dict[str, Series]:
     if len(checked(dict, data)) > _MOST_SERIES:
         raise InvalidFieldError(f"are too many; the limit is {_MOST_SERIES:,}")
-    return {checked(str, name): checked(_series, series, name) for name, series in data.items()}
+    return {checked(str, name): checked(_read_series, series, name) for name, series in data.items()}
 
 
-def _series(data: Mapping[str, Any]) -> Series:
-    response = checked(_counts, data["response"], "response") if "response" in data else None
-    return Series(checked(_counts, data["service"], "service"), response)
+def _read_series(data: Mapping[str, Any]) -> Series:
+    response = checked(_read_counts, data["response"], "response") if "response" in data else None
+    return Series(checked(_read_counts, data["service"], "service"), response)
 
 
-def _counts(data: Mapping[str, Any]) -> LatencyCounts:
+def _read_counts(data: Mapping[str, Any]) -> LatencyCounts:
     exact = {name: checked(int, data[name], name) for name in ("sum_ns", "min_ns", "max_ns")}
     return decode(checked(str, data["histogram"], "histogram"), **exact)

@@ -38,9 +38,9 @@ if TYPE_CHECKING:
 __all__ = ["SweepResult", "flows_of", "with_names_of_servers"]
 
 _NUMBER = re.compile(r"(0|[1-9][0-9]{0,14})(\.[0-9]{0,8}[1-9])?")
-_NOT_KEPT = re.compile(r"\s*[=+\-@].*|(?!(\d+\.){3})[\d.][\d\s.,:/eE%+-]*")
+_MISREAD_BY_SPREADSHEETS = re.compile(r"\s*[=+\-@].*|(?!(\d+\.){3})[\d.][\d\s.,:/eE%+-]*")
 """Texts that a spreadsheet takes for a formula, a date or another number."""
-_EARLIER = 10
+_EARLIER_RUNS = 10
 """The last run of a trend is compared with this many before it."""
 
 
@@ -83,7 +83,7 @@ class SweepResult:
 
     @property
     def exit_code(self) -> int:
-        """That of the worst problem."""
+        """The exit code of the worst problem."""
         return self.problems[0].exit_code if self.problems else 0
 
     @cached_property
@@ -112,7 +112,8 @@ class SweepResult:
 
     def table(self) -> list[list[str]]:
         """The titles and the cells of the table."""
-        rate = "capacity" if {bool(point.capacity) for point in self.points if point.figures} == {True} else "ops/s"
+        measured = [point for point in self.points if point.figures]
+        rate = "capacity" if measured and all(point.capacity for point in measured) else "ops/s"
         names = "run (UTC)" if self.is_trend else ", ".join(self.variants[0].values)
         return [[names, "runs", rate, "", "p50", "p99", "limited by"], *map(_cells, self.rows)]
 
@@ -190,7 +191,7 @@ class SweepResult:
             yield Problem("Not a benchmark", "the stores were embedded ones")
 
     def _trend(self) -> Iterator[str]:
-        points = [point for point in self.points if point.figures][-_EARLIER - 1 :]
+        points = [point for point in self.points if point.figures][-_EARLIER_RUNS - 1 :]
         if len(points) < 2 or not self.points[-1].figures:
             return
         words = []
@@ -209,9 +210,10 @@ class SweepResult:
         records = []
         for row in rows:
             record: dict[str, object] = {
-                name: value if name in texts else _number(value) for name, value in row.values.items()
+                name: value if name in texts else _parse_number(value) for name, value in row.values.items()
             }
-            for point in row.points if runs else ():
+            if runs:
+                (point,) = row.points
                 record |= {
                     "report": point.file,
                     "label": point.label,
@@ -261,7 +263,7 @@ def _point(path: Path, failure: Problem | None) -> Point | None:
         return Point(str(path), Problem("Not readable", f"{error}; delete it to repeat the run", RunError.exit_code))
 
 
-def _number(text: str) -> float:
+def _parse_number(text: str) -> float:
     return int(text) if text.isdecimal() else float(text)
 
 
@@ -292,7 +294,10 @@ def _figures(row: Variant) -> dict[str, object]:
     record["errors"] = sum(point.errors for point in row.points)
     for name, figure in row.figures.items():
         unit, size = ("", 1.0) if name == RATE else ("_ms", 1e6)
-        for end, value in zip(("", "_low", "_high") if name in (RATE, "p99") else ("",), figure, strict=False):
+        values = {"": figure.value}
+        if name in (RATE, "p99"):
+            values |= {"_low": figure.low, "_high": figure.high}
+        for end, value in values.items():
             record[f"{name}{end}{unit}"] = float(f"{value / size:.6g}") if 0 < value < math.inf else None
     record |= {"limited_by": row.limit, "problem": "".join(map(str, worst_first(row.failures)[:1]))}
     if writes := "; ".join(filter(None, dict.fromkeys(write_text(facts_of(each).server) for each in row.points))):
@@ -304,4 +309,4 @@ def _spreadsheet_cell(cell: object) -> object:
     if not isinstance(cell, str):
         return cell
     text = re.sub(r";(?=\s*[=+\-@])", ",", printable(cell, 1000))  # some spreadsheets divide rows at semicolons
-    return f"'{text}" if _NOT_KEPT.fullmatch(text) else text
+    return f"'{text}" if _MISREAD_BY_SPREADSHEETS.fullmatch(text) else text

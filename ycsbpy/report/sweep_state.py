@@ -54,7 +54,7 @@ class SweepState:
 
     @classmethod
     def read(cls, folder: Path) -> SweepState:
-        """Raises ``UsageError``."""
+        """Read the state in a sweep's folder. Raises ``UsageError``."""
         path = str(folder / STATE_FILE)
         data = read_json(path, 16 * MIB)
         _FORMAT.version_of(data if isinstance(data, dict) else {}, path)
@@ -67,10 +67,11 @@ class SweepState:
         return state
 
     def write(self, folder: Path) -> None:
-        """Raises ``RunError``."""
+        """Write the state into a sweep's folder. Raises ``RunError``."""
         text = json.dumps({**_FORMAT.marker, **plain(self)}, indent=1)
         write_whole(str(folder / STATE_FILE), [text, "\n"], private=False)
 
     def table_name(self, table: OwnTable) -> str:
-        """Names are made of numbers, so that a changed file cannot make a sweep drop a user's table."""
+        """The name of one of the sweep's tables. It is made of numbers, so that a changed file cannot make a sweep drop
+        a user's table."""
         return f"sweep_{self.identity:08x}_{table.number}"

@@ -28,9 +28,10 @@ def table_lines(rows: Sequence[Sequence[str]], numbers: Collection[int]) -> list
     widths[0] = max((len(row[0]) for row in rows if len(row[0]) <= room), default=0)
     lines = []
     for first, *rest in rows:
-        fits = len(first) <= widths[0]
-        lines += [] if fits else wrapped(f"  {first}")
-        cells = [first if fits else "", *rest]
+        cells = [first, *rest]
+        if len(first) > widths[0]:
+            lines += wrapped(f"  {first}")
+            cells = ["", *rest]
         padded = (f"  {cell:{'>' if at in numbers else '<'}{widths[at]}}" for at, cell in enumerate(cells))
         lines.append("".join(padded).rstrip())
     return lines

@@ -86,9 +86,10 @@ def recovered(name: str, say: Callable[[str], None]) -> str:
     """
     path = Path(name)
     if _MARK in path.name and os.path.isdir(path):  # noqa: PTH112  it raises nothing
-        folders, path = [path], path.with_name(path.name.rpartition(_MARK)[0] or "run")
+        report_name, _, _ = path.name.rpartition(_MARK)
+        folders, path = [path], path.with_name(report_name or "run")
     else:
-        folders = [one for place in places_for(name) for one in _beginning_with(place)]
+        folders = [one for place in places_for(name) for one in _folders_beginning_with(place)]
     folders = sorted(
         (one for one in folders if _changed_ns(one / "document")), key=lambda one: _changed_ns(one / "document")
     )
@@ -111,7 +112,7 @@ def recovered(name: str, say: Callable[[str], None]) -> str:
     return target
 
 
-def _beginning_with(place: Path) -> list[Path]:
+def _folders_beginning_with(place: Path) -> list[Path]:
     with suppress(OSError):
         return list(place.parent.glob(f"{glob.escape(place.name)}*"))
     return []

@@ -67,9 +67,11 @@ class Point:
         """Take the figures of a report."""
         document, failure = named.document, named.failure
         cluster = "embedded" if document.is_embedded else document.cluster.get("pd", document.database)
+        if failure is None and not named.has_figures:
+            failure = Problem("Failed", "nothing succeeded", RunError.exit_code)
         point = cls(
-            named.name,
-            failure or (None if named.has_figures else Problem("Failed", "nothing succeeded", RunError.exit_code)),
+            file=named.name,
+            failure=failure,
             label=named.label,
             started_s=named.started_s,
             settings={**named.settings, "command": document.command, "cluster": cluster},
@@ -108,6 +110,7 @@ def _version_of(document: Document) -> tuple[str, ...]:
 
 
 def _limit(named: NamedDocument) -> tuple[str, str]:
+    """What limited a run, in a few words, and the evidence."""
     run, capacity = named.run, named.document.capacity
     why = " ".join(map(str, run.findings))
     if capacity is not None and capacity.limit in _LIMITS:
@@ -120,7 +123,8 @@ def _limit(named: NamedDocument) -> tuple[str, str]:
         return capacity.objective, ""
     if run.target and not named.missed_target:
         return "The target rate", ""
-    return "too short to tell" if is_too_short(run) else "unknown", ""
+    limit = "too short to tell" if is_too_short(run) else "unknown"
+    return limit, ""
 
 
 @dataclass(frozen=True)
@@ -142,7 +146,8 @@ class Variant:
     @property
     def limit(self) -> str:
         """What limited most of its runs."""
-        return "".join(text for text, _ in Counter(each.limit for each in self.points if each.limit).most_common(1))
+        counts = Counter(each.limit for each in self.points if each.limit)
+        return max(counts, key=lambda limit: counts[limit], default="")
 
     @cached_property
     def figures(self) -> dict[str, Range]:
@@ -156,7 +161,7 @@ class Variant:
 
 
 def name_of(values: Mapping[str, str]) -> str:
-    """``workload=a threadcount=8``"""
+    """The name of the variant with these values: ``workload=a threadcount=8``."""
     words = (value if name in ("label", SERVER) else f"{name}={value}" for name, value in values.items())
     return " ".join(words) or "all runs"
 
@@ -178,16 +183,16 @@ def grouped(points: Sequence[Point]) -> tuple[Variant, ...]:
 
     count = len(groups(names))
     has_labels = all(point.label for point in points) and len(groups(["label"])) == len(groups([*names, "label"]))
-    for name in sorted(
-        names, key=lambda name: name in ("command", WORKLOAD)
-    ):  # keep those that tell the variants apart
+    # Keep only the names that tell the variants apart. The command and the workload are the last to go.
+    for name in sorted(names, key=lambda name: name in ("command", WORKLOAD)):
         if len(groups(fewer := [other for other in names if other != name])) == count:
             names = fewer
     if has_labels and len(groups(["label"])) == count > 1:
         names = ["label"]
-    found = sorted(groups(names).items(), key=lambda group: [_number(value) for value in group[0]])
-    return tuple(Variant(dict(zip(names, values, strict=True)), tuple(runs)) for values, runs in found)
+    runs = groups(names)
+    in_order = sorted(runs, key=lambda values: [_number_or_zero(value) for value in values])
+    return tuple(Variant(dict(zip(names, values, strict=True)), tuple(runs[values])) for values in in_order)
 
 
-def _number(text: str) -> float:
+def _number_or_zero(text: str) -> float:
     return float(text) if text.replace(".", "", 1).isdecimal() else 0.0

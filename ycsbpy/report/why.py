@@ -27,7 +27,7 @@ _PLACES = {
     "in the server and the network": ("server",),
     "waiting for its calls": ("calls",),
 }
-_SHOWN = 0.05
+_LEAST_SHOWN_SHARE = 0.05
 
 
 def why_lines(summary: Summary) -> list[tuple[str, str]]:
@@ -84,7 +84,9 @@ def where_time_went(summary: Summary) -> str:
 def _sentence(time: Breakdown, rate: str) -> str:
     name = "An operation" if time.operation == TOTAL else time.operation
     text = f"{name} takes {duration(time.mean_ns)} on average{rate}"
-    if time.of("rest", "server", "calls") >= (1 - _SHOWN) * time.mean_ns and not time.of(*IN_STORES):
+    if time.of("rest", "server", "calls") >= (1 - _LEAST_SHOWN_SHARE) * time.mean_ns and not time.of(*IN_STORES):
         return text
     places = sorted(((time.of(*parts), place) for place, parts in _PLACES.items()), reverse=True)
-    return f"{text}: " + ", ".join(f"{duration(ns)} {place}" for ns, place in places if ns >= _SHOWN * time.mean_ns)
+    return f"{text}: " + ", ".join(
+        f"{duration(ns)} {place}" for ns, place in places if ns >= _LEAST_SHOWN_SHARE * time.mean_ns
+    )

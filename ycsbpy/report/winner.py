@@ -27,7 +27,8 @@ class Decision(NamedTuple):
 
 
 def decisions(variants: Sequence[Variant]) -> Iterator[Decision]:
-    """Each workload has its own, unless only the workload varies. A variant with a failed run is not the best."""
+    """Decide which variant is the best. Each workload has a decision of its own, unless only the workload varies. A
+    variant with a failed run is not the best."""
     contests: dict[tuple[str, str], list[Variant]] = {}
     for variant in variants:
         if variant.points and not variant.failures:
@@ -39,13 +40,13 @@ def decisions(variants: Sequence[Variant]) -> Iterator[Decision]:
 
 
 def deciding_figure(variants: Sequence[Variant]) -> str:
-    """The highest rate wins; at one target rate, the lowest p99."""
+    """The figure by which variants are judged: the rate, or the p99 if all have the same target rate."""
     targets = {point.target for variant in variants for point in variant.points if point.figures}
     return "p99" if len(targets) == 1 and None not in targets else RATE
 
 
 def limited_by_client(variants: Sequence[Variant]) -> list[Variant]:
-    """Those of which the client has limited a run."""
+    """The variants with a run that the client has limited."""
     return [each for each in variants if any(facts_of(point).is_limited_by_client for point in each.points)]
 
 
@@ -80,7 +81,7 @@ def _decision(rivals: Sequence[Variant], workload: str) -> Decision:
     if close := [each for each, change in zip(others, changes, strict=True) if change.speed is not Speed.FASTER]:
         return Decision(None, f"Best {subject}: too close to call ({some_of(map(name, [first, *close]))})")
     text = f"Best {subject}: {best} ({change_text(changes[0].change)} against {name(others[0])})"
-    return Decision(first, text, tuple(_at_the_ends(first, rivals)))
+    return Decision(first, text, tuple(_notes_on_extremes(first, rivals)))
 
 
 def _syncs(variant: Variant) -> set[bool | None]:
@@ -88,7 +89,7 @@ def _syncs(variant: Variant) -> set[bool | None]:
     return {facts.server.syncs for facts in map(facts_of, variant.points) if facts.server and facts.has_writes}
 
 
-def _at_the_ends(best: Variant, rivals: Sequence[Variant]) -> Iterator[str]:
+def _notes_on_extremes(best: Variant, rivals: Sequence[Variant]) -> Iterator[str]:
     """A sentence for each value of the best variant beyond which nothing was tried."""
     for name, value in best.values.items():
         sizes = _sizes({each.values[name] for each in rivals})

@@ -39,7 +39,8 @@ def has_writes(summary: Summary) -> bool:
 
 
 def write_text(setup: Setup | None) -> str:
-    """``acknowledged after a sync, on 2 of 3 replicas (w=majority)``; empty if nothing is known."""
+    """Say when a write is acknowledged, and which settings cause that: ``acknowledged after a sync, on 2 of 3 replicas
+    (w=majority)``. Empty if nothing is known."""
     if setup is None or (setup.syncs is None and not setup.copies):
         return ""
     text = f"acknowledged {short_text(setup)}"
@@ -47,7 +48,7 @@ def write_text(setup: Setup | None) -> str:
 
 
 def short_text(setup: Setup) -> str:
-    """``after a sync, on 2 of 3 replicas``"""
+    """Say only when a write is acknowledged: ``after a sync, on 2 of 3 replicas``."""
     when = "before or after a sync" if setup.syncs is None else _WHEN[setup.syncs]
     if _only_leader_syncs(setup):
         when = "after a sync of only the leader"
@@ -63,7 +64,7 @@ def _only_leader_syncs(setup: Setup) -> bool:
 
 
 def layout_text(setup: Setup | None) -> str:
-    """``sharded by a hashed _id``; empty for a table as ycsbpy creates it."""
+    """Say how the table is laid out: ``sharded by a hashed _id``. Empty for a table as ycsbpy creates it."""
     return safe_text(setup.layout) if setup else ""
 
 
@@ -91,8 +92,8 @@ def unequal_writes(runs: Iterable[tuple[str, Setup | None]]) -> str:
     return f"a write is acknowledged {'; '.join(parts)}"
 
 
-def _one_value(layout: str) -> str:
-    """A layout has commas of its own, so it is quoted in a list."""
+def _quoted_layout(layout: str) -> str:
+    """A layout as an item of a list. It is quoted, because it has commas of its own."""
     return f'"{layout}"' if layout else "none named"
 
 
@@ -102,5 +103,5 @@ def different_settings(setups: Sequence[Setup | None]) -> dict[str, list[str]]:
     for setup in filter(None, setups):
         for name, value in {**setup.write_settings, **setup.settings}.items():
             values.setdefault(name, {})[value] = None
-        values.setdefault("the table's layout", {})[_one_value(layout_text(setup))] = None
+        values.setdefault("the table's layout", {})[_quoted_layout(layout_text(setup))] = None
     return {name: list(found) for name, found in values.items() if len(found) > 1}

@@ -36,7 +36,7 @@ def overlaid_curves(searches: Sequence[tuple[str, int, Capacity]]) -> str:
     title = ", ".join(dict.fromkeys(objective.name for objective in objectives))
     levels = [Level(objective.limit / 1e3, str(objective)) for objective in objectives]
     panel = Panel(title, lines, unit="us", log=True, dots=True, levels=levels)
-    end = 1.05 * max(line.points[-1][0] for line in lines)
+    end = 1.05 * max(line.end for line in lines)
     return figure("curves", "Latency at each rate", [panel], begin=0, end=end, axis="rate")
 
 

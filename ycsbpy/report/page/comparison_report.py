@@ -40,7 +40,7 @@ def comparison_report(
     lines = [(_KINDS.get(speed, "warn"), text) for text, speed in more]
     if len(title) > _LONGEST_HEADLINE and title.endswith("%)"):  # its many figures follow in small print
         lines.insert(0, (kind, title))
-        title = title.rpartition(" (")[0]
+        title, _, _ = title.rpartition(" (")
     lines += [(_RESULTS[result], text) for text, result in gate(comparison)]
     before, now = (escape(", ".join(names)) for names in (comparison.old, comparison.new))
     subject = subject_text(Subject.of(each.document) for each in (*old, *new))
@@ -88,7 +88,7 @@ def _curves(comparison: Comparison, old: Sequence[NamedDocument], new: Sequence[
         return Panel(kind, lines, unit="us", log=True)
 
     panels = [panel(kind) for kind in _kinds(comparison)]
-    end = max(line.points[-1][0] for each in panels for line in each.lines)
+    end = max(line.end for each in panels for line in each.lines)
     return figure("curves", "Latencies of each run", panels, begin=0, end=end, axis="percentile")
 
 

@@ -18,7 +18,7 @@ def heading(subject: str, answer: str, kind: str) -> str:
 
 
 def page_title(subject: str, answer: str, kind: str) -> str:
-    """The same for a browser's tab, which shows only the beginning. So a bad answer comes first."""
+    """The title for a browser's tab. A bad answer comes before the subject, because a tab shows only the beginning."""
     parts = (answer, subject) if kind == "bad" else (subject, answer)
     return " · ".join(filter(None, dict.fromkeys(parts)))
 

@@ -37,7 +37,7 @@ __all__ = ["run_report", "write_page"]
 _LONGEST_HEADLINE = 110
 _MOST_EVENTS = 1000
 """If there are more, the page shows only the important ones."""
-_FEW = 12
+_MOST_OPEN_EVENTS = 12
 """A longer list of events is closed at first."""
 _SHOWN_ABOVE = ("Calls", "Data", "Errors", "Events", "Objectives", "Proven")
 _SLOW = 2.0
@@ -54,7 +54,8 @@ def run_report(document: Document) -> str:
     if document.proofs and (faults := sum(event.kind == "fault" for event in document.events)):
         title = f"The cluster survived {counted(faults, 'fault')}: nothing was lost, and all checks passed"
     if problems:
-        title = str(problems[0]) if len(str(problems[0])) <= _LONGEST_HEADLINE else problems[0].title
+        worst = problems[0]
+        title = str(worst) if len(str(worst)) <= _LONGEST_HEADLINE else worst.title
     kind = "bad" if problems else "good"
     subject = subject_text([Subject.of(document)])
     parts = [_origin(document), heading(subject, title, kind), verdict(document, title)]
@@ -75,7 +76,7 @@ def write_page(document: Document, path: str) -> None:
 
 
 def headline(summary: Summary) -> str:
-    """``12,400 ops/s, p99 4.1 ms``, as on a terminal."""
+    """The main figures of a phase, as on a terminal: ``12,400 ops/s, p99 4.1 ms``."""
     glance = summary.glance()
     return f"{glance.rate:,.0f} ops/s, p99 {glance.time(glance.p99_ns)}" if glance.count else "No operation succeeded"
 
@@ -219,14 +220,14 @@ def _events(summary: Summary, events: Sequence[ClusterEvent]) -> str:
     ]
     count = counted(len(entries), "event")
     listed = f'<ul class="events">{"".join(entries)}</ul>'
-    tag = "<details open>" if len(entries) <= _FEW else "<details>"
+    tag = "<details open>" if len(entries) <= _MOST_OPEN_EVENTS else "<details>"
     return f"{tag}<summary>{count} in the cluster</summary>\n{listed}</details>"
 
 
 def environment_section(document: Document) -> str:
     """What was run where, with which versions and settings, and how to repeat it."""
     pairs = [*(pair for summary in document.phases for pair in details(summary)), *notes(document)]
-    pairs = [pair for pair in pairs if pair[0] not in _SHOWN_ABOVE]
+    pairs = [(title, text) for title, text in pairs if title not in _SHOWN_ABOVE]
     setups = [setup for summary in document.phases if (setup := setup_of(summary)) is not None]
     pairs += [("Server settings", text) for text in dict.fromkeys(settings_text(setup.settings) for setup in setups)]
     stores = "".join(dict.fromkeys(map(store_settings, document.phases)))

@@ -12,8 +12,8 @@ __all__ = ["setup_section"]
 
 
 def setup_section(pairs: Iterable[tuple[str, str]], properties: Mapping[str, str], without: str, more: str = "") -> str:
-    """``pairs`` are titles and texts. ``without`` is shown if there are no ``properties``. ``more`` is HTML
-    that follows them."""
+    """The section "What was run". ``pairs`` are titles and texts. ``without`` is shown if there are no ``properties``.
+    ``more`` is HTML that follows them."""
     items = []
     for name, text in pairs:
         if text:

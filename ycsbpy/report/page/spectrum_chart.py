@@ -30,7 +30,7 @@ def spectrum_figure(name: str, summary: Summary) -> str:
     lines = [line for line in lines if line.points]
     if not lines:
         return ""
-    end = max(line.points[-1][0] for line in lines)
+    end = max(line.end for line in lines)
     return figure(name, "Latency spectrum", [Panel("Latency", lines, unit="us", log=True)], begin=0, end=end,
                   axis="percentile")  # fmt: skip
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 from datetime import UTC, datetime
 from html import escape
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.measure.server_facts import Setup
 from ycsbpy.report.caveats import some_of
@@ -27,8 +27,8 @@ if TYPE_CHECKING:
 
     from ycsbpy.report.sweep_result import SweepResult
 
-    _Series = Mapping[str, Sequence[tuple[float, Variant]]]
-    """The name of each line, and the position of each of its variants."""
+    _Series = Mapping[str, Sequence["_Dot"]]
+    """The dots of each line, by its name."""
 
 __all__ = ["sweep_report"]
 
@@ -41,6 +41,13 @@ _FAR_APART = 4
 """If the rates of lines differ by this factor, their axis is logarithmic. Otherwise the slow ones would overlap."""
 _COLOURS = (0, 1, 2, 3, 4, 6, 7, 5)
 """The second blue comes last."""
+
+
+class _Dot(NamedTuple):
+    """A variant at its position on the horizontal axis."""
+
+    position: float
+    variant: Variant
 
 
 def sweep_report(result: SweepResult) -> str:
@@ -58,8 +65,10 @@ def sweep_report(result: SweepResult) -> str:
         answer = "Unfinished sweep"
     elif len(verdicts) == 1 and len(verdicts[0]) <= _LONGEST_TITLE:
         answer, verdicts = verdicts[0], []
-    elif len(verdicts) == 1 and len(short := verdicts[0].rpartition(" (")[0]) <= _LONGEST_TITLE:
-        answer = short or subject  # its names follow in small print
+    elif len(verdicts) == 1:
+        without_names, _, _ = verdicts[0].rpartition(" (")  # the names follow in small print
+        if 0 < len(without_names) <= _LONGEST_TITLE:
+            answer = without_names
     head, *rows = ([escape(cell) for cell in row] for row in result.table())
     parts = [
         f'<p class="soft">ycsbpy {"sweep" if result.is_sweep else "report"}: {size}</p>',
@@ -87,7 +96,7 @@ def sweep_report(result: SweepResult) -> str:
 
 
 def _subject(result: SweepResult) -> str:
-    """``Workload A on TiKV, by threadcount``; empty if no run has a report."""
+    """What the runs have measured: ``Workload A on TiKV, by threadcount``. Empty if no run has a report."""
     subjects = [point.subject for point in result.points if point.subject]
     named = set()
     if len({each.work for each in subjects}) > 1:
@@ -115,7 +124,7 @@ def _over_values(variants: Sequence[Variant]) -> list[str]:
         groups.setdefault(name_of(others) if others else "", []).append(variant)
     step = min(0.02 * len(names), 0.5 / len(groups))  # so that intervals do not hide each other
     series = {
-        name: [(names.index(each.values[axis]) + step * (at - (len(groups) - 1) / 2), each) for each in group]
+        name: [_Dot(names.index(each.values[axis]) + step * (at - (len(groups) - 1) / 2), each) for each in group]
         for at, (name, group) in enumerate(groups.items())
     }
     charts: list[str] = []
@@ -142,7 +151,7 @@ def _over_rates(groups: Mapping[str, Sequence[Variant]]) -> str:
     if len(searches) == len(variants):
         return overlaid_curves([(name, colour, found) for colour, (name, found) in enumerate(searches.items())])
     series = {
-        name: [(each.figures[RATE].value, each) for each in group if each.figures] for name, group in groups.items()
+        name: [_Dot(each.figures[RATE].value, each) for each in group if each.figures] for name, group in groups.items()
     }
     panel = Panel("p99", _lines(series, "p99"), unit="us", log=True, dots=True, unordered=True)
     end = 1.05 * max(variant.figures[RATE].value for variant in variants)
@@ -150,12 +159,13 @@ def _over_rates(groups: Mapping[str, Sequence[Variant]]) -> str:
 
 
 def _over_dates(variants: Sequence[Variant]) -> str:
-    series = {
-        each.name if each.values else "": [(run.started_s, Variant({}, (run,))) for run in each.points if run.started_s]
-        for each in variants
-        if len(each.points) > 1 and each.figures
-    }
-    dates = [at for runs in series.values() for at, _ in runs]
+    """The section "Trend", with a dot for each run; empty if no variant has several runs."""
+    series = {}
+    for variant in variants:
+        if len(variant.points) > 1 and variant.figures:
+            title = variant.name if variant.values else ""
+            series[title] = [_Dot(run.started_s, Variant({}, (run,))) for run in variant.points if run.started_s]
+    dates = [dot.position for dots in series.values() for dot in dots]
     if not dates:
         return ""
     margin = max(1.0, (max(dates) - min(dates)) / 30)
@@ -165,7 +175,7 @@ def _over_dates(variants: Sequence[Variant]) -> str:
 
 
 def _panel(series: _Series, name: str, *, apart: bool = False) -> Panel:
-    lines = _lines({title: sorted(points, key=lambda point: point[0]) for title, points in series.items()}, name)
+    lines = _lines({title: sorted(dots, key=lambda dot: dot.position) for title, dots in series.items()}, name)
     if name != RATE:
         return Panel(name, lines, unit="us", log=True, dots=True, apart=apart)
     rates = [rate for line in lines for _, rate in line.points if rate]

@@ -20,11 +20,11 @@ __all__ = ["IMPORTANT", "time_figure"]
 
 _RANKS = {"p50": 50.0, "p99": 99.0, "p99.9": 99.9}
 _MOST_VALUES = 100_000
-"""With more values, several windows become one, so that a page stays below 1 MB."""
+"""The most values in a figure. With more, several windows become one, so that a page stays below 1 MB."""
 IMPORTANT = {"store", "lost", "back", "replicas", "fault"}
 """The kinds of events that are labelled, because they explain most of what a reader sees."""
 _MOST_DOTS = 12
-_ENOUGH = 1000
+_ENOUGH_FOR_P999 = 1000
 """With fewer operations in a window, its p99.9 is only the slowest one."""
 
 
@@ -75,7 +75,7 @@ def _rate(summary: Summary, windows: Sequence[Window]) -> Panel:
 def _latency(kind: str, summary: Summary, windows: Sequence[Window]) -> Panel:
     glance = summary.glance(kind)
     totals = {"p50": glance.p50_ns, "p99": glance.p99_ns}
-    if glance.count >= _ENOUGH * len(windows):
+    if glance.count >= _ENOUGH_FOR_P999 * len(windows):
         totals["p99.9"] = glance.p999_ns
     counts = [(_middle(window), series.latencies() if (series := window.get(kind)) else None) for window in windows]
     lines = [

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 __all__ = ["key_map_section", "store_settings", "why_section"]
 
-_NAMED = 0.01
+_LEAST_NAMED_SHARE = 0.01
 """Smaller parts of a bar are named only while the mouse is over them."""
 _SHADES, _ROW, _LABELS = 12, 9, 6
 
@@ -56,7 +56,7 @@ def _bar(breakdown: Breakdown) -> str:
             f'<rect class="{style}" x="{begin:.2%}" width="{share:.2%}" height="100%">'
             f"<title>{name}: {duration(ns)}, {share:.0%}</title></rect>"
         )
-        if share >= _NAMED:
+        if share >= _LEAST_NAMED_SHARE:
             names.append(f'<li><i class="swatch {style}"></i>{name} <b>{duration(ns)}</b></li>')
         begin += share
     return (
@@ -101,7 +101,8 @@ def key_map_section(summary: Summary) -> str:
 
 def _short(key: str) -> str:
     """The beginning of a key, after the name of its table if that leaves no room."""
-    name = key if len(key) <= 14 else key.partition(":")[2] or key
+    _, _, without_table = key.partition(":")
+    name = without_table if len(key) > 14 and without_table else key
     return name if len(name) <= 14 else f"{name[:13]}…"
 
 
