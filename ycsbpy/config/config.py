@@ -13,7 +13,7 @@ import enum
 import os
 import stat
 from pathlib import Path
-from typing import TYPE_CHECKING, Self
+from typing import TYPE_CHECKING, NamedTuple, Self
 
 from ycsbpy.config import go_ycsb
 from ycsbpy.config.expansion import expanded, references
@@ -256,7 +256,7 @@ def load_config(
     set_flags = {name: text for name, text in (flags or {}).items() if text or name not in in_url & hosts.keys()}
     written = [
         *_written_by_user(user_file, notes),
-        *_written_by_name(as_go_ycsb=as_go_ycsb),
+        *_written_by_program_name(as_go_ycsb=as_go_ycsb),
         *_written_in_files(files, notes, as_go_ycsb=as_go_ycsb),
         *_written_as_options(overrides),
         *_written_as_arguments(arguments or {}, extra),
@@ -294,12 +294,17 @@ def written_value(
         *_written_as_options(overrides),
         *_written_as_flags(flags or {}),
     ]
-    last = _last(written)
-    return _expand_variables(last[name.lower()], last)[0].text if name.lower() in last else None
+    last = _last_by_name(written)
+    if name.lower() not in last:
+        return None
+    return _expand_variables(last[name.lower()], last).item.text
 
 
-def _written_by_name(*, as_go_ycsb: bool) -> Iterator[_Written]:
-    for name, text in go_ycsb.PROGRAM_VALUES.items() if as_go_ycsb else ():
+def _written_by_program_name(*, as_go_ycsb: bool) -> Iterator[_Written]:
+    """The values that follow from starting the program under go-ycsb's name."""
+    if not as_go_ycsb:
+        return
+    for name, text in go_ycsb.PROGRAM_VALUES.items():
         yield _Written(name, text, f"started as {go_ycsb.PROGRAM}", Rank.USER)
 
 
@@ -377,7 +382,8 @@ def _written_as_options(overrides: Sequence[str]) -> Iterator[_Written]:
 
 
 def _written_as_arguments(arguments: Mapping[str, object], extra: Sequence[Property]) -> list[_Written]:
-    """An argument has the name of a property, or else that of its flag, which then overrides it."""
+    """The properties that Python arguments set. An argument has the name of a property or of a flag, and a flag
+    overrides its property."""
     taken = {*PROPERTY_TABLE, *(entry.name.lower() for entry in extra)}
     by_flag = {entry.flag[2:].replace("-", "_"): entry.name for entry in PROPERTY_TABLE.values() if entry.flag}
     properties, flags = [], []
@@ -404,7 +410,7 @@ def _place(text: str, otherwise: str) -> str:
     return text.place if isinstance(text, Placed) else otherwise
 
 
-def _last(written: Iterable[_Written]) -> dict[str, _Written]:
+def _last_by_name(written: Iterable[_Written]) -> dict[str, _Written]:
     """The values that count, by their names in lower case."""
     last: dict[str, _Written] = {}
     for item in written:
@@ -413,9 +419,17 @@ def _last(written: Iterable[_Written]) -> dict[str, _Written]:
     return last
 
 
-def _expand_variables(item: _Written, last: Mapping[str, _Written]) -> tuple[_Written, dict[str, bool]]:
+class _Expansion(NamedTuple):
+    """A property after each ``${name}`` in its text has been replaced."""
+
+    item: _Written
+    variables: dict[str, bool]
+    """Each name that the text has used, and whether it is set."""
+
+
+def _expand_variables(item: _Written, last: Mapping[str, _Written]) -> _Expansion:
     if item.where in (_ARGUMENT, IN_URL) or not references(item.text):
-        return item, {}
+        return _Expansion(item, {})
     try:
         text, used = expanded(
             item.text, {spelling: one.text for name, one in last.items() for spelling in (name, one.name)}
@@ -423,13 +437,14 @@ def _expand_variables(item: _Written, last: Mapping[str, _Written]) -> tuple[_Wr
     except ValueError as error:
         reason = "a ${…} in it cannot be replaced" if _has_secret(item, None) else str(error)
         raise PropertyError(item.name, reason, item.where) from None
-    return dataclasses.replace(item, text=text), used
+    return _Expansion(dataclasses.replace(item, text=text), used)
 
 
 def _build(written: Sequence[_Written], notes: list[str], *, lenient: bool, extra: Sequence[Property]) -> Config:
+    """Parse the value that counts for each property. Warnings are added to ``notes``."""
     table = _table_with(extra)
     settings = {name: _default(entry) for name, entry in table.items()}
-    last, in_lower_case = _last(written), {name.lower(): entry for name, entry in table.items()}
+    last, in_lower_case = _last_by_name(written), {name.lower(): entry for name, entry in table.items()}
     variables = {name.lower() for item in written for name in references(item.text)}
     foreign = go_ycsb.OTHER_DATABASES - {name.partition(".")[0] for name in in_lower_case}
     secrets = {name for name, entry in in_lower_case.items() if entry.secret}
@@ -478,7 +493,7 @@ def _notes_on_unset(item: _Written, unset: Sequence[str], *, has_secret: bool) -
 
 def _value_of(name: str, last: Mapping[str, _Written]) -> str:
     """What ``${name}`` stands for."""
-    return _expand_variables(_Written(name, f"${{{name}}}", "", Rank.DEFAULT), last)[0].text
+    return _expand_variables(_Written(name, f"${{{name}}}", "", Rank.DEFAULT), last).item.text
 
 
 def _unknown_property(
@@ -574,7 +589,7 @@ def _notes_on_text(entry: Property, written: _Written) -> list[str]:
     if " # " in written.text:
         reason = "the value includes the text after #; put comments on separate lines"
         notes.append(f"{written.where}: {written.name}: {reason}")
-    if written.text[:1] == '"' == written.text[1:][-1:]:
+    if len(written.text) > 1 and written.text.startswith('"') and written.text.endswith('"'):
         notes.append(f"{written.where}: {written.name}: the quotes are part of the value")
     return notes
 
