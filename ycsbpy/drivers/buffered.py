@@ -38,7 +38,8 @@ def _require_bytes(data: object, noun: str) -> bytes:
 
 
 class BufferedTransaction(Transaction):
-    """A database adds how to read its snapshot, how to lock, and how to commit. Keys are passed in their order."""
+    """A transaction that collects its writes, and shows them to its own reads. A database adds how to read its
+    snapshot, how to lock, and how to commit. Keys are passed in their order."""
 
     def __init__(self, *, pessimistic: bool) -> None:
         self._pessimistic = pessimistic

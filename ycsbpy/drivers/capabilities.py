@@ -104,7 +104,8 @@ class Watcher(Protocol):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Capabilities:
-    """The flags are described in ``base.py``. Each function gets the driver first."""
+    """What one database can do, and the functions through which a job reaches it. The flags are described in
+    ``base.py``. Each function gets the driver first."""
 
     needs_tikv: bool = False
     keeps_data: bool = True

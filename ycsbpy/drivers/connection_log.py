@@ -16,7 +16,8 @@ __all__ = ["ConnectionLog", "connection_log", "logging_to"]
 
 
 class ConnectionLog:
-    """A ``place`` names a server, like ``mysql at 127.0.0.1:3306``."""
+    """Counts the connections that were lost, made again or replaced during a phase, and turns that into warnings. A
+    ``place`` names a server, like ``mysql at 127.0.0.1:3306``."""
 
     def __init__(self) -> None:
         self.listeners: list[Callable[[], None]] = []

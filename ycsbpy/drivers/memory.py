@@ -66,7 +66,7 @@ class MemoryTables:
         row = self._table(table).rows.get(key)
         if row is None:
             return _MISSING
-        return Result(Outcome.OK, row if fields is None else _chosen(row, fields))
+        return Result(Outcome.OK, row if fields is None else _only_fields(row, fields))
 
     def scan(self, table: str, start_key: bytes, count: int, fields: Sequence[str] | None) -> Result:
         stored = self._table(table)
@@ -76,7 +76,7 @@ class MemoryTables:
             for key in stored.from_key(start_key):
                 row = stored.rows[key]
                 keys.append(key)
-                rows.append(row if fields is None else _chosen(row, fields))
+                rows.append(row if fields is None else _only_fields(row, fields))
                 if len(rows) == count:
                     break
         return Result(Outcome.OK, rows=rows, keys=keys)
@@ -121,7 +121,7 @@ class MemoryTables:
         return {name: row[name] for name in sorted(row, key=lambda name: self._position.get(name, after))}
 
 
-def _chosen(row: Row, fields: Sequence[str]) -> Row:
+def _only_fields(row: Row, fields: Sequence[str]) -> Row:
     if len(fields) == 1:
         return {fields[0]: row[fields[0]]} if fields[0] in row else {}
     return {name: value for name, value in row.items() if name in fields}

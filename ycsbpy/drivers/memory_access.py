@@ -67,7 +67,7 @@ class MemoryPairs:
 
 
 class MemoryAccess(AutoCommit):
-    """Has both transactions and the calls of raw data."""
+    """A scenario's calls on one table in memory. It has both transactions and the calls of raw data."""
 
     def __init__(self, pairs: MemoryPairs, *, atomic: bool) -> None:
         super().__init__(0)

@@ -39,6 +39,8 @@ class LoadLog:
 
 
 class OwnTables(ABC):
+    """Finds, marks and drops the tables of a scenario in one database."""
+
     noun: ClassVar[str] = "table"
     """What the database calls one of them."""
 

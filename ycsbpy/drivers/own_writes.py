@@ -47,7 +47,7 @@ class _Range(NamedTuple):
         return self._replace(end=key + b"\0"), self._replace(start=key + b"\0")
 
 
-class _Hidden:
+class _HiddenRanges:
     """Ranges in which all stored keys are replaced. Without them, a transaction that empties a queue would read all
     entries that it has deleted again for each next one."""
 
@@ -58,7 +58,7 @@ class _Hidden:
         first, last = bisect_left(self._edges, start), bisect_right(self._edges, end)
         self._edges[first:last] = [edge for edge, place in ((start, first), (end, last)) if place % 2 == 0]
 
-    def skipped(self, keys: _Range) -> _Range:
+    def skip_beginning(self, keys: _Range) -> _Range:
         """The range without a hidden beginning."""
         if not keys.reverse:
             if (place := bisect_right(self._edges, keys.start)) % 2:
@@ -66,6 +66,13 @@ class _Hidden:
         elif keys.end is not None and (place := bisect_left(self._edges, keys.end)) % 2:
             return keys._replace(end=self._edges[place - 1])
         return keys
+
+
+class _KeyOrder(NamedTuple):
+    """The written keys in their order: those with a value, and the deleted ones."""
+
+    present: SortedKeys
+    deleted: SortedKeys
 
 
 class OwnWrites:
@@ -77,8 +84,8 @@ class OwnWrites:
     def __init__(self) -> None:
         self.values: dict[bytes, bytes | None] = {}
         """``None`` is a deleted key. Only ``update`` may change this."""
-        self._order: tuple[SortedKeys, SortedKeys] | None = None  # the keys with values, and the deleted ones
-        self._hidden = _Hidden()
+        self._order: _KeyOrder | None = None
+        self._hidden = _HiddenRanges()
 
     def update(self, values: Mapping[bytes, bytes | None]) -> None:
         if self._order is not None:
@@ -106,14 +113,17 @@ class OwnWrites:
         found: Pairs = []
         rest, most_spare = _Range(start, end or None, reverse), _MOST_SPARE
         while len(found) < count:
-            asked, wanted = self._hidden.skipped(rest), count - len(found)
+            asked, wanted = self._hidden.skip_beginning(rest), count - len(found)
             limit = wanted + len(list(islice(asked.keys_of(deleted), most_spare)))
             page: Pairs = []
             if not asked.is_empty:
                 page = await stored(asked.start, asked.end or b"", limit, reverse=reverse, keys_only=keys_only)
                 self._note_hidden(asked, page)
             is_last = len(page) < limit
-            passed, rest = (rest, rest) if is_last else rest.split_after(page[-1][0])
+            passed = rest
+            if not is_last:
+                last_key, _ = page[-1]
+                passed, rest = rest.split_after(last_key)
             own = ((key, b"" if keys_only else self.values[key] or b"") for key in passed.keys_of(present))
             others = (pair for pair in page if pair[0] not in self.values)
             found += islice(merge(own, others, reverse=reverse), min(wanted, len(page) + len(self.values)))
@@ -124,14 +134,14 @@ class OwnWrites:
 
     def end_for(self, start: bytes, end: bytes, count: int) -> bytes:
         """An end that is enough for a forward scan, for a library that looks at all writes in its range."""
-        keys = _Range(start, end or None, reverse=False).keys_of(self._present_and_deleted_keys()[0])
+        keys = _Range(start, end or None, reverse=False).keys_of(self._present_and_deleted_keys().present)
         return next(islice(keys, min(count, len(self.values)), None), end)
 
-    def _present_and_deleted_keys(self) -> tuple[SortedKeys, SortedKeys]:
+    def _present_and_deleted_keys(self) -> _KeyOrder:
         if self._order is None:
             present = sorted(key for key, value in self.values.items() if value is not None)
             deleted = sorted(key for key, value in self.values.items() if value is None)
-            self._order = SortedKeys(present), SortedKeys(deleted)
+            self._order = _KeyOrder(SortedKeys(present), SortedKeys(deleted))
         return self._order
 
     def _note_hidden(self, asked: _Range, page: Pairs) -> None:

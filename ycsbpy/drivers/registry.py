@@ -95,9 +95,9 @@ def driver_class(name: str) -> type[DriverBase]:
     if not entries:
         raise _unknown_driver(name)
     if len(entries) > 1:
-        homes = ", ".join(sorted(_home(entry) for entry in entries))
+        homes = ", ".join(sorted(_package_of(entry) for entry in entries))
         raise DriverError(f'driver "{name}" is declared by several packages: {homes}')
-    return _load_driver_class(name, _home(entries[0]), entries[0].load)
+    return _load_driver_class(name, _package_of(entries[0]), entries[0].load)
 
 
 def choose_driver(database: str, config: Config) -> DriverChoice:
@@ -204,7 +204,8 @@ def _changed_ns(folder: str) -> int:
 
 @lru_cache(maxsize=1)
 def _entry_points_in(_folders: object) -> dict[str, list[importlib.metadata.EntryPoint]]:
-    """The search reads a file of each package, so it is repeated only if a folder of packages has changed."""
+    """Search the installed packages for drivers. The search reads a file of each package, so it is repeated only if a
+    folder of packages has changed."""
     entries: dict[str, list[importlib.metadata.EntryPoint]] = {}
     for entry in importlib.metadata.entry_points(group=ENTRY_POINT_GROUP):
         if entry.name not in (*_BUILT_IN, *OLD_DRIVERS, DATABASE_TIKV):
@@ -217,7 +218,7 @@ def _built_in_class(name: str, place: str) -> type[DriverBase]:
     return _load_driver_class(name, "ycsbpy", lambda: getattr(importlib.import_module(module), attribute))
 
 
-def _home(entry: importlib.metadata.EntryPoint) -> str:
+def _package_of(entry: importlib.metadata.EntryPoint) -> str:
     return f"{entry.dist.name} {entry.dist.version}" if entry.dist is not None else entry.value
 
 

@@ -63,7 +63,8 @@ class _Slot:
 
 
 class EngineConnections(NativeEngine):
-    """It is created on the driver's event loop, and does its work there."""
+    """A native engine for a server, together with the connections that Python makes for it. This object is created on
+    the driver's event loop, and does its work there."""
 
     engine: ServerEngine
 
@@ -185,7 +186,8 @@ class EngineConnections(NativeEngine):
             slot.making = self._loop.create_task(self._keep_trying(slot))
 
     async def _keep_trying(self, slot: _Slot) -> None:
-        """A try keeps its place during the pause, so that thousands of clients do not all try twice a second."""
+        """Connect a slot, until that works or its pool is gone. A try keeps its place during the pause, so that
+        thousands of clients do not all try twice a second."""
         pause, server_before = _FIRST_PAUSE_S, slot.server
         while not slot.is_open and slot.pool in self._pools:
             async with self._at_once:

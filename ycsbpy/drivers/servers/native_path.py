@@ -35,7 +35,8 @@ _KEEP, _CLOSE, _RENEW = range(3)
 
 
 class ServerPath(NativePath):
-    """One phase has one object. The engine calls ``meaning`` and ``answer`` on its own threads, and waits for them."""
+    """Prepares the native engine for one server: it logs in, and answers the codec's questions. One phase has one
+    object. The engine calls ``meaning`` and ``answer`` on its own threads, and waits for them."""
 
     codec: ClassVar[str]
     longest_message = 1 << 30
@@ -132,10 +133,13 @@ class ServerPath(NativePath):
             reason = one_line(error)
         raise ClusterError(f"cannot connect to {self.server_of(wire)}: {reason}")
 
+    def _outdated_tickets(self, ticket: bytes, message: bytes) -> Words:
+        return self.connections.outdated_tickets(int(ticket), message.decode(errors="replace"))
+
     def _answer(self, question: Sequence[bytes]) -> Words:
         topic, *words = question
         if topic == b"outdated":
-            return self.connections.outdated_tickets(int(words[0]), words[1].decode(errors="replace"))
+            return self._outdated_tickets(*words)
         if topic != b"error":
             return self.answer(topic.decode(), words)
         code, message = (word.decode(errors="replace") for word in words)

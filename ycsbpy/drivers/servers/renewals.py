@@ -31,8 +31,9 @@ class _Round(NamedTuple):
 
 
 class Renewals:
-    """All connections of a driver share one object, so those for notes and checks follow the clients'.
-    A ``server`` is a text such as ``redis at 127.0.0.1:6379``.
+    """Counts the rounds in which the connections to a server are made again. All connections of a driver share one
+    object, so those for notes and checks follow the clients'. A ``server`` is a text such as ``redis at
+    127.0.0.1:6379``.
 
     ``signs`` are the database's answers that show the wrong server: names of errors, or whole messages.
     """
@@ -54,7 +55,8 @@ class Renewals:
             connection_log().renewed(server, message)
 
     def begin_round(self, server: str) -> bool:
-        """Returns false, and does nothing, if the server's last round is too recent. Any thread may call this."""
+        """Begin a round for a server. Returns false, and does nothing, if the server's last round is too recent. Any
+        thread may call this."""
         with self._lock:
             now_s, last, pause_s = self._clock(), self._last.get(server), _FIRST_PAUSE_S
             if last is not None and now_s < last.began_s + last.pause_s:

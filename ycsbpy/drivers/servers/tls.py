@@ -19,7 +19,7 @@ __all__ = ["TlsContext", "check_of", "tls_context", "tls_problem"]
 
 
 class TlsContext(ssl.SSLContext):
-    """It remembers its files, because the native engine has an OpenSSL of its own."""
+    """An ``SSLContext`` that remembers its files, because the native engine has an OpenSSL of its own."""
 
     files: Mapping[str, Path]
     """By their role: ``ca``, ``cert`` and ``key``."""
@@ -54,8 +54,9 @@ def check_of(context: ssl.SSLContext) -> Literal["nothing", "issuer", "name"]:
 def tls_context(
     config: Config, *, ca: str, cert: str = "", key: str = "", check: Literal["nothing", "issuer", "name"] = "name"
 ) -> TlsContext:
-    """``ca``, ``cert`` and ``key`` are names of properties, which may be unset. Without a CA, the system's are trusted.
-    ``check`` says how much of the server's certificate must be right. Raises ``PropertyError``."""
+    """Create the context for the connections to a server. ``ca``, ``cert`` and ``key`` are names of properties, which
+    may be unset. Without a CA, the system's are trusted. ``check`` says how much of the server's certificate must be
+    right. Raises ``PropertyError``."""
     names = {"ca": ca, "cert": cert, "key": key}
     files = {role: Path(config.text(name)).expanduser() for role, name in names.items() if name and config.value(name)}
     if ("cert" in files) != ("key" in files):
@@ -78,7 +79,7 @@ def tls_context(
         try:
             context.load_cert_chain(files["cert"], files["key"])
         except ssl.SSLError as error:
-            raise config.error(cert, f"{files['cert']}: {_words(error)}") from None
+            raise config.error(cert, f"{files['cert']}: {_reason_in_words(error)}") from None
     return context
 
 
@@ -90,8 +91,8 @@ def tls_problem(error: BaseException | None) -> str:
         return ""
     if isinstance(error, ssl.SSLCertVerificationError):
         return f"its certificate is not accepted: {error.verify_message}"
-    return "it does not use TLS" if error.reason == "WRONG_VERSION_NUMBER" else f"TLS failed: {_words(error)}"
+    return "it does not use TLS" if error.reason == "WRONG_VERSION_NUMBER" else f"TLS failed: {_reason_in_words(error)}"
 
 
-def _words(error: ssl.SSLError) -> str:
+def _reason_in_words(error: ssl.SSLError) -> str:
     return (error.reason or str(error)).lower().replace("_", " ")

@@ -111,7 +111,7 @@ def size_text(size: object) -> str | None:
     return f"{number:g}"
 
 
-class _Timed(NamedTuple):
+class _TimedReading(NamedTuple):
     reading: Reading
     asked_s: float
     answered_s: float
@@ -119,11 +119,12 @@ class _Timed(NamedTuple):
 
 
 class ServerWatcher:
-    """The ``Watcher`` of the drivers of servers."""
+    """Reads a server before and after a phase, and adds its settings and the growth of its counters to the result. All
+    drivers of servers use it as their ``Watcher``."""
 
     def __init__(self, read: Callable[[], Awaitable[Reading]]) -> None:
         self._read = read
-        self._first: _Timed | None = None
+        self._first: _TimedReading | None = None
 
     async def begin(self, *, reads: bool) -> None:
         if reads:
@@ -154,7 +155,7 @@ class ServerWatcher:
         gap = ", and ".join(filter(None, [last.reading.gap or first.reading.gap, gap]))
         return replace(summary, diagnosis=Diagnosis(summary.throughput, gap=gap, setup=setup, _counters=counters))
 
-    async def _read_with_times(self) -> _Timed:
+    async def _read_with_times(self) -> _TimedReading:
         asked_s = monotonic()
         try:
             async with asyncio.timeout(_ANSWER_S):
@@ -163,7 +164,7 @@ class ServerWatcher:
             reading = Reading(gap=f"{EVERYTHING} (no answer within {_ANSWER_S:g} s)")
         except Exception as error:  # noqa: BLE001  whatever a server has sent, the figures of the run must not be lost
             reading = Reading(gap=f"{EVERYTHING} ({printable(one_line(error), 200)})")
-        return _Timed(reading, asked_s, monotonic(), machine_ticks())
+        return _TimedReading(reading, asked_s, monotonic(), machine_ticks())
 
 
 def _common_setup(first: Setup | None, last: Setup | None) -> Setup | None:
@@ -199,7 +200,7 @@ def _has_restarted(before: Sample, after: Sample, shortest_s: float, longest_s: 
     return is_same and _has_new_processes(before, after)
 
 
-def _growth_between(first: _Timed, last: _Timed) -> tuple[Counters, str]:
+def _growth_between(first: _TimedReading, last: _TimedReading) -> tuple[Counters, str]:
     """The growth, and which server is left out of it."""
     shortest_s, longest_s = last.asked_s - first.answered_s, last.answered_s - first.asked_s
     growth: dict[str, float] = {}
@@ -227,5 +228,13 @@ def _growth_between(first: _Timed, last: _Timed) -> tuple[Counters, str]:
         growth |= {name: ticks - first.machine.get(name, ticks) for name, ticks in last.machine.items()}
     requests = {**_ONE_EACH, **reading.requests_per_record}
     requests["READ_MODIFY_WRITE"] = requests["READ"] + requests["UPDATE"]
-    seconds = round(longest_s, 3)
-    return Counters(seconds, servers, growth, tuple(restarted), reading.lag_s, requests, reading.cache_setting), gap
+    counters = Counters(
+        seconds=round(longest_s, 3),
+        servers=servers,
+        growth=growth,
+        restarted=tuple(restarted),
+        lag_s=reading.lag_s,
+        requests_per_record=requests,
+        cache_setting=reading.cache_setting,
+    )
+    return counters, gap

@@ -22,7 +22,8 @@ _LONGEST_MESSAGE = 1 << 20
 
 
 class Wire:
-    """Its methods raise ``OSError``, and have no time limit of their own."""
+    """The bytes of one connection, while Python logs in for the native engine. Its methods raise ``OSError``, and have
+    no time limit of their own."""
 
     native: engine.Wire
 
@@ -49,7 +50,8 @@ class Wire:
             except OSError:
                 continue
             return
-        await self._connect(last[0], last[4])
+        family, _, _, _, place = last
+        await self._connect(family, place)
 
     async def start_tls(self, context: TlsContext, host: str, *, http2: bool = False) -> None:
         if not engine.HAS_TLS:
@@ -57,12 +59,12 @@ class Wire:
         with _as_os_error():
             self.native.start_tls(context.for_engine(http2=http2), host)
             while not self.native.handshake():
-                await self._ready(to_write=self.native.has_unsent())
+                await self._wait_until_ready(to_write=self.native.has_unsent())
 
     async def send(self, data: bytes) -> None:
         with _as_os_error():
             while (data := data[self.native.write(data) :]) or self.native.has_unsent():
-                await self._ready(to_write=True)
+                await self._wait_until_ready(to_write=True)
 
     async def receive(self, count: int) -> bytes:
         """Exactly ``count`` bytes. No more are read, so nothing that arrives before TLS can pass for a part of it."""
@@ -72,7 +74,7 @@ class Wire:
         with _as_os_error():
             while len(data) < count:
                 if not (more := self.native.read(count - len(data))):
-                    await self._ready(to_write=False)
+                    await self._wait_until_ready(to_write=False)
                 data += more
         return data
 
@@ -91,7 +93,7 @@ class Wire:
             self._fd = own.detach()
         self.native = engine.Wire(self._fd)
 
-    async def _ready(self, *, to_write: bool) -> None:
+    async def _wait_until_ready(self, *, to_write: bool) -> None:
         loop, is_ready = asyncio.get_running_loop(), asyncio.Event()
         add, remove = (loop.add_writer, loop.remove_writer) if to_write else (loop.add_reader, loop.remove_reader)
         add(self._fd, is_ready.set)

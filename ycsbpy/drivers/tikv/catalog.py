@@ -16,7 +16,7 @@ from ycsbpy.drivers.catalog import Catalog
 from ycsbpy.drivers.rowcodec import RowCodec
 from ycsbpy.drivers.tikv.data_kind import other_kind
 from ycsbpy.drivers.tikv.deletion import keys_of
-from ycsbpy.drivers.tikv.leftovers import cleaned_up
+from ycsbpy.drivers.tikv.leftovers import clean_up
 from ycsbpy.drivers.tikv.region_calls import CallFailed
 from ycsbpy.drivers.tikv.storage_api import check_api_version
 from ycsbpy.drivers.tikv.tikv_errors import Failure, Proof
@@ -45,7 +45,8 @@ _ROWS = RowCodec(["first"], any_names=True)
 
 
 class TikvCatalog(Catalog):
-    """Uses any driver for TiKV. If its scans return no keys, only the notes with the ``known`` names are found."""
+    """The tables and notes in TiKV, through any of its drivers. If the scans of the driver return no keys, only the
+    notes with the ``known`` names are found."""
 
     def __init__(self, driver: Driver | SyncDriver, config: Config, known: Callable[[], Sequence[str]] = tuple) -> None:
         self._driver = driver
@@ -124,7 +125,7 @@ class TikvCatalog(Catalog):
                 deleted = await keys.delete(*_range(prefix + selection.start), choose, selection.say)
         if not deleted.keys and not await self._read(table, ""):
             await _check_other_kind(table, settings, prefix + selection.start)
-        return await cleaned_up(deleted, max(sizes, default=0), settings, selection.say)
+        return await clean_up(deleted, max(sizes, default=0), settings, selection.say)
 
     async def _call(self, method: Callable[..., Any], *arguments: object) -> Result:
         if isinstance(self._driver, SyncDriver):
@@ -186,8 +187,8 @@ def _text(row: Row | None) -> str:
 
 
 def _row(value: bytes, first_field: str) -> Row | None:
-    """The layout proves a row, because its columns have no names. But an empty row is one zero byte, which an
-    application's value may be too."""
+    """A row that stands for a stored value; ``None`` if the value is no row. The layout proves a row, because its
+    columns have no names. But an empty row is one zero byte, which an application's value may be too."""
     try:
         _ROWS.decode(value)
     except ValueError:

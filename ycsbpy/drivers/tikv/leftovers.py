@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from ycsbpy.config import TikvSettings
     from ycsbpy.drivers.tikv.deletion import Deleted
 
-__all__ = ["cleaned_up"]
+__all__ = ["clean_up"]
 
 _DATA = b"z"
 """The prefix of all data in a store's RocksDB."""
@@ -42,9 +42,7 @@ _REPORTS_S, _MEASURES_S = 12, 60
 """A store reports to PD every ten seconds. Some versions measure their disk only once a minute."""
 
 
-async def cleaned_up(
-    deleted: Deleted, value_bytes: int, settings: TikvSettings, say: Callable[[str], None]
-) -> list[str]:
+async def clean_up(deleted: Deleted, value_bytes: int, settings: TikvSettings, say: Callable[[str], None]) -> list[str]:
     """Free what can be freed after a deletion of values of about this size. Return lines about what stays."""
     lines = []
     if (deleted.keys - deleted.with_versions) * max(value_bytes, _KEY_BYTES) >= _WORTH_COMPACTING:
@@ -117,11 +115,12 @@ async def _compact(deleted: Deleted, settings: TikvSettings) -> dict[int, str]:
         return max(failures)
 
     async def of_family(channel: grpc.aio.Channel, family: str) -> str:
+        from_key, to_key = ranges[family]
         request = debugpb.CompactRequest(
             db=debugpb.KV,
             cf=family,
-            from_key=ranges[family][0],
-            to_key=ranges[family][1],
+            from_key=from_key,
+            to_key=to_key,
             threads=1,
             bottommost_level_compaction=debugpb.Force,
         )

@@ -79,6 +79,8 @@ class _Table:
 
 
 class RawAccess(Access):
+    """The calls on one table of raw data."""
+
     def __init__(self, library: RawLibrary, table: str, seconds: float, *, atomic: bool) -> None:
         self._library = library
         self._table = _Table(table)
@@ -105,18 +107,20 @@ class RawAccess(Access):
         return self._table.found(await _answer(scan))
 
     async def put(self, key: bytes, value: bytes, *, ttl: int | None = None) -> None:
-        put = self._library.put(self._table.prefix + key, _value(value), self._deadline(), ttl=ttl, atomic=self._atomic)
+        put = self._library.put(
+            self._table.prefix + key, _require_bytes(value), self._deadline(), ttl=ttl, atomic=self._atomic
+        )
         await _answer(put, write=True)
 
     async def put_many(self, pairs: Mapping[bytes, bytes], *, ttl: int | None = None) -> None:
-        whole = {self._table.prefix + key: _value(value) for key, value in pairs.items()}
-        await _all_written(self._library.put_many(whole, self._deadline(), ttl=ttl, atomic=self._atomic))
+        whole = {self._table.prefix + key: _require_bytes(value) for key, value in pairs.items()}
+        await _write_all(self._library.put_many(whole, self._deadline(), ttl=ttl, atomic=self._atomic))
 
     async def delete(self, key: bytes) -> None:
         await _answer(self._library.delete(self._table.prefix + key, self._deadline(), atomic=self._atomic), write=True)
 
     async def delete_many(self, keys: Iterable[bytes]) -> None:
-        await _all_written(self._library.delete_many(self._table.keys(keys), self._deadline(), atomic=self._atomic))
+        await _write_all(self._library.delete_many(self._table.keys(keys), self._deadline(), atomic=self._atomic))
 
     async def compare_and_swap(
         self, key: bytes, expected: bytes | None, value: bytes, *, ttl: int | None = None
@@ -124,7 +128,7 @@ class RawAccess(Access):
         if not self._atomic:
             raise refusal("atomic")
         whole = self._table.prefix + key
-        swap = self._library.compare_and_swap(whole, expected, _value(value), self._deadline(), ttl=ttl)
+        swap = self._library.compare_and_swap(whole, expected, _require_bytes(value), self._deadline(), ttl=ttl)
         return await _answer(swap, write=True)
 
     def begin(self, *, pessimistic: bool = False) -> Transaction:
@@ -132,6 +136,8 @@ class RawAccess(Access):
 
 
 class TxnAccess(AutoCommit):
+    """The calls and transactions on one table of transactional data."""
+
     def __init__(
         self,
         library: TxnLibrary,
@@ -160,7 +166,7 @@ class TxnAccess(AutoCommit):
 
 
 class _Transaction(Transaction):
-    """The first call begins the library's transaction, which gets one call at a time."""
+    """A transaction on one table. The first call begins the library's transaction, which gets one call at a time."""
 
     def __init__(self, access: TxnAccess, *, is_pessimistic: bool = False, is_latest: bool = False) -> None:
         self._access = access
@@ -213,7 +219,7 @@ class _Transaction(Transaction):
             raise refusal("ttl")
         async with self._turn() as inner:
             for key, value in pairs.items():
-                await _done(inner.put(self._table.prefix + key, _value(value)))
+                await _await_if_needed(inner.put(self._table.prefix + key, _require_bytes(value)))
 
     async def delete(self, key: bytes) -> None:
         await self.delete_many([key])
@@ -221,7 +227,7 @@ class _Transaction(Transaction):
     async def delete_many(self, keys: Iterable[bytes]) -> None:
         async with self._turn() as inner:
             for key in self._table.keys(keys):
-                await _done(inner.delete(key))
+                await _await_if_needed(inner.delete(key))
 
     async def commit(self) -> None:
         async with self._turn() as inner:
@@ -232,15 +238,15 @@ class _Transaction(Transaction):
         async with self._lock:
             had_ended, self._has_ended = self._has_ended, True
             if self._inner is not None and not had_ended:
-                await _done(self._inner.rollback())
+                await _await_if_needed(self._inner.rollback())
 
 
-async def _done(call: Awaitable[None] | None) -> None:
+async def _await_if_needed(call: Awaitable[None] | None) -> None:
     if call is not None:
         await call
 
 
-def _value(value: object) -> bytes:
+def _require_bytes(value: object) -> bytes:
     if not isinstance(value, bytes):
         raise TypeError(f"a value must be bytes, not {type(value).__name__}")
     return value
@@ -258,9 +264,9 @@ async def _answer(call: Awaitable[Answer], *, write: bool = False) -> Answer:
         raise _error(error.failures, write=write) from None
 
 
-async def _all_written(call: Awaitable[None]) -> None:
-    """The keys may be in several Regions, and the error is that of one Region. So the call is ``FAILED`` only if all
-    Regions refuse it."""
+async def _write_all(call: Awaitable[None]) -> None:
+    """Wait for a write of several keys. The keys may be in several Regions, and the error is that of one Region. So the
+    call is ``FAILED`` only if all Regions refuse it."""
     try:
         await call
     except CallFailed as error:

@@ -61,7 +61,7 @@ class LockAnswers:
         deadline_ns: int,
     ) -> None:
         seconds = (deadline_ns - time.monotonic_ns()) / NS_PER_SECOND
-        with self._failure_reported(ticket):
+        with self._reporting_failures(ticket):
             if not lock:
                 settled = self._resolver.settle(start_ts, primary, keys, seconds=self._seconds)
                 settled.add_done_callback(partial(self._report_commit_ts, ticket))
@@ -70,16 +70,16 @@ class LockAnswers:
                 resolved.add_done_callback(partial(self._report_lock_state, ticket))
 
     def _report_lock_state(self, ticket: Ticket, found: Future[LockAnswer]) -> None:
-        with self._failure_reported(ticket):
+        with self._reporting_failures(ticket):
             answer = found.result()
             self._engine.lock_answered(ticket, answer.state, pause_ns=answer.pause_ms * 1_000_000)
 
     def _report_commit_ts(self, ticket: Ticket, found: Future[int]) -> None:
-        with self._failure_reported(ticket):
+        with self._reporting_failures(ticket):
             self._engine.lock_answered(ticket, 0, commit_ts=found.result())
 
     @contextmanager
-    def _failure_reported(self, ticket: Ticket) -> Iterator[None]:
+    def _reporting_failures(self, ticket: Ticket) -> Iterator[None]:
         """Tell the engine if the block fails. Otherwise the operation would wait for its whole time limit."""
         try:
             yield

@@ -87,6 +87,11 @@ class Disk(NamedTuple):
     status_address: str = ""
 
 
+class _CachedAddress(NamedTuple):
+    address: str
+    asked_s: float
+
+
 class PdDirectory:
     """What PD knows about Regions and stores. Its methods may be called from any thread. Keys are those of requests,
     see ``KeyCodec``.
@@ -103,7 +108,7 @@ class PdDirectory:
         self._calls = Calls()
         self._call = partial(self.client.call, self._calls)
         self._lock = threading.Lock()
-        self._stores: dict[int, tuple[float, str]] = {}
+        self._stores: dict[int, _CachedAddress] = {}
 
     def close(self) -> None:
         """End the running calls of this directory and refuse later ones. They raise ``ClusterError``. A client that was
@@ -140,7 +145,8 @@ class PdDirectory:
                 return self._scan_batches(bounds, learn)
             except UnimplementedError:  # PD is older than 8.2
                 if len(bounds) > _FEW:
-                    bounds = [(bounds[0][0], bounds[-1][1])]
+                    (first_start, _), (_, last_end) = bounds[0], bounds[-1]
+                    bounds = [(first_start, last_end)]
         for start, end in bounds:
             self._scan_pages(start, end, learn)
         return None
@@ -235,8 +241,8 @@ class PdDirectory:
         now = time.monotonic()
         with self._lock:
             known = self._stores.get(store_id)
-        if known is not None and now - known[0] < _STORE_TTL_S:
-            return known[1]
+        if known is not None and now - known.asked_s < _STORE_TTL_S:
+            return known.address
         try:
             answer = self.client.call(
                 self._calls, "GetStore", pdpb.GetStoreRequest(store_id=store_id), pdpb.GetStoreResponse
@@ -247,7 +253,7 @@ class PdDirectory:
             gone = answer.store.state == _TOMBSTONE or answer.store.node_state == _REMOVED
             address = "" if gone else answer.store.address
         with self._lock:
-            self._stores[store_id] = (now, address)
+            self._stores[store_id] = _CachedAddress(address, asked_s=now)
         return address
 
     def forget_stores(self) -> None:

@@ -293,7 +293,7 @@ class RegionCalls:
 
     async def _answer(self, attempt: _Attempt) -> Any:
         """Wait for the answer. Return ``None`` if there is none and another store leads the Region by now."""
-        timer = asyncio.get_running_loop().call_later(_LATE_S, self._is_late, attempt)
+        timer = asyncio.get_running_loop().call_later(_LATE_S, self._note_late, attempt)
         try:
             return await attempt.rpc
         except asyncio.CancelledError:
@@ -305,7 +305,7 @@ class RegionCalls:
             timer.cancel()
             self._late.discard(attempt)
 
-    def _is_late(self, attempt: _Attempt) -> None:
+    def _note_late(self, attempt: _Attempt) -> None:
         self._late.add(attempt)
         if self._search is None or self._search.done():
             self._search = asyncio.create_task(self._find_new_leaders())

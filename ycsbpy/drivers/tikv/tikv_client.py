@@ -152,7 +152,7 @@ class TikvClientDriver(TikvDriver):
     async def _connect(self, key: bytes) -> None:
         at_once = asyncio.Semaphore(_CONNECTING_AT_ONCE)
 
-        async def connected() -> Any:
+        async def connect_one() -> Any:
             async with at_once:
                 if self.settings.type == "txn":
                     transactions = await TransactionClient.connect(list(self.settings.pd))
@@ -166,8 +166,8 @@ class TikvClientDriver(TikvDriver):
                 await client.get(key, cf=self.settings.cf)
                 return client
 
-        clients = [await connected()]  # connect one client first, so that an unreachable cluster is tried only once
-        clients += await asyncio.gather(*(connected() for _ in range(self.settings.conncount - 1)))
+        clients = [await connect_one()]  # connect one client first, so that an unreachable cluster is tried only once
+        clients += await asyncio.gather(*(connect_one() for _ in range(self.settings.conncount - 1)))
         self._turn = itertools.cycle(clients)
         await check_table(self.settings, self._table)
 
@@ -188,7 +188,7 @@ class TikvClientDriver(TikvDriver):
         if self.settings.type == "txn":
             return TxnAccess(self, table, seconds, read_timestamps=True, conflicts={*CONFLICTS, "locked"})
         if atomic:
-            raise _lacks("compare-and-swap")
+            raise _unsupported_error("compare-and-swap")
         return RawAccess(_Calls(self), table, seconds, atomic=False)
 
     async def begin(self, deadline: float, *, is_pessimistic: bool, is_latest: bool) -> _Transaction:
@@ -241,7 +241,7 @@ class TikvClientDriver(TikvDriver):
         return Failure(snake_case(type(error).__name__), Proof.NOTHING, str(error))
 
 
-def _lacks(what: str) -> NotSupportedError:
+def _unsupported_error(what: str) -> NotSupportedError:
     return NotSupportedError(f"tikv-client has no {what}; write tikv.driver=native")
 
 
@@ -252,7 +252,7 @@ async def _scan(source: Any, start: bytes, end: bytes, count: int, *, keys_only:
 
 
 class _Calls:
-    """A ``RawLibrary``."""
+    """The raw calls of tikv-client, in the form of a ``RawLibrary``."""
 
     def __init__(self, driver: TikvClientDriver) -> None:
         self._driver = driver
@@ -271,24 +271,26 @@ class _Calls:
         self, start: bytes, end: bytes, count: int, deadline: float, *, reverse: bool, keys_only: bool
     ) -> list[Pair]:
         if reverse:
-            raise _lacks("reverse scans")
+            raise _unsupported_error("reverse scans")
         client = self._client()
         if count <= MOST_SCANNED:  # the client refuses longer scans
             with contextlib.suppress(CallFailed):  # this client does not retry scans
                 scan = _scan(client, start, end, count, keys_only=keys_only, cf=self._cf)
                 pairs: list[Pair] = await self._answer(scan, deadline)
-                if len(pairs) == count and pairs[0][0] == start:
-                    return pairs
+                if len(pairs) == count:
+                    first_key, _ = pairs[0]
+                    if first_key == start:
+                        return pairs
         return await self._driver.scan_again(client, start, end, count, deadline, keys_only=keys_only)
 
     async def put(self, key: bytes, value: bytes, deadline: float, *, ttl: int | None, atomic: bool) -> None:
         if ttl:
-            raise _lacks("time to live")
+            raise _unsupported_error("time to live")
         await self._answer(self._client().put(key, value, cf=self._cf), deadline)
 
     async def put_many(self, pairs: Mapping[bytes, bytes], deadline: float, *, ttl: int | None, atomic: bool) -> None:
         if ttl:
-            raise _lacks("time to live")
+            raise _unsupported_error("time to live")
         await self._answer(self._client().batch_put(dict(pairs), cf=self._cf), deadline)
 
     async def delete(self, key: bytes, deadline: float, *, atomic: bool) -> None:
@@ -300,7 +302,7 @@ class _Calls:
     async def compare_and_swap(
         self, key: bytes, expected: bytes | None, value: bytes, deadline: float, *, ttl: int | None
     ) -> tuple[bool, bytes | None]:
-        raise _lacks("compare-and-swap")
+        raise _unsupported_error("compare-and-swap")
 
 
 class UnconfirmedCommit(Exception):  # noqa: N818  its name becomes that of the result's error
@@ -308,7 +310,7 @@ class UnconfirmedCommit(Exception):  # noqa: N818  its name becomes that of the 
 
 
 class _Transaction:
-    """A ``LibraryTransaction``."""
+    """A transaction of tikv-client, in the form of a ``LibraryTransaction``."""
 
     def __init__(
         self, driver: TikvClientDriver, client: Any, transaction: Any, deadline: float, *, is_pessimistic: bool
@@ -342,14 +344,17 @@ class _Transaction:
 
     async def scan(self, start: bytes, end: bytes, count: int, *, reverse: bool, keys_only: bool) -> list[Pair]:
         if reverse:
-            raise _lacks("reverse scans")
+            raise _unsupported_error("reverse scans")
         end = self._own.end_for(start, end, count)
         pairs: list[Pair] = []
         while len(pairs) < count and start < end:
             most = min(count - len(pairs), MOST_SCANNED)
             page = await self._answer(_scan(self._transaction, start, end, most, keys_only=keys_only))
             pairs += page
-            start = page[-1][0] + b"\0" if len(page) >= most else end
+            if len(page) < most:
+                break
+            last_key, _ = page[-1]
+            start = last_key + b"\0"
         return pairs
 
     async def put(self, key: bytes, value: bytes) -> None:

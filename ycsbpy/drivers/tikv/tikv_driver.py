@@ -171,8 +171,8 @@ class TikvDriver(Driver):
         self._say = say
 
     async def open(self) -> None:
-        """Raises ``ClusterError`` within ``OPEN_SECONDS`` if the cluster cannot be used, and ``PropertyError`` if it
-        needs other properties.
+        """Connect to the cluster. Raises ``ClusterError`` within ``OPEN_SECONDS`` if the cluster cannot be used, and
+        ``PropertyError`` if it needs other properties.
 
         Some failures are retried, because a cluster that has just started may have no leader for a moment. If a dead
         store still leads, this waits for the election as an operation does: up to ``tikv.timeout``.
@@ -393,7 +393,7 @@ class TikvDriver(Driver):
             except AccessError as error:
                 if self._is_txn:
                     raise
-                return _not_written(results, error)
+                return _results_of_failed_write(results, error)
         return results
 
     # -- operations
@@ -405,10 +405,10 @@ class TikvDriver(Driver):
             except _FAILURES as error:
                 return _result_of_error(error)
 
-        async def listed(calls: Calls) -> list[Result]:
+        async def work_with_list(calls: Calls) -> list[Result]:
             return [await work(calls)]
 
-        return (await self._perform(table, kind, listed, 1))[0]
+        return (await self._perform(table, kind, work_with_list, 1))[0]
 
     async def _perform(self, table: str, kind: OpKind, work: Work, count: int) -> list[Result]:
         """Do the work of one operation on ``count`` records, and return a result for each."""
@@ -429,7 +429,7 @@ class TikvDriver(Driver):
                 await transaction.commit()
             except AccessError as error:
                 if not (error.is_conflict and retries and time.monotonic() < deadline):
-                    return _not_written(results, error)
+                    return _results_of_failed_write(results, error)
                 retries -= 1
             else:
                 return results
@@ -456,6 +456,6 @@ async def _result_of_write(call: Awaitable[None]) -> Result:
     return _DONE
 
 
-def _not_written(results: Sequence[Result], error: AccessError) -> list[Result]:
+def _results_of_failed_write(results: Sequence[Result], error: AccessError) -> list[Result]:
     """The results of an operation whose write has failed. Records that it did not write keep theirs."""
     return [error.result._replace(row=result.row) if result.outcome is _OK else result for result in results]

@@ -89,20 +89,29 @@ async def transaction_signs(
 
 
 def _sample(directory: PdDirectory, near: bytes) -> list[Bounds]:
+    """The Regions to search: all of a small cluster, and a choice of a large one."""
     first = directory.bounds(b"", _FIRST_PAGE)
-    if not first or not first[-1][1]:
+    if not (first_end := _end_of(first)):
         return first
     regions = dict(first)
     for key in (near, b"m", b"t", b"x", b"\xff" * 16):  # TiDB has its keys below m and t
         regions.update(directory.bounds(key, _PAGE))
     for length in _PREFIXES:
-        end = first[-1][1]
+        end = first_end
         for _ in range(_JUMPS):
             page = directory.bounds(end[:length] + b"\xff" * 16, _PAGE)
             regions.update(page)
-            if not page or not (end := page[-1][1]):
+            if not (end := _end_of(page)):
                 break
     return sorted(regions.items())
+
+
+def _end_of(page: list[Bounds]) -> bytes:
+    """Where the next page of Regions begins; empty if there is none."""
+    if not page:
+        return b""
+    _, end = page[-1]
+    return end
 
 
 def _order(region: Bounds) -> tuple[bool, int]:

@@ -39,14 +39,14 @@ async def ask_if_allowed(ask: Ask, request: object) -> Any:
 
 
 async def check_intent(ask: Ask, intent: Intent) -> None:
-    """Raises ``UsageError``."""
+    """Refuse a job that would harm a PD, or for which the user lacks a right. Raises ``UsageError``."""
     config, table = intent.config, intent.table
     key = record_key(table, config.text("keyprefix").encode(errors="surrogateescape") + b"0")
     if intent.writes:
         await check_not_pd(ask, force=config.boolean("force"))
         await check_writable(ask, table, key)
     if await ask_if_allowed(ask, RangeRequest(key=key, keys_only=True)) is None:
-        raise _lacks("read", table)
+        raise _missing_right_error("read", table)
     notes = notes_prefix(table)
     if not config.boolean("ignoremanifest") and await ask_if_allowed(ask, RangeRequest(key=notes)) is None:
         intent.warn(
@@ -56,7 +56,8 @@ async def check_intent(ask: Ask, intent: Intent) -> None:
 
 
 async def check_not_pd(ask: Ask, *, force: bool) -> None:
-    """PD contains an etcd, and has the same default port. A load could fill it, which stops its TiKV cluster."""
+    """Refuse the PD of a TiKV cluster. PD contains an etcd, and has the same default port. A load could fill it, which
+    stops its TiKV cluster."""
     answer = await ask_if_allowed(ask, RangeRequest(key=_KEY_OF_PD, keys_only=True))
     if answer is not None and answer.kvs and not force:
         raise UsageError(
@@ -65,16 +66,17 @@ async def check_not_pd(ask: Ask, *, force: bool) -> None:
 
 
 async def check_writable(ask: Ask, table: str, key: bytes) -> None:
-    """etcd checks the rights for both branches of a transaction. One without a condition never takes ``failure``."""
+    """Refuse a user who may not write a key. Nothing is written. etcd checks the rights for both branches of a
+    transaction. One without a condition never takes ``failure``."""
     try:
         answer = await ask_if_allowed(ask, TxnRequest(failure=[RequestOp(put=PutRequest(key=key))]))
     except ClusterError:  # a full etcd can still delete; otherwise the operations say what is wrong
         return
     if answer is None:
-        raise _lacks("readwrite", table)
+        raise _missing_right_error("readwrite", table)
 
 
-def _lacks(right: str, table: str) -> NotSupportedError:
+def _missing_right_error(right: str, table: str) -> NotSupportedError:
     prefix = f"{printable(table)}:"
     return NotSupportedError(
         f"the user of etcd lacks a right on the table: etcdctl role grant-permission ROLE --prefix {right} {prefix}"

@@ -77,10 +77,11 @@ async def read_etcd(members: Sequence[EtcdConnector], ask: Callable[[object], Aw
 
 
 def _write_setup(voters: Sequence[Mapping[str, str]]) -> Setup:
-    """``voters`` has the metrics of each member that votes; they are empty if they were not read."""
+    """Say when etcd acknowledges a write. ``voters`` has the metrics of each member that votes; they are empty if they
+    were not read."""
     if not voters:
         return Setup()
-    setup = Setup(None, len(voters) // 2 + 1, len(voters))
+    setup = Setup(syncs=None, copies=len(voters) // 2 + 1, replicas=len(voters))
     syncs = set(map(_syncs, voters))
     if syncs == {False}:
         return replace(setup, syncs=False, write_settings={"unsafe-no-fsync": "true"})

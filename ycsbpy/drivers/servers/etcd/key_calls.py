@@ -54,7 +54,7 @@ class _Lease(NamedTuple):
     shared_until: float
 
 
-class _Found(NamedTuple):
+class _ReadAnswer(NamedTuple):
     """The answer to a read. ``stored`` has etcd's ``KeyValue`` for each key, in the order of the answer."""
 
     revision: int
@@ -73,7 +73,7 @@ class _Table:
         self.prefix, self._end = table_range(name, b"")
 
     async def call(self, if_lost: Outcome, request: object) -> Any:
-        """Raises ``AccessError``."""
+        """Send one request, and return its answer. Raises ``AccessError``."""
         answer = await self._calls.run(self._members, if_lost, Channel.call, request)
         if not isinstance(answer, Result):
             return answer
@@ -82,7 +82,7 @@ class _Table:
         advice = _ADVICE.get(answer.detail)
         raise AccessError(answer.outcome, answer.error, f"{answer.detail}; {advice}" if advice else answer.detail)
 
-    async def read(self, keys: Sequence[bytes], revision: int, *, may_be_stale: bool = False) -> _Found:
+    async def read(self, keys: Sequence[bytes], revision: int, *, may_be_stale: bool = False) -> _ReadAnswer:
         """All keys are read at one revision, also if that takes several requests."""
         stored: dict[bytes, Any] = {}
         for first in range(0, len(keys), MOST_REQUESTS):
@@ -97,12 +97,12 @@ class _Table:
                 answer = await self.call(READS, TxnRequest(success=[RequestOp(range=each) for each in requests]))
                 stored |= self._by_key(pair for each in answer.responses for pair in each.range.kvs)
             revision = revision or answer.header.revision
-        return _Found(revision, stored)
+        return _ReadAnswer(revision, stored)
 
-    async def scan(self, start: bytes, end: bytes, count: int, *, reverse: bool, **options: Any) -> _Found:
+    async def scan(self, start: bytes, end: bytes, count: int, *, reverse: bool, **options: Any) -> _ReadAnswer:
         """``options`` are further fields of the request."""
         if count <= 0 or (end and start >= end):  # etcd would take the count 0 for no limit
-            return _Found(options.get("revision", 0), {})
+            return _ReadAnswer(options.get("revision", 0), {})
         request = RangeRequest(
             key=self.prefix + start,
             range_end=self.prefix + end if end else self._end,
@@ -111,7 +111,7 @@ class _Table:
             **options,
         )
         answer = await self.call(READS, request)
-        return _Found(request.revision or answer.header.revision, self._by_key(answer.kvs))
+        return _ReadAnswer(request.revision or answer.header.revision, self._by_key(answer.kvs))
 
     def write(self, key: bytes, value: bytes | None, lease: int = 0) -> RequestOp:
         """``None`` deletes the key."""
@@ -128,7 +128,7 @@ class _Table:
 
 
 class EtcdAccess(AutoCommit):
-    """Has both transactions and the calls of raw data."""
+    """A scenario's calls on one table in etcd. It has both transactions and the calls of raw data."""
 
     def __init__(self, calls: Calls, members: Members, config: Config, table: str, *, atomic: bool) -> None:
         super().__init__(calls.seconds)
@@ -221,7 +221,7 @@ class _Transaction(BufferedTransaction):
         self._written_at: dict[bytes, int] = {}
         """The revision of each key that was read; 0 for an absent one."""
 
-    async def _in_snapshot(self, read: Callable[[int], Awaitable[_Found]]) -> dict[bytes, bytes]:
+    async def _in_snapshot(self, read: Callable[[int], Awaitable[_ReadAnswer]]) -> dict[bytes, bytes]:
         """``read`` gets the revision. Other reads wait for the first one, which finds it out."""
         found = None
         async with self._first_read:
@@ -238,7 +238,7 @@ class _Transaction(BufferedTransaction):
         return values
 
     async def _scan(self, start: bytes, end: bytes, count: int, *, reverse: bool, keys_only: bool) -> list[Pair]:
-        def scan(revision: int) -> Awaitable[_Found]:
+        def scan(revision: int) -> Awaitable[_ReadAnswer]:
             return self._table.scan(start, end, count, reverse=reverse, keys_only=keys_only, revision=revision)
 
         return list((await self._in_snapshot(scan)).items())

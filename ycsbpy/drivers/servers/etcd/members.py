@@ -83,6 +83,8 @@ def status_result(code: grpc.StatusCode, message: str) -> Result | None:
 
 
 class Channel:
+    """A gRPC channel to one member, with the token of its login."""
+
     def __init__(self, member: EtcdConnector, channel: grpc.aio.Channel) -> None:
         self.member = member
         self.channel = channel
@@ -95,7 +97,7 @@ class Channel:
 
     @property
     def token(self) -> str:
-        return self._token[0][1] if self._token else ""
+        return dict(self._token or ()).get("token", "")
 
     async def call(self, request: object, *, may_log_in: bool = True) -> Any:
         """Call the method that takes this request. If etcd refuses the token, log in and call once more."""
@@ -125,6 +127,8 @@ class Channel:
 
 
 class EtcdConnector(Connector[Channel]):
+    """Makes the channels to one member, and remembers why that has failed."""
+
     def __init__(
         self, host: str, port: int, tls: TlsContext | None, credentials: grpc.ChannelCredentials | None, config: Config
     ) -> None:
@@ -169,7 +173,8 @@ class EtcdConnector(Connector[Channel]):
             raise
 
     async def check_reads(self, channel: Channel) -> None:
-        """A member that has lost the others, or has just come back, tells its status long before it can read."""
+        """Raise an error unless the member serves reads. A member that has lost the others, or has just come back,
+        tells its status long before it can read."""
         try:
             await channel.call(self._probe)
         except grpc.aio.AioRpcError as error:
@@ -198,7 +203,8 @@ class EtcdConnector(Connector[Channel]):
 
 
 class Members(Connections[Channel]):
-    """A member without a connection is tried in the background, so no call waits for it while another one answers."""
+    """The connections to all members, which get the calls in turn. A member without a connection is tried in the
+    background, so no call waits for it while another one answers."""
 
     def __init__(self, connectors: Sequence[EtcdConnector]) -> None:
         super().__init__(connectors[0])

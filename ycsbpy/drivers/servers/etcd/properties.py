@@ -48,7 +48,7 @@ PROPERTIES = (
 
 
 def connectors(config: Config) -> list[EtcdConnector]:
-    """One for each endpoint. Raises ``PropertyError``."""
+    """A connector for each endpoint. Raises ``PropertyError``."""
     schemes, addresses = set(), []
     for endpoint in config.items(_ENDPOINTS):
         scheme, _, address = endpoint.removesuffix("/").rpartition("://")
@@ -71,7 +71,8 @@ def connectors(config: Config) -> list[EtcdConnector]:
 
 
 def _with_authorities(config: Config) -> Config:
-    """Without a file, gRPC would trust authorities of its own, and the engine those of the system."""
+    """Set the file of the trusted authorities, unless the user has. Without a file, gRPC would trust authorities of its
+    own, and the engine those of the system."""
     if config.text(_CA):
         return config
     if of_grpc := os.environ.get(_ROOTS_OF_GRPC):

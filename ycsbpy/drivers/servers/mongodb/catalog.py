@@ -137,7 +137,8 @@ class MongoCatalog(Catalog):
         return await self.ask(delete_nothing)
 
     async def _empty(self, table: str, selection: Selection) -> None:
-        """MongoDB cannot truncate, and a collection that is created again would lack its chunks and zones."""
+        """Delete the records page by page. MongoDB cannot truncate, and a collection that is created again would lack
+        its chunks and zones."""
         async for page in self._pages(table):
             chosen = [key.decode() for key in await selection.choose(page, partial(self._rows, table))]
             await self.ask(partial(self._collection(table).delete_many, {"_id": {"$in": chosen}}), WHOLE_TABLE_S)
@@ -185,7 +186,8 @@ class MongoCatalog(Catalog):
         return await self.ask(ask)
 
     async def ask(self, work: Callable[[], Awaitable[T]], seconds: float = 0.0) -> T:
-        """A missing privilege is a ``UsageError``, because nothing was changed and repeating does not help."""
+        """Do some work on a session, within a time limit. A missing privilege is a ``UsageError``, because nothing was
+        changed and repeating does not help."""
 
         async def attempt(_session: AsyncClientSession) -> T:
             try:
@@ -206,7 +208,7 @@ def fields_of(document: Document) -> dict[str, bytes] | None:
 
 
 def _names_only(table: str) -> Document:
-    """This listing needs no privilege."""
+    """The command that lists the name and the type of a table. It needs no privilege."""
     return {"listCollections": 1, "filter": {"name": table}, "nameOnly": True, "authorizedCollections": True}
 
 

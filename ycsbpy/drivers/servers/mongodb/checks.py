@@ -68,7 +68,8 @@ def check_record_size(intent: Intent) -> None:
 
 
 def check_room(intent: Intent, layout: Layout) -> None:
-    """A capped collection acknowledges each insert, and deletes its oldest records to make room."""
+    """Refuse a load that a capped collection cannot hold. A capped collection acknowledges each insert, and deletes its
+    oldest records to make room."""
     if not layout.cap:
         return
     config, problem = intent.config, f"the table {printable(intent.table)} is {layout.cap}"
@@ -83,7 +84,8 @@ def check_room(intent: Intent, layout: Layout) -> None:
 
 
 def check_writable(hello: Document, copies: object, collections: Iterable[Document]) -> None:
-    """``hello`` is what the server says about itself, and ``copies`` the ``w`` of the write concern."""
+    """Refuse a server or a collection that cannot take our writes. ``hello`` is what the server says about itself, and
+    ``copies`` the ``w`` of the write concern."""
     if hello.get("ismaster") is False:
         raise UsageError("mongodb.url names a member that is not the primary; name its replicaSet, or the primary")
     if waits_for_others(copies) and "setName" not in hello and not is_router(hello):
@@ -111,13 +113,14 @@ def empty_write(table: str, copies: object) -> Document:
 
 
 def check_write_concern(copies: object, answer: Document) -> None:
-    """``answer`` is that to ``empty_write``."""
+    """Refuse a ``w`` that the replica set can never satisfy. ``answer`` is that to ``empty_write``."""
     if reason := _IMPOSSIBLE_CONCERNS.get(answer.get("writeConcernError", {}).get("code")):
         raise UsageError(f"mongodb.url has w={printable(str(copies))}, but {reason}; write w=majority")
 
 
 def check_privileges(intent: Intent, database: str, privileges: Iterable[Document], remark: str) -> None:
-    """``privileges`` are those of the user, as ``connectionStatus`` lists them."""
+    """Refuse a job for which the user lacks a privilege. ``privileges`` are those of the user, as ``connectionStatus``
+    lists them."""
     granted = granted_actions(privileges, database, intent.table)
     needed = _actions(intent)
     if "anyAction" not in granted and (missing := sorted(needed - granted)):
@@ -127,7 +130,8 @@ def check_privileges(intent: Intent, database: str, privileges: Iterable[Documen
 
 
 def _actions(intent: Intent) -> set[str]:
-    """A workload that does not name its operations may need fewer than all."""
+    """The privileges that a job needs on its table. A workload that does not name its operations may need fewer than
+    all."""
     actions = set()
     if not intent.operations.issuperset(_ACTIONS):
         actions = {action for name in intent.operations for action in _ACTIONS.get(name, ())}

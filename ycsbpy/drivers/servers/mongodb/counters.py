@@ -35,8 +35,9 @@ _COUNTERS: Table = {
 
 
 async def read_mongodb(ask: Ask, address: str, concern: Document, database: str, layout: str) -> Reading:
-    """``concern`` is the write concern of our writes, which go to a table in ``database`` with this layout."""
-    hello, status = await ask({"isMaster": 1}), _flat(await ask({"serverStatus": 1}))
+    """Read the server's settings and counters. ``concern`` is the write concern of our writes, which go to a table in
+    ``database`` with this layout."""
+    hello, status = await ask({"isMaster": 1}), _with_dotted_names(await ask({"serverStatus": 1}))
     cache = {"WiredTiger's cache": size_text(status.get("wiredTiger.cache.maximum bytes configured"))}
     setup = replace(await write_setup(ask, hello, concern, database), settings=chosen(cache, cache), layout=layout)
     if status.get("storageEngine.persistent") is False:
@@ -54,11 +55,11 @@ async def read_mongodb(ask: Ask, address: str, concern: Document, database: str,
     return Reading({address: sample}, setup, gap, requests_per_record={"INSERT": 2}, cache_setting=_CACHE)
 
 
-def _flat(document: Mapping[str, object], prefix: str = "") -> Document:
+def _with_dotted_names(document: Mapping[str, object], prefix: str = "") -> Document:
     flat: Document = {}
     for name, value in document.items():
         if isinstance(value, Mapping):
-            flat |= _flat(value, f"{prefix}{name}.")
+            flat |= _with_dotted_names(value, f"{prefix}{name}.")
         else:
             flat[prefix + name] = value
     return flat

@@ -44,7 +44,8 @@ class Home(NamedTuple):
 
 
 class Databases:
-    """Raises ``PropertyError``. If it ``must_search``, ``search_admin`` must be called before ``home_of``."""
+    """Knows the database of each table. Raises ``PropertyError``. If it ``must_search``, ``search_admin`` must be
+    called before ``home_of``."""
 
     def __init__(self, config: Config, client: AsyncMongoClient[Document]) -> None:
         try:

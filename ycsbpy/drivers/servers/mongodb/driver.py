@@ -87,7 +87,7 @@ class MongoDriver(Driver):
             self.databases.usual.as_workload.get_collection(self._table)
         except InvalidName as error:
             raise config.error("table", one_line(error)) from None
-        if _name(b"", [f"{config.text('fieldnameprefix')}0"]) is None:
+        if _record_id(b"", [f"{config.text('fieldnameprefix')}0"]) is None:
             raise config.error("fieldnameprefix", "must not contain a dot or begin with $, which MongoDB interprets")
         self._sessions = Pool(self.connector)
         self._calls = Calls(config.number("mongodb.timeout"), refusal)
@@ -158,7 +158,8 @@ class MongoDriver(Driver):
         return await self._calls.ask(self._sessions, self._read_command, self._table, command)
 
     async def _ask_if_known(self, command: Document) -> Document:
-        """Other makers' servers lack some commands. The checks do without them."""
+        """The answer to a command; empty if the server refuses it. Other makers' servers lack some commands, and the
+        checks do without them."""
         try:
             return await self._ask(command)
         except ClusterError as error:
@@ -196,7 +197,7 @@ class MongoDriver(Driver):
         return self._catalog
 
     async def read(self, table: str, key: bytes, fields: Sequence[str] | None) -> Result:
-        if (name := _name(key)) is None:
+        if (name := _record_id(key)) is None:
             return _BAD_NAME
         command = {"find": table, "filter": {"_id": name}, "limit": 1, "singleBatch": True}
         if concern := self._source(table).read_concern.document:
@@ -210,7 +211,7 @@ class MongoDriver(Driver):
         return self._fields.result(fields_of(documents[0]), fields) if documents else MISSING
 
     async def scan(self, table: str, start_key: bytes, count: int, fields: Sequence[str] | None) -> Result:
-        if (name := _name(start_key)) is None:
+        if (name := _record_id(start_key)) is None:
             return _BAD_NAME
         if count <= 0:  # MongoDB would take it for no limit
             return Result(Outcome.OK, rows=[])
@@ -225,18 +226,24 @@ class MongoDriver(Driver):
         return Result(Outcome.OK, rows=rows, keys=[document["_id"].encode() for document in documents])
 
     async def insert(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
-        return _BAD_NAME if (name := _name(key, values)) is None else (await self._insert(table, {name: values}))[name]
+        if (name := _record_id(key, values)) is None:
+            return _BAD_NAME
+        return (await self._insert(table, {name: values}))[name]
 
     async def update(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
-        return _BAD_NAME if (name := _name(key, values)) is None else (await self._update(table, {name: values}))[name]
+        if (name := _record_id(key, values)) is None:
+            return _BAD_NAME
+        return (await self._update(table, {name: values}))[name]
 
     async def delete(self, table: str, key: bytes) -> Result:
-        return _BAD_NAME if (name := _name(key)) is None else (await self._delete(table, {name: {}}))[name]
+        if (name := _record_id(key)) is None:
+            return _BAD_NAME
+        return (await self._delete(table, {name: {}}))[name]
 
     async def batch_read(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
         if len(rows) == 1:
             return [await self.read(table, rows[0].key, rows[0].fields)]
-        names = [_name(row.key) for row in rows]
+        names = [_record_id(row.key) for row in rows]
         wanted = None
         if all(row.fields for row in rows):
             wanted = list(dict.fromkeys(field for row in rows for field in row.fields or ()))
@@ -266,7 +273,8 @@ class MongoDriver(Driver):
         existing = [name for name, result in results.items() if result.error == "duplicate_key"]
         if existing:
             statements = {name: {"q": {"_id": name}, "u": rows[name], "upsert": True} for name in existing}
-            results |= (await self._write("update", table, statements))[0]
+            of_replacements, _ = await self._write("update", table, statements)
+            results |= of_replacements
         return results
 
     async def _update(self, table: str, rows: Mapping[str, Row]) -> dict[str, Result]:
@@ -338,18 +346,18 @@ async def _batch(
     merges: bool = False,
 ) -> list[Result]:
     """Write each key once, because the statements of a command have no order."""
-    names, changes = [_name(row.key, row.values or ()) for row in rows], dict[str, "Row"]()
+    names, changes = [_record_id(row.key, row.values or ()) for row in rows], dict[str, "Row"]()
     for name, row in zip(names, rows, strict=True):
         if name is not None:
             earlier = changes.get(name, {}) if merges else {}
             changes[name] = {**earlier, **(row.values or {})}
     results: dict[str, Result] = {}
-    for part in _parts(changes):
+    for part in _split_batch(changes):
         results |= await write(table, part)
     return [_BAD_NAME if name is None else results[name] for name in names]
 
 
-def _parts(rows: Mapping[str, Row]) -> Iterator[dict[str, Row]]:
+def _split_batch(rows: Mapping[str, Row]) -> Iterator[dict[str, Row]]:
     """Divide a batch that is too large for one command."""
     part, size = dict[str, "Row"](), 0
     for name, row in rows.items():
@@ -367,7 +375,7 @@ def _option(name: str, value: Document) -> Document:
     return {name: value} if value else {}
 
 
-def _name(key: bytes, fields: Iterable[str] = ()) -> str | None:
+def _record_id(key: bytes, fields: Iterable[str] = ()) -> str | None:
     """The ``_id`` of a record; ``None`` if MongoDB cannot store its key, or would interpret the name of a field."""
     if not all(map(is_plain_name, fields)):
         return None

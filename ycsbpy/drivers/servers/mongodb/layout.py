@@ -76,7 +76,8 @@ async def read_layout(ask: Ask, database: str, table: str) -> Layout:
 
 
 async def _placement(ask: Ask, database: str, table: str) -> str:
-    """The role ``readWrite`` may ask whether a collection is sharded, but not by which key."""
+    """Say on which shards a collection is. The role ``readWrite`` may ask whether a collection is sharded, but not by
+    which key."""
     statistics = await ask(database, {"collStats": table})
     entries = documents_of(await ask("config", {"find": "collections", "filter": {"_id": f"{database}.{table}"}}))
     entry = entries[0] if entries else {}

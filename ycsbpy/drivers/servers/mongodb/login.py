@@ -28,7 +28,7 @@ _HEAD = struct.Struct("<iiiiIB")
 
 
 class User(NamedTuple):
-    """An empty ``mechanism`` means the best one that the user has."""
+    """Who logs in, and how. An empty ``mechanism`` means the best one that the user has."""
 
     name: str
     password: str
@@ -48,7 +48,8 @@ async def greet(wire: Wire, user: User | None, application: str) -> Document:
 
 
 async def log_in(wire: Wire, user: User, hello: Document) -> None:
-    """PyMongo has logged in with this user. So if the server refuses it here, the phase can still run in Python."""
+    """Log in with SCRAM. PyMongo has logged in with this user. So if the server refuses it here, the phase can still
+    run in Python."""
     try:
         from scramp import ScramClient, ScramException
     except ImportError:

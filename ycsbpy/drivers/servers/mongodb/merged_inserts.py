@@ -35,7 +35,8 @@ class MergedInsert:
 
 
 class MergedInserts:
-    """The documents are encoded at once, because the scenario may change them after its call."""
+    """The inserts that wait to be sent together. The documents are encoded at once, because the scenario may change
+    them after its call."""
 
     def __init__(self, codec: CodecOptions[Any]) -> None:
         self._codec = codec

@@ -83,6 +83,8 @@ _NOT_UNDERSTOOD = {
 
 
 class Command(NamedTuple):
+    """A scenario's command, after its checks."""
+
     name: str
     document: Document
     """A copy without ``$db``, which may be changed."""
@@ -103,9 +105,9 @@ class Command(NamedTuple):
     def changes_many(self) -> bool:
         """Whether an error can come after it has changed some documents, which the server then does not count."""
         if self.name == "update":
-            return any(statement.get("multi") for statement in _parts(self.document, "updates"))
+            return any(statement.get("multi") for statement in _documents_in(self.document, "updates"))
         if self.name == "delete":
-            return any(not statement.get("limit") for statement in _parts(self.document, "deletes"))
+            return any(not statement.get("limit") for statement in _documents_in(self.document, "deletes"))
         return self.name == "aggregate" or self.effect is Effect.UNKNOWN
 
     @property
@@ -113,9 +115,9 @@ class Command(NamedTuple):
         """Its name in a report, such as ``find account by _id``. It has none of the values."""
         document, subject = self.document, self.document[self.name]
         text = f"{self.name} {subject}" if isinstance(subject, str) else self.name
-        if stages := [str(name) for stage in _parts(document, "pipeline") for name in stage]:
+        if stages := [str(name) for stage in _documents_in(document, "pipeline") for name in stage]:
             return f"{text}: {', '.join(stages)}"
-        statements = _parts(document, "updates") or _parts(document, "deletes")
+        statements = _documents_in(document, "updates") or _documents_in(document, "deletes")
         condition = statements[0].get("q") if statements else document.get("filter") or document.get("query")
         return f"{text} by {', '.join(map(str, condition))}" if condition and isinstance(condition, Mapping) else text
 
@@ -139,7 +141,7 @@ def command_of(words: Sequence[object]) -> Command:
     if name == "aggregate":
         if not document.get("explain"):
             document.setdefault("cursor", {})
-        stages = {key for stage in _parts(document, "pipeline") for key in stage}
+        stages = {key for stage in _documents_in(document, "pipeline") for key in stage}
         if "$changeStream" in stages:
             raise UsageError("db.command cannot send $changeStream: its cursor would never end")
         if stages & {"$out", "$merge"}:
@@ -147,7 +149,7 @@ def command_of(words: Sequence[object]) -> Command:
     return Command(name, document, database, effect)
 
 
-def _parts(document: Document, field: str) -> list[Mapping[str, Any]]:
+def _documents_in(document: Document, field: str) -> list[Mapping[str, Any]]:
     """The documents in a list. The server judges whatever else the user has written there."""
     parts = document.get(field)
     return [part for part in parts if isinstance(part, Mapping)] if isinstance(parts, list | tuple) else []
@@ -166,7 +168,8 @@ def error_of(command: Command, error: Mapping[str, Any], *, in_transaction: bool
 
 
 def error_in_answer(command: Command, answer: Document, *, in_transaction: bool) -> StatementError | None:
-    """MongoDB answers ``ok: 1`` also if single statements have failed, or if too few members have the write."""
+    """The exception for a failure inside an answer, if it has one. MongoDB answers ``ok: 1`` also if single statements
+    have failed, or if too few members have the write."""
     if errors := answer.get("writeErrors"):
         error = error_of(command, errors[0], in_transaction=in_transaction)
         others = (error_of(command, other, in_transaction=False) for other in errors[1:])

@@ -110,7 +110,7 @@ class MongoSessions(Sessions):
 
 
 class _MongoSession(Session):
-    """Each command commits by itself."""
+    """Sends the commands of one operation. Each command commits by itself."""
 
     is_transaction = False
     _has_committed = False
@@ -155,7 +155,8 @@ class _MongoSession(Session):
         return self._send(command)
 
     async def _insert_missing(self, command: Command, ids: list[object]) -> Document:
-        """A continued load repeats some records, and meets their documents. In a transaction, that would be fatal."""
+        """Insert those documents that do not exist yet. A continued load repeats some records, and meets their
+        documents. In a transaction, that would be fatal."""
         if not self.is_transaction:
             try:
                 return await self._send(command)
@@ -179,7 +180,8 @@ class _MongoSession(Session):
         return answer
 
     async def _send_and_count(self, command: Command, if_lost: Outcome, work: Callable[..., Awaitable[Any]]) -> Any:
-        """``work`` returns a ``StatementError`` instead of raising it, because its connection stays usable."""
+        """Run ``work`` on a connection, and add its time to the command's counts. ``work`` returns a ``StatementError``
+        instead of raising it, because its connection stays usable."""
         counts, began_ns, has_failed = self._sessions.statements.counts_of(command.text), monotonic_ns(), True
         try:
             answer = await self._sessions.calls.run(self._connections, if_lost, work, command, counts)
@@ -258,7 +260,7 @@ class _MongoSession(Session):
 
 
 class _MongoTransaction(_MongoSession):
-    """It begins with its first command."""
+    """Sends commands in one of MongoDB's transactions, which begins with the first of them."""
 
     is_transaction = True
     has_ended = False

@@ -144,7 +144,8 @@ class _Heartbeats(ServerHeartbeatListener):
 
 
 class MongoConnector(Connector[AsyncClientSession]):
-    """Raises ``PropertyError``. The client connects at its first call."""
+    """Owns PyMongo's client, and makes its sessions. Raises ``PropertyError``. The client connects at its first
+    call."""
 
     def __init__(self, config: Config) -> None:
         url = config.text(_URL)
@@ -221,7 +222,7 @@ def url_login(config: Config) -> str:
 
 
 def _check_options(config: Config) -> None:
-    """PyMongo's own message does not name the option."""
+    """Refuse an option of the URL that PyMongo does not take. PyMongo's own message does not name the option."""
     for option in _written_options(config):
         try:
             split_options(option)

@@ -41,7 +41,7 @@ _LESS_SECURE = ("tlsinsecure", "tlsallowinvalidcertificates", "tlsallowinvalidho
 
 
 def unused_settings(config: Config, connector: MongoConnector) -> list[str]:
-    """One warning for each."""
+    """A warning for each option and property that has no effect."""
     return [*_of_connections(config), *_of_login(config), *_of_tls(config, connector)]
 
 

@@ -35,7 +35,9 @@ def is_router(hello: Document) -> bool:
 async def write_setup(ask: Ask, hello: Document, concern: Document, database: str) -> Setup:
     """What a write with this write concern waits for. What the server does not tell stays unknown."""
     if "setName" not in hello and not is_router(hello):
-        return Setup(_single_server_syncs(hello, concern), 1, 1, _settings({"w": 1, **concern}))
+        return Setup(
+            _single_server_syncs(hello, concern), copies=1, replicas=1, write_settings=_settings({"w": 1, **concern})
+        )
     if database in _OWN_DATABASES:
         return Setup()
     if "w" not in concern:
@@ -55,14 +57,16 @@ async def write_setup(ask: Ask, hello: Document, concern: Document, database: st
 
 
 def _syncs_as_asked(concern: Document) -> bool | None:
-    """Whether ``fsync`` makes a write wait depends on the version."""
+    """Whether the write concern itself asks for a sync. For ``fsync`` this is unknown, because it depends on the
+    version."""
     if concern.get("j"):
         return True
     return None if concern.get("fsync") else False
 
 
 def _single_server_syncs(hello: Document, concern: Document) -> bool | None:
-    """Since 8.0, ``w=majority`` leaves the wait for the sync to the replication, which a single server lacks."""
+    """Whether a write to a server outside a replica set waits for a sync. Since 8.0, ``w=majority`` leaves the wait for
+    the sync to the replication, which a single server lacks."""
     if concern.get("w") != "majority":
         return _syncs_as_asked(concern)
     version = hello.get("maxWireVersion", 0)
@@ -72,7 +76,8 @@ def _single_server_syncs(hello: Document, concern: Document) -> bool | None:
 
 
 def _with_majority(setup: Setup, concern: Document, config: Document) -> Setup:
-    """If the replica set wants a majority to sync, ``journal=false`` changes nothing."""
+    """Complete the setup for ``w=majority``. If the replica set wants a majority to sync, ``journal=false`` changes
+    nothing."""
     if not config:
         return replace(setup, syncs=concern.get("j") or None)
     voters = [member for member in config["members"] if member.get("votes", 1)]

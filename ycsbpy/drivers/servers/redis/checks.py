@@ -39,7 +39,8 @@ _JSON_OF_FIELD = 10
 
 
 async def check_intent(router: Router, intent: Intent, info: Mapping[str, str]) -> None:
-    """``info`` is the server's ``INFO``. Raises ``NotSupportedError``."""
+    """Refuse a job that cannot work on this server, and warn about a doubtful one. ``info`` is the server's ``INFO``.
+    Raises ``NotSupportedError``."""
     config = intent.config
     if not intent.is_scenario:  # whose commands and keys are not known
         await _check_records(router, intent)
@@ -61,21 +62,22 @@ async def check_intent(router: Router, intent: Intent, info: Mapping[str, str]) 
 async def _check_records(router: Router, intent: Intent) -> None:
     keyprefix = intent.config.text("keyprefix")
     await _check_size(router, intent)
-    for command in _commands(intent):
+    for command in _needed_commands(intent):
         await _check_allowed(router, command, intent.table, keyprefix)
     if intent.drops:
         await check_can_drop(router, intent.table, keyprefix)
 
 
 async def check_can_drop(router: Router, table: str, keyprefix: str) -> None:
-    """Raises ``NotSupportedError``."""
+    """Refuse a drop if the keys cannot be listed or deleted. Raises ``NotSupportedError``."""
     await check_can_list(router)
     await _check_allowed(router, "DEL", table, keyprefix)
 
 
 async def check_can_list(router: Router) -> None:
-    """Raises ``NotSupportedError`` without ``SCAN``, and ``ClusterError`` if the server fails. twemproxy closes the
-    connection for a command that it does not know; a server that is going down would not do so twice."""
+    """Check that the server lists its keys. Raises ``NotSupportedError`` without ``SCAN``, and ``ClusterError`` if the
+    server fails. twemproxy closes the connection for a command that it does not know; a server that is going down would
+    not do so twice."""
     master = router.masters()[0]
     for _ in range(2):
         try:
@@ -96,7 +98,7 @@ async def check_can_list(router: Router) -> None:
     )
 
 
-def _commands(intent: Intent) -> list[str]:
+def _needed_commands(intent: Intent) -> list[str]:
     config, operations = intent.config, intent.operations
     is_hash = config.text("redis.datatype") == "hash"
     commands = []
@@ -129,7 +131,7 @@ async def _check_allowed(router: Router, command: str, table: str, keyprefix: st
 
 
 async def _check_size(router: Router, intent: Intent) -> None:
-    """A longer value makes Redis close the connection."""
+    """Refuse values that are longer than the server takes. A longer value makes Redis close the connection."""
     config, record = intent.config, intent.largest_record
     count = config.integer("fieldcount")
     size = -(-record // count)

@@ -31,8 +31,8 @@ def check_login(command: bytes, reply: object) -> None:
 
 
 class Connection(asyncio.Protocol):
-    """The commands of one pass of the event loop are sent together. An error of the server is a reply like any other:
-    a ``ReplyError``."""
+    """Sends commands to one server, and gives each caller its reply. The commands of one pass of the event loop are
+    sent together. An error of the server is a reply like any other: a ``ReplyError``."""
 
     def __init__(self) -> None:
         self.is_open = True

@@ -40,6 +40,13 @@ class _Syncs(NamedTuple):
     gap: str = ""
 
 
+class _Answers(NamedTuple):
+    """What one master has answered to ``INFO`` and ``CONFIG GET``. Both are empty if it has not answered."""
+
+    info: Mapping[str, str]
+    settings: Mapping[str, str]
+
+
 async def info_of(router: Router, server: Server, *sections: str) -> dict[str, str]:
     """The fields of ``INFO``; none if the server fails, or if a proxy or an ACL refuses it."""
     try:
@@ -64,30 +71,30 @@ async def read_redis(router: Router, *, has_info: bool, has_hashes: bool, is_sce
     if gap:  # the settings of the other masters say nothing about this one
         return Reading(samples, gap=gap, requests_per_record=requests)
     syncs = _syncs_of_all([_syncs(*answer) for answer in answers])
-    first_info, _ = answers[0]
     setup = Setup(
         syncs.waits,
         copies=1,  # Redis waits for replicas only after WAIT, which we do not send; min-replicas-to-write only refuses
         write_settings=syncs.settings,
         settings=_merge_settings(_other_settings(*answer) for answer in answers),
-        layout=_layout(router, first_info, has_hashes=has_hashes, is_scenario=is_scenario),
+        layout=_layout(router, answers[0].info, has_hashes=has_hashes, is_scenario=is_scenario),
     )
     return Reading(samples, setup, syncs.gap, requests_per_record=requests)
 
 
-async def _read_in_time(router: Router, server: Server) -> tuple[dict[str, str], dict[str, str]]:
-    """A master that hangs must not use up the time in which the others can be read."""
+async def _read_in_time(router: Router, server: Server) -> _Answers:
+    """Read a master, within a time limit if there are several. A master that hangs must not use up the time in which
+    the others can be read."""
     try:
         async with asyncio.timeout(_ONE_OF_SEVERAL_S if len(router.masters()) > 1 else None):
             return await _read_one(router, server)
     except TimeoutError:
-        return {}, {}
+        return _Answers({}, {})
 
 
-async def _read_one(router: Router, server: Server) -> tuple[dict[str, str], dict[str, str]]:
+async def _read_one(router: Router, server: Server) -> _Answers:
     info, settings = await info_of(router, server, "all"), {}
     if not info:
-        return {}, {}
+        return _Answers({}, {})
     info |= await info_of(router, server, "debug")
     for name in ("appendfsync", _PAUSES_SYNCS, "io-threads", "save"):  # before Redis 7, it takes only one
         try:
@@ -96,7 +103,7 @@ async def _read_one(router: Router, server: Server) -> tuple[dict[str, str], dic
             break
         if answer:
             settings[name] = answer[1].decode(errors="replace")
-    return info, settings
+    return _Answers(info, settings)
 
 
 def _counters(info: Mapping[str, str]) -> dict[str, float]:

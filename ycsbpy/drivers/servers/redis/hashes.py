@@ -66,8 +66,8 @@ class Hashes(Layout):
     async def insert(self, writes: Sequence[Write]) -> list[Result]:
         if not all(values for _, values in writes):
             return [(await self.insert([(key, values)]))[0] if values else _NO_FIELDS for key, values in writes]
-        last = {key: place for place, (key, _) in enumerate(writes)}
-        asked = [key for key, place in last.items() if self._expects_old or not self._is_whole(writes[place][1])]
+        last, last_values = {key: place for place, (key, _) in enumerate(writes)}, dict(writes)
+        asked = [key for key, values in last_values.items() if self._expects_old or not self._is_whole(values)]
         commands = [*map(_hset, writes), *((key, packed((b"HKEYS", key))) for key in asked)]
         replies = await self._router.send_all(WRITES, commands)
         stored_names = dict(zip(asked, replies[len(writes) :], strict=True))
@@ -75,7 +75,7 @@ class Hashes(Layout):
         for key, place in last.items():
             if results[place] is not DONE:
                 continue
-            values, names = writes[place][1], stored_names.get(key)
+            values, names = last_values[key], stored_names.get(key)
             is_old = replies[place] < len(values) or (isinstance(names, list) and len(names) > len(values))
             self._doubted_until.pop(key, None)
             self._expects_old = is_old or not self._is_whole(values)
@@ -87,19 +87,19 @@ class Hashes(Layout):
         if names is None:
             names = await self._router.send(READS, key, packed((b"HKEYS", key)))
         if type(names) is Result:
-            return _half_done(names)
+            return _as_unknown(names)
         if others := [name for name in names if name.decode(errors="replace") not in values]:
             (reply,) = await self._write([(key, packed((b"HDEL", key, *others)))])
             if type(reply) is Result:
-                return _half_done(reply)
+                return _as_unknown(reply)
         return DONE
 
     async def update(self, writes: Sequence[Write]) -> list[Result]:
         ended: dict[bytes, Result] = {}
         if self._careful_updates > 0:
             self._careful_updates -= len(writes)
-            ended = await self._absent(list({key: None for key, _ in writes}))
-        sent = [write for write in writes if write[0] not in ended]
+            ended = await self._find_absent(list({key: None for key, _ in writes}))
+        sent = [(key, values) for key, values in writes if key not in ended]
         replies = await self._write(list(map(_hset, sent)))
         if not ended and not any(replies):
             return [DONE] * len(writes)
@@ -114,8 +114,9 @@ class Hashes(Layout):
         return list(map(count_or_failure, await self._router.send_all(WRITES, commands)))
 
     async def _undo_if_missing(self, added: dict[bytes, dict[str, bytes]]) -> dict[bytes, Result]:
-        """Each client deletes only the fields that it has added, so the last one leaves nothing. If the record is still
-        there, they are written again. Returns the results for the keys whose updates have not succeeded."""
+        """Undo the updates that may have created a record. Each client deletes only the fields that it has added, so
+        the last one leaves nothing. If the record is still there, they are written again. Returns the results for the
+        keys whose updates have not succeeded."""
         ended: dict[bytes, Result] = {}
         for _ in range(_MOST_UNDOS):
             self._careful_updates = _CAREFUL_UPDATES
@@ -125,9 +126,9 @@ class Hashes(Layout):
             commands = [(key, packed((b"HDEL", key, *values))) for key, values in added.items()]
             for key, reply in zip(added, await self._write(commands), strict=True):
                 if type(reply) is Result:
-                    ended[key] = _half_done(reply)
-            ended |= await self._absent([key for key in added if key not in ended])
-            again = [write for write in added.items() if write[0] not in ended]
+                    ended[key] = _as_unknown(reply)
+            ended |= await self._find_absent([key for key in added if key not in ended])
+            again = [(key, values) for key, values in added.items() if key not in ended]
             replies = await self._write(list(map(_hset, again)))
             ended |= {key: reply for (key, _), reply in zip(again, replies, strict=True) if type(reply) is Result}
             added = _added_fields(again, replies)
@@ -135,7 +136,7 @@ class Hashes(Layout):
                 break
         return ended
 
-    async def _absent(self, keys: Sequence[bytes]) -> dict[bytes, Result]:
+    async def _find_absent(self, keys: Sequence[bytes]) -> dict[bytes, Result]:
         """The results for the keys that are not known to exist. A record that is not whole, or was just missing, may
         consist of updates that other clients are about to undo. If a part stays, the table has such records, and nobody
         waits again."""
@@ -181,5 +182,5 @@ def _added_fields(writes: Sequence[Write], replies: Sequence[Any]) -> dict[bytes
     return added
 
 
-def _half_done(failure: Result) -> Result:
+def _as_unknown(failure: Result) -> Result:
     return failure._replace(outcome=Outcome.UNKNOWN)

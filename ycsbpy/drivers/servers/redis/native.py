@@ -67,8 +67,9 @@ class RedisPath(ServerPath):
         )
 
     def _batch_obstacle(self, rows: Sequence[Operation]) -> str:
-        """The codecs keep the updates of one key in their order only if these look like those of a built-in workload:
-        all have the same fields, or each has one field of several."""
+        """Why the engine cannot send a batch; empty if it can. The codecs keep the updates of one key in their order
+        only if these look like those of a built-in workload: all have the same fields, or each has one field of
+        several."""
         if rows[0].kind not in (OpKind.UPDATE, OpKind.READ_MODIFY_WRITE):
             return ""
         first_fields: dict[bytes, list[str]] = {}
@@ -102,7 +103,8 @@ class RedisPath(ServerPath):
         if topic == "settings":
             flags = (self._is_hash, settings.pool_size == 0, settings.is_cluster)
             return [record_key(self.table, b""), *map(int, flags), settings.redirects, *self._ranges]
-        address = named_address(words[1].decode(errors="replace"), self._addresses[int(words[0])])
+        redirecting_pool, node = words
+        address = named_address(node.decode(errors="replace"), self._addresses[int(redirecting_pool)])
         if address is None:
             return []
         with self._lock:
@@ -128,7 +130,7 @@ class RedisPath(ServerPath):
         self.connections.resize(self.pool_sizes(self.connections.clients, self.connections.threads))
 
     def _take_slots(self) -> bool:
-        """Returns whether the router's have changed."""
+        """Copy the router's ranges of slots, and return whether they have changed."""
         with self._lock:
             ranges = [(first, end, self._pool_of(address)) for first, end, address in self._router.ranges()]
             words = [number for each in ranges for number in each]
@@ -152,12 +154,12 @@ async def log_in(wire: Wire, connector: RedisConnector) -> None:
             await wire.start_tls(connector.tls, host)
         for command in connector.login():
             await wire.send(command)
-            check_login(command, await _status(wire))
+            check_login(command, await _read_status(wire))
     except (OSError, ReplyError) as error:
         raise ClusterError(f"cannot connect to {connector.place}: {connector.why_not(error)}") from None
 
 
-async def _status(wire: Wire) -> bytes | ReplyError:
+async def _read_status(wire: Wire) -> bytes | ReplyError:
     line = b""
     while not line.endswith(b"\r\n"):
         line += await wire.receive(1)

@@ -63,6 +63,8 @@ _CHANGE_THE_CONNECTION = {
 
 @dataclass(frozen=True, slots=True)
 class CommandInfo:
+    """What is known about one command of Redis, whatever its arguments are."""
+
     name: str
     """In capitals, and with its subcommand, such as ``SCRIPT LOAD``."""
     only_reads: bool = False
@@ -125,7 +127,8 @@ class CommandTable:
         self.was_read = True
 
     def find(self, words: Words) -> CommandInfo:
-        """Raises ``UsageError`` for a command that would harm the connection, which all clients share."""
+        """Look up a command. Raises ``UsageError`` for a command that would harm the connection, which all clients
+        share."""
         name = _name(words[0])
         if " " in name:
             raise UsageError('pass each word of a command as an argument of its own, as in db.command("GET", key)')
@@ -139,18 +142,18 @@ class CommandTable:
 
     def _add(self, entries: Sequence[Any]) -> None:
         for name, _arity, flags, key_place, *further in entries:
-            details = further[3:]  # since Redis 7: tips, specifications of keys, subcommands
+            _tips, key_specifications, subcommands, *_ = further[3:] or (None, None, None)  # since Redis 7
             info = CommandInfo(_name(name).replace("|", " "), b"readonly" in flags, b"blocking" in flags, key_place)
             if info.name in _CHANGE_NOTHING:
                 info = replace(info, only_reads=True)
             if info.is_script:
                 info = replace(info, key_place=3, key_count_place=2)
-            elif details and details[1] and not key_place:
-                info = _with_movable_key(info, _as_dict(details[1][0]))
+            elif key_specifications and not key_place:
+                info = _with_movable_key(info, _as_dict(key_specifications[0]))
             self._infos[info.name] = info
-            if details and details[2]:
+            if subcommands:
                 self._with_subcommands.add(info.name)
-                self._add(details[2])
+                self._add(subcommands)
 
 
 def check_call(arguments: Words) -> None:
@@ -214,7 +217,8 @@ def _name(word: object) -> str:
 
 
 def _guess_info(name: str) -> CommandInfo:
-    """If the guess of the key is wrong, the cluster redirects the command."""
+    """Describe a command that the server has not listed. If the guess of the key is wrong, the cluster redirects the
+    command."""
     if name in _SCRIPTS:
         return CommandInfo(name, only_reads=name.endswith("_RO"), key_place=3, key_count_place=2)
     if name in _CHANGE_NOTHING:

@@ -143,13 +143,13 @@ class RedisSettings:
         if len(addresses) > 1 and not is_cluster:
             raise config.error("redis.addr", "has several addresses, which needs redis.mode=cluster")
         return cls(
-            addresses,
-            is_cluster,
-            config.integer("redis.db"),
-            config.text("redis.username"),
-            config.text("redis.password"),
-            tls,
-            None if config.value("redis.pool_size") is None else config.integer("redis.pool_size"),
+            addresses=addresses,
+            is_cluster=is_cluster,
+            db=config.integer("redis.db"),
+            username=config.text("redis.username"),
+            password=config.text("redis.password"),
+            tls=tls,
+            pool_size=None if config.value("redis.pool_size") is None else config.integer("redis.pool_size"),
             redirects=max(0, config.integer("redis.max_redirects") or 3),
             dial_seconds=go_seconds(config, "redis.dial_timeout"),
             call_seconds=max(go_seconds(config, name) for name in _LIMITS),

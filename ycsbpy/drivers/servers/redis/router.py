@@ -62,7 +62,8 @@ def named_address(text: str, by: Address) -> Address | None:
     node = _NODE.fullmatch(text)
     if node is None or int(node["port"]) >= 2**16:
         return None
-    return node["host"] or by[0], int(node["port"])
+    own_host, _ = by
+    return node["host"] or own_host, int(node["port"])
 
 
 def refusal(error: Exception) -> Result | None:
@@ -82,7 +83,8 @@ class Redirect(NamedTuple):
 
 
 class Router:
-    """``send`` and ``send_all`` return a reply of the server, or the ``Result`` of a failure."""
+    """Knows the master of each slot, and keeps the connections to all servers. ``send`` and ``send_all`` return a reply
+    of the server, or the ``Result`` of a failure."""
 
     def __init__(self, settings: RedisSettings, renewals: Renewals) -> None:
         self.renewals = renewals
@@ -207,10 +209,12 @@ class Router:
 
     def _named_by(self, server: Server, host: str, port: int) -> Server:
         """A node that another one names. One without a host is on the same machine."""
-        return self._server((host or _address_of(server)[0], port))
+        own_host, _ = _address_of(server)
+        return self._server((host or own_host, port))
 
     async def _follow_redirects(self, if_lost: Outcome, command: Command, server: Server, reply: Any) -> Any:
-        """A node that redirects a command has not executed it, so it can be sent again."""
+        """Send a command on to the node that a reply names. A node that redirects a command has not executed it, so it
+        can be sent again."""
         _, data = command
         for _ in range(self._settings.redirects if self._settings.is_cluster else 0):
             if (redirect := self.redirect(server, reply)) is None:

@@ -73,6 +73,8 @@ class _Part:
 
 
 class RedisSessions(Sessions):
+    """What the operations of a scenario share: the connections, and what is known about their commands."""
+
     def __init__(self, settings: RedisSettings, router: Router) -> None:
         self.router, self.table = router, CommandTable()
         self.is_cluster, self.redirects = settings.is_cluster, settings.redirects
@@ -141,13 +143,16 @@ class RedisSessions(Sessions):
 
 
 class RedisSession(Session):
+    """Sends the commands of one operation."""
+
     def __init__(self, sessions: RedisSessions, lane: Lane, *, is_its_own: bool) -> None:
         self._sessions, self._lane, self._has_own_lane = sessions, lane, is_its_own
         self._writes = 0
         """The commands that may have written something."""
 
     async def command(self, words: Words) -> Any:
-        """One command that succeeds on an open connection is the usual call, so this does all of it."""
+        """Send a command or a pipeline, and return the reply. One command that succeeds on an open connection is the
+        usual call, so this does all of it."""
         sessions = self._sessions
         command = sessions.known.get(words[0]) if words and type(words[0]) in (str, bytes) else None
         if command is None:
@@ -224,7 +229,7 @@ class RedisSession(Session):
         ]
 
     async def _on_all_masters(self, command: _Command, words: Words) -> Any:
-        """The answer is what a single server would give."""
+        """Send a command to each master of a cluster. The answer is what a single server would give."""
         masters, name = self._sessions.router.masters(), command.info.name
         if name == "SCAN":
             return await self._scan(command, words, masters)
@@ -234,7 +239,8 @@ class RedisSession(Session):
         return [key for keys in replies for key in keys] if name == "KEYS" else replies[0]
 
     async def _scan(self, command: _Command, words: Words, masters: Sequence[Server]) -> Any:
-        """The user's cursor holds the number of a master, and that master's own cursor."""
+        """Let ``SCAN`` visit all masters of a cluster in turn. The user's cursor holds the number of a master, and that
+        master's own cursor."""
         if len(words) < 2 or not command_word(words[1]).isdigit():
             raise UsageError("SCAN needs a cursor: 0, or the one of its last answer")
         cursor, number = divmod(int(command_word(words[1])), len(masters))
@@ -293,7 +299,8 @@ class RedisSession(Session):
         return [error] * len(part.commands)
 
     async def _follow_redirects(self, part: _Part, replies: list[Any]) -> list[Any]:
-        """A node that redirects a command has not executed it, nor any other of its ``MULTI``."""
+        """Send a part on to the node that its replies name. A node that redirects a command has not executed it, nor
+        any other of its ``MULTI``."""
         sessions = self._sessions
         for _ in range(sessions.redirects if sessions.is_cluster else 0):
             was_skipped = isinstance(replies[-1], Exception) and (len(replies) == 1 or replies[0] == b"OK")
@@ -328,7 +335,7 @@ class RedisSession(Session):
 
 
 def _count(parts: Sequence[_Part], replies: Sequence[Any], ns: int, *, has_failed: bool) -> None:
-    """The commands of a call share its time."""
+    """Count the commands of a call. They share its time."""
     each_reply, share_ns = iter(replies), ns // max(1, len(replies))
     for part in parts:
         writer = None

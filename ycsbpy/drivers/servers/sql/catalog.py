@@ -117,7 +117,7 @@ class SqlCatalog(Catalog):
         await self.choose_insert(table)
 
     async def analyze(self, table: str) -> None:
-        await self._on_whole(self._dialect.analyze, table)
+        await self._command_on_table(self._dialect.analyze, table)
 
     async def drop(self, table: str, selection: Selection) -> Sequence[str]:
         layout = await self.look_at(table)
@@ -127,7 +127,7 @@ class SqlCatalog(Catalog):
             _check_has_records(layout, selection)
         if table in self._why_replaced:
             return await self._drop_for_load(table, selection, self._why_replaced[table])
-        await self._on_whole("DROP TABLE IF EXISTS", table)
+        await self._command_on_table("DROP TABLE IF EXISTS", table)
         selection.dropped_whole()
         return []
 
@@ -137,7 +137,7 @@ class SqlCatalog(Catalog):
         parts = printable(", ".join((*layout.traits, *layout.design.belongings)), 400)
         remarks = []
         if why_replaced:
-            await self._on_whole("DROP TABLE IF EXISTS", table)
+            await self._command_on_table("DROP TABLE IF EXISTS", table)
             selection.dropped_whole()
             if parts:
                 remarks += [f"warning: lost with the table: {parts}", f"it could not stay, because {why_replaced}"]
@@ -145,7 +145,7 @@ class SqlCatalog(Catalog):
             selection.emptied_whole()
             return []
         else:
-            await self._on_whole("TRUNCATE TABLE", table)
+            await self._command_on_table("TRUNCATE TABLE", table)
             selection.emptied_whole()
             if parts:
                 remarks.append(f"it keeps {parts}")
@@ -243,19 +243,20 @@ class SqlCatalog(Catalog):
         return ""
 
     async def _name(self, table: str) -> TableName:
-        """A name keeps its meaning while the driver is open, also if its table is dropped."""
+        """The table that a name means. A name keeps its meaning while the driver is open, also if its table is
+        dropped."""
         if table not in self._names:
-            name = await self._meaning(table)
+            name = await self._resolve_name(table)
             if name != self._statements.layout(table).name:
                 self._statements.use(table, Layout(name))
             self._names[table] = name
         return self._names[table]
 
-    async def _meaning(self, table: str) -> TableName:
+    async def _resolve_name(self, table: str) -> TableName:
         """``a.b`` is the table b in the schema a, unless a table has that very name or there is no such schema."""
         if (parts := schema_and_table(table)) is None:
             return TableName(table)
-        whole, in_schema = TableName(table), TableName(parts[1], schema=parts[0])
+        whole, in_schema = TableName(table), TableName(parts.table, schema=parts.schema)
         if len(table.encode()) > NAME_BYTES:
             return in_schema
         if (await self._layout(whole)).columns:
@@ -289,7 +290,7 @@ class SqlCatalog(Catalog):
         name = await self._name(table)
         return self._dialect.qualified(TableName(NOTES, name.schema)), self._dialect.folded(name.name)
 
-    async def _on_whole(self, words: str, table: str) -> None:
+    async def _command_on_table(self, words: str, table: str) -> None:
         await self.command_on_whole(f"{words} {self._dialect.qualified(await self._name(table))}")
 
     async def command_on_whole(self, sql: str) -> None:
@@ -297,7 +298,7 @@ class SqlCatalog(Catalog):
         await self._calls.ask(self._clients, lambda connection: connection.command(sql), seconds=_WHOLE_TABLE_S)
 
     async def ask(self, work: Callable[[SqlConnection], Awaitable[T]], *expected: str) -> T | Result:
-        """Errors with the ``expected`` names are returned."""
+        """Do some work on the catalog's own connection. Errors with the ``expected`` names are returned."""
 
         async def attempt(connection: SqlConnection) -> T | Result:
             try:

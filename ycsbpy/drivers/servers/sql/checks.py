@@ -32,6 +32,8 @@ _ONLY_READS = ("option_prevents_statement", "mysql_1792", "mysql_1836")
 
 @dataclass(frozen=True, slots=True)
 class Checks:
+    """The checks of one job: ``check_records`` needs no server, and ``perform`` asks it."""
+
     dialect: Dialect
     catalog: SqlCatalog
     statements: Statements
@@ -89,7 +91,7 @@ class Checks:
         table, parts = printable(self.intent.table), schema_and_table(self.intent.table)
         no_schema = ""
         if parts and not layout.name.schema and not layout.exists:
-            no_schema = f"there is no schema {printable(parts[0])} that the user can see"
+            no_schema = f"there is no schema {printable(parts.schema)} that the user can see"
         has_no_records = "INSERT" in operations and not self.intent.config.integer("recordcount")
         if operations - {"INSERT"} and not (self.intent.loads or self.intent.verifies or has_no_records):
             advice = no_schema or "load it first, or name another with --table"
@@ -125,7 +127,8 @@ class Checks:
         """A statement for each right that is needed, with the number of its parameters."""
         statements, table, field = self.statements, self.intent.table, self.statements.fields[:1]
         if operations - {"INSERT"}:
-            yield "SELECT", statements.read(table, None)[0], 1
+            query, _ = statements.read(table, None)
+            yield "SELECT", query, 1
         if "INSERT" in operations:
             yield "INSERT", statements.plain_insert(table, field, 1), 2
         if operations & _UPDATING:

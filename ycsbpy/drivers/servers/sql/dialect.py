@@ -63,8 +63,8 @@ class NotCommittedError(Exception):
 
 
 class SqlConnection(ABC):
-    """Each statement commits by itself, unless it is between ``begin`` and ``end``. ``rows`` and ``change`` confirm
-    that with ``check_committed``."""
+    """One connection of the Python path, whatever its library is. Each statement commits by itself, unless it is
+    between ``begin`` and ``end``. ``rows`` and ``change`` confirm that with ``check_committed``."""
 
     place: str
     """Its server, for messages."""
@@ -114,7 +114,8 @@ class SqlConnection(ABC):
 
 
 class Dialect(Connector[SqlConnection]):
-    """What depends on the server is right after ``identify``."""
+    """One family of SQL servers: it makes their connections, reads their errors, and writes their SQL. What depends on
+    the server is right after ``identify``."""
 
     library: ClassVar[str]
     syntax: ClassVar[Syntax]

@@ -354,7 +354,7 @@ async def _delete(connection: SqlConnection, sql: str, keys: Sequence[bytes]) ->
 
 
 def _record(names: Names, row: Sequence[Any]) -> Row:
-    """A field that was not written is NULL."""
+    """The record in a row of an answer. A field that was not written is NULL."""
     if all(row):
         return dict(zip(names, row))  # noqa: B905  a key may follow, and the keyword costs time
     return {name: value for name, value in zip(names, row, strict=False) if value is not None}

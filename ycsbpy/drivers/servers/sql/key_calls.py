@@ -100,7 +100,8 @@ class KeyCalls(AutoCommit):
         return await self._repeat_after_conflicts(swap)
 
     async def _repeat_after_conflicts(self, call: Callable[[], Awaitable[Answer]]) -> Answer:
-        """Even a single statement can be the victim of a deadlock."""
+        """Repeat a call until it has no conflict, or its time is over. Even a single statement can be the victim of a
+        deadlock."""
         deadline = time.monotonic() + self._seconds
         while True:
             try:
@@ -111,7 +112,8 @@ class KeyCalls(AutoCommit):
 
 
 class _Snapshot(BufferedTransaction):
-    """What both kinds share. The server hears of an SQL transaction only at its first statement."""
+    """The reads of a snapshot, which both kinds of transactions share. The server hears of an SQL transaction only at
+    its first statement."""
 
     def __init__(self, session: SqlSession, table: KeyTable, *, pessimistic: bool) -> None:
         super().__init__(pessimistic=pessimistic)

@@ -52,8 +52,8 @@ class Stored(NamedTuple):
 
 
 class KeyTable:
-    """Each call takes the session or the transaction that sends its statements. Keys are passed in their order, so
-    that two statements lock them in the same one."""
+    """The statements on the table with a scenario's keys and values. Each call takes the session or the transaction
+    that sends its statements. Keys are passed in their order, so that two statements lock them in the same one."""
 
     def __init__(self, dialect: Dialect, catalog: SqlCatalog, name: str) -> None:
         self._dialect, self._catalog, self._name = dialect, catalog, name
@@ -95,7 +95,8 @@ class KeyTable:
         return True
 
     async def _send(self, session: SqlSession, text: str, values: Sequence[object], marks: str = "") -> Rows:
-        """``text`` has the places ``{table}`` and ``{marks}``. Statements that differ in the marks count as one."""
+        """Send one statement. ``text`` has the places ``{table}`` and ``{marks}``. Statements that differ in the marks
+        count as one."""
         if not self._quoted and not await self._exists(session):
             session.sessions.statement(_filled_in(text, "missing", marks))  # refuses a write
             return Rows()
@@ -108,7 +109,7 @@ class KeyTable:
     # -- reads
 
     async def value(self, session: SqlSession, key: bytes) -> bytes | None:
-        """For the most frequent call, which needs no version."""
+        """The value of a key. This is the most frequent call, and needs no version."""
         rows = await self._send(session, "SELECT v FROM {table} WHERE k = $1", (key,))
         return rows[0][0] if rows else None
 
@@ -169,7 +170,8 @@ class KeyTable:
             await self._send(session, text, parameters, _marks_for_rows(len(keys)))
 
     async def _send_for_keys(self, session: SqlSession, text: str, keys: Sequence[bytes]) -> Rows:
-        """The last key is repeated up to a power of two, so that few statements are prepared."""
+        """Send a statement for some keys, in parts if they are many. The last key is repeated up to a power of two, so
+        that few statements are prepared."""
         rows = Rows()
         for first in range(0, len(keys), _MOST_ROWS):
             part = list(keys[first : first + _MOST_ROWS])

@@ -57,7 +57,8 @@ class Design:
 
 @dataclass(frozen=True, slots=True)
 class Layout:
-    """The defaults are those of a table that ycsbpy creates."""
+    """A table as the server has described it: its columns, its key and its design. The defaults are those of a table
+    that ycsbpy creates."""
 
     name: TableName
     exists: bool = False

@@ -194,7 +194,8 @@ def _service(config: Config, service: _Value) -> dict[str, _Value]:
 
 
 def _section(config: Config, file: Path, lines: list[str], first: int) -> dict[str, _Value]:
-    """No message quotes a line, because it can be a part of a password."""
+    """The options in the section that begins at the line ``first``. No message quotes a line, because it can be a part
+    of a password."""
     values: dict[str, _Value] = {}
     for number, line in enumerate(lines[first:], first + 1):
         if line.startswith("["):

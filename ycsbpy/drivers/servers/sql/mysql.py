@@ -232,7 +232,7 @@ class _Mysql(Dialect):
     async def correct_sessions(self, connection: SqlConnection) -> None:
         """Find out what else this session and all later ones need."""
         assert isinstance(connection, _Connection)
-        for state in await _texts(connection, STATE):
+        for state in await _query_texts(connection, STATE):
             needed = corrections(*state)
             await self._set_up(connection, needed)
             self.session_setup = (*USUAL_SETUP, *needed)
@@ -262,12 +262,12 @@ class _Mysql(Dialect):
         return Result(outcome, error=_ERROR_NAMES.get(number, f"mysql_{number}"), detail=detail)
 
     async def identify(self, connection: SqlConnection) -> str:
-        ((self._version,),) = await _texts(connection, "SELECT VERSION()")
+        ((self._version,),) = await _query_texts(connection, "SELECT VERSION()")
         self.learn(self._version, {})
         return server_name(safe_text(self._version))
 
     async def read_limits(self, connection: SqlConnection) -> None:
-        self.learn(self._version, {name: value for name, value, *_ in await _texts(connection, _VARIABLES)})
+        self.learn(self._version, {name: value for name, value, *_ in await _query_texts(connection, _VARIABLES)})
 
     def learn(self, version: str, variables: Mapping[str, str]) -> None:
         """Take the server's limits from those of its variables that it has."""
@@ -316,7 +316,7 @@ class _Mysql(Dialect):
         return "ON DUPLICATE KEY UPDATE " + ", ".join(f"{name} = VALUES({name})" for name in others)
 
     async def columns(self, connection: SqlConnection, table: TableName) -> dict[str, Column]:
-        rows = await _texts(connection, f"SHOW COLUMNS FROM {self.qualified(table)}")
+        rows = await _query_texts(connection, f"SHOW COLUMNS FROM {self.qualified(table)}")
         columns = {}
         for name, kind, nullable, _, default, extra, *_ in rows:
             is_required = nullable == "NO" and default is None and not extra
@@ -325,7 +325,7 @@ class _Mysql(Dialect):
 
     async def key_index(self, connection: SqlConnection, table: TableName) -> KeyIndex:
         unique: dict[str, list[str]] = {}
-        for _, is_not_unique, index, _, column, *_ in await _texts(
+        for _, is_not_unique, index, _, column, *_ in await _query_texts(
             connection, f"SHOW INDEX FROM {self.qualified(table)}"
         ):
             if not _number(is_not_unique):
@@ -333,7 +333,7 @@ class _Mysql(Dialect):
         return KeyIndex(is_unique=[KEY] in unique.values(), is_primary=unique.get("PRIMARY", [])[:1] == [KEY])
 
     async def design(self, connection: SqlConnection, table: TableName) -> Design:
-        ((_, definition, *_),) = await _texts(connection, f"SHOW CREATE TABLE {self.qualified(table)}")
+        ((_, definition, *_),) = await _query_texts(connection, f"SHOW CREATE TABLE {self.qualified(table)}")
         design = design_of(definition, self._usual_engine)
         if not self._is_tidb:  # which has no triggers
             has_trigger = await connection.rows(_HAS_TRIGGER, [table.schema or None, table.name])
@@ -370,7 +370,8 @@ class _Mysql(Dialect):
         )
 
     def _fits_in_row(self, count: int, each: int) -> bool:
-        """A row has half a page. Its header has a bit for each field, and with a usual key about 50 bytes more."""
+        """Whether ``count`` fields of ``each`` bytes fit into a row of InnoDB. A row has half a page. Its header has a
+        bit for each field, and with a usual key about 50 bytes more."""
         return not self._page_bytes or count * (each + 1 / 8) + 50 < min(self._page_bytes // 2 - 66, 2**14)
 
     async def check_width(self, connection: SqlConnection, count: int, length: int) -> None:
@@ -396,13 +397,13 @@ class _Mysql(Dialect):
         """The fields are VARCHAR as in go-ycsb, if rows can be that wide."""
         needs_moving = not self._fits_in_row(len(fields), length + 1)
         as_in_go = self.definition(table, fields, f"VARCHAR({length})", self._key_option)
-        if (length > _INNODB_SHORT_COLUMN or not needs_moving) and await _fits(connection, as_in_go):
+        if (length > _INNODB_SHORT_COLUMN or not needs_moving) and await _create_if_fits(connection, as_in_go):
             return
         long_type = "LONGTEXT"
         if needs_moving and length <= _INNODB_NEVER_MOVED:
             long_type += " CHARACTER SET utf16"  # with two bytes for each character, values are long enough to be moved
         definition = self.definition(table, fields, long_type, self._key_option)
-        if await _fits(connection, definition):
+        if await _create_if_fits(connection, definition):
             return
         await _set_strict_mode(connection, "OFF", len(fields))
         await connection.command(definition)
@@ -418,7 +419,7 @@ async def _set_strict_mode(connection: SqlConnection, value: str, count: int) ->
         ) from error
 
 
-async def _fits(connection: SqlConnection, definition: str) -> bool:
+async def _create_if_fits(connection: SqlConnection, definition: str) -> bool:
     """Create a table, unless its rows would be too wide."""
     try:
         await connection.command(definition)
@@ -429,7 +430,7 @@ async def _fits(connection: SqlConnection, definition: str) -> bool:
     return True
 
 
-async def _texts(connection: SqlConnection, sql: str) -> list[list[Any]]:
+async def _query_texts(connection: SqlConnection, sql: str) -> list[list[Any]]:
     """The rows of a query that cannot be prepared everywhere, with ``str`` for text."""
     assert isinstance(connection, _Connection)
     rows = await connection.query(sql)
@@ -441,7 +442,7 @@ def _number(value: object) -> int:
 
 
 def _column(kind: str, *, is_required: bool) -> Column:
-    """The server itself takes the padding from a CHAR."""
+    """Describe a column by its type. The server itself takes the padding from a CHAR."""
     text = _TEXT_TYPE.match(kind)
     if text is None:
         return Column(kind, holds_text=False, length=None, is_padded=False, is_required=is_required)
@@ -499,6 +500,6 @@ class MysqlDriver(SqlDriver):
 
     async def reading(self) -> Reading:
         def query(sql: str) -> Awaitable[Sequence[Sequence[Any]]]:
-            return self._rows_if_allowed(self._spare, lambda connection: _texts(connection, sql))
+            return self._rows_if_allowed(self._spare, lambda connection: _query_texts(connection, sql))
 
         return await read_mysql(query, self.dialect.address, (await self._written_table()).design.engine)

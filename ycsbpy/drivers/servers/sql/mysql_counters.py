@@ -42,7 +42,7 @@ _STATUS = (*_COUNTERS, *mysql_writes.STATUS)
 
 
 async def read_mysql(query: Query, address: str, engine: str) -> Reading:
-    """``engine`` is that of the table, and empty if it is not known."""
+    """Read the server's settings and counters. ``engine`` is that of the table, and empty if it is not known."""
     variables, status = (
         await _show_values(query, "VARIABLES", _VARIABLES),
         await _show_values(query, "GLOBAL STATUS", _STATUS),

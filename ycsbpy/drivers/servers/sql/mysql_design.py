@@ -23,7 +23,7 @@ _INDEX = re.compile(r"^\s+(?:\w+ )?(?<!PRIMARY )KEY (`(?:[^`]|``)+`|\S+)", re.MU
 
 
 def design_of(definition: str, usual_engine: str) -> Design:
-    """``usual_engine`` is the one that a new table would get."""
+    """Read a table's design from its definition. ``usual_engine`` is the one that a new table would get."""
     plain = _VERSION_MARKS.sub("", _FREE_TEXTS.sub("", definition))
     body, _, rest = plain.partition("\n)")
     options, _, partitions = rest.partition("PARTITION BY ")
@@ -49,7 +49,7 @@ def design_of(definition: str, usual_engine: str) -> Design:
 
 
 def _partitions_text(clause: str) -> str:
-    """``clause`` follows ``PARTITION BY``."""
+    """A text such as ``4 partitions by key``. ``clause`` follows ``PARTITION BY``."""
     method = re.split(r"[\s(]", clause.removeprefix("LINEAR "))[0].lower()
     number = re.search(r"\bPARTITIONS (\d+)", clause)
     count = int(number[1]) if number else len(re.findall(r"\bPARTITION ", clause))

@@ -29,6 +29,8 @@ _UNANSWERED = Result(Outcome.FAILED, error="unanswered")
 
 
 class OptionalQuestions:
+    """Asks questions, and remembers those that the server has not answered."""
+
     def __init__(self, dialect: Dialect, calls: Calls, pool: Pool[SqlConnection]) -> None:
         self._dialect, self._calls, self._pool = dialect, calls, pool
         self.unanswered: dict[str, str] = {}

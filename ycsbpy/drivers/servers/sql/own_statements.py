@@ -33,7 +33,8 @@ class Effect(IntEnum):
 
 
 class Syntax(NamedTuple):
-    """``tokens`` finds marks, words, and the quotes and comments in which these do not count."""
+    """How a family of servers writes statements and values. ``tokens`` finds marks, words, and the quotes and comments
+    in which these do not count."""
 
     tokens: re.Pattern[str]
     has_question_marks: bool
@@ -41,7 +42,7 @@ class Syntax(NamedTuple):
 
 
 class Parsed(NamedTuple):
-    """The arguments of ``SqlStatement``."""
+    """A statement that is ready to be sent. The fields are the arguments of ``SqlStatement``."""
 
     text: bytes
     id: int
@@ -63,7 +64,7 @@ _ids = itertools.count(1)
 
 @lru_cache(maxsize=1000)
 def parse(text: str, syntax: Syntax) -> Parsed:
-    """Raises ``UsageError`` for a text that cannot be sent."""
+    """Find a statement's marks and its effect. Raises ``UsageError`` for a text that cannot be sent."""
     if "\0" in text:
         raise UsageError("db.sql: the statement contains a zero byte; pass bytes as a value, with a mark such as $1")
     tokens = list(syntax.tokens.finditer(text))
@@ -93,7 +94,8 @@ def _effect(words: list[str]) -> Effect:
 
 
 def _has_values(words: list[str]) -> bool:
-    """In the definition of a function or of a prepared statement, marks stand for its own arguments."""
+    """Whether the marks of a statement stand for values of the caller. In the definition of a function or of a prepared
+    statement, marks stand for its own arguments."""
     return "function" not in words[:4] and "procedure" not in words[:4] and words[:1] != ["prepare"]
 
 

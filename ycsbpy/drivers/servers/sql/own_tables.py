@@ -33,7 +33,7 @@ _NAME = re.compile(rf"(?:(?P<schema>{_PART})\.)?(?P<table>{_PART})")
 _MARK = re.compile(r"\(ycsbpy [0-9a-f]{12}\)$")
 
 
-class _Found(NamedTuple):
+class _Relation(NamedTuple):
     kind: str
     """The words after ``DROP``."""
     identity: str
@@ -44,7 +44,7 @@ class _SqlTables(OwnTables):
         self._dialect, self._catalog = dialect, catalog
 
     @abstractmethod
-    async def _find(self, name: str) -> _Found | None: ...
+    async def _find(self, name: str) -> _Relation | None: ...
 
     async def identity(self, name: str) -> str | None:
         found = await self._find(name)
@@ -121,22 +121,22 @@ class _SqlTables(OwnTables):
 
 
 class PostgresTables(_SqlTables):
-    async def _find(self, name: str) -> _Found | None:
+    async def _find(self, name: str) -> _Relation | None:
         sql = "SELECT relkind::text, oid::text FROM pg_class WHERE oid = to_regclass($1::text)"
         for kind, number in await self._rows(sql, self._quoted_name(name)):
-            return _Found({b"v": "VIEW", b"m": "MATERIALIZED VIEW"}.get(kind, "TABLE"), number.decode())
+            return _Relation({b"v": "VIEW", b"m": "MATERIALIZED VIEW"}.get(kind, "TABLE"), number.decode())
         return None
 
 
 class MysqlTables(_SqlTables):
-    async def _find(self, name: str) -> _Found | None:
+    async def _find(self, name: str) -> _Relation | None:
         if (described := await self._kind_and_comment(name)) is None:
             return None
         kind, comment = described
         if kind == "VIEW":
-            return _Found(kind, "a view")
+            return _Relation(kind, "a view")
         mark = _MARK.search(comment)
-        return _Found(kind, mark[0] if mark else "")
+        return _Relation(kind, mark[0] if mark else "")
 
     async def claim(self, name: str) -> str | None:
         """A view has no comment, and a user may lack the right to write one."""

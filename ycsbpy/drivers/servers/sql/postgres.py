@@ -83,8 +83,8 @@ _LOWER_CASE = str.maketrans(string.ascii_uppercase, string.ascii_lowercase)
 
 
 class _Connection(SqlConnection):
-    """A pooler lends one session of the server to many clients. So a statement has either no name, and is sent with
-    each call, or a name that no other statement anywhere has."""
+    """A connection of asyncpg, with its prepared statements. A pooler lends one session of the server to many clients.
+    So a statement has either no name, and is sent with each call, or a name that no other statement anywhere has."""
 
     def __init__(self, library: Any, *, names_statements: bool) -> None:
         self._library = library
@@ -269,8 +269,8 @@ class Postgres(Dialect):
 
 
 async def _is_pgpool(connection: SqlConnection) -> bool:
-    """Pgpool-II announces the process of any of its servers. But it is no pooler in our sense, because each client
-    keeps its sessions."""
+    """Whether the server is Pgpool-II, which announces the process of any of its servers. It is no pooler in our sense,
+    because each client keeps its sessions."""
     try:
         await connection.command("SHOW pool_version")
     except asyncpg.PostgresError:
@@ -311,7 +311,8 @@ class PostgresPath(SqlPath):
         """A check's reads name a catalog, as in ``_for_primary``. For the engine, they must begin with SELECT."""
         answer = super().answer(topic, words)
         if self._is_check and topic in ("read", "read_many"):
-            return (f"SELECT * FROM ({_NAMES_CATALOG}{answer[0]!s}) AS found",)  # noqa: S608  it is our own statement
+            (query,) = answer
+            return (f"SELECT * FROM ({_NAMES_CATALOG}{query!s}) AS found",)  # noqa: S608  it is our own statement
         return answer
 
     async def log_in(self, wire: Wire, pool: int, number: int) -> Words:
@@ -360,7 +361,7 @@ class PostgresDriver(SqlDriver):
         )
 
     async def _publish_counts(self) -> None:
-        """The clients' sessions hold the counts of their last second."""
+        """Let the clients' idle sessions publish the counts of their last second."""
 
         async def publish(connection: SqlConnection) -> Sequence[Sequence[Any]]:
             await connection.command(PUBLISH)

@@ -71,7 +71,7 @@ _LAG_S = 1.0
 
 
 async def read_postgres(query: Query, address: str, table: str, *, is_postgres: bool, has_pooler: bool) -> Reading:
-    """``table`` is quoted."""
+    """Read the server's settings and counters. ``table`` is quoted."""
     if not is_postgres:
         return Reading(gap=f"{EVERYTHING} (only those of PostgreSQL itself are known)")
     rows = await query(_OF_SESSION, " ".join((*_SETTINGS, *_OTHERS)))
@@ -118,11 +118,12 @@ def _setup(settings: Mapping[str, str], storage: set[str]) -> Setup:
     level = settings["synchronous_commit"]
     syncs = settings["fsync"] == "on" and level != "off"
     if not (standbys := _awaited_standbys(settings)):
-        return Setup(syncs, 1, 0, deciding, others)
+        return Setup(syncs, copies=1, write_settings=deciding, settings=others)
     deciding |= chosen(["synchronous_standby_names"], settings)
     if level == "remote_write":
-        return Setup(syncs, 1 + standbys, 0, deciding, others, only_leader_syncs=syncs)
-    return Setup(syncs or None, 1 + standbys, 0, deciding, others)  # the standbys may sync although this one does not
+        return Setup(syncs, copies=1 + standbys, write_settings=deciding, settings=others, only_leader_syncs=syncs)
+    # The standbys may sync although this server does not.
+    return Setup(syncs or None, copies=1 + standbys, write_settings=deciding, settings=others)
 
 
 def _awaited_standbys(settings: Mapping[str, str]) -> int:

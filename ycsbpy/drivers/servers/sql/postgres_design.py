@@ -47,7 +47,7 @@ _PARTITIONING = {"h": "hash", "l": "list", "r": "range"}
 
 
 async def read_design(connection: SqlConnection, table: str) -> Design:
-    """``table`` is quoted."""
+    """Ask the server for a table's design. ``table`` is quoted."""
     ((text,),) = await connection.rows(_FACTS, [table])
     facts = json.loads(text)
     return Design(

@@ -22,8 +22,9 @@ T = TypeVar("T")
 
 
 class Hosts:
-    """Hosts are tried in their order. Unless they share the load, the last one that has worked comes first, so that
-    all connections go to one server, and only the first waits for a silent one."""
+    """Makes connections to the first host that answers and has the wanted role. Hosts are tried in their order. Unless
+    they share the load, the last one that has worked comes first, so that all connections go to one server, and only
+    the first waits for a silent one."""
 
     def __init__(self, settings: PostgresSettings, why_not: Callable[[Exception], str]) -> None:
         self._settings, self._why_not = settings, why_not
@@ -71,7 +72,7 @@ class Hosts:
         raise ConnectionError("; ".join(f"{server}: {reason}" for server, reason in reasons.items()))
 
     def _roles_now(self) -> tuple[str, ...]:
-        """Our own checks do not share the load with a standby, which may lag."""
+        """The roles to look for, in their order. Our own checks do not share the load with a standby, which may lag."""
         if self._settings.spreads_load and self._roles == ("any",) and reads_the_leader():
             return "primary", "any"
         return self._roles
@@ -88,7 +89,8 @@ class Hosts:
         return servers
 
     async def _connect_to(self, server: Server, role: str, log_in: Callable[[Attempt], Awaitable[T]]) -> T:
-        """With ``sslmode`` ``prefer`` or ``allow``, a server that refuses one choice about TLS gets the other."""
+        """Log in to one server. With ``sslmode`` ``prefer`` or ``allow``, a server that refuses one choice about TLS
+        gets the other."""
         order = (False,) if server.socket else self._settings.tls_order
         if server in self._uses_tls:
             order = (self._uses_tls[server],)

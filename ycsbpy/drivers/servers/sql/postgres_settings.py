@@ -135,7 +135,8 @@ class PostgresSettings:
         )
 
     def password_for(self, server: Server) -> str:
-        """Raises ``ConnectionError`` if there is none."""
+        """The password of the settings, or else that of the password file. Raises ``ConnectionError`` if there is
+        none."""
         login, file = self.login, self.password_file
         if login.password:
             return login.password
@@ -172,8 +173,8 @@ def _listed_host(config: Config, name: str, text: str) -> tuple[str, int]:
     """One of several hosts, or a folder. Its own port replaces ``pg.port``."""
     usual_port = config.integer("pg.port")
     if is_socket_folder(text):
-        folder = re.fullmatch(r"(.*):([0-9]{1,5})", text)
-        return (folder[1], int(folder[2])) if folder else (text, usual_port)
+        parts = re.fullmatch(r"(?P<folder>.*):(?P<port>[0-9]{1,5})", text)
+        return (parts["folder"], int(parts["port"])) if parts else (text, usual_port)
     if text.count(":") > 1 and not text.startswith("["):  # IPv6
         return text, usual_port
     return host_and_port(config, name, text or "127.0.0.1", usual_port)
@@ -254,7 +255,8 @@ def _add_revocations(context: TlsContext, config: Config) -> None:
 
 
 def _with_usual_files(config: Config) -> Config:
-    """go-ycsb has no properties for the files of TLS. Its library finds them as PostgreSQL's own does."""
+    """Set the files of TLS that variables name, or that are in ``~/.postgresql``. go-ycsb has no properties for the
+    files of TLS. Its library finds them as PostgreSQL's own does."""
     for name, file in _USUAL_FILES.items():
         variable, usual = name.replace(".", "").upper(), Path(os.environ.get("HOME", "/"), ".postgresql", file)
         if config.value(name):

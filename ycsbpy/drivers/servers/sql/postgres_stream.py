@@ -60,7 +60,7 @@ async def connect_library(settings: PostgresSettings, attempt: Attempt) -> Any:
 
 
 class _Stream(asyncio.Protocol):
-    """What ``Wire`` is for the native engine."""
+    """The bytes of a connection of the Python path during its login. The native engine has ``Wire`` for this."""
 
     def __init__(self) -> None:
         self._loop = asyncio.get_running_loop()

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import TYPE_CHECKING, Literal
+from typing import TYPE_CHECKING, Literal, NamedTuple
 
 from ycsbpy.config.lengths import read_length_histogram
 from ycsbpy.config.property_class import Property, Section, Tool
@@ -47,7 +47,7 @@ _TLS_FILES = {
 
 
 def login_properties(prefix: str, port: int, *, go_has_tls: bool, host: str) -> tuple[Property, ...]:
-    """``host`` is the meaning of that property."""
+    """The properties for reaching a server and logging in. ``host`` is the meaning of that property."""
     go, section = (Tool.GO,), Section.DRIVER
     return (
         Property(f"{prefix}.host", Kind.TEXT, "127.0.0.1", host, section, go, minimum=1),
@@ -73,6 +73,8 @@ def login_properties(prefix: str, port: int, *, go_has_tls: bool, host: str) -> 
 
 @dataclass(frozen=True, slots=True)
 class Login:
+    """Where a server is, and how to log in to it."""
+
     host: str
     port: int
     socket: str
@@ -145,10 +147,15 @@ def sslmode_check(mode: str, *, has_ca: bool) -> Check:
     return "issuer" if mode == "verify-ca" or has_ca else "nothing"
 
 
-def schema_and_table(table: str) -> tuple[str, str] | None:
+class NameInSchema(NamedTuple):
+    schema: str
+    table: str
+
+
+def schema_and_table(table: str) -> NameInSchema | None:
     """The parts of a name that can mean a table in a schema."""
     schema, _, name = table.partition(".")
-    return (schema, name) if schema and name and "." not in name else None
+    return NameInSchema(schema, name) if schema and name and "." not in name else None
 
 
 def check_names(config: Config) -> None:

@@ -23,7 +23,8 @@ _PARAMETER_BYTES = 12
 
 
 class Statements:
-    """Queries come with the fields that they return, in the configured order. ``fields=None`` means all."""
+    """Writes the SQL for each operation on records, and keeps it. Queries come with the fields that they return, in the
+    configured order. ``fields=None`` means all."""
 
     def __init__(self, dialect: Dialect, fields: Sequence[str]) -> None:
         self.fields: Names = tuple(fields)

@@ -27,7 +27,7 @@ _CLOSED = "the phase has ended"
 
 
 class LockThread:
-    """A ``LockResolver``. ``new_client`` is called on the thread of the event loop."""
+    """A ``LockResolver`` that works on a thread of its own. ``new_client`` is called on that thread."""
 
     def __init__(self, new_client: Callable[[], TxnClient]) -> None:
         self._new_client = new_client

@@ -78,7 +78,7 @@ class Snapshot:
             call = Call("KvScan", kvrpcpb.ScanResponse, request)
             answer, rest = await self._locks.regions.run_scan(call, start, end, self._deadline, reverse=reverse)
             if answer.HasField("error"):
-                await self._pass(answer.error, pauses)
+                await self._get_past_lock(answer.error, pauses)
                 continue
             pairs += await self._without_locks(answer.pairs)
             if len(answer.pairs) >= left:  # some locked keys have no value, so there may be more in this Region
@@ -99,7 +99,7 @@ class Snapshot:
             answer = await self._locks.regions.run(call, key, self._deadline)
             if not answer.HasField("error"):
                 return answer
-            await self._pass(answer.error, pauses)
+            await self._get_past_lock(answer.error, pauses)
 
     async def _without_locks(self, pairs: Iterable[kvrpcpb.KvPair]) -> list[tuple[bytes, bytes]]:
         """Read the keys again that were locked."""
@@ -108,13 +108,13 @@ class Snapshot:
             if not pair.HasField("error"):
                 found.append((pair.key, pair.value))
                 continue
-            await self._pass(pair.error, Pauses(_FIRST_PAUSE_S))
+            await self._get_past_lock(pair.error, Pauses(_FIRST_PAUSE_S))
             value = await self.get(_key(pair))
             if value is not None:
                 found.append((_key(pair), value))
         return found
 
-    async def _pass(self, error: kvrpcpb.KeyError, pauses: Pauses) -> None:
+    async def _get_past_lock(self, error: kvrpcpb.KeyError, pauses: Pauses) -> None:
         """Wait until the lock that has caused an error can be ignored."""
         if not error.HasField("locked"):
             raise CallFailed([key_failure(error)])
