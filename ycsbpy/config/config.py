@@ -30,7 +30,7 @@ from ycsbpy.errors import DriverError, NotSupportedError, PropertyError, UsageEr
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
 
-__all__ = ["Config", "Placed", "Rank", "ServerHost", "Setting", "load_config", "make_config", "written_value"]
+__all__ = ["Config", "Placed", "Rank", "Setting", "load_config", "make_config", "written_value"]
 
 
 _SHIPPED = "shipped "
