@@ -8,6 +8,8 @@ from serverkit import said
 from servers import Etcd, MariaDB, PostgreSQL
 from shared_servers import on
 
+from ycsbpy import read_document
+
 on_sql = on(MariaDB, PostgreSQL)
 
 ONLY_SQL = """
@@ -134,6 +136,14 @@ def test_settings_for_tikv_are_honoured_or_named(server, table):
     raw, pessimistic = warnings(**{"tikv.type": "raw"}), warnings(**{"tikv.pessimistic": True})
     assert ("neither atomic nor isolated" in raw, "tikv.type: has no effect" in raw) == (is_etcd, not is_etcd)
     assert ("has no locks" in pessimistic, "has no effect" in pessimistic) == (is_etcd, False)
+
+
+@on(PostgreSQL, Etcd)
+def test_a_result_lists_the_type_of_data_only_where_it_has_an_effect(server, table, tmp_path):
+    output = said(server, f"load -P economy --json {tmp_path / 'load.json'}", table=table, recordcount=2)
+    listed = read_document(str(tmp_path / "load.json")).config
+    assert ("tikv.type" in listed, "tikv.type" in output) == (server.database == "etcd",) * 2
+    assert "txn.retries" in listed
 
 
 @on(PostgreSQL)
