@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.diagnosis.metrics import POOLS, READS, WRITES
+from ycsbpy.measure.series_names import is_successful
 from ycsbpy.measure.store_facts import host_of
 from ycsbpy.measure.windows import added
 
@@ -98,7 +99,9 @@ class Figures:
     def served(self) -> dict[int, Served]:
         """The stores that got requests, as the client saw them. If the driver does not tell, as they saw themselves."""
         totals = added(window.stores for window in self.summary.windows)
-        medians = (one.service.value_at_percentile(50) for name, one in self.summary.series.items() if "-" not in name)
+        medians = (
+            one.service.value_at_percentile(50) for name, one in self.summary.series.items() if is_successful(name)
+        )
         limit_ns = max(_STALL_NS, 10 * max(medians, default=0))
         served = {
             store: Served(counts.total, counts.sum_ns / counts.total, _above(counts, limit_ns) / counts.total, counts)

@@ -10,6 +10,7 @@ from ycsbpy.fleet.task import unpacked
 from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.measure.collector import window_of
 from ycsbpy.measure.problems import Problem
+from ycsbpy.measure.series_names import is_successful
 from ycsbpy.measure.summary import TOTAL, Accounting, LoadGenerator, Series, Summary
 from ycsbpy.measure.totals import accounting_of
 from ycsbpy.measure.windows import WindowLog, added
@@ -114,4 +115,4 @@ class Member:
 
 def with_total(series: Mapping[str, Series]) -> dict[str, Series]:
     """The series with that of all successful operations."""
-    return {**series, **added({TOTAL: one} for name, one in series.items() if "-" not in name)}
+    return {**series, **added({TOTAL: one} for name, one in series.items() if is_successful(name))}

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, NamedTuple, Protocol
 from ycsbpy.config.values import printable, shown
 from ycsbpy.errors import ObjectiveMissed, UsageError, did_you_mean
 from ycsbpy.measure.problems import Problem
+from ycsbpy.measure.series_names import is_successful, kind_of
 from ycsbpy.ops import KIND_NAMES, TOTAL
 from ycsbpy.wording import duration
 
@@ -174,7 +175,7 @@ class Objective:
             return Late(failed, done)
         late = total = failed if with_failed else 0
         for name, part in self._parts(series):
-            if "-" not in name:
+            if is_successful(name):
                 latencies = _latencies(part)
                 total += latencies.total
                 late += latencies.total - latencies.at_or_below(int(self.limit))
@@ -214,9 +215,9 @@ class Objective:
 
     def _parts(self, series: Mapping[str, Timed]) -> Iterator[tuple[str, Timed]]:
         """The series of the kind, with all outcomes."""
-        kind = _spelt(self.kind, (name.partition("-")[0] for name in series))
+        kind = _spelt(self.kind, (kind_of(name) for name in series))
         for name, part in series.items():
-            if name != TOTAL and kind in (TOTAL, name.partition("-")[0]):
+            if name != TOTAL and kind in (TOTAL, kind_of(name)):
                 yield name, part
 
     def _failed(self, series: Mapping[str, Timed]) -> tuple[int, int]:

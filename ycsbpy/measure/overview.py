@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from ycsbpy.measure.series_names import kind_of
 from ycsbpy.ops import TOTAL
 from ycsbpy.wording import clock, counted, duration
 
@@ -44,7 +45,7 @@ class Glance:
         percentiles_ns: Mapping[float, int],
     ) -> Glance:
         """``ended`` has the number of operations in each series; those of other kinds than ``name`` are ignored."""
-        kinds = {key: key.partition("-")[0] for key in ended if key != TOTAL}
+        kinds = {key: kind_of(key) for key in ended if key != TOTAL}
         ended = {key: ended[key] for key, kind in kinds.items() if name in (TOTAL, kind)}
         count = sum(number for key, number in ended.items() if "-" not in key)
         failed = sum(number for key, number in ended.items() if key.endswith(("-FAILED", "-UNKNOWN")))

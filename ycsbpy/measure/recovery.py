@@ -9,6 +9,7 @@ from statistics import median
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.measure.series_names import is_successful
 from ycsbpy.wording import clock, counted, seconds
 
 if TYPE_CHECKING:
@@ -139,7 +140,7 @@ def _replicas(events: Iterable[tuple[int, str, str]], fault_ns: int) -> tuple[in
 
 
 def _rate(window: Window) -> float:
-    return sum(part.count for name, part in window.series.items() if "-" not in name) / window.seconds
+    return sum(part.count for name, part in window.series.items() if is_successful(name)) / window.seconds
 
 
 def _dip(rates: Sequence[tuple[int, float]], before: float) -> tuple[int | None, float]:

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.diagnosis import counters_of
 from ycsbpy.measure.problems import Problem
+from ycsbpy.measure.series_names import kind_of
 from ycsbpy.ops import TOTAL
 from ycsbpy.wording import counted, seconds
 
@@ -161,7 +162,7 @@ def _silences(summary: Summary) -> list[_Silence]:
 
 def _is_slow(summary: Summary, operation: str) -> bool:
     """Whether the own code of a scenario's operation has most of its time, and could have filled a window."""
-    parts = [part.service for name, part in summary.series.items() if name.partition("-")[0] == operation]
+    parts = [part.service for name, part in summary.series.items() if kind_of(name) == operation]
     is_own = summary.calls[operation].own_ns >= sum(each.sum_ns for each in parts) / 2
     return is_own and any(each.max_ns >= _SHORTEST_NS for each in parts)
 

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.overview import Glance  # noqa: TC001  documents read the annotations
+from ycsbpy.measure.series_names import kind_of
 from ycsbpy.measure.windows import Window
 
 if TYPE_CHECKING:
@@ -54,7 +55,7 @@ def stage_figures(
     for number, group in groupby(windows, lambda each: bisect_right(starts_ns, (each.start_ns + each.end_ns) / 2)):
         whole = reduce(Window.until, (Window(each.start_ns, each.end_ns, each.series) for each in group))
         target = (mean_target(points, whole.start_ns, whole.end_ns) or 0.0) / batch
-        names = sorted({name.partition("-")[0] for name in whole.series})
+        names = sorted({kind_of(name) for name in whole.series})
         kinds = tuple(whole.glance(name, service=service) for name in names)
         start_s, end_s = whole.start_ns / NS_PER_SECOND, whole.end_ns / NS_PER_SECOND
         stages.append(StageFigures(number, start_s, end_s, target, whole.glance(service=service), kinds))

@@ -24,6 +24,7 @@ from ycsbpy.measure.diagnosis import Diagnosis, Finding  # noqa: TC001  reports 
 from ycsbpy.measure.histogram import percentiles
 from ycsbpy.measure.overview import Glance, over_time
 from ycsbpy.measure.problems import Problem, worst_first
+from ycsbpy.measure.series_names import is_successful
 from ycsbpy.measure.stage_figures import StageFigures, stage_figures
 from ycsbpy.measure.windows import WindowSeries, added, merged_windows, without_short_end
 from ycsbpy.ops import KIND_NAMES, TOTAL, OpKind, Outcome
@@ -250,7 +251,7 @@ def with_inner(series: Mapping[str, Series], inner: Mapping[str, Series]) -> Map
         for name, part in (*series.items(), *inner.items())
         if name != TOTAL
     )
-    total = added({TOTAL: part} for name, part in counted.items() if name != _WHOLE and "-" not in name)
+    total = added({TOTAL: part} for name, part in counted.items() if name != _WHOLE and is_successful(name))
     return {**counted, **total}
 
 

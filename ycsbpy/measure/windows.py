@@ -17,6 +17,7 @@ from ycsbpy._native.recording import CoarseCounts
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.masking import without_controls
 from ycsbpy.measure.overview import Glance
+from ycsbpy.measure.series_names import is_successful
 from ycsbpy.ops import TOTAL
 
 if TYPE_CHECKING:
@@ -90,7 +91,7 @@ class Window:
         """Return a series; ``None`` if the window has none. ``TOTAL`` has all successful operations."""
         if name != TOTAL:
             return self.series.get(name)
-        parts = [part for name, part in self.series.items() if "-" not in name]
+        parts = [part for name, part in self.series.items() if is_successful(name)]
         return sum(parts[1:], parts[0]) if parts else None
 
     def glance(self, name: str = TOTAL, *, service: bool = False) -> Glance:

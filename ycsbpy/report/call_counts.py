@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS
+from ycsbpy.measure.series_names import kind_of
 from ycsbpy.report.why import shown_breakdowns
 from ycsbpy.wording import counted, duration, per_second
 
@@ -134,7 +135,7 @@ def _remarks(summary: Summary, name: str, counts: CallCounts) -> Iterator[str]:
         yield f"{counted(counts.transactions, 'transaction')} needed {repetitions} after conflicts"
     if OTHER_STATEMENTS in counts.statements:
         yield "hundreds of different texts defeat prepared statements; pass values as $1 and $2, not with an f-string"
-    service_ns = sum(one.service.sum_ns for key, one in summary.series.items() if key.partition("-")[0] == name)
+    service_ns = sum(one.service.sum_ns for key, one in summary.series.items() if kind_of(key) == name)
     own_ns = _mean_own_ns(summary, name)
     is_explained = any(each.operation == name and each.of("scenario") for each in shown_breakdowns(summary))
     if own_ns >= _NOTABLE_OWN_NS and counts.own_ns >= _NOTABLE_OWN_SHARE * service_ns and not is_explained:

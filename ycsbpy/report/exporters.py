@@ -11,6 +11,7 @@ import json
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import Latency
+from ycsbpy.measure.series_names import kind_of
 from ycsbpy.measure.summary import INTENDED, TOTAL, with_inner
 from ycsbpy.ops import OpKind, Outcome
 from ycsbpy.report.styles import java_name, rows
@@ -71,7 +72,7 @@ def _returns(series: Mapping[str, Series]) -> dict[str, list[Figure]]:
     """Count the operations of each kind by outcome. Java counts only calls of the database, so read-modify-writes are
     omitted."""
     by_kind: dict[str, list[Figure]] = {}
-    kinds = sorted({name.partition("-")[0] for name in series} - {OpKind.READ_MODIFY_WRITE.name})
+    kinds = sorted({kind_of(name) for name in series} - {OpKind.READ_MODIFY_WRITE.name})
     for kind in kinds:
         for outcome, status in _RETURNS.items():
             name = kind if outcome is Outcome.OK else f"{kind}-{outcome.name}"

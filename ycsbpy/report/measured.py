@@ -13,6 +13,7 @@ from ycsbpy._native.recording import CoarseCounts
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
 from ycsbpy.measure.problems import TARGET_MISSED
+from ycsbpy.measure.series_names import is_successful
 from ycsbpy.measure.windows import Window
 from ycsbpy.ops import TOTAL
 from ycsbpy.statistics.comparison import BLOCKS, RATE, UNSTEADY, Estimate, RunWindows, estimates
@@ -91,7 +92,7 @@ class NamedDocument:
     @property
     def kinds(self) -> set[str]:
         """The kinds of operation that succeeded."""
-        return {name for name, series in self.run.series.items() if "-" not in name and series.count} - {TOTAL}
+        return {name for name, series in self.run.series.items() if is_successful(name) and series.count} - {TOTAL}
 
     @property
     def failure(self) -> Problem | None:

@@ -13,6 +13,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import UsageError
 from ycsbpy.measure.objectives import PartFigures, answered
 from ycsbpy.measure.progress import Silent
+from ycsbpy.measure.series_names import is_successful
 from ycsbpy.measure.windows import added
 from ycsbpy.ops import TOTAL
 from ycsbpy.version import __version__
@@ -98,7 +99,7 @@ class Metrics(Silent):
         family = GaugeMetricFamily(
             "ycsbpy_objective_met", "1 if the phase meets the objective until now, 0 if not.", labels=["objective"]
         )
-        successful = [part for name, part in self._series.items() if "-" not in name]
+        successful = [part for name, part in self._series.items() if is_successful(name)]
         if successful and last.elapsed_ns:
             first, *others = successful
             total = sum(others, first)
@@ -134,7 +135,7 @@ class Metrics(Silent):
             labels=labels,
         )
         for name, series in self._series.items():
-            if "-" not in name:
+            if is_successful(name):
                 _add(service, [phase, name], series.service)
                 _add(response, [phase, name], series.latencies())
         yield service

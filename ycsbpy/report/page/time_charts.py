@@ -6,6 +6,7 @@ from functools import reduce
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.measure.series_names import is_successful
 from ycsbpy.measure.windows import Window, without_short_end
 from ycsbpy.report.chart import Level, Line, Mark, Panel, figure
 
@@ -97,7 +98,7 @@ def _percentiles(counts: Iterable[tuple[float, CoarseCounts | None]], rank: floa
 
 def _errors(windows: Sequence[Window]) -> Panel:
     """The rate of operations without success; no lines if there are none."""
-    names = sorted({name for window in windows for name in window.series if "-" in name})
+    names = sorted({name for window in windows for name in window.series if not is_successful(name)})
     lines = []
     for colour, name in enumerate(names, 1):
         counts = [series.count if (series := window.get(name)) else 0 for window in windows]

@@ -1,0 +1,16 @@
+"""Reads the name of a series: ``READ`` has the successful reads, and ``READ-FAILED`` those with that outcome."""
+
+from __future__ import annotations
+
+__all__ = ["is_successful", "kind_of"]
+
+
+def kind_of(series_name: str) -> str:
+    """The kind of operation that a series counts: ``READ`` for ``READ`` and for ``READ-FAILED``."""
+    kind, _, _ = series_name.partition("-")
+    return kind
+
+
+def is_successful(series_name: str) -> bool:
+    """Whether a series counts successful operations. ``TOTAL`` does."""
+    return "-" not in series_name
