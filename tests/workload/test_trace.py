@@ -88,6 +88,13 @@ def test_a_trace_is_run(tmp_path: Path) -> None:
     }
 
 
+@pytest.mark.parametrize("database", ["memory", "redis://user:secret@cache1"])
+def test_a_database_before_the_trace_is_explained(database: str) -> None:
+    result = CliRunner().invoke(app, ["replay", database, "some.trace"])
+    assert result.exit_code == 2, result.output
+    assert result.stderr == "ycsbpy: replay takes the trace first, then the database: ycsbpy replay FILE DB\n"
+
+
 def test_checked_values_are_refused(tmp_path: Path) -> None:
     file = tmp_path / "some.trace"
     file.write_text('{"kind": "read", "key": "a"}\n')

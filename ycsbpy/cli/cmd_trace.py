@@ -81,12 +81,14 @@ def _trace_files(command: Callable[..., None]) -> Callable[..., None]:
     """Call a command that has ``bench_options`` with ``files``: all arguments except a last one that is no trace."""
 
     @wraps(command)
-    def wrapped(file: Path, database: str, more: tuple[str, ...], **rest: Any) -> None:
+    def wrapped(file: str, database: str, more: tuple[str, ...], **rest: Any) -> None:
+        if (is_url(file) or file in driver_names()) and not os.path.exists(file):  # noqa: PTH110  it raises nothing
+            raise UsageError("replay takes the trace first, then the database: ycsbpy replay FILE DB")
         words = list(more)
         if click.get_current_context().get_parameter_source("database") is ParameterSource.COMMANDLINE:
             words.insert(0, database)
             database = DATABASE_TIKV if _is_trace(words[-1]) else words.pop()
-        command(database=database, files=[file, *map(Path, words)], **rest)
+        command(database=database, files=[Path(name) for name in (file, *words)], **rest)
 
     return wrapped
 
@@ -99,7 +101,7 @@ def _is_trace(word: str) -> bool:
 
 
 @click.command()
-@click.argument("file", metavar="FILE...", type=click.Path(path_type=Path))
+@click.argument("file", metavar="FILE...", type=click.Path())
 @_trace_files
 @bench_options
 @click.option(
