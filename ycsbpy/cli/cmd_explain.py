@@ -87,7 +87,7 @@ def dry_run(
         from ycsbpy.fleet.workers import check_for_workers
 
         check_for_workers(job)
-    database = check_job(job, lambda line: echo.say(f"warning: {line}"), is_local=not on_workers)
+    database = check_job(job, lambda line: echo.say(f"warning: {line}"), is_local=not on_workers, is_dry_run=True)
     show({command: job}, arguments)
     driver = ", ".join(filter(None, (database.choice.name, database.address())))
     echo.show(f"driver   {driver}\nNothing was sent: this is a dry run.")

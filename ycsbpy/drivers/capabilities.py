@@ -73,14 +73,16 @@ class Intent:
     """Whether the workload makes its own calls, so that the table has no records with fields."""
     own_tables: Sequence[str] = ()
     """Those that a scenario names with ``tables=``."""
-    has_transaction_steps: bool = False
-    """Whether a function of a scenario is declared with ``transaction=``."""
+    transactions: Sequence[bool | str] = ()
+    """The values of ``transaction=`` with which the functions of a scenario are declared."""
     resumes: bool = False
     """Whether the job continues a load (``--resume``), and so may write some records again."""
     verifies: bool = False
     """Whether the job counts what is missing, so that a missing table is no reason to refuse it."""
     database: str = ""
     """The name that the user gave it, such as ``cockroach``."""
+    is_dry_run: bool = False
+    """Whether the server will not be asked, so that its usual limits are worth a warning."""
 
 
 class Watcher(Protocol):
@@ -130,7 +132,7 @@ class Capabilities:
     address: Callable[[Any], str] | None = None
     """Where a driver that is not open would connect to, without secrets."""
     reports_waits_to: Callable[[Any, Callable[[str], None]], None] | None = None
-    """Lets ``open`` say why it takes long."""
+    """Lets ``open``, or a search of the catalog, say why it takes long."""
     expiring_insert: Callable[[Any], Callable[..., Awaitable[Result]] | None] | None = None
     """Gives an ``insert`` with a time to live as its last argument, if the driver's settings allow one."""
     check_job: Callable[[Any, Intent], None] | None = None

@@ -32,7 +32,9 @@ __all__ = ["check_driver", "check_job", "intent_of"]
 _HASH_DIGITS = 19
 
 
-def check_job(job: Job, warn: Say, *, is_local: bool = True, has_client: bool = False) -> Database:
+def check_job(
+    job: Job, warn: Say, *, is_local: bool = True, has_client: bool = False, is_dry_run: bool = False
+) -> Database:
     """Return the database of a job. Raises ``UsageError``, and ``DriverError`` if its driver cannot be imported.
 
     Unless the job ``is_local``, workers do it. If it ``has_client``, it is the shard of one of them.
@@ -50,7 +52,7 @@ def check_job(job: Job, warn: Say, *, is_local: bool = True, has_client: bool = 
         _check_inserts_of_shard(job)
     _check_limits(job, capabilities.data_limits)
     if (driver := database.driver_to_check()) is not None:
-        check_driver(job, driver, intent_of(job, warn, is_new=is_new))
+        check_driver(job, driver, replace(intent_of(job, warn, is_new=is_new), is_dry_run=is_dry_run))
     database.check_job(job, warn)
     _check_dropdata(job, warn)
     if isinstance(job.workload, ScenarioWorkload):
@@ -106,7 +108,7 @@ def intent_of(job: Job, warn: Say, *, is_new: bool) -> Intent:
         longest_key=_longest_key(settings) if settings else 0,
         is_scenario=scenario is not None,
         own_tables=scenario.tables if scenario else (),
-        has_transaction_steps=scenario is not None and any(step.transaction for step in scenario.steps),
+        transactions=[step.transaction for step in scenario.steps if step.transaction] if scenario else (),
         resumes=job.config.origin("insertstart") == RESUME,
         verifies=job.existing_data,
         database=job.database,

@@ -46,6 +46,9 @@ def test_the_example_of_the_manual_keeps_its_check_under_contention(server, data
     path.write_text(re.search(r"## MongoDB\n.*?```python\n(.*?)```", MANUAL.read_text(), re.DOTALL)[1])
     assert "{'insert': 'wallet', 'documents': [{'_id': 0," in invoke(server, f"load -P {path} --dry-run").output
     assert "{'find': 'wallet'" in invoke(server, f"run -P {path} --dry-run").output
+    strict = tmp_path / "strict.py"
+    strict.write_text(path.read_text().replace("transaction=True", 'transaction="serializable"'))
+    assert "MongoDB has no transaction=" in invoke(server, f"run -P {strict} --dry-run", 2).stderr
     invoke(server, f"load -P {path}", recordcount=4)
     summary = run(server, str(path), operationcount=40, threadcount=4, diagnosis=True, **{"mongodb.timeout": 120})
     assert summary.accounting.ok == 40

@@ -205,6 +205,17 @@ def test_only_tikv_has_its_limit_of_rows(server):
     assert "TiKV refuses" not in invoke(server, "load --dry-run", recordcount=1, fieldlength=800_000).output
 
 
+@pytest.mark.parametrize("fieldcount", [500, 2000])
+@on(MariaDB)
+def test_a_dry_run_warns_of_a_table_that_is_too_wide_for_innodb(server, table, fieldcount):
+    """It cannot refuse, because other engines take such tables."""
+    properties = {"table": table, "recordcount": 1, "fieldcount": fieldcount}
+    refused = " ".join(invoke(server, "load", 2, **properties).stderr.split())
+    warned = " ".join(invoke(server, "load --dry-run", **properties).stderr.split())
+    assert warned.endswith(f"{fieldcount:,} fields of 100 bytes: {refused.partition('are too many: ')[2]}")
+    assert "usual settings" not in refused + invoke(server, "load --dry-run", recordcount=1).stderr
+
+
 @on(MariaDB, PostgreSQL)
 def test_an_applications_table_gets_no_note(server, table, monkeypatch):
     server.sql(f"CREATE TABLE {table} (id INT); INSERT INTO {table} VALUES (7)")

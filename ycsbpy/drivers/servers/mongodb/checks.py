@@ -20,6 +20,7 @@ if TYPE_CHECKING:
 
 __all__ = [
     "COMMAND_BYTES",
+    "check_isolation",
     "check_privileges",
     "check_record_size",
     "check_room",
@@ -37,6 +38,7 @@ _FIELD_BYTES = 7
 _FRAME_BYTES = 64
 """The most that a statement adds to its key and fields."""
 _DIGITS = 20
+_SNAPSHOT = "repeatable read"
 _IMPOSSIBLE_CONCERNS = {
     79: "the replica set has no write concern of that name",
     100: "the replica set has fewer members with data",
@@ -64,6 +66,14 @@ def check_record_size(intent: Intent) -> None:
         raise NotSupportedError(
             f"with their keys and the names of their fields, records have up to {size:,} bytes, and mongodb holds "
             f"{COMMAND_BYTES:,}; lower fieldcount or fieldlength"
+        )
+
+
+def check_isolation(isolation: str) -> None:
+    """``isolation`` is what a scenario has named for a transaction; empty if it has named nothing."""
+    if isolation not in ("", _SNAPSHOT):
+        raise NotSupportedError(
+            f'MongoDB has no transaction="{isolation}"; write True, or "{_SNAPSHOT}" for one snapshot of all shards'
         )
 
 

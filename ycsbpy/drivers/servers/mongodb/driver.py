@@ -110,6 +110,9 @@ class MongoDriver(Driver):
 
     def check_job(self, intent: Intent) -> None:
         checks.check_record_size(intent)
+        for transaction in intent.transactions:
+            if isinstance(transaction, str):
+                checks.check_isolation(transaction)
         for remark in filter(None, [self.databases.unused_database(), *unused_settings(self.config, self.connector)]):
             intent.warn(remark)
 

@@ -186,7 +186,7 @@ class RedisDriver(Driver):
 
     def _check_job(self, intent: Intent) -> None:
         self._runs_scenario = intent.is_scenario
-        if intent.has_transaction_steps:
+        if intent.transactions:
             raise NotSupportedError(NO_TRANSACTIONS)
         for warning in settings_without_effect(self._config):
             intent.warn(warning)

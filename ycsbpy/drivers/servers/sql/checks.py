@@ -51,6 +51,8 @@ class Checks:
             self._check_size()
         if self.intent.loads and not self.is_open and self.intent.database not in _ANY_WIDTH:
             self._check_width()
+            if self.intent.is_dry_run:
+                self._warn_of_width()
 
     def _operations(self) -> set[str]:
         operations = set() if self.intent.operations >= _UNDECLARED else set(self.intent.operations)
@@ -86,6 +88,14 @@ class Checks:
         count, length = len(self.statements.fields), value_length(self.intent.config)
         if reason := self.dialect.too_wide(count, length):
             raise NotSupportedError(f"{count:,} fields of {length:,} bytes are too many: {reason}; lower fieldcount")
+
+    def _warn_of_width(self) -> None:
+        count, length = len(self.statements.fields), value_length(self.intent.config)
+        if reason := self.dialect.usually_too_wide(count, length):
+            self.intent.warn(
+                f"a server with the usual settings refuses {count:,} fields of {length:,} bytes: {reason}; "
+                "lower fieldcount"
+            )
 
     async def _check_new_table(self, layout: Layout, operations: set[str]) -> None:
         table, parts = printable(self.intent.table), schema_and_table(self.intent.table)

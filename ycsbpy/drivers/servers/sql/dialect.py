@@ -285,6 +285,10 @@ class Dialect(Connector[SqlConnection]):
     def too_large(self, size: int) -> str:
         """Why the server refuses a write of that many bytes, with the remedy; empty if it does not."""
 
+    def usually_too_wide(self, count: int, length: int) -> str:
+        """The same as ``too_wide`` for a server with the usual settings, if other settings allow wider tables."""
+        return ""
+
     def cost_of_width(self, count: int, length: int) -> str:
         """What the user should know before such records are loaded into a new table."""
         return ""

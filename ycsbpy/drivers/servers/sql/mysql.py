@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import copy
 import json
 import re
 from contextlib import suppress
@@ -353,6 +354,11 @@ class _Mysql(Dialect):
         if not self._fits_in_row(count, min(length + 1, _INNODB_POINTER)):
             return "InnoDB keeps a part of each field in the row, which must fit into half a page"
         return ""
+
+    def usually_too_wide(self, count: int, length: int) -> str:
+        usual = copy.copy(self)
+        usual.learn("", {"default_storage_engine": "InnoDB", "innodb_page_size": "16384"})
+        return usual.too_wide(count, length)
 
     def too_large(self, size: int) -> str:
         if 0 < self._tidb_row_bytes < size:
