@@ -165,7 +165,10 @@ def _statements(summary: Summary) -> list[str]:
     cells = [[escape(cell) for cell in row] for row in statement_rows(summary)]
     if not cells:
         return []
-    remark = "<p class=soft>Each is timed until its answer. The share is that in the time of its operation.</p>"
+    remark = (
+        "<p class=soft>A statement is timed until its answer; the commands of a pipeline divide its time equally. "
+        "The share is its part of the time of all statements of its operation.</p>"
+    )
     return ["<h2>Statements</h2>", remark, table(cells[0], cells[1:], kind="statements", texts=2, rare=(3, 5))]
 
 
