@@ -81,6 +81,7 @@ def test_waits_that_are_longer_than_our_operations_are_those_of_others():
 )
 def test_counters_that_cannot_be_compared_cost_one_note(last, reason):
     diagnosis = diagnose_again(RUN, watched(reading(requests=100), last))
+    assert bool(counters_of(diagnosis).replaced) == (reason == "another server")
     assert reason in diagnosis.gap
     assert diagnosis.gap.isprintable()
     assert not rules(diagnosis)

@@ -86,6 +86,14 @@ def test_only_a_probe_within_the_silence_tells_whether_the_server_had_stopped(pr
     assert [each for each in (STOPPED, ALIVE) if each in text] == ([verdict] if verdict else [])
 
 
+def test_no_lock_is_suspected_if_another_server_has_taken_over():
+    summary = frozen(2.9, 99)
+    asked_ns = summary.started_wall_ns + 4 * SECOND
+    counters = Counters(probes=(Probe(asked_ns, asked_ns + MS, is_answered=True),), replaced=("a:1",))
+    text = str(with_diagnosis(summary, Diagnosis(1.0, _counters=counters)).problems)
+    assert ("Target missed" in text, "waited for an election" in text, "lock" in text) == (True, True, False)
+
+
 @pytest.mark.parametrize(
     ("silent", "verdict"),
     [

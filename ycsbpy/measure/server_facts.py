@@ -49,7 +49,8 @@ class Counters:
     ``growth`` has the names of ``drivers/servers/watcher.py``, and lacks those that the database does not count. It may
     include up to ``lag_s`` seconds of our earlier work. ``requests_per_record`` has the most requests that the driver
     sends for a read, an update and so on. ``cache_setting`` names the setting of the cache's size.
-    ``probes`` were sent only while no operation was answered.
+    ``probes`` were sent only while no operation was answered. At the ``replaced`` addresses, another server answered
+    at the end, as after an election.
     """
 
     seconds: float = 0.0
@@ -60,6 +61,7 @@ class Counters:
     requests_per_record: Mapping[str, int] = field(default_factory=dict)
     cache_setting: str = ""
     probes: tuple[Probe, ...] = ()
+    replaced: tuple[str, ...] = ()
 
     def of(self, name: str) -> float:
         """The growth of a counter; 0 if there is none."""

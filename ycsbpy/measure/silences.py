@@ -68,9 +68,20 @@ def no_answers(summary: Summary) -> Problem | None:
         return Problem(NO_ANSWERS, _stopped_servers_text(probes, _times_text(found)))
     text = f"operations got no answer {_times_text(found)}"
     if states == {_State.ALIVE}:
-        text += "; the server answered other questions meanwhile, so they waited for something like a lock, a replica "
-        text += "or a pooler's connection"
+        text += f"; {_what_they_waited_for(summary)}"
     return Problem(NO_ANSWERS, text)
+
+
+def _what_they_waited_for(summary: Summary) -> str:
+    """The likely cause of a silence in which the probes were answered. These may have reached a new leader, or a router
+    whose shard had none."""
+    counters = counters_of(summary.diagnosis) if summary.diagnosis else None
+    if counters is not None and counters.replaced:
+        return "another server has taken over, so they probably waited for an election or a failover"
+    return (
+        "the server answered other questions meanwhile, so they waited for something like a lock, a replica, an "
+        "election or a pooler's connection"
+    )
 
 
 def _stopped_servers_text(probes: Sequence[Probe], when: str) -> str:

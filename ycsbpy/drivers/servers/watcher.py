@@ -204,7 +204,7 @@ def _growth_between(first: _TimedReading, last: _TimedReading) -> tuple[Counters
     """The growth, and which server is left out of it."""
     shortest_s, longest_s = last.asked_s - first.answered_s, last.answered_s - first.asked_s
     growth: dict[str, float] = {}
-    restarted, servers, gap = [], 0, ""
+    restarted, replaced, servers, gap = [], [], 0, ""
     for address, before in first.reading.samples.items():
         after = last.reading.samples.get(address)
         if after is not None and _has_restarted(before, after, shortest_s, longest_s):
@@ -212,6 +212,8 @@ def _growth_between(first: _TimedReading, last: _TimedReading) -> tuple[Counters
             continue
         if after is None or after.identity != before.identity or _has_new_processes(before, after):
             gap = f"the counters of {address} (at the end, another server or none answered)"
+            if after is not None:
+                replaced.append(address)
             continue
         grown = {
             name: value - before.counters[name] for name, value in after.counters.items() if name in before.counters
@@ -233,6 +235,7 @@ def _growth_between(first: _TimedReading, last: _TimedReading) -> tuple[Counters
         servers=servers,
         growth=growth,
         restarted=tuple(restarted),
+        replaced=tuple(replaced),
         lag_s=reading.lag_s,
         requests_per_record=requests,
         cache_setting=reading.cache_setting,
