@@ -8,11 +8,12 @@ They run on the event loop of the scenario. A thread of their own would cost two
 
 cimport cython
 from cpython.bytes cimport PyBytes_AS_STRING, PyBytes_FromStringAndSize, PyBytes_GET_SIZE
+from cpython.pycapsule cimport PyCapsule_GetPointer
 from libc.stdint cimport int64_t, uint64_t
 from libcpp.string cimport string
 from libcpp.string_view cimport string_view
 
-from cxx_channels cimport Output, now_ns
+from cxx_channels cimport ByteStream, Output, now_ns
 
 include "future.pxi"
 
@@ -50,8 +51,7 @@ cdef class Channel:
     cdef readonly str server
     cdef readonly bint is_open
     cdef object wire
-    cdef object read
-    cdef object write
+    cdef ByteStream* stream  # of the wire; use it only while the channel is open
     cdef int fd
     cdef object loop
     cdef object go_on
@@ -64,7 +64,8 @@ cdef class Channel:
     cdef int64_t timer_ns
 
     cdef open(self, wire, int fd, str server, size_t longest_message):
-        self.wire, self.read, self.write = wire, wire.read, wire.write
+        self.wire = wire
+        self.stream = <ByteStream*> PyCapsule_GetPointer(wire._capsule(), "ycsbpy.ByteStream")
         self.fd = fd
         self.server = server
         self.longest_message = longest_message
@@ -112,12 +113,14 @@ cdef class Channel:
     cdef send_output(self):
         cdef Output* out = self.output()
         cdef size_t taken
+        if not self.is_open:
+            return
         try:
-            taken = self.write(PyBytes_FromStringAndSize(out.at(0), min(out.size(), <size_t> WRITE_SIZE)))
+            taken = self.stream.write(string_view(out.at(0), min(out.size(), <size_t> WRITE_SIZE)))
         except RuntimeError as error:
             return self.lose("connection_lost", str(error))
         out.drop_front(taken)
-        cdef bint is_blocked = out.size() != 0 or self.wire.has_unsent()
+        cdef bint is_blocked = out.size() != 0 or self.stream.has_unsent()
         if is_blocked and not self.is_blocked:
             self.loop.add_writer(self.fd, self._go_on_sending)
         elif self.is_blocked and not is_blocked:
@@ -128,13 +131,13 @@ cdef class Channel:
         self.send_output()
 
     def _receive(self):
-        cdef bytes arrived
+        cdef char[READ_SIZE] room
+        cdef size_t arrived = READ_SIZE
         try:
-            while True:
-                arrived = self.read(READ_SIZE)
-                self.offer(view(arrived))
-                if len(arrived) < READ_SIZE:  # the event loop reports what is left in the socket, but not in TLS
-                    break
+            # The event loop reports what is left in the socket, but not what is left in TLS.
+            while self.is_open and arrived == READ_SIZE:
+                arrived = self.stream.read_into(room, READ_SIZE)
+                self.offer(string_view(room, arrived))
         except OverflowError:
             return self.lose("result_too_large", f"a result has more than {self.longest_message >> 20} MiB")
         except RuntimeError as error:
@@ -185,4 +188,5 @@ cdef class Channel:
 
 
 include "sql_channel.pxi"
+include "sql_sender.pxi"
 include "redis_channel.pxi"

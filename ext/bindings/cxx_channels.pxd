@@ -21,6 +21,13 @@ cdef extern from "servers/worker/bytes.hpp" namespace "ycsbpy::servers" nogil:
         void shrink(size_t)
 
 
+cdef extern from "servers/worker/byte_stream.hpp" namespace "ycsbpy::servers" nogil:
+    cdef cppclass ByteStream:
+        size_t read_into(char*, size_t) except +
+        size_t write(string_view) except +
+        bool has_unsent()
+
+
 cdef extern from "servers/sql/own_statements.hpp" namespace "ycsbpy::sql" nogil:
     cdef enum class Type(uint8_t):
         null

@@ -32,7 +32,10 @@ cdef extern from "servers/worker/server_engine.hpp" namespace "ycsbpy::servers" 
 
     shared_ptr[TlsContext] make_tls(const TlsFiles&, const TlsRules&) except +
 
-    cdef cppclass CxxWire "ycsbpy::servers::Wire":
+    cdef cppclass ByteStream:
+        pass
+
+    cdef cppclass CxxWire "ycsbpy::servers::Wire"(ByteStream):
         void start_tls(const TlsContext&, const string&) except +
         bool handshake() except +
         string read(size_t) except +

@@ -109,8 +109,11 @@ cdef class DbCalls:
         call = (self._outer or self)._calls.compare_and_swap(key, expected, value, ttl=ttl)
         return self.begun(call, SWAP, size_of(key) + size_of(value), 1)
 
-    def _with_rows(self, call):
-        return self.begun(call, ROWS, None, 0)
+    def sql(self, text, /, *values):
+        sql = getattr(self._calls, "sql", None)
+        if sql is None:
+            raise self._refuse_sql()
+        return self.begun(sql(text, values), ROWS, None, 0)
 
     def _with_reply(self, call):
         return self.begun(call, REPLY, None, 0)

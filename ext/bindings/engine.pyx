@@ -48,7 +48,9 @@ from cxx_engine cimport (
 )
 from cxx_pacing cimport CatchUp, Schedule as CxxSchedule
 from cxx_queue cimport CxxOperationQueue, OperationBlock, OperationHead, OpKind, QueueSettings, now_ns
-from cxx_servers cimport Ask, CxxServerEngine, CxxWire, ServerPlan, TlsCheck, TlsContext, TlsRules, make_tls
+from cxx_servers cimport (
+    Ask, ByteStream, CxxServerEngine, CxxWire, ServerPlan, TlsCheck, TlsContext, TlsRules, make_tls,
+)
 
 
 HAS_TLS = <bint> has_tls()

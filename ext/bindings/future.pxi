@@ -1,5 +1,6 @@
 # The base of calls that the engine answers. Part of calls.pyx and channels.pyx.
 
+from cpython.contextvars cimport PyContext_Enter, PyContext_Exit
 from cpython.object cimport PyObject, PyTypeObject
 from cpython.ref cimport Py_INCREF
 
@@ -81,8 +82,14 @@ cdef class _Future:
         whether it has failed, and that is much faster with one of asyncio's own. The call gives its answer or its error
         when the task resumes it."""
         callback, self.callback = self.callback, None
-        if callback is not None:
-            self.context.run(callback, go_on)
+        if callback is None:
+            return
+        context = self.context
+        PyContext_Enter(context)
+        try:
+            callback(go_on)
+        finally:
+            PyContext_Exit(context)
 
 
 cdef PySendResult send_to_future(awaited, _, PyObject** given) except PYGEN_ERROR:

@@ -89,6 +89,10 @@ cdef class Wire:
     def close(self):
         self._wire.reset()
 
+    def _capsule(self):
+        """For other modules. It is valid until the wire is closed."""
+        return PyCapsule_New(<ByteStream*> self.checked(), "ycsbpy.ByteStream", NULL)
+
 
 @cython.final
 @cython.no_gc_clear

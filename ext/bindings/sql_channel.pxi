@@ -1,6 +1,7 @@
 # A connection to an SQL server, with one statement at a time. Part of channels.pyx. What is rare is in
 # ycsbpy/drivers/servers/sql/sessions.py.
 
+from cpython.long cimport PyLong_AsLongLongAndOverflow
 from cpython.ref cimport Py_INCREF
 from cpython.tuple cimport PyTuple_New, PyTuple_SET_ITEM
 from cpython.unicode cimport PyUnicode_AsUTF8AndSize, PyUnicode_DecodeUTF8
@@ -64,16 +65,17 @@ cdef class SqlStatement:
         self.returns_changed = returns_changed
         self.plain_value = plain_value
 
-    def request(self, values, double seconds, Guard guard):
+    cdef Request request(self, tuple values, int64_t limit_ns, Guard guard):
+        """A call that is not sent yet. Raises TypeError for wrong values."""
         if len(values) != self.marks:
             raise TypeError(f"the statement has {self.marks} marks such as $1, but the values are {len(values)}")
         cdef Request request = Request.__new__(Request)
         cdef size_t place
         request._loop = self.loop
         request.statement = self
-        request.limit_ns = <int64_t> (seconds * 1e9)
+        request.limit_ns = limit_ns
         request.guard = guard
-        request.kept = []
+        request.values = values
         request.size = len(self.text)
         request.parameters.resize(self.order.size())
         for place in range(self.order.size()):
@@ -85,7 +87,8 @@ cdef class SqlStatement:
 cdef class Request(_Future):
     cdef SqlStatement statement
     cdef vector[Parameter] parameters
-    cdef list kept  # the objects that have the data of the parameters
+    cdef tuple values  # they have the data of the parameters
+    cdef list converted  # and so have these, for values of rare types
     cdef size_t size  # of the text and the data
     cdef int64_t limit_ns
     cdef Guard guard
@@ -98,30 +101,37 @@ cdef class Request(_Future):
     cdef int set_parameter(self, Parameter* parameter, value) except -1:
         cdef Py_ssize_t size = 0
         cdef const char* data
+        cdef int is_too_large = 0
         kind = type(value)
-        if kind is int and -0x7FFF_FFFF_FFFF_FFFF - 1 <= value <= 0x7FFF_FFFF_FFFF_FFFF:
+        if kind is int:
             parameter.type = Type.integer
-            parameter.integer = value
+            parameter.integer = PyLong_AsLongLongAndOverflow(value, &is_too_large)
+            if is_too_large:
+                self.set_parameter(parameter, _Decimal(value))
         elif kind is str:
             data = PyUnicode_AsUTF8AndSize(value, &size)
-            self.set_data(parameter, Type.text, value, string_view(data, size))
+            self.set_data(parameter, Type.text, string_view(data, size))
         elif kind is bytes:
-            self.set_data(parameter, Type.bytes, value, view(value))
+            self.set_data(parameter, Type.bytes, view(value))
         elif kind is float:
             parameter.type = Type.real
             parameter.real = value
         elif kind is bool:
             parameter.type = Type.boolean
             parameter.integer = value
-        elif kind is int or kind is _Decimal:
-            digits = format(_Decimal(value), "f").encode()
-            self.set_data(parameter, Type.decimal, digits, view(digits))
+        elif kind is _Decimal:
+            self.set_data(parameter, Type.decimal, view(self.keep(format(value, "f").encode())))
         elif value is not None:
-            self.set_parameter(parameter, self.statement.plain_value(value))
+            self.set_parameter(parameter, self.keep(self.statement.plain_value(value)))
         return 0
 
-    cdef int set_data(self, Parameter* parameter, Type kind, owner, string_view data) except -1:
-        self.kept.append(owner)
+    cdef object keep(self, value):
+        if self.converted is None:
+            self.converted = []
+        self.converted.append(value)
+        return value
+
+    cdef int set_data(self, Parameter* parameter, Type kind, string_view data) except -1:
         self.size += data.size()
         parameter.type = kind
         parameter.data = data
@@ -197,7 +207,14 @@ cdef class SqlChannel(Channel):
     def is_in_transaction(self):
         return self.codec.get().reply.is_in_transaction
 
-    def submit(self, Request request not None):
+    @property
+    def is_reusable(self):
+        return self.can_be_reused()
+
+    cdef bint can_be_reused(self) noexcept:
+        return self.is_open and self.current is None and not self.codec.get().reply.is_in_transaction
+
+    cpdef submit(self, Request request):
         if self.current is None:
             self.begin(request)
         else:

@@ -1,6 +1,6 @@
 """Connections of the engine that carry users' own statements and commands, on the event loop that has made them."""
 
-from collections.abc import Callable, Generator, Iterable, Sequence
+from collections.abc import Awaitable, Callable, Generator, Iterable, Sequence
 from typing import Any, Self, final
 
 from ycsbpy._native.engine import Wire
@@ -65,8 +65,6 @@ class SqlStatement:
         plain_value: Callable[[object], object],
         counts: Statement,
     ) -> Self: ...
-    def request(self, values: Sequence[object], seconds: float, guard: Guard | None) -> Request:
-        """A call that is not sent yet. Raises ``TypeError`` for wrong values."""
 
 @final
 class Request:
@@ -98,9 +96,39 @@ class SqlChannel(Channel):
     def is_busy(self) -> bool: ...
     @property
     def is_in_transaction(self) -> bool: ...
+    @property
+    def is_reusable(self) -> bool:
+        """Whether another session could use it now."""
+
     def submit(self, request: Request) -> None: ...
     def leave(self) -> None:
         """Say goodbye, and close."""
+
+class SqlSender:
+    """The part of ``SqlSession`` that each statement passes.
+
+    Before a statement, it calls the subclass's ``_begin()`` if ``_must_begin`` or ``has_ended``. Without a
+    ``_channel``, it passes the statement to the subclass's ``_connect_for(request)``."""
+
+    sessions: Any
+    guard: Guard | None
+    has_ended: bool
+    _must_begin: bool
+    _has_committed: bool
+    _channel: SqlChannel | None
+
+    def __init__(self, sessions: object) -> None: ...
+    def sql(self, text: str, values: Sequence[object] = ()) -> Awaitable[Rows]:
+        """Raises ``TypeError`` for wrong values."""
+
+    def submit(self, statement: SqlStatement, values: Sequence[object]) -> Awaitable[Rows]:
+        """Like ``sql``, for a statement that is prepared already."""
+
+    def _steer(self, text: str) -> Awaitable[Rows]:
+        """Send a statement that begins or ends the transaction."""
+
+    def _let_go(self) -> SqlChannel | None:
+        """Stop using the connection, and return it if another session can use it."""
 
 def command_word(word: object) -> bytes:
     """A word of a command as Redis gets it. Raises ``TypeError`` unless it is a text, bytes or a number."""

@@ -17,6 +17,8 @@ from collections.abc import Awaitable, Callable, Coroutine, Iterable, Mapping, S
 from contextvars import ContextVar
 from typing import Any, Final, Generic, TypeVar, final
 
+from ycsbpy._native.channels import Rows
+
 _Item = TypeVar("_Item")
 
 @final
@@ -471,7 +473,10 @@ class DbCalls:
         """Write a key if it has the expected value (``None``: if it is absent), and say whether it had. This needs raw
         data and ``Scenario(atomic=True)``."""
 
-    def _with_rows(self, call: Awaitable[_Item]) -> Coroutine[Any, Any, _Item]: ...
+    def sql(self, text: str, /, *values: object) -> Coroutine[Any, Any, Rows]:
+        """Run a statement on PostgreSQL or MySQL, with ``values`` for its marks ``$1``, ``$2`` and so on. The answer is
+        a list of tuples, whose ``changed`` counts the rows that were inserted, updated or deleted."""
+
     def _with_reply(self, call: Awaitable[_Item]) -> Coroutine[Any, Any, _Item]: ...
     def _scanned(self, call: Awaitable[_Item]) -> Coroutine[Any, Any, _Item]: ...
     def _combined(self, calls: Awaitable[_Item], writes: int) -> Coroutine[Any, Any, _Item]:

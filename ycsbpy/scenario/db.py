@@ -1,6 +1,6 @@
 """``Db``: the calls that the functions of a scenario make. It remembers what became of them.
 
-The calls on keys, the counting and the loop of a transaction are native (``ext/bindings/db.pxi``).
+The calls on keys, ``sql``, the counting and the loop of a transaction are native (``ext/bindings/db.pxi``).
 """
 
 from __future__ import annotations
@@ -18,7 +18,6 @@ from ycsbpy.ops import Outcome, Result
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine
 
-    from ycsbpy._native.channels import Rows
     from ycsbpy.drivers.access import Pair
 
 __all__ = ["Db", "MissingAwaitError", "Table", "check_calls", "database_failure", "is_mistake"]
@@ -123,15 +122,6 @@ class Db(DbCalls):
                 return
             start, end = (start, last) if reverse else (last + b"\0", end)
 
-    def sql(self, text: str, /, *values: object) -> Coroutine[Any, Any, Rows]:
-        """Run a statement on PostgreSQL or MySQL, with ``values`` for its marks ``$1``, ``$2`` and so on. The answer is
-        a list of tuples, whose ``changed`` counts the rows that were inserted, updated or deleted."""
-        try:
-            sql = self._calls.sql
-        except AttributeError:
-            raise NotSupportedError(f"{self._table.database} has no SQL; db.sql needs PostgreSQL or MySQL") from None
-        return self._with_rows(sql(text, values))
-
     def command(self, *words: object) -> Coroutine[Any, Any, Any]:
         """Send a command. Redis takes its words, or a list of commands as one pipeline; it answers with ``bytes``,
         numbers, lists and ``None``. MongoDB takes the command's document, and answers with one."""
@@ -184,6 +174,9 @@ class Db(DbCalls):
             self._events = pending
 
     # -- called by the native part
+
+    def _refuse_sql(self) -> NotSupportedError:
+        return NotSupportedError(f"{self._table.database} has no SQL; db.sql needs PostgreSQL or MySQL")
 
     def _note_failure(self, error: BaseException, writes: int) -> None:
         if isinstance(error, AccessError):

@@ -16,7 +16,10 @@ if TYPE_CHECKING:
 
 __all__ = ["unawaited_line"]
 
-_CALLS = ("get", "get_many", "put", "put_many", "delete", "delete_many", "compare_and_swap", "scan", "transaction")
+_CALLS = (
+    *("get", "get_many", "put", "put_many", "delete", "delete_many", "compare_and_swap", "scan"),
+    *("sql", "command", "transaction"),
+)
 _Definition = ast.FunctionDef | ast.AsyncFunctionDef
 
 

@@ -5,12 +5,10 @@
 #include <charconv>
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <optional>
 #include <stdexcept>
 #include <string>
 #include <string_view>
-#include <unordered_map>
 #include <vector>
 
 #include "servers/worker/bytes.hpp"
@@ -130,8 +128,8 @@ class PreparedStatements {
     [[nodiscard]] bool is_off() const noexcept { return _most == 0; }
 
     [[nodiscard]] const Entry* find(const std::string& key) const {
-        const auto found = _entries.find(key);
-        return found == _entries.end() ? nullptr : &found->second;
+        const auto found = std::ranges::find(_oldest_first, key, &Prepared::key);
+        return found == _oldest_first.end() ? nullptr : &found->entry;
     }
 
     /// Forget the oldest statement if there is no room for another one. Returns its handle, for the server.
@@ -139,27 +137,29 @@ class PreparedStatements {
         if (_oldest_first.empty() || _oldest_first.size() < _most) {
             return std::nullopt;
         }
-        const std::uint32_t handle = _entries.at(_oldest_first.front()).handle;
-        _entries.erase(_oldest_first.front());
-        _oldest_first.pop_front();
+        const std::uint32_t handle = _oldest_first.front().entry.handle;
+        _oldest_first.erase(_oldest_first.begin());
         return handle;
     }
 
     void add(const std::string& key, Entry entry) {
-        if (!is_off() && _entries.emplace(key, entry).second) {
-            _oldest_first.push_back(key);
+        if (!is_off() && find(key) == nullptr) {
+            _oldest_first.push_back({key, entry});
         }
     }
 
     void forget(const std::string& key) {
-        _entries.erase(key);
-        std::erase(_oldest_first, key);
+        std::erase_if(_oldest_first, [&](const Prepared& prepared) { return prepared.key == key; });
     }
 
   private:
+    struct Prepared {
+        std::string key;
+        Entry entry;
+    };
+
     std::size_t _most;
-    std::unordered_map<std::string, Entry> _entries;
-    std::deque<std::string> _oldest_first;
+    std::vector<Prepared> _oldest_first;  ///< so few that searching them misses the cache less often than a hash table
 };
 
 /// One connection, with one statement at a time. After an exception of `receive`, it is only destroyed.

@@ -31,14 +31,18 @@ bool Wire::handshake() {
 
 std::string Wire::read(std::size_t count) {
     const auto room = std::make_unique_for_overwrite<char[]>(count);  // most replies are far shorter
-    const std::ptrdiff_t size = _wire->read(std::as_writable_bytes(std::span(room.get(), count)));
-    if (size == 0 || size == loop::kConnectionLost) {
-        throw std::runtime_error(why_lost(*_wire, size));
-    }
-    return {room.get(), size < 0 ? 0 : static_cast<std::size_t>(size)};
+    return {room.get(), read_into(room.get(), count)};
 }
 
-std::size_t Wire::write(const std::string& bytes) {
+std::size_t Wire::read_into(char* room, std::size_t size) {
+    const std::ptrdiff_t arrived = _wire->read(std::as_writable_bytes(std::span(room, size)));
+    if (arrived == 0 || arrived == loop::kConnectionLost) {
+        throw std::runtime_error(why_lost(*_wire, arrived));
+    }
+    return arrived < 0 ? 0 : static_cast<std::size_t>(arrived);
+}
+
+std::size_t Wire::write(std::string_view bytes) {
     std::array<iovec, 1> place{{{const_cast<char*>(bytes.data()), bytes.size()}}};
     const std::ptrdiff_t size = _wire->write(place);
     if (size < 0) {

@@ -13,6 +13,7 @@
 
 #include "common/phase/phase_engine.hpp"
 #include "network/loop/tls_files.hpp"
+#include "servers/worker/byte_stream.hpp"
 #include "servers/worker/words.hpp"
 
 namespace ycsbpy::loop {
@@ -30,21 +31,22 @@ struct ServerPlan : engine::PhasePlan {
 /// Throws std::runtime_error if a file is invalid, or if the engine has no TLS.
 [[nodiscard]] std::shared_ptr<loop::TlsContext> make_tls(const loop::TlsFiles& files, const loop::TlsRules& rules);
 
-/// A connection during its login. No function waits. They throw std::runtime_error if the connection is lost.
-class Wire {
+/// A connection during its login, or one of a scenario. No function waits. They throw std::runtime_error if the
+/// connection is lost.
+class Wire final : public ByteStream {
   public:
     /// Takes a connected socket that does not block.
     explicit Wire(int fd);
-    ~Wire();
+    ~Wire() override;
 
     void start_tls(const loop::TlsContext& tls, const std::string& host);
     /// Continue the handshake, and return whether it is done.
     [[nodiscard]] bool handshake();
     /// At most `count` bytes; none if none have arrived.
     [[nodiscard]] std::string read(std::size_t count);
-    /// Returns how many bytes were taken.
-    [[nodiscard]] std::size_t write(const std::string& bytes);
-    [[nodiscard]] bool has_unsent() const noexcept;
+    [[nodiscard]] std::size_t read_into(char* room, std::size_t size) override;
+    [[nodiscard]] std::size_t write(std::string_view bytes) override;
+    [[nodiscard]] bool has_unsent() const noexcept override;
     /// The server's certificate in DER; empty without TLS.
     [[nodiscard]] std::string peer_certificate() const;
 

@@ -73,6 +73,7 @@ def test_values_come_back_alike_on_both_servers(server, table):
     assert [type(value) for value in rows[0][:6]] == [bool, int, float, Decimal, str, bytes]
     assert sums == [(1, -(2**63), "$1")]
     assert type(sums[0][1]) is int
+    assert answer_of(server, lambda db: db.sql("SELECT CAST($1 AS decimal(30))", 2**63)) == [(2**63,)]
 
 
 def test_changed_counts_matched_rows_and_large_results_arrive(server, counters):
@@ -141,6 +142,19 @@ def test_gathered_statements_are_sent_in_order(server, counters):
 
     answer_of(server, gathered, transaction=True)
     assert values_in(server, counters) == [123, 123]
+
+
+def test_a_statement_after_the_end_of_its_transaction_is_not_sent(server, counters):
+    async def keep(db):
+        await db.sql("SELECT 1")
+        return db
+
+    async def late(db):
+        ended = await db.transaction(keep)
+        await ended.sql(f"UPDATE {counters} SET n = 5")
+
+    assert outcome_of(perform(server, late)[0])["ok"] == 0
+    assert values_in(server, counters) == [0, 0]
 
 
 def test_a_transaction_that_is_left_open_fails_and_reaches_no_other_operation(server, counters):

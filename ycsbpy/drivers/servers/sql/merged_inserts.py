@@ -85,7 +85,7 @@ class BlockTransaction(SqlTransaction):
             self._send_all()
             return super().sql(text, values)
         if text not in self._callers:
-            caller = sys._getframe(2)  # noqa: SLF001  the error comes when the caller has long returned
+            caller = sys._getframe(1)  # noqa: SLF001  the error comes when the caller has long returned
             self._callers[text] = caller.f_code.co_filename, caller.f_lineno
         answer = Rows()
         answer.changed = 1

@@ -1,7 +1,7 @@
 """The sessions and transactions of a scenario on an SQL server.
 
 An operation keeps one connection from its first statement to its end. Statements are sent in the order in which they
-are called, also from ``asyncio.gather``.
+are called, also from ``asyncio.gather``. What each statement passes is native (``ext/bindings/sql_sender.pxi``).
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ import copy
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Self, cast
 
-from ycsbpy._native.channels import Guard, SqlStatement
+from ycsbpy._native.channels import Guard, SqlSender, SqlStatement
 from ycsbpy.drivers.access import ISOLATION_LEVELS, AccessError, refusal
 from ycsbpy.drivers.servers.calls import take_connection
 from ycsbpy.drivers.servers.sql.own_statements import Effect, parse
@@ -70,8 +70,10 @@ class SqlSessions(Sessions):
         self.pool.size = max(self.pool.size, 2 * clients)  # an operation may use a transaction beside its own calls
 
     async def send_on_idle(self, text: str) -> None:
-        channels = list(iter(self.pool.take_idle, None))
-        sessions = [SqlSession(self, channel) for channel in channels]
+        sessions = []
+        while (channel := self.pool.take_idle()) is not None:
+            sessions.append(SqlSession(self))
+            sessions[-1]._channel = channel
         try:
             await asyncio.gather(*(session.sql(text) for session in sessions), return_exceptions=True)
         finally:
@@ -97,41 +99,26 @@ class SqlSessions(Sessions):
         return self.known[text]
 
 
-class SqlSession(Session):
+class SqlSession(SqlSender, Session):
     """Each statement commits by itself."""
 
-    guard: Guard | None = None
+    sessions: SqlSessions
     _connecting: asyncio.Task[None] | None = None
-    _has_committed = False
+    _waiting: list[Request]
+    """For the connection that is being made."""
+    _transactions: tuple[SqlTransaction, ...] = ()
     _is_released = False
-
-    def __init__(self, sessions: SqlSessions, channel: SqlChannel | None = None) -> None:
-        self.sessions = sessions
-        self._channel = channel
-        self._waiting: list[Request] = []
-        self._transactions: list[SqlTransaction] = []
-
-    def sql(self, text: str, values: Sequence[object] = ()) -> Awaitable[Rows]:
-        sessions = self.sessions
-        return self.submit(sessions.known.get(text) or sessions.statement(text), values)
 
     def statement_on_keys(self, text: str, *, counted_as: str) -> SqlStatement:
         """Prepare a statement of a call on keys, which this session submits next."""
         return self.sessions.statement(text, counted_as=counted_as, is_on_keys=True)
 
-    def submit(self, statement: SqlStatement, values: Sequence[object]) -> Awaitable[Rows]:
-        request = statement.request(values, self.sessions.seconds, self.guard)
-        if (channel := self._channel or self._take_idle()) is not None:
-            channel.submit(request)
-        else:
-            self._waiting.append(request)
-            self._connecting = self._connecting or asyncio.create_task(self._connect())
-        return request
-
     def begin(self, *, pessimistic: bool = False, isolation: str = "", is_block: bool = False) -> Transaction:
         transaction = (self.sessions.for_blocks if is_block else SqlTransaction)(self, isolation)
         transaction.is_pessimistic = pessimistic
-        self._transactions = [*(each for each in self._transactions if not each.has_ended), transaction]
+        if self._transactions:
+            self._transactions = tuple(each for each in self._transactions if not each.has_ended)
+        self._transactions += (transaction,)
         return cast("Transaction", transaction)
 
     def _key_calls(self) -> Access:
@@ -150,32 +137,27 @@ class SqlSession(Session):
 
     def release(self) -> None:
         for transaction in self._transactions:
-            transaction.release()
-        self._is_released = True
+            if not transaction._is_released:
+                transaction.release()
+        self._transactions, self._is_released = (), True
         if self._connecting is not None:
             self._connecting.cancel()
             self._fail_waiting("the operation has ended")
         if (channel := self._let_go()) is not None:
             self.sessions.pool.give_back(channel)
 
-    def _let_go(self) -> SqlChannel | None:
-        """Stop using the connection, and return it if another session can use it."""
-        channel, self._channel = self._channel, None
-        if channel is None:
-            return None
-        is_usable = channel.is_open and not channel.is_busy and not channel.is_in_transaction
-        if not is_usable:
-            self.sessions.pool.discard(channel, is_lost=not channel.is_open)
-        self._has_committed |= channel.has_committed
-        channel.has_committed = False
-        return channel if is_usable else None
-
-    def _take_idle(self) -> SqlChannel | None:
+    def _connect_for(self, request: Request) -> None:
+        """Send a statement on an idle connection, or as soon as a new one is made."""
         if self._is_released:
             raise UsageError("this db belongs to an operation that has ended; await all of its calls before")
-        if self._connecting is None:
-            self._channel = self.sessions.pool.take_idle()
-        return self._channel
+        if self._connecting is not None:
+            self._waiting.append(request)
+        elif (channel := self.sessions.pool.take_idle()) is not None:
+            self._channel = channel
+            channel.submit(request)
+        else:
+            self._waiting = [request]
+            self._connecting = asyncio.create_task(self._connect())
 
     async def _connect(self) -> None:
         try:
@@ -200,40 +182,27 @@ class SqlTransaction(SqlSession):
     """It begins with its first statement. If its first call is one on keys, it only passes all calls on to a
     transaction of ``key_calls.py``."""
 
-    has_ended = False
     is_pessimistic = False
     _on_keys: Transaction | None = None
-    _has_begun = False
 
     def __init__(self, outer: SqlSession, isolation: str) -> None:
         super().__init__(outer.sessions)
         self.guard = Guard()
         self.isolation = isolation
         self._outer = outer
-
-    def sql(self, text: str, values: Sequence[object] = ()) -> Awaitable[Rows]:
-        if not self._has_begun and not self.has_ended:
-            self._begin()  # so that results list BEGIN first
-        return self.submit(self.sessions.known.get(text) or self.sessions.statement(text), values)
+        self._must_begin = True
 
     def statement_on_keys(self, text: str, *, counted_as: str) -> SqlStatement:
-        if not self._has_begun and not self.has_ended:
-            self._begin()  # as in sql
+        if self._must_begin and not self.has_ended:
+            self._begin()  # so that results list BEGIN first
         return super().statement_on_keys(text, counted_as=counted_as)
-
-    def submit(self, statement: SqlStatement, values: Sequence[object]) -> Awaitable[Rows]:
-        if self.has_ended:
-            raise refusal("ended")
-        if not self._has_begun:
-            self._begin()
-        return super().submit(statement, values)
 
     def _key_calls(self) -> Access:
         if self.has_ended:
             raise refusal("ended")
         if self._on_keys is None:
             single_calls = self._outer._key_calls()
-            if self._has_begun:
+            if not self._must_begin:
                 raise NotSupportedError(_MIXED)
             if self.isolation in ISOLATION_LEVELS:
                 raise NotSupportedError(
@@ -243,11 +212,9 @@ class SqlTransaction(SqlSession):
             self._on_keys = single_calls.begin(pessimistic=self.is_pessimistic)
         return cast("Access", self._on_keys)  # a swap goes to the operation's own session
 
-    def _steer(self, text: str) -> Awaitable[Rows]:
-        """Send a statement that begins or ends the transaction."""
-        return super().submit(self.sessions.known.get(text) or self.sessions.statement(text), ())
-
     def _begin(self) -> None:
+        if self.has_ended:
+            raise refusal("ended")
         if self._on_keys is not None:
             raise NotSupportedError(_MIXED)
         statements: Sequence[str] = ["BEGIN"]
@@ -258,9 +225,9 @@ class SqlTransaction(SqlSession):
                 f'transaction="{self.isolation}" is for calls on keys; with db.sql, write True or a level such as '
                 '"repeatable read"'
             )
-        self._has_begun = True
+        self._must_begin = False
         own = self._outer._channel
-        if own is not None and own.is_open and not own.is_busy and not own.is_in_transaction:
+        if own is not None and own.is_reusable:
             self._channel = self._outer._let_go()
         for text in statements:
             self._steer(text)  # nobody waits for it; if it fails, so do the statements after it
@@ -269,7 +236,7 @@ class SqlTransaction(SqlSession):
         if self.has_ended:
             raise refusal("ended")
         self.has_ended = True
-        if self._has_begun:
+        if not self._must_begin:
             await self._steer("COMMIT")
         elif self._on_keys is not None:
             await self._on_keys.commit()
