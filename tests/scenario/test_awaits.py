@@ -5,6 +5,7 @@ import warnings
 import pytest
 
 import ycsbpy
+from ycsbpy.scenario.unawaited import unawaited_line
 
 HOOK = "_warn_unawaited_coroutine"
 PYTHONS_OWN = getattr(warnings, HOOK)
@@ -61,3 +62,18 @@ def test_a_function_that_the_program_sets_meanwhile_stays(monkeypatch):
     monkeypatch.setattr(warnings, HOOK, PYTHONS_OWN)  # for its undoing
     run(replaces)
     assert getattr(warnings, HOOK) is print
+
+
+async def forgets_a_statement(db, draw):
+    await db.sql("SELECT 1")
+    db.sql("SELECT 2")
+
+
+async def forgets_a_command(db, draw):
+    await db.command("PING")
+    db.command("PING")
+
+
+@pytest.mark.parametrize("step", [forgets_a_statement, forgets_a_command])
+def test_the_line_of_an_own_call_without_await_is_found(step):
+    assert unawaited_line(step) == (__file__, step.__code__.co_firstlineno + 2)
