@@ -21,9 +21,21 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.access import Pair, Transaction
     from ycsbpy.errors import NotSupportedError
 
-__all__ = ["NO_KEYS_BESIDE_TABLES", "Session", "Sessions", "StatementError", "StatementTally"]
+__all__ = [
+    "MOST_RESULT_BYTES",
+    "NO_KEYS_BESIDE_TABLES",
+    "UNMEASURED_S",
+    "Session",
+    "Sessions",
+    "StatementError",
+    "StatementTally",
+]
 
 NO_KEYS_BESIDE_TABLES = "a scenario with tables= has no calls on keys and values; write db.sql(…), or leave out tables="
+MOST_RESULT_BYTES = 256 << 20
+"""In the answer to one call."""
+UNMEASURED_S = 3600.0
+"""The time limit of a call in a schema or a check."""
 
 _MOST_STATEMENTS = 200
 _LONGEST_TEXT = 300

@@ -26,7 +26,7 @@ from ycsbpy.drivers.servers.connections import Connections, one_line
 from ycsbpy.drivers.servers.mongodb.merged_inserts import MergedInserts
 from ycsbpy.drivers.servers.mongodb.own_commands import Command, Effect, command_of, error_in_answer, error_of
 from ycsbpy.drivers.servers.mongodb.sessions import failure, refusal
-from ycsbpy.drivers.sessions import Session, Sessions, StatementError, StatementTally
+from ycsbpy.drivers.sessions import UNMEASURED_S, Session, Sessions, StatementError, StatementTally
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.ops import Outcome, Result
 
@@ -45,7 +45,7 @@ __all__ = ["CommandCalls", "MongoSessions"]
 
 _RESULT_BYTES = 64 * 2**20
 """As objects of Python, the documents need several times as much memory."""
-_UNMEASURED_S, _ABORT_S = 3600.0, 1.0
+_ABORT_S = 1.0
 _SNAPSHOT = "repeatable read"
 _COMMIT = Command("commitTransaction", {"commitTransaction": 1}, "", Effect.WRITES)
 
@@ -60,7 +60,7 @@ class CommandCalls:
     ) -> None:
         self.pool, self.open_sockets = pool, open_sockets
         self.measured = Calls(seconds, refusal)
-        self.unmeasured = Calls(max(seconds, _UNMEASURED_S), refusal)
+        self.unmeasured = Calls(max(seconds, UNMEASURED_S), refusal)
         self.aborts = Calls(_ABORT_S, refusal)
 
     def close(self) -> None:

@@ -14,7 +14,7 @@ from ycsbpy.drivers.servers.redis.connection import RedisConnector
 from ycsbpy.drivers.servers.redis.native import log_in
 from ycsbpy.drivers.servers.redis.router import refusal
 from ycsbpy.drivers.servers.wire import Wire
-from ycsbpy.drivers.sessions import StatementError
+from ycsbpy.drivers.sessions import MOST_RESULT_BYTES, StatementError
 from ycsbpy.ops import Outcome
 
 if TYPE_CHECKING:
@@ -23,8 +23,6 @@ if TYPE_CHECKING:
 
 __all__ = ["Lane", "failure_of"]
 
-_MOST_BYTES = 256 << 20
-"""In the replies to one call."""
 
 _MISTAKES = ("err", "wrongtype", "noscript", "crossslot", "noperm", "nogroup", "busygroup", "busykey")
 _WRONG_WORDS = re.compile(r"ERR (unknown (sub)?command|wrong number of arguments|syntax error|value is not)")
@@ -71,7 +69,7 @@ class _Channels(Connector[RedisChannel]):
         try:
             await log_in(wire, self._connector)
             return RedisChannel(
-                wire.native, wire.fd, self.place, seconds=self._call_seconds, most_bytes=_MOST_BYTES, errors=self
+                wire.native, wire.fd, self.place, seconds=self._call_seconds, most_bytes=MOST_RESULT_BYTES, errors=self
             )
         except BaseException:
             wire.close()

@@ -18,7 +18,7 @@ from ycsbpy.drivers.servers.calls import take_connection
 from ycsbpy.drivers.servers.redis.channels import Lane, failure_of
 from ycsbpy.drivers.servers.redis.own_commands import ATOMIC_ADVICE, CommandTable, check_multi, check_words
 from ycsbpy.drivers.servers.redis.router import refusal, slot_of
-from ycsbpy.drivers.sessions import Session, Sessions, StatementError, StatementTally
+from ycsbpy.drivers.sessions import UNMEASURED_S, Session, Sessions, StatementError, StatementTally
 from ycsbpy.errors import ClusterError, NotSupportedError, UsageError
 from ycsbpy.ops import Outcome
 
@@ -34,7 +34,6 @@ __all__ = ["NO_TRANSACTIONS", "RedisSessions"]
 
 NO_TRANSACTIONS = f"Redis cannot roll a transaction back; leave out transaction=, and {ATOMIC_ADVICE}"
 
-_UNMEASURED_S = 3600.0
 _MOST_KNOWN = 1000
 _ASKING = packed_command(["ASKING"])
 _FOR_ALL_MASTERS = frozenset(
@@ -89,7 +88,7 @@ class RedisSessions(Sessions):
         self._turns = itertools.count()
         self.free_lanes: list[Lane] = []
         """With ``redis.pool_size``: those that no operation uses."""
-        self._unmeasured_lane = Lane(router, max(self.seconds, _UNMEASURED_S))
+        self._unmeasured_lane = Lane(router, max(self.seconds, UNMEASURED_S))
         self.only_reads = False
 
     def session(self) -> RedisSession:
@@ -107,7 +106,7 @@ class RedisSessions(Sessions):
 
     def unmeasured(self, *, only_reads: bool) -> Self:
         other = self.counted_as(0)
-        other.seconds, other.only_reads = max(self.seconds, _UNMEASURED_S), only_reads
+        other.seconds, other.only_reads = max(self.seconds, UNMEASURED_S), only_reads
         other.lanes, other.free_lanes = [self._unmeasured_lane], []
         return other
 

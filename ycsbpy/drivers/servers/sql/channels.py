@@ -10,7 +10,7 @@ from ycsbpy.config.masking import safe_text
 from ycsbpy.drivers.access import WRITE_CONFLICT
 from ycsbpy.drivers.servers.connections import Connector
 from ycsbpy.drivers.servers.wire import Wire
-from ycsbpy.drivers.sessions import StatementError
+from ycsbpy.drivers.sessions import MOST_RESULT_BYTES, StatementError
 from ycsbpy.ops import Outcome
 
 if TYPE_CHECKING:
@@ -21,8 +21,6 @@ __all__ = ["Channels"]
 
 _MOST_PREPARED = 128
 """For each connection. MySQL allows 16,382 for all connections together."""
-_MOST_BYTES = 256 << 20
-"""In one result."""
 
 _CONFLICTS = {
     "0/40001": WRITE_CONFLICT,
@@ -56,7 +54,7 @@ class Channels(Connector[SqlChannel]):
                 codec=self._path.codec,
                 login=login,
                 most_prepared=_MOST_PREPARED if self._dialect.names_statements else 0,
-                most_bytes=_MOST_BYTES,
+                most_bytes=MOST_RESULT_BYTES,
                 errors=self,
             )
         except BaseException:

@@ -15,21 +15,27 @@ from ycsbpy._native.channels import Guard, SqlSender, SqlStatement
 from ycsbpy.drivers.access import ISOLATION_LEVELS, AccessError, refusal
 from ycsbpy.drivers.servers.calls import take_connection
 from ycsbpy.drivers.servers.sql.own_statements import Effect, parse
-from ycsbpy.drivers.sessions import NO_KEYS_BESIDE_TABLES, Session, Sessions, StatementError, StatementTally
+from ycsbpy.drivers.sessions import (
+    NO_KEYS_BESIDE_TABLES,
+    UNMEASURED_S,
+    Session,
+    Sessions,
+    StatementError,
+    StatementTally,
+)
 from ycsbpy.errors import ClusterError, NotSupportedError, UsageError
 from ycsbpy.ops import Outcome
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable, Sequence
+    from collections.abc import Callable, Sequence
 
-    from ycsbpy._native.channels import Request, Rows, SqlChannel
+    from ycsbpy._native.channels import Request, SqlChannel
     from ycsbpy.drivers.access import Access, Transaction
     from ycsbpy.drivers.servers.connections import Pool
     from ycsbpy.drivers.servers.sql.dialect import Dialect
 
 __all__ = ["SqlSession", "SqlSessions", "SqlTransaction"]
 
-_UNMEASURED_S = 3600.0
 _MOST_TEXTS = 1000
 _MIXED = "a transaction has either calls on keys or db.sql; write two transactions"
 
@@ -62,7 +68,7 @@ class SqlSessions(Sessions):
 
     def unmeasured(self, *, only_reads: bool) -> Self:
         other = self.counted_as(0)
-        other.seconds, other.only_reads = max(self.seconds, _UNMEASURED_S), only_reads
+        other.seconds, other.only_reads = max(self.seconds, UNMEASURED_S), only_reads
         return other
 
     async def connect(self, clients: int) -> None:
