@@ -88,7 +88,7 @@ def _module(name: str, shown: list[tuple[str, ast.ClassDef | Function]]) -> Iter
             shown.append((name, node))
             yield f"### {node.name}\n"
             if isinstance(node, ast.ClassDef):
-                yield from _class(_with_native_base(deepcopy(node), getattr(module, node.name)))
+                yield from _class(_with_native_base(deepcopy(node), getattr(module, node.name), shown))
             else:
                 yield from _function(node)
 
@@ -134,13 +134,14 @@ def _annotations(node: ast.stmt) -> Iterator[ast.expr | None]:
         yield node.annotation
 
 
-def _with_native_base(node: ast.ClassDef, cls: type) -> ast.ClassDef:
-    """A compiled base class is no part of the interface, but its methods are."""
+def _with_native_base(node: ast.ClassDef, cls: type, shown: list[tuple[str, ast.ClassDef | Function]]) -> ast.ClassDef:
+    """A compiled base class is no part of the interface, but its methods are. So it is added to what is ``shown``."""
     base = cls.__mro__[1]
     if base.__module__.startswith("ycsbpy._native."):
         classes = {one.name: one for one in tree_of(base.__module__).body if isinstance(one, ast.ClassDef)}
         node.body[1:1] = classes[base.__name__].body[1:]  # behind the docstring
         node.bases = []
+        shown.append((base.__module__, classes[base.__name__]))
     return node
 
 
