@@ -151,9 +151,9 @@ cdef class ClientLoop:
             try:
                 result = await direct.of(self._methods[kind](operation))
                 if type(result) is not result_type:
-                    result = self._checked(result)
+                    result = self._result_of_answer(result)
             except (CancelledError, Exception) as error:  # an error in a driver must not end the run
-                result = self._failed(kind, error)
+                result = self._result_of_error(kind, error)
                 is_cancelled = isinstance(error, CancelledError)
             end = self.ended_ns = now_ns()
             if checks or outcome_of(result):

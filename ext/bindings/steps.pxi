@@ -122,7 +122,7 @@ cdef class _Performance(_Relay):
         self.end()
         if not isinstance(error, (Exception, SystemExit)):
             raise error
-        return self.step._failed(self.db, error)
+        return self.step._result_of_error(self.db, error)
 
     cdef end(self):
         self.db.begin_waiting()  # for ever, so that calls which are left behind add no own time

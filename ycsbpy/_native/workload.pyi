@@ -367,8 +367,8 @@ def record_calls(
 
 class ClientLoop:
     """The clients of a phase. ``shared`` is its ``PhaseState``, and ``not_started`` the result of an operation that
-    was drawn in vain. A subclass has ``_checked(answer)`` for an answer whose type is not that of a result, and
-    ``_failed(kind, error)`` for an exception. Both return the result."""
+    was drawn in vain. A subclass has ``_result_of_answer(answer)`` for an answer whose type is not that of a result,
+    and ``_result_of_error(kind, error)`` for an exception."""
 
     ended_ns: Final[int]
     waiting: Final[set[Task[None]]]
@@ -418,7 +418,7 @@ class Client:
 class StepCall:
     """Calls the function of a step, with a new ``db_type`` and a draw. ``mode`` has the arguments of ``begin``, and is
     ``None`` if the step is no transaction. Meanwhile, the value of ``client`` has the ``db``. A subclass has
-    ``_failed(db, error)``, which returns the result after an exception. Otherwise it is ``done``."""
+    ``_result_of_error(db, error)``, which returns the result after an exception. Otherwise it is ``done``."""
 
     tally: Final[Tally]
 

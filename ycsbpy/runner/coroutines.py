@@ -93,11 +93,11 @@ class _Clients(ClientLoop):
             if place is not None:
                 place.leave()
 
-    def _checked(self, answer: object) -> Result:
+    def _result_of_answer(self, answer: object) -> Result:
         """The result for a driver's answer of an unexpected type. The native loop calls this."""
         return checked(answer)
 
-    def _failed(self, kind: int, error: Exception | asyncio.CancelledError) -> Result:
+    def _result_of_error(self, kind: int, error: Exception | asyncio.CancelledError) -> Result:
         """The result of a call that has raised an exception or was cancelled. The native loop calls this."""
         return raised(kind, error) if isinstance(error, Exception) else abandoned(kind)
 

@@ -93,7 +93,7 @@ class Performer(StepCall):
         if table.has_sessions:
             self.tally.statements = table.access.statements
 
-    def _failed(self, db: Db, error: BaseException) -> Result:
+    def _result_of_error(self, db: Db, error: BaseException) -> Result:
         """The result of an operation whose function has raised an exception. ``StepCall`` calls this."""
         of_transaction = error if self._is_transaction and isinstance(error, AccessError) else None
         failure = database_failure(db, of_transaction)
