@@ -23,6 +23,7 @@ from pymongo.read_concern import ReadConcern
 from ycsbpy.drivers.access import refusal as access_refusal
 from ycsbpy.drivers.servers.calls import READS, WRITES, Calls
 from ycsbpy.drivers.servers.connections import Connections, one_line
+from ycsbpy.drivers.servers.mongodb.checks import check_isolation
 from ycsbpy.drivers.servers.mongodb.merged_inserts import MergedInserts
 from ycsbpy.drivers.servers.mongodb.own_commands import Command, Effect, command_of, error_in_answer, error_of
 from ycsbpy.drivers.servers.mongodb.sessions import failure, refusal
@@ -46,7 +47,6 @@ __all__ = ["CommandCalls", "MongoSessions"]
 _RESULT_BYTES = 64 * 2**20
 """As objects of Python, the documents need several times as much memory."""
 _ABORT_S = 1.0
-_SNAPSHOT = "repeatable read"
 _COMMIT = Command("commitTransaction", {"commitTransaction": 1}, "", Effect.WRITES)
 
 
@@ -97,10 +97,7 @@ class MongoSessions(Sessions):
         pool.size = max(pool.size, 2 * clients)  # an operation may use a transaction beside its own commands
 
     def check_transaction(self, isolation: str) -> None:
-        if isolation not in ("", _SNAPSHOT):
-            raise NotSupportedError(
-                f'MongoDB has no transaction="{isolation}"; write True, or "{_SNAPSHOT}" for one snapshot of all shards'
-            )
+        check_isolation(isolation)
         servers = self.database.client.topology_description.server_descriptions().values()
         if any(server.server_type_name == "Standalone" for server in servers):
             raise NotSupportedError(
