@@ -264,6 +264,47 @@ def test_commands_follow_a_slot_that_moves(server, table):
     assert answer_of(server, work) == [[2 * turn - 1, b"OK", b"QUEUED", [2 * turn], turn] for turn in (1, 2, 3)]
 
 
+@on(RedisCluster)
+def test_commands_whose_keys_are_on_two_nodes_are_repeated_if_that_keeps_their_order(server, table, monkeypatch):
+    cli, moved, left = server.cli, f"{{{table}}}moved", f"{{{table}}}left"
+    slot = cli("cluster", "keyslot", moved)
+    ids = {port: cli("cluster", "myid", port=port) for port in server.ports}
+    answer_of(server, lambda db: db.command("MSET", moved, 0, left, 0))
+    target, *_, source = sorted(ids, key=lambda port: cli("cluster", "countkeysinslot", slot, port=port))
+    both = ("EVAL", "return {redis.call('INCR', KEYS[1]), redis.call('INCR', KEYS[2])}", 2, moved, left)
+
+    def migrate(keys):
+        assert cli("migrate", "127.0.0.1", target, "", 0, 60_000, "keys", *keys, port=source) == "OK"
+
+    def postponed():
+        counts = re.findall(r"TRYAGAIN:count=(\d+)", "".join(cli("info", "errorstats", port=port) for port in ids))
+        return sum(map(int, counts))
+
+    async def work(db):
+        enough = postponed() + 6
+        calls = asyncio.gather(db.command(*both), db.command([("MULTI",), both, ("EXEC",)]))
+        assert await asyncio.to_thread(until, lambda: postponed() >= enough)
+        migrate(cli("cluster", "getkeysinslot", slot, 1000, port=source).split())
+        await calls
+        return await db.command("MGET", moved, left)
+
+    cli("cluster", "setslot", slot, "importing", ids[source], port=target)
+    cli("cluster", "setslot", slot, "migrating", ids[target], port=source)
+    migrate([moved])
+    patient = {"redis.read_timeout": "10m"}
+    try:
+        assert "TRYAGAIN" in failure_of(server, lambda db: db.command([both, ("GET", left)]), **patient)[1]
+        with monkeypatch.context() as patch:  # the first pause would end after the time of the call
+            patch.setattr("ycsbpy.drivers.servers.redis.sessions._FIRST_PAUSE_S", 601)
+            assert failure_of(server, lambda db: db.command(*both), **patient)[0] == "failed"
+        assert answer_of(server, work, **patient) == [b"2", b"2"]
+    finally:
+        if keys := cli("cluster", "getkeysinslot", slot, 1000, port=source).split():
+            migrate(keys)
+        for port in (target, *ids):
+            cli("cluster", "setslot", slot, "node", ids[target], port=port)
+
+
 @on_one
 def test_a_long_search_for_a_prefix_shows_progress(server, table, tmp_path, monkeypatch):
     monkeypatch.setattr("ycsbpy.drivers.servers.redis.catalog.PROGRESS_S", 0)

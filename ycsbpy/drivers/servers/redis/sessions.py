@@ -1,12 +1,13 @@
 """The commands of a scenario on Redis.
 
 All clients share a connection to each server, and the commands of one call are never mixed with others on it. In a
-cluster, a pipeline is divided into parts, which go to the masters of their keys. Only what a node has redirected is
-sent twice.
+cluster, a pipeline is divided into parts, which go to the masters of their keys. Only what a node has redirected or
+postponed (``TRYAGAIN``) is sent twice.
 """
 
 from __future__ import annotations
 
+import asyncio
 import copy
 import itertools
 from dataclasses import dataclass
@@ -14,6 +15,7 @@ from time import monotonic_ns
 from typing import TYPE_CHECKING, Any, Self
 
 from ycsbpy._native.channels import command_word, packed_command
+from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.drivers.servers.calls import take_connection
 from ycsbpy.drivers.servers.redis.channels import Lane, failure_of
 from ycsbpy.drivers.servers.redis.own_commands import ATOMIC_ADVICE, CommandTable, check_multi, check_words
@@ -36,6 +38,9 @@ NO_TRANSACTIONS = f"Redis cannot roll a transaction back; leave out transaction=
 
 _MOST_KNOWN = 1000
 _ASKING = packed_command(["ASKING"])
+_POSTPONED = "TRYAGAIN Multiple keys request during rehashing of slot"
+"""A node says this before it executes a command. A script that has written something can give other such errors."""
+_FIRST_PAUSE_S, _LONGEST_PAUSE_S = 0.001, 0.1
 _FOR_ALL_MASTERS = frozenset(
     {"DBSIZE", "KEYS", "SCAN", "FLUSHALL", "FLUSHDB", "CONFIG SET", "SCRIPT LOAD", "SCRIPT FLUSH"}
     | {"FUNCTION LOAD", "FUNCTION DELETE", "FUNCTION FLUSH"}
@@ -69,6 +74,8 @@ class _Part:
     server: Server
     commands: Sequence[_Command]
     data: bytes
+    key: bytes = b""
+    """In a pipeline for a cluster, one of its keys."""
 
 
 class RedisSessions(Sessions):
@@ -222,10 +229,11 @@ class RedisSession(Session):
             name = min(_FOR_ALL_MASTERS.intersection(names))
             raise NotSupportedError(f"{name} goes to all masters of a cluster; send it alone, not in a pipeline")
         keys = [command.info.key_of(words) for command, words in zip(commands, pipeline, strict=True)]
-        return [
-            _Part(sessions.router.owner(_common_key(keys[unit])), commands[unit], b"".join(packed[unit]))
-            for unit in _units(names)
-        ]
+        parts = []
+        for unit in _units(names):
+            key = _common_key(keys[unit])
+            parts.append(_Part(sessions.router.owner(key), commands[unit], b"".join(packed[unit]), key))
+        return parts
 
     async def _on_all_masters(self, command: _Command, words: Words) -> Any:
         """Send a command to each master of a cluster. The answer is what a single server would give."""
@@ -277,6 +285,8 @@ class RedisSession(Session):
             else:
                 if exchange.has_errors:
                     answer = await self._follow_redirects(part, answer)
+                    if _is_postponed(answer) and _is_last_of_its_slot(part, parts):
+                        answer = await self._repeat_postponed(part, answer, began_ns)
                     failures += self._failures_in(part, answer)
                 part.commands[0].counts.bytes_read += exchange.bytes_read
             replies += answer
@@ -302,19 +312,31 @@ class RedisSession(Session):
         any other of its ``MULTI``."""
         sessions = self._sessions
         for _ in range(sessions.redirects if sessions.is_cluster else 0):
-            was_skipped = isinstance(replies[-1], Exception) and (len(replies) == 1 or replies[0] == b"OK")
-            redirect = sessions.router.redirect(part.server, _first_error(replies)) if was_skipped else None
+            redirect = sessions.router.redirect(part.server, _first_error(replies)) if _was_skipped(replies) else None
             if redirect is None:
                 break
             part.server = redirect.server
-            first = [_ASKING] if redirect.needs_asking else []
-            try:
-                channel = await self._connect(part)
-                answer = await channel.ask(b"".join([*first, part.data]), len(first) + len(part.commands))
-            except StatementError as lost:
-                return self._note_loss(part, lost)
-            replies = answer[len(first) :]
+            replies = await self._send_again(part, needs_asking=redirect.needs_asking)
         return replies
+
+    async def _repeat_postponed(self, part: _Part, replies: list[Any], began_ns: int) -> list[Any]:
+        """Send a part again until all of its keys are on one node, or the time of a call is over. A node that is still
+        importing the slot redirects the part to the slot's owner, so it does not matter which node has postponed it."""
+        end_ns, pause_s = began_ns + self._sessions.connect_seconds * NS_PER_SECOND, _FIRST_PAUSE_S
+        while _is_postponed(replies) and monotonic_ns() + pause_s * NS_PER_SECOND < end_ns:
+            await asyncio.sleep(pause_s)
+            pause_s = min(2 * pause_s, _LONGEST_PAUSE_S)
+            replies = await self._follow_redirects(part, await self._send_again(part, needs_asking=False))
+        return replies
+
+    async def _send_again(self, part: _Part, *, needs_asking: bool) -> list[Any]:
+        first = [_ASKING] if needs_asking else []
+        try:
+            channel = await self._connect(part)
+            answer = await channel.ask(b"".join([*first, part.data]), len(first) + len(part.commands))
+        except StatementError as lost:
+            return self._note_loss(part, lost)
+        return list(answer[len(first) :])
 
     def _failures_in(self, part: _Part, replies: Sequence[Any]) -> list[StatementError]:
         """Count the commands that have failed. Return their failures, each cause before its consequences."""
@@ -348,6 +370,20 @@ def _count(parts: Sequence[_Part], replies: Sequence[Any], ns: int, *, has_faile
                 writer = command
         if writer is not None and not has_failed:
             writer.counts.bytes_written += len(part.data)
+
+
+def _was_skipped(replies: Sequence[Any]) -> bool:
+    """Whether the node has answered one command, or a whole ``MULTI``, with an error."""
+    return isinstance(replies[-1], Exception) and (len(replies) == 1 or replies[0] == b"OK")
+
+
+def _is_postponed(replies: Sequence[Any]) -> bool:
+    return _was_skipped(replies) and str(_first_error(replies)) == _POSTPONED
+
+
+def _is_last_of_its_slot(part: _Part, parts: Sequence[_Part]) -> bool:
+    """A later part may have used the same keys meanwhile. To repeat this part would then change their order."""
+    return part is next(other for other in reversed(parts) if slot_of(other.key) == slot_of(part.key))
 
 
 def _units(names: Sequence[str]) -> Iterator[slice]:
