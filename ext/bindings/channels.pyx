@@ -112,13 +112,11 @@ cdef class Channel:
     @cython.final
     cdef send_output(self):
         cdef Output* out = self.output()
-        cdef size_t taken
         if not self.is_open:
             return
-        try:
-            taken = self.stream.write(string_view(out.at(0), min(out.size(), <size_t> WRITE_SIZE)))
-        except RuntimeError as error:
-            return self.lose("connection_lost", str(error))
+        cdef Py_ssize_t taken = self.stream.write_from(string_view(out.at(0), min(out.size(), <size_t> WRITE_SIZE)))
+        if taken < 0:
+            return self.lose("connection_lost", self.stream.problem().decode("utf-8", "replace"))
         out.drop_front(taken)
         cdef bint is_blocked = out.size() != 0 or self.stream.has_unsent()
         if is_blocked and not self.is_blocked:
@@ -132,11 +130,13 @@ cdef class Channel:
 
     def _receive(self):
         cdef char[READ_SIZE] room
-        cdef size_t arrived = READ_SIZE
+        cdef Py_ssize_t arrived = READ_SIZE
         try:
             # The event loop reports what is left in the socket, but not what is left in TLS.
             while self.is_open and arrived == READ_SIZE:
                 arrived = self.stream.read_into(room, READ_SIZE)
+                if arrived < 0:
+                    raise RuntimeError(self.stream.problem().decode("utf-8", "replace"))
                 self.offer(string_view(room, arrived))
         except OverflowError:
             return self.lose("result_too_large", f"a result has more than {self.longest_message >> 20} MiB")

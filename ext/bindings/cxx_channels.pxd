@@ -23,9 +23,10 @@ cdef extern from "servers/worker/bytes.hpp" namespace "ycsbpy::servers" nogil:
 
 cdef extern from "servers/worker/byte_stream.hpp" namespace "ycsbpy::servers" nogil:
     cdef cppclass ByteStream:
-        size_t read_into(char*, size_t) except +
-        size_t write(string_view) except +
+        Py_ssize_t read_into(char*, size_t) except +
+        Py_ssize_t write_from(string_view) except +
         bool has_unsent()
+        const char* problem()
 
 
 cdef extern from "servers/sql/own_statements.hpp" namespace "ycsbpy::sql" nogil:

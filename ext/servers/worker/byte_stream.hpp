@@ -6,17 +6,19 @@
 
 namespace ycsbpy::servers {
 
-/// No function waits. They throw std::runtime_error if the connection is lost.
+/// No function waits. A lost connection is no exception, because each module of a wheel has its own C++ library.
 class ByteStream {
   public:
     virtual ~ByteStream() = default;
 
-    /// Returns how many bytes were put into `room`; 0 if none have arrived.
-    [[nodiscard]] virtual std::size_t read_into(char* room, std::size_t size) = 0;
-    /// Returns how many bytes were taken.
-    [[nodiscard]] virtual std::size_t write(std::string_view bytes) = 0;
+    /// Returns how many bytes were put into `room`: 0 if none have arrived, and -1 if the connection is lost.
+    [[nodiscard]] virtual std::ptrdiff_t read_into(char* room, std::size_t size) = 0;
+    /// Returns how many bytes were taken, or -1 if the connection is lost.
+    [[nodiscard]] virtual std::ptrdiff_t write_from(std::string_view bytes) = 0;
     /// Whether bytes that were taken still wait for the socket.
     [[nodiscard]] virtual bool has_unsent() const noexcept = 0;
+    /// Why the connection is lost.
+    [[nodiscard]] virtual const char* problem() const noexcept = 0;
 };
 
 }  // namespace ycsbpy::servers

@@ -31,24 +31,37 @@ bool Wire::handshake() {
 
 std::string Wire::read(std::size_t count) {
     const auto room = std::make_unique_for_overwrite<char[]>(count);  // most replies are far shorter
-    return {room.get(), read_into(room.get(), count)};
+    return {room.get(), size_or_throw(read_into(room.get(), count))};
 }
 
-std::size_t Wire::read_into(char* room, std::size_t size) {
+std::size_t Wire::write(const std::string& bytes) {
+    return size_or_throw(write_from(bytes));
+}
+
+std::size_t Wire::size_or_throw(std::ptrdiff_t result) const {
+    if (result < 0) {
+        throw std::runtime_error(_problem);
+    }
+    return static_cast<std::size_t>(result);
+}
+
+std::ptrdiff_t Wire::read_into(char* room, std::size_t size) {
     const std::ptrdiff_t arrived = _wire->read(std::as_writable_bytes(std::span(room, size)));
     if (arrived == 0 || arrived == loop::kConnectionLost) {
-        throw std::runtime_error(why_lost(*_wire, arrived));
+        _problem = why_lost(*_wire, arrived);
+        return -1;
     }
-    return arrived < 0 ? 0 : static_cast<std::size_t>(arrived);
+    return arrived == loop::kNothingYet ? 0 : arrived;
 }
 
-std::size_t Wire::write(std::string_view bytes) {
+std::ptrdiff_t Wire::write_from(std::string_view bytes) {
     std::array<iovec, 1> place{{{const_cast<char*>(bytes.data()), bytes.size()}}};
-    const std::ptrdiff_t size = _wire->write(place);
-    if (size < 0) {
-        throw std::runtime_error(why_lost(*_wire, size));
+    const std::ptrdiff_t taken = _wire->write(place);
+    if (taken < 0) {
+        _problem = why_lost(*_wire, taken);
+        return -1;
     }
-    return static_cast<std::size_t>(size);
+    return taken;
 }
 
 bool Wire::has_unsent() const noexcept {

@@ -31,8 +31,8 @@ struct ServerPlan : engine::PhasePlan {
 /// Throws std::runtime_error if a file is invalid, or if the engine has no TLS.
 [[nodiscard]] std::shared_ptr<loop::TlsContext> make_tls(const loop::TlsFiles& files, const loop::TlsRules& rules);
 
-/// A connection during its login, or one of a scenario. No function waits. They throw std::runtime_error if the
-/// connection is lost.
+/// A connection during its login, or one of a scenario. No function waits. Except for those of `ByteStream`, they throw
+/// std::runtime_error if the connection is lost.
 class Wire final : public ByteStream {
   public:
     /// Takes a connected socket that does not block.
@@ -44,15 +44,22 @@ class Wire final : public ByteStream {
     [[nodiscard]] bool handshake();
     /// At most `count` bytes; none if none have arrived.
     [[nodiscard]] std::string read(std::size_t count);
-    [[nodiscard]] std::size_t read_into(char* room, std::size_t size) override;
-    [[nodiscard]] std::size_t write(std::string_view bytes) override;
-    [[nodiscard]] bool has_unsent() const noexcept override;
+    /// Returns how many bytes were taken.
+    [[nodiscard]] std::size_t write(const std::string& bytes);
     /// The server's certificate in DER; empty without TLS.
     [[nodiscard]] std::string peer_certificate() const;
 
+    [[nodiscard]] std::ptrdiff_t read_into(char* room, std::size_t size) override;
+    [[nodiscard]] std::ptrdiff_t write_from(std::string_view bytes) override;
+    [[nodiscard]] bool has_unsent() const noexcept override;
+    [[nodiscard]] const char* problem() const noexcept override { return _problem.c_str(); }
+
   private:
     friend class ServerEngine;
+    [[nodiscard]] std::size_t size_or_throw(std::ptrdiff_t result) const;
+
     std::unique_ptr<loop::Wire> _wire;
+    std::string _problem;
 };
 
 class ServerEngine final : public engine::PhaseEngine {
