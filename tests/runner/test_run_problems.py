@@ -12,6 +12,7 @@ from ycsbpy.config.stages import parse_stages
 from ycsbpy.config.values import AllowedErrors
 from ycsbpy.measure.summary import Accounting, ErrorCount, LostStore
 from ycsbpy.ops import OpKind, Outcome, Phase, Result
+from ycsbpy.runner.client_estimate import _reach
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.runner.run_monitor import Watch
 from ycsbpy.runner.stop import StopSignal
@@ -159,6 +160,10 @@ def test_a_missed_target_says_how_many_clients_are_needed() -> None:
         "1,000 of 5,000 a second; the clients are too few: 2 clients at 2.0 ms an operation can reach 1,000 a second. "
         "Try --threads 22"
     )
+
+
+def test_the_reach_of_clients_with_batches_names_their_size() -> None:
+    assert _reach(2, 2 * MS, batch=10) == "2 clients at 2.0 ms a batch of 10 can reach 10,000 a second"
 
 
 @pytest.mark.parametrize("clients", [3, 8, 64])

@@ -164,7 +164,8 @@ class ClientEstimate:
 
 def _reach(clients: int, service_ns: float, batch: int) -> str:
     most = per_second(clients * batch * NS_PER_SECOND / service_ns)
-    return f"{counted(clients, 'client')} at {duration(service_ns)} an operation can reach {most} a second"
+    unit = "an operation" if batch == 1 else f"a batch of {batch:,}"
+    return f"{counted(clients, 'client')} at {duration(service_ns)} {unit} can reach {most} a second"
 
 
 def _may_queue(summary: Summary, stores: int, *, has_room: bool | None) -> bool:
