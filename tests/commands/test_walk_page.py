@@ -37,6 +37,13 @@ def test_the_step_that_failed_and_why() -> None:
     assert "Backend minicluster: &lt;the embedded one&gt;." in html
 
 
+def test_the_table_has_the_replicas_that_were_checked_and_not_later_ones() -> None:
+    proof = failed()
+    proof.steps[-1].facts["stores"] = [{"id": 1, "regions": 7000}]
+    html = walk_report(proof)
+    assert '<td>store 1</td><td class="number" data-step="replication">7,000</td></tr></table>' in html
+
+
 def test_before_anything_was_done() -> None:
     assert "Failed at the step" in walk_report(Proof(Plan(), error=ClusterError("no room")))
 

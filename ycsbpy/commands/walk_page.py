@@ -108,25 +108,32 @@ def _during(during: dict[str, Any], timeline: Timeline) -> str:
 
 def _regions(proof: Proof) -> str:
     """The distribution of Regions after the main steps and over time."""
-    ended = {step.name: proof.timeline.until(step.ended_at_s).samples for step in proof.steps if step.ended_at_s}
-    pictures = [(name, title, ended[name][-1]) for name, title in PICTURES if ended.get(name)]
-    if not pictures:
+    titles = dict(PICTURES)
+    replicas = {step.name: _replicas_after(step, proof.timeline) for step in proof.steps if step.name in titles}
+    replicas = {name: by_store for name, by_store in replicas.items() if by_store}
+    if not replicas:
         return ""
-    head = "".join(f'<th class="number">{title}</th>' for _, title, _ in pictures)
+    head = "".join(f'<th class="number">{titles[name]}</th>' for name in replicas)
     rows = [f"<tr><th>Region replicas</th>{head}</tr>"]
-    for store in pictures[-1][2].stores:
-        held = [
-            next((other.regions for other in sample.stores if other.id == store.id), None) for _, _, sample in pictures
-        ]
-        cells = "".join(
-            f'<td class="number" data-step="{name}">{"" if regions is None else f"{regions:,}"}</td>'
-            for (name, _, _), regions in zip(pictures, held, strict=True)
-        )
-        rows.append(f'<tr data-store="{store.id}"><td>store {store.id}</td>{cells}</tr>')
+    for store in sorted({store for by_store in replicas.values() for store in by_store}):
+        cells = ""
+        for name, by_store in replicas.items():
+            count = f"{by_store[store]:,}" if store in by_store else ""
+            cells += f'<td class="number" data-step="{name}">{count}</td>'
+        rows.append(f'<tr data-store="{store}"><td>store {store}</td>{cells}</tr>')
     table = f'<div class="wide"><table>{"".join(rows)}</table></div>'
     return (
         f"<section>\n<h2>Regions</h2>\n{table}\n{region_charts(proof.timeline)}\n{events(proof.timeline)}\n</section>"
     )
+
+
+def _replicas_after(step: Step, timeline: Timeline) -> dict[int, int]:
+    """The Region replicas of each store that a step has checked; PD may move others before the step ends. For a step
+    that has failed before its check, they are the last ones that were seen."""
+    if "stores" in step.facts:
+        return {store["id"]: store["regions"] for store in step.facts["stores"]}
+    samples = timeline.until(step.ended_at_s).samples
+    return {store.id: store.regions for store in samples[-1].stores} if samples else {}
 
 
 def _made() -> str:
