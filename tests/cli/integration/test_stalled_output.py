@@ -74,7 +74,9 @@ def test_a_second_signal_ends_the_wait_for_a_reader(
         assert any("ops/s" in line for line in run.stderr)
         run.send_signal(number)
         assert any("stopping" in line for line in run.stderr)
-        assert until(report.exists, 60)
+        # The report exists a moment before its saving has ended, and a signal in that moment is only answered.
+        assert any(line.startswith("Operations:") for line in run.stderr)
+        assert report.exists()
         run.send_signal(number)
         assert run.wait(60) == 130
     assert read_document(str(report)).phases[0].accounting.ok > 0
