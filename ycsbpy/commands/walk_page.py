@@ -20,11 +20,11 @@ if TYPE_CHECKING:
 
 __all__ = ["walk_report"]
 
-PICTURES = (
-    ("replication", "After the first load"),
-    ("replication again", "After the second load"),
-    ("scale out", "After the rebalance"),
-)
+PICTURES = {
+    "replication": "After the first load",
+    "replication again": "After the second load",
+    "scale out": "After the rebalance",
+}
 """The steps whose final state is shown, as in TiKV's tutorial, and their titles."""
 
 
@@ -108,12 +108,11 @@ def _during(during: dict[str, Any], timeline: Timeline) -> str:
 
 def _regions(proof: Proof) -> str:
     """The distribution of Regions after the main steps and over time."""
-    titles = dict(PICTURES)
-    replicas = {step.name: _replicas_after(step, proof.timeline) for step in proof.steps if step.name in titles}
+    replicas = {step.name: _replicas_after(step, proof.timeline) for step in proof.steps if step.name in PICTURES}
     replicas = {name: by_store for name, by_store in replicas.items() if by_store}
     if not replicas:
         return ""
-    head = "".join(f'<th class="number">{titles[name]}</th>' for name in replicas)
+    head = "".join(f'<th class="number">{PICTURES[name]}</th>' for name in replicas)
     rows = [f"<tr><th>Region replicas</th>{head}</tr>"]
     for store in sorted({store for by_store in replicas.values() for store in by_store}):
         cells = ""
