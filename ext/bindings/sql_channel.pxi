@@ -87,8 +87,8 @@ cdef class SqlStatement:
 cdef class Request(_Future):
     cdef SqlStatement statement
     cdef vector[Parameter] parameters
-    cdef tuple values  # they have the data of the parameters
-    cdef list converted  # and so have these, for values of rare types
+    cdef tuple values  # the parameters point into these objects, so the request keeps them alive
+    cdef list converted  # the same for values that were converted first, such as dates
     cdef size_t size  # of the text and the data
     cdef int64_t limit_ns
     cdef Guard guard

@@ -1,4 +1,4 @@
-# The way of each statement from an operation to its connection. Part of channels.pyx. What is rare is in the
+# Sends the statements of an operation on its connection. Part of channels.pyx. What is rare is in the
 # subclasses, in ycsbpy/drivers/servers/sql/sessions.py.
 
 

@@ -105,7 +105,7 @@ class SqlChannel(Channel):
         """Say goodbye, and close."""
 
 class SqlSender:
-    """The part of ``SqlSession`` that each statement passes.
+    """Sends the statements of an operation. It is the native base class of ``SqlSession``.
 
     Before a statement, it calls the subclass's ``_begin()`` if ``_must_begin`` or ``has_ended``. Without a
     ``_channel``, it passes the statement to the subclass's ``_connect_for(request)``."""

@@ -127,8 +127,10 @@ def _regions(proof: Proof) -> str:
 
 
 def _replicas_after(step: Step, timeline: Timeline) -> dict[int, int]:
-    """The Region replicas of each store that a step has checked; PD may move others before the step ends. For a step
-    that has failed before its check, they are the last ones that were seen."""
+    """How many Region replicas each store had when the step checked the cluster.
+
+    The end of the step would be too late, because PD goes on moving replicas. If the step has failed before its check,
+    the counts are the last ones in the timeline."""
     if "stores" in step.facts:
         return {store["id"]: store["regions"] for store in step.facts["stores"]}
     samples = timeline.until(step.ended_at_s).samples

@@ -135,7 +135,9 @@ def _annotations(node: ast.stmt) -> Iterator[ast.expr | None]:
 
 
 def _with_native_base(node: ast.ClassDef, cls: type, shown: list[tuple[str, ast.ClassDef | Function]]) -> ast.ClassDef:
-    """A compiled base class is no part of the interface, but its methods are. So it is added to what is ``shown``."""
+    """Give a class the methods of its compiled base class, which is itself no part of the interface.
+
+    The base class is added to ``shown``, so that the page explains the types that those methods name."""
     base = cls.__mro__[1]
     if base.__module__.startswith("ycsbpy._native."):
         classes = {one.name: one for one in tree_of(base.__module__).body if isinstance(one, ast.ClassDef)}

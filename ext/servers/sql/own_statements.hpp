@@ -159,7 +159,7 @@ class PreparedStatements {
     };
 
     std::size_t _most;
-    std::vector<Prepared> _oldest_first;  ///< so few that searching them misses the cache less often than a hash table
+    std::vector<Prepared> _oldest_first;  ///< there are few, so a search from the front is quick
 };
 
 /// One connection, with one statement at a time. After an exception of `receive`, it is only destroyed.

@@ -6,7 +6,8 @@
 
 namespace ycsbpy::servers {
 
-/// No function waits. A lost connection is no exception, because each module of a wheel has its own C++ library.
+/// No function waits. A lost connection is told by a result and not by an exception: each module of a wheel has its own
+/// copy of the C++ library, so exceptions should not pass from one module to another.
 class ByteStream {
   public:
     virtual ~ByteStream() = default;

@@ -1,7 +1,7 @@
 """The sessions and transactions of a scenario on an SQL server.
 
 An operation keeps one connection from its first statement to its end. Statements are sent in the order in which they
-are called, also from ``asyncio.gather``. What each statement passes is native (``ext/bindings/sql_sender.pxi``).
+are called, also from ``asyncio.gather``. The code that sends them is in ``ext/bindings/sql_sender.pxi``.
 """
 
 from __future__ import annotations
