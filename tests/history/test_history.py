@@ -8,6 +8,7 @@ import random
 from itertools import permutations
 from typing import TYPE_CHECKING
 
+import psutil
 import pytest
 from click.testing import CliRunner
 from hypothesis import given
@@ -15,7 +16,7 @@ from hypothesis import strategies as st
 
 from ycsbpy.cli.app import app
 from ycsbpy.errors import UsageError
-from ycsbpy.history.calls import Call
+from ycsbpy.history.calls import Call, read_history
 from ycsbpy.history.linearizable import find_violations
 
 if TYPE_CHECKING:
@@ -175,6 +176,15 @@ def test_other_files_are_refused(tmp_path: Path, text: str) -> None:
     result = CliRunner().invoke(app, ["verify", "history", str(file)])
     assert result.exit_code == 2, result.output
     assert str(file) in result.stderr
+
+
+def test_a_refused_file_is_closed_while_the_caller_holds_the_error(tmp_path: Path) -> None:
+    file = tmp_path / "other"
+    file.write_text("no history\n")
+    with pytest.raises(UsageError) as held:
+        read_history(file)
+    assert "not a call of a history" in str(held.value)
+    assert str(file) not in [opened.path for opened in psutil.Process().open_files()]
 
 
 def test_two_histories_in_one_file_are_refused(tmp_path: Path) -> None:

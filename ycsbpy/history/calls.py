@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import json
 import math
+from contextlib import closing
 from hashlib import blake2b
 from typing import TYPE_CHECKING, Any, NamedTuple, TextIO
 
@@ -21,6 +22,7 @@ from ycsbpy.ops import Outcome
 from ycsbpy.processes.memory_limit import memory_limit
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator
     from pathlib import Path
 
     from ycsbpy.ops import Row
@@ -78,8 +80,13 @@ def write_end(file: TextIO) -> None:
 def read_history(path: Path) -> tuple[list[Call], bool]:
     """Read the calls that say something about the data; failed reads do not. Return them, and whether the history is
     complete. If not, reads whose write is missing are left out. Raises ``UsageError`` if the file is not a history."""
+    with closing(numbered_lines(path, MIB)) as lines:
+        return _calls_in(lines, file_name(path))
+
+
+def _calls_in(lines: Iterator[tuple[int, str]], name: str) -> tuple[list[Call], bool]:
     calls: list[Call] = []
-    name, most, lines = file_name(path), memory_limit() // _BYTES_PER_CALL, numbered_lines(path, MIB)
+    most = memory_limit() // _BYTES_PER_CALL
     for number, line in lines:
         members = None
         try:
