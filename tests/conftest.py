@@ -189,7 +189,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    for plugin in ("fewer_cases", "skipped_tests"):
+    for plugin in ("fewer_cases", "left_open", "skipped_tests"):
         config.pluginmanager.import_plugin(plugin)
     config.addinivalue_line("markers", "real(only=False): .ci/real runs it; with only=True, it is skipped elsewhere")
 

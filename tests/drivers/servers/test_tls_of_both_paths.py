@@ -20,10 +20,7 @@ from ycsbpy.drivers.servers.etcd.members import Members
 from ycsbpy.drivers.servers.wire import Wire
 from ycsbpy.errors import ClusterError
 
-pytestmark = [
-    pytest.mark.skipif(not HAS_TLS, reason="the engine was built without OpenSSL"),
-    pytest.mark.filterwarnings("ignore::ResourceWarning", "ignore::pytest.PytestUnraisableExceptionWarning"),
-]
+pytestmark = pytest.mark.skipif(not HAS_TLS, reason="the engine was built without OpenSSL")
 
 CERTIFICATES = ("server", "elsewhere", "other-server")
 """The right one, one for another host, and one of another authority."""

@@ -12,8 +12,6 @@ from servers import Etcd, MariaDB, MongoDB, PostgreSQL, Redis, RedisStrings
 
 from ycsbpy.cli.app import app
 
-pytestmark = pytest.mark.filterwarnings("ignore:unclosed <socket.socket:ResourceWarning")  # of PyMongo
-
 SWEEP = (
     "-P workloada -p recordcount=20 -p fieldcount=2 -p fieldlength=40 -p dataintegrity=true -p operationcount=50 "
     "--vary threadcount=1,2"

@@ -1,25 +1,10 @@
 """Fixtures that run a test once on each server of ``SERVERS``."""
 
-import gc
 import uuid
 from types import SimpleNamespace
 
 import pytest
 from servers import PASSWORD, SERVERS, MongoDB, RedisStrings
-
-
-def pytest_itemcollected(item):
-    """PyMongo leaves a socket to the garbage collector if its client is closed while it connects."""
-    if "mongodb" in item.nodeid:
-        item.add_marker(pytest.mark.filterwarnings("ignore:unclosed <socket.socket:ResourceWarning"))
-
-
-@pytest.fixture(autouse=True)
-def _garbage():
-    """What a test leaves open must be reported for this test, and not for a later one."""
-    yield
-    gc.collect()
-    gc.freeze()  # the next collection need not visit the libraries again
 
 
 @pytest.fixture(params=SERVERS, ids=lambda kind: kind.name)

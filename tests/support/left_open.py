@@ -1,0 +1,49 @@
+"""A plugin of pytest that blames the right test for a socket or a file that was left open.
+
+Python warns of such an object when the garbage collector finds it, and a warning fails the test that is running.
+Without this plugin, that can be any later test of the same process.
+"""
+
+import asyncio
+import contextlib
+import gc
+import socket
+import traceback
+
+import pytest
+
+
+@pytest.fixture(autouse=True)
+def _garbage(request):
+    """Collect a test's garbage before the next test begins."""
+    yield
+    request.node.funcargs.clear()  # pytest would keep the values of the fixtures a little longer
+    gc.collect()
+    gc.freeze()  # the next collection then visits only the objects of the next test
+
+
+def pytest_configure():
+    with contextlib.suppress(ImportError):
+        _close_cancelled_connections_of_pymongo()
+
+
+def _close_cancelled_connections_of_pymongo():
+    """PyMongo leaves a socket to the garbage collector if its client is closed while it connects.
+
+    This can happen in any test with MongoDB, because PyMongo connects in the background. A filter for the warning would
+    also hide the sockets that ycsbpy leaves open, so close this one socket.
+    """
+    from pymongo import pool_shared
+
+    connect = pool_shared._async_create_connection
+
+    async def connect_or_close(*arguments):
+        try:
+            return await connect(*arguments)
+        except asyncio.CancelledError as cancellation:
+            for frame, _line in traceback.walk_tb(cancellation.__traceback__):
+                if frame.f_code is connect.__code__ and isinstance(opened := frame.f_locals.get("sock"), socket.socket):
+                    opened.close()
+            raise
+
+    pool_shared._async_create_connection = connect_or_close
