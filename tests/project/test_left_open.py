@@ -2,11 +2,16 @@
 
 import asyncio
 import os
+import socket
+import ssl
 import subprocess
 import sys
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
+
+from ycsbpy.jobs.event_loop import run_blocking
 
 TESTS = """
 import gc
@@ -63,3 +68,31 @@ def test_a_client_of_pymongo_that_is_closed_while_it_connects_leaves_no_socket()
 
     with asyncio.run(socket_of_a_closed_client()) as opened:
         assert opened.fileno() == -1
+
+
+def test_pymongo_leaves_no_connection_if_it_is_cancelled_as_its_handshake_ends(certificates, monkeypatch, recwarn):
+    pymongo = pytest.importorskip("pymongo")
+    protocol = pymongo.network_layer.PyMongoProtocol
+    of_server = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    of_server.load_cert_chain(certificates / "server.pem", certificates / "server-key.pem")
+
+    async def close_after_the_handshake(port):
+        has_connected, own_task = asyncio.Event(), asyncio.current_task()
+
+        def cancel_other_tasks(*_):
+            for task in asyncio.all_tasks() - {own_task}:
+                task.cancel()
+            has_connected.set()
+
+        monkeypatch.setattr(protocol, "connection_made", cancel_other_tasks)
+        async with pymongo.AsyncMongoClient("127.0.0.1", port, tlsCAFile=str(certificates / "ca.pem")) as client:
+            await client.aconnect()
+            await has_connected.wait()
+
+    with socket.create_server(("127.0.0.1", 0)) as listener, ThreadPoolExecutor(1) as thread:
+        listener.settimeout(60)
+        of_server.num_tickets = 0  # it could not send them to a client that has gone
+        accepted = thread.submit(lambda: of_server.wrap_socket(listener.accept()[0], server_side=True))
+        run_blocking(close_after_the_handshake(listener.getsockname()[1]))
+        accepted.result().close()
+    assert not recwarn.list

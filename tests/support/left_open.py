@@ -28,22 +28,30 @@ def pytest_configure():
 
 
 def _close_cancelled_connections_of_pymongo():
-    """PyMongo leaves a socket to the garbage collector if its client is closed while it connects.
+    """PyMongo leaves a connection open if its client is closed while it connects.
 
     This can happen in any test with MongoDB, because PyMongo connects in the background. A filter for the warning would
-    also hide the sockets that ycsbpy leaves open, so close this one socket.
+    also hide the sockets that ycsbpy leaves open, so end just this connection.
     """
-    from pymongo import pool_shared
+    from pymongo.asynchronous import pool
 
-    connect = pool_shared._async_create_connection
+    connect = pool._configured_protocol_interface
 
-    async def connect_or_close(*arguments):
+    async def connect_or_close(*arguments, **options):
         try:
-            return await connect(*arguments)
+            return await connect(*arguments, **options)
         except asyncio.CancelledError as cancellation:
             for frame, _line in traceback.walk_tb(cancellation.__traceback__):
-                if frame.f_code is connect.__code__ and isinstance(opened := frame.f_locals.get("sock"), socket.socket):
-                    opened.close()
+                if frame.f_globals["__name__"] == "pymongo.pool_shared" and "sock" in frame.f_locals:
+                    _end(frame.f_locals["sock"], has_transport=frame.f_code is connect.__code__)
             raise
 
-    pool_shared._async_create_connection = connect_or_close
+    pool._configured_protocol_interface = connect_or_close
+
+
+def _end(connection, *, has_transport):
+    if has_transport:  # the transport closes the socket, but with TLS it would first wait for the server's goodbye
+        with contextlib.suppress(OSError):
+            connection.shutdown(socket.SHUT_RDWR)
+    else:
+        connection.close()
