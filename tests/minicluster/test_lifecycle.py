@@ -1,12 +1,16 @@
-"""The end of a server process: tasks that are about to end are completed."""
+"""The end of a server process: tasks that are about to end are completed. Its log has only real faults."""
 
 from __future__ import annotations
 
 import asyncio
+import logging
 import os
 import signal
 from contextlib import asynccontextmanager
 from typing import TYPE_CHECKING, Any
+
+import pytest
+from grpc._cython import cygrpc
 
 from ycsbpy.minicluster import lifecycle
 
@@ -52,3 +56,17 @@ def test_a_task_that_does_not_end_holds_the_stop_only_so_long(monkeypatch: Any) 
     ended: list[str] = []
     served(ended, turns=1 << 30)
     assert ended == ["cancelled"]
+
+
+@pytest.mark.parametrize(
+    ("error", "is_logged"),
+    [
+        (cygrpc.ExecuteBatchError('Failed "execute_batch": (<SendMessageOperation>,)'), False),  # the client has gone
+        (cygrpc.ExecuteBatchError("Failed grpc_call_start_batch: 8"), True),  # the server has misused the call
+        (KeyError("a fault of a handler"), True),
+    ],
+)
+def test_an_answer_that_nobody_awaits_is_no_fault_of_the_server(error, is_logged, caplog) -> None:
+    served([], turns=0)
+    logging.getLogger(cygrpc.__name__).error("raised by servicer method [/tikvpb.Tikv/RawPut]", exc_info=error)
+    assert (type(error).__name__ in caplog.text) == is_logged

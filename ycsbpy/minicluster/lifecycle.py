@@ -62,6 +62,7 @@ def run(server: Server, pipes: OwnerPipes) -> int:
         format="%(asctime)s.%(msecs)03d %(levelname)s %(name)s: %(message)s",
         datefmt="%Y-%m-%d %H:%M:%S",
     )
+    logging.getLogger("grpc._cython.cygrpc").addFilter(_is_worth_logging)
     raise_file_limit(MAX_OPEN_FILES)  # many half-open connections must not block new ones
     try:
         with asyncio.Runner(loop_factory=uvloop.new_event_loop) as runner:
@@ -71,6 +72,15 @@ def run(server: Server, pipes: OwnerPipes) -> int:
         pipes.report({"error": str(error)})
         return error.exit_code
     return 0
+
+
+def _is_worth_logging(record: logging.LogRecord) -> bool:
+    """Keep grpcio from logging a traceback for an answer whose client no longer waits, as after a timeout.
+
+    grpcio itself is silent about such an answer only if it hears of the call's end before it hears of the failure.
+    """
+    error = record.exc_info[1] if record.exc_info else None
+    return not (type(error).__name__ == "ExecuteBatchError" and str(error).startswith('Failed "execute_batch"'))
 
 
 async def _serve(server: Server, pipes: OwnerPipes) -> None:
