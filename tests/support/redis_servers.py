@@ -65,5 +65,9 @@ class RedisWithReplica(RedisCluster):
         assert until(lambda: self.cli("cluster", "replicate", master, port=self.replica) == "OK")
 
     def wait_for_replica(self) -> None:
+        """Wait until the replica has its master's keys and could win an election."""
+        assert until(lambda: "master_link_status:up" in self.cli("info", "replication", port=self.replica))
         assert until(lambda: self.cli("dbsize", port=self.replica) == self.cli("dbsize"))
         assert until(lambda: all("slave" in self.cli("cluster", "nodes", port=port) for port in self.ports))
+        # The replica learns of the other masters only from its own master, and needs their votes.
+        assert until(lambda: "cluster_state:ok" in self.cli("cluster", "info", port=self.replica))

@@ -111,8 +111,10 @@ def test_a_replica_takes_over(table):
     RedisWithReplica.require()
     keys = [b"%d" % number for number in range(20)]
     with RedisWithReplica() as cluster, session_on(cluster, table, **cluster.impatient) as session:
-        session.at_once([(OpKind.INSERT, table, key, ROW) for key in keys])
+        inserts = [(OpKind.INSERT, table, key, ROW) for key in keys]
+        assert until(lambda: all(insert.outcome is Outcome.OK for insert in session.at_once(inserts)))
         cluster.wait_for_replica()
         cluster.processes()[0].kill()
         reads = [(OpKind.READ, table, key, None) for key in keys]
-        assert until(lambda: [read.row for read in session.at_once(reads)] == [ROW] * len(keys))
+        assert until(lambda: "role:master" in cluster.cli("info", "replication", port=cluster.replica))
+        assert until(lambda: [read.row for read in session.at_once(reads)] == [ROW] * len(keys)), session.at_once(reads)
