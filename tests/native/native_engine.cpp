@@ -92,13 +92,13 @@ Outcomes run(const Plan& plan, const std::string& address, Disturb&& disturb, co
         }
     });
     disturb(engine);
-    while (engine.is_running()) {
+    wait_until([&] {
         static_cast<void>(engine.totals());
         static_cast<void>(engine.attempts());
         static_cast<void>(engine.errors());
         engine.merge_into(all);
-        std::this_thread::yield();
-    }
+        return !engine.is_running();
+    });
     engine.join();
     guide.join();
     engine.merge_into(all);
@@ -205,9 +205,7 @@ void connections_are_made_before_the_start() {
     Engine engine(plan, OperationSource(workload()));
     tell(engine.regions(), local(stores.ports()[0]));
     engine.connect(loop::now_ns() + 60'000'000'000);
-    while (stores.counts().connections < plan.connections) {  // does not end if they are not opened
-        std::this_thread::yield();
-    }
+    wait_until([&] { return stores.counts().connections >= plan.connections; });  // never, if they are not opened
     engine.start(loop::now_ns(), -1);
     engine.join();
     CHECK(engine.totals().recorded == 100 && engine.totals().errors == 0);
@@ -320,9 +318,7 @@ std::uint64_t begun_before_a_stop(const Plan& plan, std::uint64_t enough, bool a
     nullstore::NullStores stores(1, row_of_two());
     std::thread server([&] { stores.run(); });
     const Outcomes done = run(plan, local(stores.ports()[0]), [&](Engine& engine) {
-        while (engine.totals().recorded < enough) {
-            std::this_thread::yield();
-        }
+        wait_until([&] { return engine.totals().recorded >= enough; });
         engine.stop(at_once);
     });
     CHECK(done.moved == done.totals.begun);
@@ -361,9 +357,7 @@ void a_slow_resolver_holds_no_thread_up() {
     const int before = lookups.load();
     names_are_slow = true;
     const Outcomes done = run(plan_of(kNoCount), by_name(stores), [&](Engine& engine) {
-        while (lookups.load() == before) {
-            std::this_thread::yield();
-        }
+        wait_until([&] { return lookups.load() != before; });
         engine.stop(true);
     });
     names_are_slow = false;
@@ -383,9 +377,7 @@ void a_writer_that_stands_still_does_not_keep_the_run_from_ending() {
     Plan plan = plan_of(kNoCount);
     plan.samples = &samples;
     const Outcomes done = run(plan, local(stores.ports()[0]), [&](Engine& engine) {
-        while (samples.held_up_ns() == 0) {
-            std::this_thread::yield();
-        }
+        wait_until([&] { return samples.held_up_ns() != 0; });
         CHECK(engine.totals().recorded <= 24);
         engine.stop(false);
     });

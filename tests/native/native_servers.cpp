@@ -198,9 +198,7 @@ void a_forced_stop_ends_each_wait() {
     Phase phase(OpKind::update, 1, 3, 100);
     const Peer& peer = phase.connect(0U, "own", "");
     phase.start();
-    while (peer.served == 0) {
-        std::this_thread::yield();
-    }
+    wait_until([&] { return peer.served == 1 && phase.engine.totals().begun == 3; });
     phase.engine.stop(true);
     CHECK(phase.errors() == "2 failed interrupted, 1 unknown interrupted");
 }
