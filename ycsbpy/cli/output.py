@@ -183,7 +183,7 @@ def _on_a_thread(*outputs: Output) -> Iterator[None]:
         output.waiting = waiting
     try:
         yield
-    except KeyboardInterrupt:
+    except (KeyboardInterrupt, GeneratorExit):  # the latter follows if Ctrl-C strikes just as the block is left
         waiting.give_up()
         raise
     finally:

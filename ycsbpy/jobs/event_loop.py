@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import signal
 import threading
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING, Any, TypeVar
 
@@ -22,6 +22,9 @@ __all__ = ["JobLoop", "run_and_close", "run_blocking", "stopped_by_signals"]
 Answer = TypeVar("Answer")
 
 _CLEAN_UP_S = 2.0
+_SIGNAL_LOOK_S = 1.0
+"""How often ``run_blocking`` lets Python handle signals. A signal that arrives just before a wait does not end that
+wait. Each look takes the GIL from the job, so looks are rare."""
 
 
 class JobLoop(uvloop.Loop):
@@ -76,7 +79,8 @@ def run_blocking(work: Coroutine[Any, Any, Answer], interrupt: Callable[[], obje
         done = thread.submit(run_and_close, loop, task)
         while True:
             try:
-                return done.result()
+                if wait([done], _SIGNAL_LOOK_S).done:
+                    return done.result()
             except KeyboardInterrupt:
                 with suppress(RuntimeError):  # the event loop is closed, so the work has ended
                     loop.call_soon_threadsafe(interrupt or task.cancel)

@@ -13,6 +13,8 @@ __all__ = ["WritingThread"]
 
 _LAST_S = 1.0
 """How long ``finish`` waits for a slow reader after ``give_up``."""
+_SIGNAL_LOOK_S = 0.2
+"""How often ``finish`` lets Python handle signals. A signal that arrives just before a wait does not end that wait."""
 
 
 class WritingThread:
@@ -35,7 +37,8 @@ class WritingThread:
 
     def finish(self) -> bool:
         """Wait until all texts are written. After ``give_up``, return False if they are not."""
-        self._over.wait()
+        while not self._over.wait(_SIGNAL_LOOK_S):
+            pass
         self._thread.join(_LAST_S)
         return not self._thread.is_alive()
 
