@@ -68,6 +68,15 @@ def session_on(server: Server, name: str, /, **properties: object) -> Iterator[S
         yield session
 
 
+@contextlib.contextmanager
+def impatient_session_on(server: Server, name: str, /, **properties: object) -> Iterator[Session]:
+    """Like ``session_on``, with short time limits. Another driver creates the table, which may take longer."""
+    with session_on(server, name, **properties):
+        pass
+    with Session(driver_for(server, table=name, **properties, **server.impatient)) as session:
+        yield session
+
+
 def ask(server, table, question):
     """Await ``question(driver, opened_table)`` on a connection of its own."""
     config = make_config({**server.properties, "table": table}, extra=driver_properties(server.database))

@@ -3,7 +3,7 @@
 import pytest
 from processes import until
 from redis_servers import RedisWithReplica
-from serverkit import invoke, session_on
+from serverkit import impatient_session_on, invoke, session_on
 from servers import Redis, RedisCluster
 
 from ycsbpy.ops import Operation, OpKind, Outcome
@@ -110,7 +110,7 @@ def test_calls_follow_a_slot_while_it_moves(redis_cluster):
 def test_a_replica_takes_over(table):
     RedisWithReplica.require()
     keys = [b"%d" % number for number in range(20)]
-    with RedisWithReplica() as cluster, session_on(cluster, table, **cluster.impatient) as session:
+    with RedisWithReplica() as cluster, impatient_session_on(cluster, table) as session:
         inserts = [(OpKind.INSERT, table, key, ROW) for key in keys]
         assert until(lambda: all(insert.outcome is Outcome.OK for insert in session.at_once(inserts)))
         cluster.wait_for_replica()

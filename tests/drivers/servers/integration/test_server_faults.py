@@ -6,7 +6,7 @@ import signal
 
 import pytest
 from processes import until
-from serverkit import invoke, session_on, started
+from serverkit import impatient_session_on, invoke, session_on, started
 
 from ycsbpy.ops import OpKind, Outcome
 from ycsbpy.report.document import read_document
@@ -22,7 +22,7 @@ def all_are_read(session, table):
 
 
 def test_a_write_without_an_answer_is_unknown(server, table):
-    with session_on(server, table, threadcount=4, fieldcount=2, **server.impatient) as session:
+    with impatient_session_on(server, table, threadcount=4, fieldcount=2) as session:
         assert until(lambda: all(session.insert(table, key, ROW).outcome is Outcome.OK for key in KEYS))
         with server.frozen():
             writes = session.at_once([(OpKind.INSERT, table, key, {**ROW, "field0": b"new"}) for key in KEYS])
@@ -36,7 +36,7 @@ def test_a_write_without_an_answer_is_unknown(server, table):
 
 
 def test_a_write_that_cannot_be_sent_has_failed(server, table):
-    with session_on(server, table, fieldcount=2, **server.impatient) as session:
+    with impatient_session_on(server, table, fieldcount=2) as session:
         assert until(lambda: all(session.insert(table, key, ROW).outcome is Outcome.OK for key in KEYS))
         with server.killed():
             assert session.read(table, KEYS[0]).outcome is Outcome.FAILED
