@@ -205,7 +205,7 @@ void connections_are_made_before_the_start() {
     Engine engine(plan, OperationSource(workload()));
     tell(engine.regions(), local(stores.ports()[0]));
     engine.connect(loop::now_ns() + 60'000'000'000);
-    wait_until([&] { return stores.counts().connections >= plan.connections; });  // never, if they are not opened
+    wait_until([&] { return stores.counts().connections >= plan.connections; });  // hangs if they are not opened
     engine.start(loop::now_ns(), -1);
     engine.join();
     CHECK(engine.totals().recorded == 100 && engine.totals().errors == 0);

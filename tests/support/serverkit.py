@@ -70,7 +70,7 @@ def session_on(server: Server, name: str, /, **properties: object) -> Iterator[S
 
 @contextlib.contextmanager
 def impatient_session_on(server: Server, name: str, /, **properties: object) -> Iterator[Session]:
-    """Like ``session_on``, with short time limits. Another driver creates the table, which may take longer."""
+    """Like ``session_on``, with short time limits. The table is created first, under the usual limits."""
     with session_on(server, name, **properties):
         pass
     with Session(driver_for(server, table=name, **properties, **server.impatient)) as session:

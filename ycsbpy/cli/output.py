@@ -183,7 +183,7 @@ def _on_a_thread(*outputs: Output) -> Iterator[None]:
         output.waiting = waiting
     try:
         yield
-    except (KeyboardInterrupt, GeneratorExit):  # the latter follows if Ctrl-C strikes just as the block is left
+    except (KeyboardInterrupt, GeneratorExit):  # Ctrl-C at the very end of the block arrives as GeneratorExit
         waiting.give_up()
         raise
     finally:

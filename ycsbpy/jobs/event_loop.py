@@ -24,7 +24,7 @@ Answer = TypeVar("Answer")
 _CLEAN_UP_S = 2.0
 _SIGNAL_LOOK_S = 1.0
 """How often ``run_blocking`` lets Python handle signals. A signal that arrives just before a wait does not end that
-wait. Each look takes the GIL from the job, so looks are rare."""
+wait. The interval is long, because each wake-up takes the GIL from the job."""
 
 
 class JobLoop(uvloop.Loop):

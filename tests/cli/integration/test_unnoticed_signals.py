@@ -1,4 +1,4 @@
-"""A signal that arrives just before the main thread begins to wait does not wake that thread. It still ends the wait.
+"""Ctrl-C must end a wait even if it arrives just before the wait begins, when it wakes no thread.
 
 ``interrupt_main`` has the effect of such a signal at any moment: Python notes it, and no system call is interrupted.
 """
