@@ -24,6 +24,35 @@ def test_a_model_has_all_its_keys_and_no_others(model):
     assert not any(map(owns, FOREIGN))
 
 
+def test_an_inode_whose_number_is_printable_belongs_to_the_file_system():
+    owns = key_pattern(configured(["filesystem"]))
+    assert owns(b'A"}~ipXZ"I')
+    assert owns(b"Aab:cdefgDfile1")
+    assert not any(map(owns, [b"Alexandria", b"Anonymous user", b"Alice"]))
+
+
+@pytest.mark.parametrize(
+    ("key_of", "own", "foreign"),
+    [
+        pytest.param(lambda draw: b"k" + draw.uniform(2**63).to_bytes(8), b"k3]x:Q 7p", b"keyboard", id="random"),
+        pytest.param(lambda draw: b"k" + draw.number.to_bytes(2), b"kAB", b"keys", id="counter"),
+        pytest.param(
+            lambda draw: b"k" + draw.number.to_bytes(2) + b"/%d" % draw.number, b"kAB/16706", b"keys1", id="tag"
+        ),
+    ],
+)
+def test_a_printable_key_with_the_layout_of_binary_keys_is_the_scenarios(key_of, own, foreign):
+    numbers = ycsbpy.Scenario("numbers")
+
+    @numbers.operation()
+    async def add(db, draw):
+        await db.put(key_of(draw), b"1")
+
+    owns = key_pattern(configured([numbers]))
+    assert owns(own)
+    assert not owns(foreign)
+
+
 def test_a_rare_key_is_known_from_the_file(tmp_path):
     file = tmp_path / "shop.py"
     file.write_text(

@@ -23,8 +23,10 @@ __all__ = ["key_pattern"]
 
 _EXAMPLES = 100
 _MOST_KINDS = 32
+_MOST_TAGS = 4
 _WORD = re.compile(rb"[A-Za-z_.-]*")
 _WORD_AND_END = re.compile(rb"[A-Za-z_.-]{2,}[/:]")
+_TAGS = re.compile(rb"[ -/:-~]+")  # printable, but no digits
 
 
 def key_pattern(config: Config, *, of_load: bool = False) -> Callable[[bytes], bool] | None:
@@ -76,8 +78,21 @@ def _pattern(keys: Collection[bytes]) -> bytes | None:
     if all(key[len(start) : len(start) + 1].isdigit() for key in keys):
         return re.escape(start) + b"[0-9]"
     if not any(key.isascii() and key.decode().isprintable() for key in keys):
-        return re.escape(start) + rb".*[^ -~]"
+        # The bytes of a binary number can all be printable. Such a key is told from a text by its layout.
+        return re.escape(start) + rb"(?:.*[^ -~]|%s)" % _layout([key[len(start) :] for key in keys])
     return re.escape(start)
+
+
+def _layout(keys: Collection[bytes]) -> bytes:
+    """An expression for the length of binary keys, and for their tags. A tag is a letter or a sign at a fixed place,
+    such as the ``I`` or ``D`` behind the number of an inode."""
+    expression = b""
+    for column in zip(*keys, strict=False):  # as far as the shortest key goes
+        values = bytes(sorted(set(column)))
+        is_tag = len(values) <= _MOST_TAGS and _TAGS.fullmatch(values)
+        expression += b"[%s]" % re.escape(values) if is_tag else b"."
+    have_one_length = len(set(map(len, keys))) == 1
+    return expression + rb"\Z" if have_one_length else expression
 
 
 def _word(key: bytes) -> bytes:
