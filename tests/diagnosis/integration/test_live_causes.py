@@ -13,6 +13,7 @@ import ycsbpy
 from ycsbpy.config import make_config
 from ycsbpy.jobs.bench import perform
 from ycsbpy.jobs.job import Job
+from ycsbpy.measure.diagnosis import IN_STORES
 from ycsbpy.measure.progress import Silent
 from ycsbpy.minicluster import MiniCluster
 
@@ -38,10 +39,14 @@ def finding(summary, rule):
 
 
 @pytest.mark.real
-def test_the_time_is_divided_and_the_settings_are_read(stores):
+def test_the_time_is_divided_and_the_settings_are_read(stores, tikv_clusters):
     summary = ycsbpy.run("workloadc", operationcount=150, target=50, **on(stores))
     (read,) = summary.diagnosis.breakdowns
-    assert min(read.of("timestamps"), read.of("store_rest"), read.of("rest")) > 0
+    in_stores = sum(map(read.of, IN_STORES))  # which stages take this time depends on the machine
+    assert min(read.of("timestamps"), in_stores, read.of("rest")) > 0
+    if tikv_clusters.are_real:  # only TiKV's answers have time details
+        times = summary.times["READ"]
+        assert 0 < times["kv_get.store_ns"] < times["kv_get.detailed_ns"]
     assert [bool(store.version and store.cores and store.config) for store in summary.diagnosis.stores] == [True] * 3
     setup = summary.diagnosis.setup
     assert (setup.copies, setup.replicas) == (2, 3)
