@@ -6,6 +6,7 @@ import sys
 from pathlib import Path
 
 import pytest
+from servers import Redis
 
 TESTS = """
 import pytest
@@ -33,3 +34,9 @@ def test_only_an_excused_test_may_be_skipped_in_ci(need_all, closing_line, tmp_p
     assert lines[-1].startswith(closing_line)
     assert "Skipped 2: it needs a real TiKV" in lines
     assert ("Skipped 1: no Chromium in PATH" in lines) == (not need_all)
+
+
+def test_starting_a_server_that_is_not_installed_skips_the_test(monkeypatch, tmp_path):
+    monkeypatch.setenv("PATH", str(tmp_path))
+    with pytest.raises(pytest.skip.Exception, match="redis-server is not in PATH"), Redis():
+        pass

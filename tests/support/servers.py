@@ -69,12 +69,6 @@ class Server(ABC):
                 return f"the library {library} is not installed"
         return ""
 
-    @classmethod
-    def require(cls) -> None:
-        """Skip the test if the server cannot be used."""
-        if reason := cls.missing():
-            pytest.skip(reason)
-
     @property
     @abstractmethod
     def properties(self) -> dict[str, str]:
@@ -98,6 +92,9 @@ class Server(ABC):
         """Create users and databases, after the first start."""
 
     def __enter__(self) -> Self:
+        """Start the server, or skip the test if this machine lacks the server."""
+        if reason := self.missing():
+            pytest.skip(reason)
         try:
             self._supervisor = self._exits.enter_context(ProcessSupervisor())
             self._exits.callback(self.kill)

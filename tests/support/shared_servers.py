@@ -35,7 +35,6 @@ class SharedServers:
     def of(self, kind, certificates=None):
         """The server of this kind. With ``certificates``, it has TLS and a password."""
         if (kind, certificates) not in self._running:
-            kind.require()
             self._running[kind, certificates] = self._exits.enter_context(kind(certificates))
         return self._running[kind, certificates]
 

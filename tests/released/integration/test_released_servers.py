@@ -50,7 +50,6 @@ def files(tmp_path_factory):
 
 @pytest.fixture(scope="module", params=ADDRESSES, ids=lambda kind: kind.name)
 def server(request, files):
-    request.param.require()
     with request.param() as running:
         restore(running, (files / f"{running.name}.dump").read_text())
         yield running

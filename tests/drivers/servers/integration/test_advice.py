@@ -77,7 +77,6 @@ def test_a_frozen_server_is_no_queue(server, table, engine, tmp_path):
 @both_paths
 @pytest.mark.parametrize("fault", [signal.SIGKILL, signal.SIGSTOP], ids=["killed", "frozen"])
 def test_one_master_that_stops_is_named_and_the_others_have_not_stopped(table, engine, fault, tmp_path):
-    RedisCluster.require()
     path = tmp_path / "run.json"
     patient = {"redis.read_timeout": "6s", "redis.dial_timeout": "6s"}
     with RedisCluster() as cluster, reading(cluster, table, engine, path, giveupafter=6, **patient) as run:
@@ -122,7 +121,6 @@ def test_a_server_with_a_locked_table_has_not_stopped(server, table, engine, tmp
 
 @both_paths
 def test_a_pooler_without_free_connections_has_not_stopped(table, engine, tmp_path):
-    SessionPgBouncer.require()
     path, properties = tmp_path / "run.json", {"table": table, **RECORDS}
     with SessionPgBouncer() as pooler:
         invoke(pooler, "load", **properties, threadcount=1)
@@ -176,7 +174,6 @@ def test_connections_that_were_made_again_are_counted(server, table, engine, tmp
 @pytest.mark.in_ci_with(target=[20])
 def test_an_instance_that_dies_is_named(table, engine, target, tmp_path):
     """At the low rate, the other instance's connections are enough, so no call asks for a new one."""
-    MariaDB.require()
     path = tmp_path / "run.json"
     with MariaDB() as first, MariaDB() as second:
         properties = {"table": table, "engine": engine, **RECORDS}

@@ -13,14 +13,12 @@ from ycsbpy.proto.etcdpb_pb2 import DeleteRangeRequest, PutRequest, TxnRequest
 
 @pytest.fixture(scope="module")
 def etcd():
-    Etcd.require()
     with Etcd() as running:
         yield running
 
 
 @pytest.fixture(scope="module")
 def with_users():
-    Etcd.require()
     with Etcd() as running:
         running.demand_passwords()
         yield running

@@ -21,7 +21,6 @@ pytestmark = [pytest.mark.long, pytest.mark.parametrize("engine", ["native", "py
 
 @pytest.fixture(scope="module")
 def cluster():
-    Etcd.require()
     with three_members() as members:
         yield members
 
@@ -111,7 +110,6 @@ def test_our_own_reads_ask_the_leader_whatever_the_workload_does(members, table,
 
 
 def test_no_operation_fails_when_its_token_ends(table, engine, tmp_path):
-    Etcd.require()
     properties = {
         "table": table,
         "recordcount": 50,

@@ -29,7 +29,6 @@ def run_through(front, server, path, **properties):
 @both_paths
 @pytest.mark.parametrize("pool", [{}, {"redis.pool_size": 0}], ids=["pool", "shared"])
 def test_writes_and_notes_follow_two_redis_servers_that_swap_their_roles(table, engine, pool, tmp_path):
-    Redis.require()
     with Redis() as old, Redis() as new, balancer(old.port) as front:
         old.cli("config", "set", "repl-diskless-sync-delay", 0)
         new.cli("replicaof", "127.0.0.1", old.port)

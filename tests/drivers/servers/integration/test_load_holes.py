@@ -169,7 +169,6 @@ def test_a_server_that_restarts_with_older_data(engine, has_snapshot):
     def keys():
         return int(server.cli("dbsize"))
 
-    RedisWithoutLog.require()
     with RedisWithoutLog() as server, ThreadPoolExecutor() as threads:
         given = {"database": "redis", "properties": {**server.properties, "engine": engine}}
         load = threads.submit(ycsbpy.load, **given, **{**SHAPE, "recordcount": 600}, target=100)

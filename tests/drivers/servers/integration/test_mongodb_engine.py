@@ -6,7 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 
 import pytest
-from mongodb_clusters import Member, primary_of, three_members
+from mongodb_clusters import primary_of, three_members
 from mongodb_messages import commands_in
 from processes import until
 from serverkit import session_on
@@ -43,7 +43,6 @@ def commands_about(table, proxy):
 def test_both_paths_send_the_same_commands(table):
     mix = {f"{kind}proportion": 1 for kind in ("read", "update", "insert", "readmodifywrite", "delete")}
     shape = {"fieldcount": 2, "fieldlength": 4, "seed": 3, "valueseed": 0, "allowmisses": "100%"}
-    MongoDB.require()
     with MongoDB() as server, pymongo.MongoClient(server.address) as connected:
         for settings in ({"scanproportion": 1}, {"batch.size": 4, "readallfields": False}):
             sent = []
@@ -114,7 +113,6 @@ def test_a_rare_option_is_left_to_pymongo(mongodb, table, option):
 
 @pytest.fixture(scope="module")
 def members():
-    Member.require()
     with three_members() as three:
         yield three
 

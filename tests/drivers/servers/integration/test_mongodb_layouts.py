@@ -3,7 +3,7 @@
 import pytest
 from mongodb_clusters import Router
 from serverkit import invoke
-from servers import PASSWORD, MongoDB
+from servers import PASSWORD
 
 import ycsbpy
 
@@ -17,7 +17,6 @@ def layout_after_load(server, table, **more):
 
 @pytest.mark.long
 def test_a_sharded_collection_stays_sharded_and_another_one_is_named(table):
-    MongoDB.require()
     with Router() as router, pymongo.MongoClient(router.address) as client:
         assert layout_after_load(router, "plain") == "not sharded, so one shard gets all operations"
         client.admin.command("shardCollection", f"ycsb.{table}", key={"_id": "hashed"})

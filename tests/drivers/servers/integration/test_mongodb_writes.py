@@ -3,7 +3,7 @@
 import contextlib
 
 import pytest
-from mongodb_clusters import Member, primary_of, three_members
+from mongodb_clusters import primary_of, three_members
 from slow_disk import SlowMongoDB
 
 import ycsbpy
@@ -14,7 +14,6 @@ SYNC_NS = 40_000_000
 
 @pytest.fixture(scope="module")
 def members():
-    Member.require()
     with three_members() as three:
         primary_of(three)
         yield three

@@ -31,7 +31,6 @@ class WithBinlog(MariaDB):
 
 @pytest.mark.release
 def test_a_replica_counts_only_while_the_source_waits_for_it(table):
-    WithBinlog.require()
     with WithBinlog() as source, WithBinlog() as replica:
         source.sql("SET GLOBAL rpl_semi_sync_master_enabled = 1, GLOBAL rpl_semi_sync_master_timeout = 1")
         assert short_text(setup_of_a_load(source, table)) == "before a sync, on one server"

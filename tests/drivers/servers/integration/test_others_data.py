@@ -110,7 +110,6 @@ def place(request, tikv_clusters):
             server = SimpleNamespace(database="tikv", properties={"tikv.pd": cluster.pd_address, "force": True})
             yield server, InTikv(server)
     else:
-        request.param.require()
         with request.param() as server:
             yield server, APPLICATIONS[request.param](server)
 

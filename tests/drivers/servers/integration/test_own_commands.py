@@ -158,7 +158,6 @@ def test_a_wrong_command_names_its_line_and_is_unknown_if_something_was_written(
 
 @pytest.mark.parametrize(("command", "outcome"), [("GET", "failed"), ("INCR", "unknown")])
 def test_a_lost_answer_is_unknown_only_for_a_write(table, command, outcome):
-    Redis.require()
     with Redis() as server:
 
         async def work(db):
@@ -169,7 +168,6 @@ def test_a_lost_answer_is_unknown_only_for_a_write(table, command, outcome):
 
 
 def test_a_script_that_a_replica_refuses_has_failed_and_renews_the_connection(table):
-    Redis.require()
     with Redis() as server:
 
         async def work(db):
@@ -322,7 +320,6 @@ def test_a_long_search_for_a_prefix_shows_progress(server, table, tmp_path, monk
     "fault", [signal.SIGKILL, pytest.param(signal.SIGSTOP, marks=pytest.mark.release)], ids=["killed", "frozen"]
 )
 def test_a_run_goes_on_when_a_replica_takes_over(fault):
-    RedisCluster.require()
     with RedisWithReplica() as cluster:
         said(cluster, "load -P leaderboard --threads 8", recordcount=4000)
         cluster.wait_for_replica()
@@ -360,7 +357,6 @@ def test_a_user_without_dangerous_commands_can_check(server, table):
 
 
 def test_commands_run_through_twemproxy(table):
-    Twemproxy.require()
     with Twemproxy() as proxy:
         assert answer_of(proxy, lambda db: db.command([("SET", table, 1), ("GET", table)])) == [b"OK", b"1"]
         assert failure_of(proxy, lambda db: db.command("INCRBY", table, "many"))[0] == "failed"

@@ -52,7 +52,6 @@ def test_statements_go_through_tls(secured):
 
 @pytest.mark.parametrize("kind", [MariaDB, PostgreSQL], ids=lambda kind: kind.name)
 def test_a_killed_server_leaves_the_books_in_order(kind):
-    kind.require()
     with kind() as server:
         invoke(server, "load -P tpcb", recordcount=100)
 

@@ -155,7 +155,6 @@ def test_checks_read_the_primary_among_hosts_that_share_the_load(server, table):
 
 @on(WithStandby)
 def test_checks_read_the_primary_behind_pgpool(server, table):
-    Pgpool.require()
     with Pgpool(server) as pgpool, server.standby.lagging():
         load(f"postgres://{pgpool.address}/postgres", table, "auto")
         verify_on_both_paths(f"postgres://{pgpool.address}/postgres", table)

@@ -14,7 +14,6 @@ ROW = {"field0": b"value"}
 
 @pytest.fixture(scope="module")
 def redis():
-    Redis.require()
     with Redis() as running:
         yield running
 
@@ -71,7 +70,6 @@ def test_slots_are_those_of_the_server(redis_cluster, key):
 
 @pytest.fixture(scope="module")
 def redis_cluster():
-    RedisCluster.require()
     with RedisCluster() as running:
         yield running
 
@@ -108,7 +106,6 @@ def test_calls_follow_a_slot_while_it_moves(redis_cluster):
 
 @pytest.mark.long
 def test_a_replica_takes_over(table):
-    RedisWithReplica.require()
     keys = [b"%d" % number for number in range(20)]
     with RedisWithReplica() as cluster, impatient_session_on(cluster, table) as session:
         inserts = [(OpKind.INSERT, table, key, ROW) for key in keys]

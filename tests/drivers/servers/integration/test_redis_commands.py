@@ -21,7 +21,6 @@ def redis(request):
         def properties(self):
             return {**super().properties, "engine": request.param}
 
-    Redis.require()
     with OnOnePath() as running:
         yield running
 

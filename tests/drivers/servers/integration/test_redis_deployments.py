@@ -14,14 +14,12 @@ COMPLETE = "40 of 40 records are there"
 
 @pytest.fixture(scope="module")
 def redis():
-    Redis.require()
     with Redis() as running:
         yield running
 
 
 @pytest.fixture(scope="module")
 def proxy():
-    Twemproxy.require()
     with Twemproxy() as running:
         yield running
 
@@ -101,7 +99,6 @@ def test_a_replica_that_takes_writes_or_no_calls_names_its_master(table):
 
 
 def test_a_sentinel_names_its_master(table):
-    Sentinel.require()
     with Sentinel() as sentinel:
         expected = f"is a Sentinel, which stores no records; set redis.addr to its master, 127.0.0.1:{sentinel.master}"
         for command, properties in (

@@ -24,14 +24,12 @@ def redis():
         def command(self, port):
             return [*super().command(port), "--unixsocket", self.folder / "socket"]
 
-    Redis.require()
     with WithSocket() as running:
         yield running
 
 
 @pytest.fixture(scope="module")
 def cluster():
-    RedisCluster.require()
     with RedisCluster() as running:
         yield running
 
@@ -131,7 +129,6 @@ def test_no_operation_fails_while_a_slot_moves(cluster, table, more, tmp_path):
 @pytest.mark.long
 @pytest.mark.parametrize("fault", [signal.SIGKILL, signal.SIGSTOP], ids=["killed", "frozen"])
 def test_a_run_goes_on_when_a_replica_takes_over(table, fault, tmp_path):
-    RedisCluster.require()
     with RedisWithReplica() as cluster:
         invoke(cluster, "load", table=table, **RECORDS)
         cluster.wait_for_replica()

@@ -51,7 +51,6 @@ def test_masters_that_differ_are_not_taken_for_one(server, table, request):
 
 
 def test_a_write_waits_for_no_replica_although_the_master_demands_one(table):
-    Redis.require()
     with Redis() as master, Redis() as replica:
         master.cli("config", "set", "repl-diskless-sync-delay", 0, "min-replicas-max-lag", 3600)
         master.cli("config", "set", "min-replicas-to-write", 1)

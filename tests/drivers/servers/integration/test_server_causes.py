@@ -139,7 +139,6 @@ def test_etcd_without_syncs():
         def commands(self):
             return [[*command, "--unsafe-no-fsync"] for command in super().commands()]
 
-    Unsafe.require()
     with Unsafe() as server:
         assert Table(server, "usertable").load(recordcount=20).diagnosis.setup.syncs is False
         large = Table(server, "large").load(recordcount=70, fieldcount=1, fieldlength=750_000, engine="native")
