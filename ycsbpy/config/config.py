@@ -12,6 +12,7 @@ import dataclasses
 import enum
 import os
 import stat
+from collections import ChainMap
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple, Self
 
@@ -210,12 +211,17 @@ class Config:
         ``load_config``."""
         remember(name, text, secret=self.properties[name].secret)
         setting = _checked_setting(self.properties[name], _Written(name, text, where, Rank.FLAG))
-        return dataclasses.replace(self, settings={**self.settings, name: setting})
+        return self._with_settings({name: setting})
 
     def without(self, *names: str) -> Config:
         """Return a copy in which these properties are not set."""
-        defaults = {name: _default(self.properties[name]) for name in names}
-        return dataclasses.replace(self, settings={**self.settings, **defaults})
+        return self._with_settings({name: _default(self.properties[name]) for name in names})
+
+    def _with_settings(self, changed: dict[str, Setting]) -> Config:
+        if isinstance(self.settings, dict):
+            return dataclasses.replace(self, settings=self.settings | changed)
+        # A driver's settings record which of them it reads, and a copy would read them all.
+        return dataclasses.replace(self, settings=ChainMap(changed, self.settings))  # type: ignore[arg-type]
 
 
 class ServerHost(Property):
