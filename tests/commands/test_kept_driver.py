@@ -1,10 +1,8 @@
 """When a table's description changes properties, a job replaces its driver only if the driver has read one of them."""
 
 import pytest
+from serverkit import config_of
 
-from ycsbpy.config import make_config
-from ycsbpy.drivers.registry import driver_properties
-from ycsbpy.drivers.servers.names import missing_library
 from ycsbpy.jobs.database import database_of
 
 
@@ -20,9 +18,7 @@ from ycsbpy.jobs.database import database_of
     ],
 )
 def test_only_a_property_that_the_driver_has_read_needs_another_driver(name, values):
-    if reason := missing_library(name):
-        pytest.skip(reason)
-    config = make_config(values, extra=driver_properties(name))
+    config = config_of(name, values)
     database = database_of(name, config)
     driver = database.driver()
     assert not database.reconfigure(config.with_value("insertorder", "ordered", "the table"))

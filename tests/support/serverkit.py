@@ -7,11 +7,13 @@ import subprocess
 import sys
 from typing import TYPE_CHECKING
 
+import pytest
 from click.testing import CliRunner
 
 from ycsbpy.cli.app import app
 from ycsbpy.config import make_config
 from ycsbpy.drivers.registry import driver_class, driver_properties
+from ycsbpy.drivers.servers.names import missing_library
 from ycsbpy.jobs import existing_table
 from ycsbpy.processes.child import python_environment
 from ycsbpy.testing.driver_contract import Session
@@ -52,6 +54,13 @@ def started(server: Server, command: str, /, **properties: object) -> Iterator[s
             yield process
         finally:
             process.kill()
+
+
+def config_of(database, values):
+    """The configuration for a database's driver. Skips the test if the driver's library is not installed."""
+    if reason := missing_library(database):
+        pytest.skip(reason)
+    return make_config(values, extra=driver_properties(database))
 
 
 def driver_for(server: Server, /, **properties: object) -> Driver:

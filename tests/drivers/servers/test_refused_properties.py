@@ -1,18 +1,11 @@
 """The drivers for Redis, etcd and MongoDB refuse by name what they cannot honour, before they connect."""
 
 import pytest
+from serverkit import config_of
 
-from ycsbpy.config import make_config
-from ycsbpy.drivers.registry import driver_class, driver_properties
-from ycsbpy.drivers.servers.names import missing_library
+from ycsbpy.drivers.registry import driver_class
 from ycsbpy.drivers.servers.settings import go_seconds
 from ycsbpy.errors import UsageError
-
-
-def config_of(database, values):
-    if reason := missing_library(database):
-        pytest.skip(reason)
-    return make_config(values, extra=driver_properties(database))
 
 
 @pytest.mark.parametrize(
