@@ -220,7 +220,7 @@ class Config:
     def _with_settings(self, changed: dict[str, Setting]) -> Config:
         if isinstance(self.settings, dict):
             return dataclasses.replace(self, settings=self.settings | changed)
-        # A driver's settings record which of them it reads, and a copy would read them all.
+        # A job tracks which settings its driver reads. Copying the settings would count as reading all of them.
         return dataclasses.replace(self, settings=ChainMap(changed, self.settings))  # type: ignore[arg-type]
 
 
