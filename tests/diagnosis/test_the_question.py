@@ -1,7 +1,6 @@
 """The cause is about what the user asked, and its advice is given once."""
 
 from dataclasses import replace
-from types import SimpleNamespace
 
 import pytest
 from explaining import explained, why
@@ -15,12 +14,14 @@ from ycsbpy.jobs.baseline import Baseline
 from ycsbpy.jobs.job import Job
 from ycsbpy.measure.capacity import Capacity, Limit
 from ycsbpy.measure.diagnosis import Diagnosis
-from ycsbpy.measure.problems import Problem
+from ycsbpy.measure.problems import Cause, Problem
+from ycsbpy.measure.summary import Accounting
 from ycsbpy.ops import TOTAL, Phase
 from ycsbpy.report.capacity_curve import search_lines
 from ycsbpy.report.compare_documents import compare_documents
 from ycsbpy.report.measured import NamedDocument
 from ycsbpy.runner.plan import PhasePlan
+from ycsbpy.runner.run_problems import target_missed
 from ycsbpy.testing import VirtualClock
 
 
@@ -73,20 +74,28 @@ def test_a_build_that_is_slower_than_its_baseline_does_not_lack_clients():
 
 
 @pytest.mark.parametrize(
-    ("reason", "last"),
+    ("cause", "reason", "last"),
     [
-        ("the clients are too few: …. Try --threads 9", "see the warning about the clients above"),
-        ("the cluster was the limit", "the cluster was the limit; this replaces the warning about the clients above"),
+        (Cause.FEW_CLIENTS, "the clients are too few: …. Try --threads 9", "see the warning about the clients above"),
+        (
+            Cause.CLUSTER,
+            "the cluster was the limit",
+            "the cluster was the limit; this replaces the warning about the clients above",
+        ),
     ],
 )
-def test_the_result_neither_repeats_nor_contradicts_the_early_warning(reason, last, capsys):
+def test_the_result_neither_repeats_nor_contradicts_the_early_warning(cause, reason, last, capsys):
     printer = ForPrograms(
         Job.of("run", "memory", make_config({"recordcount": 1, "operationcount": 1})), None, verbose=False
     )
     printer.problem(Problem("Too few clients", "need 8"))
     printer.problem(Problem("Too few clients", "need 9"))
-    missed = Problem("Target missed", f"1 of 2 a second; {reason}")
-    printer.warnings(SimpleNamespace(headlines=(missed,), exit_code=0, warnings=(str(missed),)))
+    document = recorded("light")
+    phase = replace(document.phases[-1], target=2, accounting=Accounting(ok=1), elapsed_ns=10**9, client_load=None)
+    missed = target_missed(phase, cause, reason)
+    printer.warnings(
+        replace(document, phases=(replace(phase, problems=(missed,)),), problems=(), warnings=(str(missed),))
+    )
     assert capsys.readouterr().err.splitlines() == [
         "warning: Too few clients: need 8",
         f"warning: Target missed: 1 of 2 a second; {last}",

@@ -133,9 +133,10 @@ def test_a_busy_machine_is_shown_beside_too_few_clients():
     clock, plan = VirtualClock(), replace(PLAN, clients=1)
     summary = go(clock, plan, taking(clock, 40 * MS))
     for waiting, is_shown in ((0.4, True), (0.05, False)):
-        (missed,) = problems_of(plan, replace(summary, client_load=ClientLoad(1, 0.1, waiting)))
-        assert "the clients are too few" in missed.text
-        for text in (missed.text, after_early_warning(missed).text):
+        summary = replace(summary, client_load=ClientLoad(1, 0.1, waiting))
+        (missed,) = problems_of(plan, summary)
+        assert (missed.kind, missed.cause) == ("target_missed", "few_clients")
+        for text in (missed.text, after_early_warning(missed, summary).text):
             assert ("Busy machine: the client waited for a core 40% of the time" in text) == is_shown
 
 

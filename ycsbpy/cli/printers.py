@@ -14,7 +14,9 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.masking import safe_text
 from ycsbpy.config.values import Latency
 from ycsbpy.errors import UsageError
-from ycsbpy.measure.problems import FEW_CLIENTS_AT_TIMES, TOO_FEW_CLIENTS
+from ycsbpy.measure.problems import (
+    Kind,
+)
 from ycsbpy.report.capacity_curve import search_lines
 from ycsbpy.report.details import details, notes
 from ycsbpy.report.recording import final_figures
@@ -92,7 +94,7 @@ class Printer(ABC):
 
     def problem(self, problem: Problem) -> None:
         """Print a problem as soon as it occurs."""
-        if problem.title in (TOO_FEW_CLIENTS, FEW_CLIENTS_AT_TIMES):
+        if problem.kind in (Kind.TOO_FEW_CLIENTS, Kind.FEW_CLIENTS):
             if self._about_clients is not None:  # a warm-up and each worker have their own
                 return
             self._about_clients = problem
@@ -101,17 +103,20 @@ class Printer(ABC):
     def warnings(self, document: Document) -> None:
         """Print the remaining warnings, except the problem that the command itself reports as its error."""
         problems = document.headlines[1:] if document.exit_code else document.headlines
-        final = {str(problem): str(self._final(problem)) for problem in problems}
+        final = {str(problem): str(self._final(problem, document)) for problem in problems}
         for text in (*final, *document.warnings):
             shown = final.get(text, text)
             if safe_text(shown) not in self._told:
                 self.notify(f"{_WARNING}{shown}")
 
-    def _final(self, problem: Problem) -> Problem:
+    def _final(self, problem: Problem, document: Document) -> Problem:
         """A problem of the result, so that it neither repeats nor contradicts the early warning about clients."""
         if self._about_clients is None or not self._is_in_sight(self._about_clients):
             return problem
-        return after_early_warning(problem)
+        for phase in document.phases:
+            if problem.kind == Kind.TARGET_MISSED and problem in phase.problems:
+                return after_early_warning(problem, phase)
+        return problem
 
     def _is_in_sight(self, warning: object) -> bool:
         """Whether a warning was printed during the run."""
@@ -159,7 +164,7 @@ class ForPeople(Printer):
         problems = [one for one in document.headlines if one.exit_code or not self._is_in_sight(one)]
         known = {safe_text(str(one)) for one in (*self._job.warnings, *problems)}
         warnings = [text for text in document.warnings if safe_text(text) not in known and not self._is_in_sight(text)]
-        problems = [self._final(one) for one in problems]
+        problems = [self._final(one, document) for one in problems]
         if document.capacity is not None:
             show(notices(problems, warnings))
             click.echo("\n" * bool(problems) + "\n".join(search_lines(document)))

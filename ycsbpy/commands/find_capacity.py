@@ -24,7 +24,7 @@ from ycsbpy.jobs.job import Job
 from ycsbpy.measure.capacity import Capacity, CapacityPoint, Limit
 from ycsbpy.measure.histogram import percentiles
 from ycsbpy.measure.objectives import Late
-from ycsbpy.measure.problems import Problem, worst_first
+from ycsbpy.measure.problems import Kind, Problem, make_problem, worst_first
 from ycsbpy.measure.progress import Silent
 from ycsbpy.measure.sinks import Sinks
 from ycsbpy.measure.summary import TOTAL
@@ -66,7 +66,7 @@ _WIDE = 1.12
 """An interval whose ends have a larger ratio gets a warning."""
 _LONGEST_LIMIT_NS = NS_PER_SECOND
 """In an overloaded cluster, the waiting time grows during the whole step. It has to exceed the limit soon."""
-_NOTHING_TESTED = Problem("Interrupted", "no rate was tested to its end", Interrupted.exit_code)
+_NOTHING_TESTED = make_problem(Kind.INTERRUPTED, "no rate was tested to its end", Interrupted.exit_code)
 
 
 def capacity_job(
@@ -494,7 +494,7 @@ def _is_worthless(summary: Summary) -> bool:
 
 def _nothing_succeeded(summary: Summary) -> Problem:
     text = f"none succeeded in {_PROBE_SECONDS} s{most_frequent(summary.errors)}"
-    return Problem("Operations failed", text, RunError.exit_code)
+    return make_problem(Kind.OPERATIONS_FAILED, text, RunError.exit_code)
 
 
 def _no_result(limit: Limit, last: Summary) -> Problem:
@@ -517,13 +517,15 @@ def _problems(capacity: Capacity, answer: Answer, minutes: float, last: Summary)
     longer = f"--minutes {3 * minutes:g}"
     if capacity.limit is Limit.INTERRUPT:
         found = "the result is the best rate found before the interruption"
-        yield Problem("Interrupted", found if capacity.rate else "no rate was low enough yet", Interrupted.exit_code)
+        yield make_problem(
+            Kind.INTERRUPTED, found if capacity.rate else "no rate was low enough yet", Interrupted.exit_code
+        )
     elif capacity.limit is Limit.TOO_STRICT:
         lowest = capacity.points[0]
         text = f"{capacity.objective} is missed at {lowest.rate:,.0f} operations a second already"
         p99 = duration(lowest.percentiles_ns[99.0])
-        yield Problem(
-            "Objective missed",
+        yield make_problem(
+            Kind.OBJECTIVE_MISSED,
             f"{text}: {lowest.late:.0%} of them are late or failed, and p99 is {p99}",
             ObjectiveMissed.exit_code,
         )

@@ -16,14 +16,20 @@ from ycsbpy.config.stages import MAX_RATE, mean_rate
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.jobs.database import database_of
 from ycsbpy.jobs.job import Job
-from ycsbpy.measure.problems import TARGET_MISSED, Problem, worst_first
+from ycsbpy.measure.problems import (
+    Cause,
+    Kind,
+    Problem,
+    make_problem,
+    worst_first,
+)
 from ycsbpy.measure.silences import silent_ns
 from ycsbpy.ops import OpKind
 from ycsbpy.processes.memory_limit import COPIES_IN_FLIGHT, lack_of_memory
 from ycsbpy.report.distinct_files import named
 from ycsbpy.runner.phases import run_phase
 from ycsbpy.runner.recorded_times import RecordedTimes
-from ycsbpy.runner.run_problems import client_is_limit
+from ycsbpy.runner.run_problems import client_is_limit, target_missed
 from ycsbpy.wording import counted, seconds
 from ycsbpy.workload.trace import ReplayWorkload
 from ycsbpy.workload.trace_formats.reader import FilePath, TraceReader, TraceStream, files_of
@@ -238,10 +244,10 @@ async def _measure(
     waits = min(workload.key_order.waits, ended.done)
     if waits > _WAITING_SHARE * ended.done:
         waited = f"{waits:,} of {ended.done:,} operations waited for an earlier one on their key"
-        missed = next((problem for problem in problems if problem.title == TARGET_MISSED), None)
+        missed = next((problem for problem in problems if problem.kind == Kind.TARGET_MISSED), None)
         has_cause = client_is_limit(summary) or silent_ns(summary)
         if missed is not None and not has_cause:  # its own reason takes waiting clients for slow ones
-            problems[problems.index(missed)] = replace(missed, text=f"{missed.text.partition(';')[0]}; {waited}")
+            problems[problems.index(missed)] = target_missed(summary, Cause.POPULAR_KEYS, waited)
         elif waits >= _FEW_WAITS:
             problems.append(Problem("Popular keys", f"{waited}, so fewer were in flight than there are clients"))
     reached = plan.shard.numbers(0, ended.done + ended.dropped)
@@ -256,6 +262,6 @@ async def _measure(
         problems.append(Problem("Trace repeated", f"{text}; set operationcount instead of --duration"))
     if ended.not_found:
         problems.append(
-            Problem("Records not found", f"{ended.not_found:,} of {ended.done:,} operations; {why_missing}")
+            make_problem(Kind.RECORDS_NOT_FOUND, f"{ended.not_found:,} of {ended.done:,} operations; {why_missing}")
         )
     return replace(summary, problems=worst_first(problems))

@@ -14,9 +14,10 @@ from ycsbpy.jobs.event_loop import run_blocking
 from ycsbpy.jobs.existing_table import described, undeleted
 from ycsbpy.jobs.job import Job, Say
 from ycsbpy.jobs.strict_checks import Finding, expecting, strict_result
+from ycsbpy.measure.problems import Kind
 from ycsbpy.report.distinct_files import named
 from ycsbpy.tables.extent import Undeleted
-from ycsbpy.tables.loaded_records import OTHER_KEYS, UNFINISHED, check_finished
+from ycsbpy.tables.loaded_records import check_finished
 from ycsbpy.wording import counted
 from ycsbpy.workload.gaps import Gaps
 from ycsbpy.workload.registry import CLOSED_ECONOMY, CORE_NAMES, ConfigWithWorkload, make_workload
@@ -164,7 +165,8 @@ def _error_of(check: Callable[[Document, int], object], document: Document, coun
     try:
         check(document, count)
     except YcsbpyError as error:
-        reasons = [problem.text for problem in document.problems if problem.title in (UNFINISHED, OTHER_KEYS)]
+        explaining = (Kind.LOAD_UNFINISHED, Kind.OTHER_KEYS)
+        reasons = [problem.text for problem in document.problems if problem.kind in explaining]
         return (
             DataIntegrityError(f"{reasons[0]}; {error}") if reasons and isinstance(error, DataIntegrityError) else error
         )

@@ -14,11 +14,10 @@ from ycsbpy.diagnosis.causes import FEWER_WRITERS, NOTABLE, misses_in_cache, oth
 from ycsbpy.diagnosis.figures import pool_size
 from ycsbpy.diagnosis.metrics import POOLS, READS, SLOW_SYNC_S
 from ycsbpy.measure.diagnosis import FEW_CLIENTS, Finding
-from ycsbpy.measure.problems import BUSY_MACHINE, TARGET_MISSED
+from ycsbpy.measure.problems import BUSY_MACHINE, Kind, has_problem
 from ycsbpy.measure.silences import has_outage
 from ycsbpy.runner.client_estimate import too_few_clients
 from ycsbpy.runner.contention import conflicts_met, failed_by_conflicts, lost_attempts
-from ycsbpy.runner.python_delays import PYTHON_DELAYS
 from ycsbpy.runner.run_problems import client_is_limit, cpu_advice
 from ycsbpy.wording import counted, duration, seconds
 
@@ -82,7 +81,7 @@ def few_clients(run: Figures, *, knows_writes: bool = False) -> Finding | None:
     missed = {verdict.objective.figure for verdict in summary.objectives if not verdict.met}
     if not summary.target and missed and "rate" not in missed:  # more clients make no operation faster
         return None
-    is_behind = waited.ns >= run.service_ns or any(problem.title == TARGET_MISSED for problem in summary.problems)
+    is_behind = waited.ns >= run.service_ns or has_problem(summary.problems, Kind.TARGET_MISSED)
     if (summary.target and not is_behind) or any(host.used >= FULL * host.cores for host in run.hosts):
         return None
     has_room = True if run.hosts else None
@@ -97,7 +96,7 @@ def client_cpu(run: Figures) -> Finding | None:
     if not client_is_limit(run.summary):
         return None
     evidence = "its Python code uses a whole core"
-    if any(problem.title == PYTHON_DELAYS for problem in run.summary.problems):
+    if has_problem(run.summary.problems, Kind.DELAYED_BY_PYTHON):
         waiting = "clients" if run.summary.engine == "native" else "answers"
         evidence = f"its Python code keeps {waiting} waiting"
     elif load := run.summary.client_load:

@@ -13,7 +13,7 @@ from ycsbpy.diagnosis.causes import FEWER_WRITERS, NOTABLE, misses_in_cache, oth
 from ycsbpy.diagnosis.metrics import SLOW_SYNC_S
 from ycsbpy.diagnosis.rules import client_cpu, few_clients, most_important
 from ycsbpy.measure.diagnosis import EVICTIONS, FEW_CLIENTS, RESTART, Finding
-from ycsbpy.measure.problems import BUSY_MACHINE, TARGET_MISSED
+from ycsbpy.measure.problems import BUSY_MACHINE, Kind, has_problem
 from ycsbpy.ops import READING_KINDS
 from ycsbpy.runner.contention import lost_attempts
 from ycsbpy.wording import counted
@@ -195,7 +195,7 @@ def other_traffic(server: ServerFigures) -> Finding | None:
 def busy_machine(server: ServerFigures) -> Finding | None:
     """The server shares the client's machine, which has no core left. More clients would not help."""
     counters, summary = server.counters, server.run.summary
-    has_its_rate = summary.target and not any(problem.title == TARGET_MISSED for problem in summary.problems)
+    has_its_rate = summary.target and not has_problem(summary.problems, Kind.TARGET_MISSED)
     if not counters.servers:  # it has not answered at the end
         return None
     if has_its_rate or not _is_machine_full(counters) or server.run.in_flight <= 2:

@@ -7,7 +7,11 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import TYPE_CHECKING
 
-from ycsbpy.measure.problems import CONNECTIONS_LOST, CONNECTIONS_RENEWED, SERVER_LEFT_OUT, Problem
+from ycsbpy.measure.problems import (
+    Kind,
+    Problem,
+    make_problem,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -60,13 +64,15 @@ class ConnectionLog:
         if count := self._lost.total():
             places, again = ", ".join(sorted(self._lost)), self._made_again.total()
             made = {0: "none was", 1: "1 was"}.get(again, f"{again:,} were")
-            yield Problem(CONNECTIONS_LOST, f"{count:,} to {places} broke or timed out, and {made} made again")
+            yield make_problem(
+                Kind.CONNECTIONS_LOST, f"{count:,} to {places} broke or timed out, and {made} made again"
+            )
         for place, rounds in self._renewed.items():
             times = "once" if rounds == 1 else f"{rounds:,} times"
             text = f'{times}, in case the address leads to another server now; {place} answered "{self._signs[place]}"'
-            yield Problem(CONNECTIONS_RENEWED, text)
+            yield make_problem(Kind.CONNECTIONS_RENEWED, text)
         for place, reason in self._left_out.items():
-            yield Problem(SERVER_LEFT_OUT, f"{place}: {reason}; the other servers got its load")
+            yield make_problem(Kind.SERVER_LEFT_OUT, f"{place}: {reason}; the other servers got its load")
 
 
 _LOG: ContextVar[ConnectionLog | None] = ContextVar("connection log", default=None)

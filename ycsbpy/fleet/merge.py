@@ -20,7 +20,7 @@ from ycsbpy.config.values import AllowedErrors
 from ycsbpy.diagnosis.conclusion import diagnose_merged
 from ycsbpy.errors import RunError, UsageError
 from ycsbpy.measure.objectives import Objective
-from ycsbpy.measure.problems import Problem
+from ycsbpy.measure.problems import Kind, Problem, has_problem, make_problem
 from ycsbpy.measure.summary import LoadGenerator, Summary
 from ycsbpy.measure.windows import Window, WindowLog
 from ycsbpy.observe.events import with_recovery
@@ -123,14 +123,16 @@ def _merged_phase(title: str, documents: Mapping[Shard, Document]) -> Summary:
     if max(begun) - min(begun) > APART_NS:
         # Otherwise the rate would look higher than it was at any time.
         merged = replace(merged, elapsed_ns=ended_ns - min(begun))
-        if "Started late" not in {problem.title for problem in seen}:  # which says so already
+        if not has_problem(seen, Kind.STARTED_LATE):  # which says so already
             apart = (max(begun) - min(begun)) / NS_PER_SECOND
-            seen.append(Problem("Not together", f"the shards began up to {apart:,.1f} s apart; use --start-at"))
+            seen.append(make_problem(Kind.NOT_TOGETHER, f"the shards began up to {apart:,.1f} s apart; use --start-at"))
     early = [str(shard) for shard, part in parts.items() if worst and part.stopped_by == worst]
     if 0 < len(early) < len(parts):
-        seen.append(Problem("Ended early", f"shard {', '.join(early)}; the load was lower from then on"))
+        seen.append(make_problem(Kind.ENDED_EARLY, f"shard {', '.join(early)}; the load was lower from then on"))
     without = [shard for shard in documents if shard not in parts]
-    seen += [Problem("Shard missing", f"shard {shard} has measured nothing", RunError.exit_code) for shard in without]
+    seen += [
+        make_problem(Kind.SHARD_MISSING, f"shard {shard} has measured nothing", RunError.exit_code) for shard in without
+    ]
     document = next(iter(documents.values()))
     if points := next((part.targets for part in parts.values() if part.targets), ()):
         merged = replace(merged, targets=tuple((at, rate * len(documents)) for at, rate in points))
@@ -140,7 +142,7 @@ def _merged_phase(title: str, documents: Mapping[Shard, Document]) -> Summary:
     is_wanted = document.everything.get("diagnosis") == "true" and any(
         "pd" in one.cluster for one in documents.values()
     )
-    is_whole = not without and not any(problem.title == "Worker lost" for problem in seen)
+    is_whole = not without and not has_problem(seen, Kind.WORKER_LOST)
     merged = replace(merged, diagnosis=diagnose_merged(merged, parts.values(), is_wanted=is_wanted, is_whole=is_whole))
     return replace(merged, problems=problems_of(_plan(document, merged), merged, seen))
 
@@ -187,7 +189,7 @@ def _plan(document: Document, merged: Summary) -> PhasePlan:
     assert isinstance(allowed, AllowedErrors)
     assert isinstance(give_up, float)
     # Only the shards know whether all records must exist. If too many are missing altogether, one of them says so.
-    finds_all = any(problem.title == "Records not found" for problem in merged.problems)
+    finds_all = has_problem(merged.problems, Kind.RECORDS_NOT_FOUND)
     misses = value("allowmisses") if "allowmisses" in document.everything else AllowedErrors(percent=1)
     assert isinstance(misses, AllowedErrors)
     return PhasePlan(
@@ -203,7 +205,7 @@ def _plan(document: Document, merged: Summary) -> PhasePlan:
 
 def _kept(problems: Sequence[Problem]) -> list[Problem]:
     """The problems that cannot be found in the merged figures."""
-    return [problem for problem in problems if problem.title not in FOUND_IN_FIGURES]
+    return [problem for problem in problems if problem.kind not in FOUND_IN_FIGURES]
 
 
 def _named(problems: Mapping[Shard, Iterable[Problem]]) -> Iterable[Problem]:

@@ -13,10 +13,9 @@ from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
 from ycsbpy.fleet.merge import merge_documents
 from ycsbpy.measure.objectives import Objective
-from ycsbpy.measure.problems import Problem, worst_first
+from ycsbpy.measure.problems import Kind, Problem, has_problem, worst_first
 from ycsbpy.measure.summary import Summary
 from ycsbpy.report.document import read_document
-from ycsbpy.report.schema1 import OLD_REPORT
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
@@ -32,7 +31,7 @@ _NO_TIME_LINE = Problem("No time line", "the seconds of schema 1 have no histogr
 def merge_files(paths: Iterable[str]) -> Document:
     """Merge the reports of all load generators of a run. Raises ``UsageError``."""
     documents = {path: read_document(path) for path in paths}
-    if all(OLD_REPORT.title in (one.title for one in document.problems) for document in documents.values()):
+    if all(has_problem(document.problems, Kind.OLD_REPORT) for document in documents.values()):
         merged = _without_shards(documents)
     else:
         begun = [phase.started_wall_ns for document in documents.values() for phase in document.phases]

@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.errors import ObjectiveMissed, UsageError
-from ycsbpy.measure.problems import Problem
+from ycsbpy.measure.problems import Kind, Problem, make_problem
 from ycsbpy.report.compare_documents import FailOn, NamedDocument, compare_documents, condition_problems
 from ycsbpy.report.compared_runs import conditions_of, name_for_failed, old_runs
 from ycsbpy.report.comparison_text import comparison_lines
@@ -57,7 +57,7 @@ class Baseline:
         except UsageError as error:
             # A condition that cannot be judged is missed.
             exit_code = ObjectiveMissed.exit_code if self.conditions else 0
-            problems, lines = [Problem("Not compared", str(error), exit_code)], []
+            problems, lines = [make_problem(Kind.NOT_COMPARED, str(error), exit_code)], []
         else:
             problems, lines = condition_problems(comparison, self.conditions), comparison_lines(comparison)
             document = self._without_false_advice(document, comparison)

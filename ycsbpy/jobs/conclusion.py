@@ -12,13 +12,13 @@ from ycsbpy.jobs.existing_table import is_described
 from ycsbpy.jobs.job_files import inputs_of, measurement_files
 from ycsbpy.jobs.journal import Journal
 from ycsbpy.jobs.running_job import not_written
+from ycsbpy.measure.problems import Kind, has_problem
 from ycsbpy.report.distinct_files import check_distinct, report_files
 from ycsbpy.report.document import write_document
 from ycsbpy.report.files import SavedElsewhereError, check_writable, write_somewhere
 from ycsbpy.report.junit import write_junit
 from ycsbpy.report.page.run_report import write_page
 from ycsbpy.report.recording import check_outputs
-from ycsbpy.tables.users import LOST_TABLE
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -85,7 +85,7 @@ def with_advice(job: Job, document: Document) -> Document:
     is_gone = document.cluster.get("kind") == "embedded"  # it was started for this load
     if job.command != "load" or is_complete or is_gone or not job.follows_properties:
         return document
-    is_lost = any(problem.title == LOST_TABLE for problem in document.problems)
+    is_lost = has_problem(document.problems, Kind.TABLE_LOST)
     if is_lost or not is_described(job.database, job.config, job.driver):
         return document
     return replace(document, warnings=(*document.warnings, _ADVICE))

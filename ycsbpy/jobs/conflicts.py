@@ -9,7 +9,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.access import WRITE_CONFLICT
-from ycsbpy.measure.problems import Problem, worst_first
+from ycsbpy.measure.problems import Kind, Problem, worst_first
 
 if TYPE_CHECKING:
     from ycsbpy.jobs.job import Job
@@ -18,7 +18,6 @@ if TYPE_CHECKING:
 __all__ = ["with_conflicts_allowed"]
 
 _CONFLICTS = (WRITE_CONFLICT, "deadlock")
-_FAILED = "Operations failed"
 
 
 def with_conflicts_allowed(job: Job, document: Document) -> Document:
@@ -33,6 +32,6 @@ def with_conflicts_allowed(job: Job, document: Document) -> Document:
         return document
     advice = "txn.retries repeats such transactions, and --allow-errors 0 makes them fail the run"
     warning = Problem("Write conflicts", f"{conflicts:,} of {ended.done:,} operations failed; {advice}")
-    problems = worst_first((warning, *(problem for problem in run.problems if problem.title != _FAILED)))
+    problems = worst_first((warning, *(problem for problem in run.problems if problem.kind != Kind.OPERATIONS_FAILED)))
     phases = (*earlier, replace(run, problems=problems))
     return replace(document, phases=phases, warnings=(*document.warnings, str(warning)))

@@ -133,7 +133,7 @@ class Journal(Silent):
             integrity_violations=sum(error.count for error in wrong),
             integrity_example=wrong[0].example if wrong else "",
             batch=plan.batch,
-            problems=tuple(problem for problem in self._seen if problem.title not in FOUND_IN_FIGURES),
+            problems=tuple(problem for problem in self._seen if problem.kind not in FOUND_IN_FIGURES),
             windows=windows,
             calls=progress.calls,
         )

@@ -10,7 +10,7 @@ from ycsbpy.errors import (
     Interrupted,
     RunError,
 )
-from ycsbpy.measure.problems import Problem
+from ycsbpy.measure.problems import Kind, Problem, make_problem
 from ycsbpy.observe.events import with_recovery
 from ycsbpy.runner.stop import LOW_DISK, TABLE_LOST
 from ycsbpy.version import __version__
@@ -30,7 +30,7 @@ __all__ = ["RunningJob", "not_written"]
 
 def not_written(reason: str) -> Problem:
     """The problem of a file that could not be written; ``reason`` names it."""
-    return Problem("File not written", reason, RunError.exit_code)
+    return make_problem(Kind.FILE_NOT_WRITTEN, reason, RunError.exit_code)
 
 
 @dataclass(slots=True)
@@ -71,14 +71,14 @@ class RunningJob:
 
     def document(self) -> Document:
         """The document with the results so far."""
-        measured = {problem.title for phase in self.phases for problem in phase.problems}  # better than a sample
-        problems = [problem for problem in self.problems if problem.title not in measured]
+        measured = {problem.kind for phase in self.phases for problem in phase.problems}  # better than a sample
+        problems = [problem for problem in self.problems if problem.kind not in measured]
         if (
             self.stop.reason not in ("", LOW_DISK, TABLE_LOST)
             and not self.ran
             and not any(phase.stopped_by for phase in self.phases)
         ):
-            problems.append(Problem("Interrupted", "nothing was measured yet", Interrupted.exit_code))
+            problems.append(make_problem(Kind.INTERRUPTED, "nothing was measured yet", Interrupted.exit_code))
         phases = [with_recovery(phase, self.events) for phase in self.phases]
         found = (*problems, *(problem for phase in phases for problem in phase.problems))
         driver = dict(self.driver)

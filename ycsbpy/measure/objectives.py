@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, NamedTuple, Protocol
 
 from ycsbpy.config.values import printable, shown
 from ycsbpy.errors import ObjectiveMissed, UsageError, did_you_mean
-from ycsbpy.measure.problems import Problem
+from ycsbpy.measure.problems import Kind, Problem, make_problem
 from ycsbpy.measure.series_names import is_successful, kind_of
 from ycsbpy.ops import KIND_NAMES, TOTAL
 from ycsbpy.wording import duration
@@ -271,7 +271,7 @@ class Verdict:
     @property
     def problem(self) -> Problem | None:
         """The problem that a missed objective is, which sets the exit code; ``None`` if it is met."""
-        return None if self.met else Problem("Objective missed", self.text, ObjectiveMissed.exit_code)
+        return None if self.met else make_problem(Kind.OBJECTIVE_MISSED, self.text, ObjectiveMissed.exit_code)
 
 
 def objectives_of(config: Config) -> tuple[Objective, ...]:

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.diagnosis import counters_of
-from ycsbpy.measure.problems import Problem
+from ycsbpy.measure.problems import Kind, Problem, make_problem
 from ycsbpy.measure.series_names import kind_of
 from ycsbpy.ops import TOTAL
 from ycsbpy.wording import counted, seconds
@@ -19,9 +19,8 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
     from ycsbpy.measure.windows import Window
 
-__all__ = ["NO_ANSWERS", "has_answers", "has_outage", "no_answers", "silent_ns"]
+__all__ = ["has_answers", "has_outage", "no_answers", "silent_ns"]
 
-NO_ANSWERS = "No answers"
 """The title of the problem."""
 
 _SHORTEST_NS = 0.9 * NS_PER_SECOND
@@ -65,11 +64,11 @@ def no_answers(summary: Summary) -> Problem | None:
     states = {_state_of_server(summary, silence) for silence in found} - {_State.UNKNOWN}
     if states == {_State.STOPPED}:
         probes = [probe for silence in found for probe in _probes_in(summary, silence)]
-        return Problem(NO_ANSWERS, _stopped_servers_text(probes, _times_text(found)))
+        return make_problem(Kind.NO_ANSWERS, _stopped_servers_text(probes, _times_text(found)))
     text = f"operations got no answer {_times_text(found)}"
     if states == {_State.ALIVE}:
         text += f"; {_what_they_waited_for(summary)}"
-    return Problem(NO_ANSWERS, text)
+    return make_problem(Kind.NO_ANSWERS, text)
 
 
 def _what_they_waited_for(summary: Summary) -> str:

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from ycsbpy.errors import ObjectiveMissed, UsageError
-from ycsbpy.measure.problems import Problem, worst_first
+from ycsbpy.measure.problems import Kind, Problem, make_problem, worst_first
 from ycsbpy.measure.store_facts import differences
 from ycsbpy.ops import TOTAL
 from ycsbpy.report.caveats import ClientPath, assumed_spread, different_paths, is_limited_by_client, some_of
@@ -117,10 +117,12 @@ def condition_problems(comparison: Comparison, conditions: Sequence[FailOn]) -> 
         checks = _checks([condition], comparison.rows)
         if slower := [check.row for check in checks if check.result == "failed"]:
             changes = ", ".join(f"{row.name} {change_text(row.change.change)}" for row in slower)
-            problems.append(Problem("Got slower", f"{changes} (--fail-on '{condition}')", ObjectiveMissed.exit_code))
+            problems.append(
+                make_problem(Kind.GOT_SLOWER, f"{changes} (--fail-on '{condition}')", ObjectiveMissed.exit_code)
+            )
         if names := ", ".join(check.row.name for check in checks if check.result == "inconclusive"):
             exit_code = ObjectiveMissed.exit_code if comparison.fail_inconclusive else 0
-            problems.append(Problem("Inconclusive", f"'{condition}' is not excluded for {names}", exit_code))
+            problems.append(make_problem(Kind.INCONCLUSIVE, f"'{condition}' is not excluded for {names}", exit_code))
     return problems
 
 
@@ -191,12 +193,14 @@ def _label(side: Sequence[NamedDocument]) -> str:
 def _failure(named: NamedDocument) -> Problem | None:
     """The worst problem of a run that failed, or a warning if operations failed and were allowed to."""
     if worst := named.failure:
-        return Problem(f"{named.name}: {worst.title}", worst.text, ObjectiveMissed.exit_code)
+        return Problem(f"{named.name}: {worst.title}", worst.text, ObjectiveMissed.exit_code, worst.kind, worst.cause)
     if not named.has_figures:
-        return Problem(named.name, "no rate met the objectives", ObjectiveMissed.exit_code)
+        return Problem(named.name, "no rate met the objectives", ObjectiveMissed.exit_code, Kind.OBJECTIVE_MISSED)
     ended = named.run.accounting
     failed = ended.failed + ended.unknown
-    return Problem(named.name, f"{failed:,} of {ended.done:,} operations failed") if failed else None
+    if not failed:
+        return None
+    return Problem(named.name, f"{failed:,} of {ended.done:,} operations failed", kind=Kind.OPERATIONS_FAILED)
 
 
 def _problems_of_falling_behind(old: Sequence[NamedDocument], new: Sequence[NamedDocument]) -> Iterator[Problem]:
@@ -205,7 +209,7 @@ def _problems_of_falling_behind(old: Sequence[NamedDocument], new: Sequence[Name
         if target and each.missed_target and all(run.kept_up_with(target) for run in old):
             rates = f"{per_second(each.run.throughput)} of {per_second(target)} a second"
             text = f"{each.name} did not keep up with the target ({rates})"
-            yield Problem("Got slower", text, ObjectiveMissed.exit_code)
+            yield make_problem(Kind.GOT_SLOWER, text, ObjectiveMissed.exit_code)
 
 
 def _limits_of_runs(runs: Sequence[NamedDocument]) -> Iterator[str]:

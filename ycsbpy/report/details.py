@@ -6,6 +6,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import Latency
+from ycsbpy.measure.problems import Kind, has_problem
 from ycsbpy.measure.summary import TOTAL, LatencyStats
 from ycsbpy.ops import Outcome
 from ycsbpy.report.call_counts import call_lines, flow_lines
@@ -99,7 +100,7 @@ def _operations_text(summary: Summary) -> str:
         text += f", each a batch of up to {summary.batch} records"
     if summary.stopped_by:
         text += f", stopped by {summary.stopped_by}"
-    if any(problem.title == "Worker lost" for problem in summary.problems):
+    if has_problem(summary.problems, Kind.WORKER_LOST):
         return f"{text}, as far as reported: {_endings_text(done).replace(' (no client was free in time)', '')}"
     if done.ok == done.planned:
         return f"{text}, all successful"

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 from ycsbpy._native.recording import CoarseCounts
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
-from ycsbpy.measure.problems import TARGET_MISSED
+from ycsbpy.measure.problems import Kind, has_problem
 from ycsbpy.measure.series_names import is_successful
 from ycsbpy.measure.windows import Window
 from ycsbpy.ops import TOTAL
@@ -32,7 +32,7 @@ _FULL_S = 0.9
 """A window that is shorter is the last one of a run, and incomplete."""
 _PACED_SPREAD = 0.002
 """The spread between the rates of runs that keep up with their target."""
-_NOT_ABOUT_THE_RUN = ("Got slower", "Not compared", "Inconclusive", "File not written")
+_NOT_ABOUT_THE_RUN = (Kind.GOT_SLOWER, Kind.NOT_COMPARED, Kind.INCONCLUSIVE, Kind.FILE_NOT_WRITTEN)
 _IRRELEVANT_PROPERTIES = re.compile(
     r"seed|label|tikv\.pd|exporter|exportfile|operationcount|maxexecutiontime|allowerrors|giveupafter|events|force"
     r"|allowmisses|diagnosis|histogram.*|writelog"
@@ -98,12 +98,12 @@ class NamedDocument:
     def failure(self) -> Problem | None:
         """The worst problem of a run that failed. Earlier comparisons and unwritten files do not count."""
         problems = self.document.headlines
-        return next((each for each in problems if each.exit_code and each.title not in _NOT_ABOUT_THE_RUN), None)
+        return next((each for each in problems if each.exit_code and each.kind not in _NOT_ABOUT_THE_RUN), None)
 
     @property
     def missed_target(self) -> bool:
         """Whether this run fell behind its target rate."""
-        return any(problem.title == TARGET_MISSED for problem in self.run.problems)
+        return has_problem(self.run.problems, Kind.TARGET_MISSED)
 
     @property
     def has_waiting(self) -> bool:

@@ -9,7 +9,12 @@ from ycsbpy.config.properties import PROPERTY_TABLE
 from ycsbpy.config.values import AllowedErrors
 from ycsbpy.errors import DataIntegrityError, Interrupted, RunError
 from ycsbpy.measure.known_fields import checked
-from ycsbpy.measure.problems import TARGET_MISSED, Problem, worst_first
+from ycsbpy.measure.problems import (
+    Kind,
+    Problem,
+    make_problem,
+    worst_first,
+)
 from ycsbpy.wording import per_second
 
 if TYPE_CHECKING:
@@ -17,10 +22,10 @@ if TYPE_CHECKING:
 
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["OLD_REPORT", "with_problems"]
+__all__ = ["with_problems"]
 
-OLD_REPORT = Problem(
-    "Old report",
+_OLD_REPORT = make_problem(
+    Kind.OLD_REPORT,
     "schema 1 has no histograms for each second, no figures of stores and no events, so how steady the run was and "
     "the recovery from faults cannot be computed; where seconds are joined, the highest percentile is shown",
 )
@@ -34,12 +39,12 @@ def with_problems(data: Mapping[str, Any], phases: Sequence[Summary]) -> dict[st
     allowed = checked(PROPERTY_TABLE["allowerrors"].parse, text, "everything", "allowerrors")
     assert isinstance(allowed, AllowedErrors)
     files = checked(list[str], data.get("problems", []), "problems")
-    problems = [Problem("File not written", reason, RunError.exit_code) for reason in files]
+    problems = [make_problem(Kind.FILE_NOT_WRITTEN, reason, RunError.exit_code) for reason in files]
     if not phases:
-        problems.append(Problem("Interrupted", "nothing was measured yet", Interrupted.exit_code))
+        problems.append(make_problem(Kind.INTERRUPTED, "nothing was measured yet", Interrupted.exit_code))
     return {
         "phases": tuple(replace(phase, problems=worst_first(_problems(phase, allowed))) for phase in phases),
-        "problems": (*problems, OLD_REPORT),
+        "problems": (*problems, _OLD_REPORT),
     }
 
 
@@ -47,18 +52,20 @@ def _problems(phase: Summary, allowed: AllowedErrors) -> Iterator[Problem]:
     ended = phase.accounting
     if phase.integrity_violations:
         text = f"{phase.integrity_violations:,} reads returned wrong data; the first: {phase.integrity_example}"
-        yield Problem("Wrong data", text, DataIntegrityError.exit_code)
+        yield make_problem(Kind.WRONG_DATA, text, DataIntegrityError.exit_code)
     if phase.stopped_by == "interrupt":
-        yield Problem("Interrupted", "the figures cover only the time before the interruption", Interrupted.exit_code)
+        yield make_problem(
+            Kind.INTERRUPTED, "the figures cover only the time before the interruption", Interrupted.exit_code
+        )
     if not allowed.allows(ended.failed + ended.unknown, ended.done):
         text = f"{ended.failed:,} of {ended.done:,}, and {ended.unknown:,} with an unknown outcome"
-        yield Problem("Operations failed", text, RunError.exit_code)
+        yield make_problem(Kind.OPERATIONS_FAILED, text, RunError.exit_code)
     if ended.not_found:
-        yield Problem("Records not found", f"{ended.not_found:,} of {ended.done:,} operations found no record")
+        yield make_problem(Kind.RECORDS_NOT_FOUND, f"{ended.not_found:,} of {ended.done:,} operations found no record")
     if phase.target and phase.elapsed_ns:
         records = ended.done * phase.batch
         late_s = phase.seconds - records / phase.target - phase.last_service_ns / 1e9
         if late_s > max(_LATE_S, _LATE_SHARE * phase.seconds):
-            yield Problem(
-                TARGET_MISSED, f"{per_second(records / phase.seconds)} of {per_second(phase.target)} a second"
+            yield make_problem(
+                Kind.TARGET_MISSED, f"{per_second(records / phase.seconds)} of {per_second(phase.target)} a second"
             )

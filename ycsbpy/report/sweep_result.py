@@ -17,7 +17,12 @@ from ycsbpy.config.values import printable
 from ycsbpy.errors import Interrupted, RunError, UsageError
 from ycsbpy.measure import notebook
 from ycsbpy.measure.call_counts import CallCounts
-from ycsbpy.measure.problems import BUSY_MACHINE, Problem, worst_first
+from ycsbpy.measure.problems import (
+    BUSY_MACHINE,
+    Kind,
+    Problem,
+    worst_first,
+)
 from ycsbpy.report.call_counts import flow_figures, flow_text
 from ycsbpy.report.caveats import assumed_spread, different_paths, some_of
 from ycsbpy.report.comparison_rows import change_text
@@ -152,15 +157,15 @@ class SweepResult:
         warned: dict[str, dict[str, Problem]] = {}
         for row in self.rows:
             for failure in worst_first(row.failures)[:1]:
-                yield Problem(f"{row.name}: {failure.title}", failure.text, failure.exit_code)
+                yield replace(failure, title=f"{row.name}: {failure.title}")
             if not row.failures and (errors := sum(point.errors for point in row.points)):
-                yield Problem(row.name, f"{counted(errors, 'operation')} failed")
+                yield Problem(row.name, f"{counted(errors, 'operation')} failed", kind=Kind.OPERATIONS_FAILED)
             for warning in (warning for point in row.points for warning in point.warnings):
-                warned.setdefault(warning.title, {})[row.name] = warning
-        for title, found in warned.items():
+                warned.setdefault(warning.kind, {})[row.name] = warning
+        for found in warned.values():
             (name, warning), *more = found.items()
             others = f" (also {', '.join(dict(more))})" if more else ""
-            yield Problem(f"{name}: {title}", warning.text + others)
+            yield replace(warning, title=f"{name}: {warning.title}", text=warning.text + others)
         yield from self._unfair_differences()
 
     def _unfair_differences(self) -> Iterator[Problem]:
@@ -169,7 +174,7 @@ class SweepResult:
             names = some_of(row.name for row in limited)
             text = "the database may do better; give the client more cores or a machine of its own"
             yield Problem("Limited by the client", f"{names}: {text}")
-        if crowded := [row.name for row in self.rows if row.limit == BUSY_MACHINE]:
+        if crowded := [row.name for row in self.rows if row.limit_rule == "other_programs"]:
             names = "all variants" if len(crowded) == len(self.rows) else some_of(crowded)
             text = "the server ran on the client's machine, which had no core left, so it can do better"
             yield Problem(BUSY_MACHINE, f"{names}: {text}")

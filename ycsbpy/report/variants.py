@@ -61,6 +61,8 @@ class Point:
     _made_by: tuple[str, ...] = field(default=(), repr=False)
     """The version of ycsbpy, and the properties that it knew: builds between two releases differ only in these."""
     _facts: RunFacts = field(default_factory=RunFacts, repr=False)
+    limit_rule: str = field(default="", repr=False)
+    """The rule of the diagnosis that has found the ``limit``, if one has."""
 
     @classmethod
     def of(cls, named: NamedDocument) -> Point:
@@ -93,9 +95,15 @@ class Point:
         for kind in (TOTAL, *sorted(named.kinds)):
             found = named.latencies(kind, _RANKS, LEVEL)
             figures |= {f"{kind}.p{rank:g}".removeprefix(f"{TOTAL}."): found[rank] for rank in _RANKS}
-        limit, why = _limit(named)
+        limit, rule = _limit(named)
+        why = " ".join(map(str, named.run.findings))
         return replace(
-            point, figures=figures, target=None if point.capacity else named.run.target, limit=limit, why=why
+            point,
+            figures=figures,
+            target=None if point.capacity else named.run.target,
+            limit=limit,
+            why=why,
+            limit_rule=rule,
         )
 
 
@@ -110,15 +118,14 @@ def _version_of(document: Document) -> tuple[str, ...]:
 
 
 def _limit(named: NamedDocument) -> tuple[str, str]:
-    """What limited a run, in a few words, and the evidence."""
+    """What limited a run, in a few words, and the rule of the diagnosis if that has found it."""
     run, capacity = named.run, named.document.capacity
-    why = " ".join(map(str, run.findings))
     if capacity is not None and capacity.limit in _LIMITS:
-        return _LIMITS[capacity.limit], why
+        return _LIMITS[capacity.limit], ""
     if is_limited_by_client(named):
-        return next((each.title for each in run.findings if each.rule == "client_cpu"), "This client"), why
+        return next((each.title for each in run.findings if each.rule == "client_cpu"), "This client"), ""
     if run.findings:
-        return run.findings[0].title, why
+        return run.findings[0].title, run.findings[0].rule
     if capacity is not None:
         return capacity.objective, ""
     if run.target and not named.missed_target:
@@ -148,6 +155,11 @@ class Variant:
         """What limited most of its runs."""
         counts = Counter(each.limit for each in self.points if each.limit)
         return max(counts, key=lambda limit: counts[limit], default="")
+
+    @property
+    def limit_rule(self) -> str:
+        """The rule of the diagnosis that has found the ``limit``, if one has."""
+        return next((each.limit_rule for each in self.points if each.limit == self.limit), "")
 
     @cached_property
     def figures(self) -> dict[str, Range]:

@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.masking import safe_text
-from ycsbpy.measure.diagnosis import EVICTIONS, FEW_CLIENTS, IN_STORES, RESTART, SHORTEST_S
-from ycsbpy.measure.problems import TARGET_MISSED
+from ycsbpy.measure.diagnosis import FEW_CLIENTS, IN_STORES, SHORTEST_S
+from ycsbpy.measure.problems import EVENT_KINDS, Kind, has_problem
 from ycsbpy.measure.silences import silent_ns
 from ycsbpy.ops import TOTAL
 from ycsbpy.wording import duration, per_second
@@ -48,9 +48,8 @@ def is_too_short(summary: Summary) -> bool:
 
 def shown_findings(summary: Summary) -> list[Finding]:
     """The findings, without those that a headline has told: events, and the advice of more clients for a target."""
-    titles = {problem.title for problem in summary.problems}
-    told = {each.rule for each in summary.findings if each.rule in (RESTART, EVICTIONS) and each.title in titles}
-    if TARGET_MISSED in titles:
+    told = {rule for rule, kind in EVENT_KINDS.items() if has_problem(summary.problems, kind)}
+    if has_problem(summary.problems, Kind.TARGET_MISSED):
         told.add(FEW_CLIENTS)
     return [finding for finding in summary.findings if finding.rule not in told]
 

@@ -16,7 +16,12 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.diagnosis import FEW_CLIENTS, Finding
-from ycsbpy.measure.problems import FEW_CLIENTS_AT_TIMES, TOO_FEW_CLIENTS, Problem
+from ycsbpy.measure.problems import (
+    TOO_FEW_CLIENTS,
+    Kind,
+    Problem,
+    make_problem,
+)
 from ycsbpy.measure.silences import silent_ns
 from ycsbpy.ops import READING_KINDS, TOTAL
 from ycsbpy.runner.contention import contention
@@ -146,10 +151,12 @@ class ClientEstimate:
         rate = highest / plan.batch
         enough = f"{per_second(highest * shards)} a second need {needed(rate, service_ns) * shards:,} (--threads)"
         if rate * service_ns > plan.clients * NS_PER_SECOND:
-            return Problem(TOO_FEW_CLIENTS, f"{_reach(plan.clients * shards, service_ns, plan.batch)}; {enough}")
+            return make_problem(
+                Kind.TOO_FEW_CLIENTS, f"{_reach(plan.clients * shards, service_ns, plan.batch)}; {enough}"
+            )
         if plan.arrival_seed is not None and plan.clients < needed(rate, service_ns):
             text = f"at {duration(service_ns)} an operation, there will not always be a free client for random arrivals"
-            return Problem(FEW_CLIENTS_AT_TIMES, f"{text}; {enough}")
+            return make_problem(Kind.FEW_CLIENTS, f"{text}; {enough}")
         return None
 
     def _would_help(self, window: Window) -> bool:

@@ -21,7 +21,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Self
 
 from ycsbpy.drivers.capabilities import capabilities_of, native_path_of, unwrapped
-from ycsbpy.measure.problems import PYTHON_DELAYS, Problem
+from ycsbpy.measure.problems import Kind, Problem, make_problem
 from ycsbpy.measure.summary import ClientLoad
 
 if TYPE_CHECKING:
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.drivers.native_path import NativePath
 
-__all__ = ["PYTHON_DELAYS", "DelayWatch", "DrawingWatch", "ThreadsWatch", "busy_problem"]
+__all__ = ["DelayWatch", "DrawingWatch", "ThreadsWatch", "busy_problem"]
 
 _LOOK_S = 0.02
 _LEAST_NS = 200_000_000
@@ -95,8 +95,8 @@ class DelayWatch:
         often = harmful >= max(_LEAST_NS, _BLOCKED_SHARE * elapsed)
         if not often and self._stalled_ns < max(_LEAST_NS, _STALLED_SHARE * elapsed):
             return None
-        return Problem(
-            PYTHON_DELAYS,
+        return make_problem(
+            Kind.DELAYED_BY_PYTHON,
             f"your code held up all clients for {min(1, blocked / elapsed):.0%} of the time, mostly at "
             f"{self._blocked_ns.most_common(1)[0][0]}, so the figures are not the database's; await instead of "
             "blocking, or use more processes with --workers N",
@@ -180,8 +180,8 @@ class DrawingWatch:
         if self.late_ns * (1 - self._without_cpu_ns / elapsed) < max(_LEAST_NS, notable_share * elapsed):
             return None
         effect = "response times include that wait" if self._is_paced else "the throughput is not the database's"
-        return Problem(
-            PYTHON_DELAYS,
+        return make_problem(
+            Kind.DELAYED_BY_PYTHON,
             f"clients waited for the next operation to be drawn for {min(1, self.late_ns / elapsed):.0%} of the time, "
             f"so {effect}; use more processes with --workers N",
         )
@@ -195,8 +195,8 @@ def busy_problem(load: ClientLoad, waited_share: float) -> Problem | None:
         1 - load.waiting
     ):
         return None
-    return Problem(
-        PYTHON_DELAYS,
+    return make_problem(
+        Kind.DELAYED_BY_PYTHON,
         f"its thread was busy for {min(1, load.cpu + load.waiting):.0%} of the time and operations waited for it, so "
         "the figures are not the database's; use more processes with --workers N",
     )

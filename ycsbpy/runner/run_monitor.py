@@ -99,8 +99,8 @@ class Watch:
         return [LostStore(store_id, address, self._good_ns, affected) for store_id, address in self._probe.latest()]
 
     def _tell_once(self, problem: Problem | None) -> None:
-        if problem is not None and problem.title not in self._told:
-            self._told.add(problem.title)
+        if problem is not None and problem.kind not in self._told:
+            self._told.add(problem.kind)
             self._observer.problem(problem)
 
 

@@ -13,22 +13,22 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.access import CONFLICTS
 from ycsbpy.errors import DataIntegrityError, Interrupted, RunError
-from ycsbpy.measure.diagnosis import EVICTIONS, FEW_CLIENTS, RESTART
+from ycsbpy.measure.diagnosis import FEW_CLIENTS
 from ycsbpy.measure.problems import (
-    CONNECTIONS_LOST,
-    CONNECTIONS_RENEWED,
-    SERVER_LEFT_OUT,
-    TARGET_MISSED,
+    EVENT_KINDS,
+    Cause,
+    Kind,
     Problem,
+    has_problem,
+    make_problem,
     worst_first,
 )
-from ycsbpy.measure.silences import NO_ANSWERS, no_answers, silent_ns
+from ycsbpy.measure.silences import no_answers, silent_ns
 from ycsbpy.measure.summary import TOTAL, Accounting
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.runner.calls import INTERRUPTED
 from ycsbpy.runner.client_estimate import has_slow_writes, is_unsteady, too_few_clients
 from ycsbpy.runner.contention import contention
-from ycsbpy.runner.python_delays import PYTHON_DELAYS
 from ycsbpy.runner.stop import INTERRUPT, NO_PROGRESS
 from ycsbpy.wording import counted, duration, per_second
 
@@ -52,26 +52,27 @@ __all__ = [
     "most_frequent",
     "problems_of",
     "started_late",
+    "target_missed",
     "with_diagnosis",
     "without_more_clients",
 ]
 
 FOUND_IN_FIGURES = (
-    "Wrong data",
-    "Interrupted",
-    "Gave up",
-    "Load incomplete",
-    "Records not found",
-    "Nothing found",
-    "Operations failed",
-    "Outcome unknown",
-    NO_ANSWERS,
-    TARGET_MISSED,
-    "Objective missed",
-    "Server restarted",
-    "Keys evicted",
+    Kind.WRONG_DATA,
+    Kind.INTERRUPTED,
+    Kind.GAVE_UP,
+    Kind.LOAD_INCOMPLETE,
+    Kind.RECORDS_NOT_FOUND,
+    Kind.NOTHING_FOUND,
+    Kind.OPERATIONS_FAILED,
+    Kind.OUTCOME_UNKNOWN,
+    Kind.NO_ANSWERS,
+    Kind.TARGET_MISSED,
+    Kind.OBJECTIVE_MISSED,
+    Kind.SERVER_RESTARTED,
+    Kind.KEYS_EVICTED,
 )
-"""The titles of the problems that ``problems_of`` finds in a summary."""
+"""The kinds of the problems that ``problems_of`` finds in a summary."""
 
 FOR_A_CACHE = "for a cache that evicts, write -p allowmisses=100%"
 
@@ -86,11 +87,11 @@ _ADVICE = {
 }
 _INSERTS = (OpKind.INSERT.name, OpKind.BATCH_INSERT.name)
 
-_ABSENT = {
-    "Worker lost": "a lost worker did not send its share",
-    "Shard missing": "a missing shard did not send its share",
-    "Ended early": "a shard that ended early did not send its share",
-    "Not together": "the shards did not run at the same time",
+_ABSENT: dict[str, str] = {
+    Kind.WORKER_LOST: "a lost worker did not send its share",
+    Kind.SHARD_MISSING: "a missing shard did not send its share",
+    Kind.ENDED_EARLY: "a shard that ended early did not send its share",
+    Kind.NOT_TOGETHER: "the shards did not run at the same time",
 }
 """Problems of load generators, and how they explain a missed target."""
 
@@ -98,8 +99,6 @@ LATE_SHARE = 0.02
 LATE_NS = 100_000_000
 """A target is missed if the phase exceeded its scheduled time by more than both of these."""
 
-_TOO_FEW = "the clients are too few"
-_BUSY_MACHINE = ". Busy machine: "
 _WAITING_SHARE = 0.2
 """A client that waits for a core for this share of its time runs on a busy machine."""
 _PLACE = re.compile(r"[^:]+:\d+: ")
@@ -112,11 +111,11 @@ BUSY_SHARE = 0.9
 
 def problems_of(plan: PhasePlan, summary: Summary, seen: Sequence[Problem] = ()) -> tuple[Problem, ...]:
     """Return the problems, the worst first. ``seen`` are problems that were detected while the phase ran."""
-    silence, missed = no_answers(summary), _target_missed(summary, seen)
-    if silence is not None and missed is not None and silence.text in missed.text:
+    silence, missed = no_answers(summary), _find_missed_target(summary, seen)
+    if silence is not None and missed is not None and missed.cause == Cause.NO_ANSWERS:
         silence = None
     problems = (
-        *(problem for problem in summary.problems if problem.title == PYTHON_DELAYS),
+        *(problem for problem in summary.problems if problem.kind == Kind.DELAYED_BY_PYTHON),
         _wrong_data(summary),
         _stop_problem(plan, summary, seen),
         missing_records(plan, summary.by_kind),
@@ -143,11 +142,11 @@ def missing_records(plan: PhasePlan, by_kind: Mapping[str, Accounting], *, so_fa
         return None
     counts = f"{asked.not_found:,} of {asked.done:,} operations"
     if so_far:
-        return Problem("Records not found", f"{counts} so far; is the table loaded?", RunError.exit_code)
+        return make_problem(Kind.RECORDS_NOT_FOUND, f"{counts} so far; is the table loaded?", RunError.exit_code)
     missed = {kind.removeprefix("BATCH_") for kind, ended in by_kind.items() if ended.not_found}
     on_purpose = _ON_PURPOSE.get(missed.pop(), "") if len(missed) == 1 else ""
-    return Problem(
-        "Records not found",
+    return make_problem(
+        Kind.RECORDS_NOT_FOUND,
         f"{counts} found no record: perhaps nothing was loaded into this table, its load was interrupted "
         "(load --resume continues it), recordcount is too large, or it was loaded with another insertorder, keyprefix "
         f"or profile{on_purpose}; {FOR_A_CACHE}",
@@ -162,8 +161,8 @@ def _nothing_found(summary: Summary) -> Problem | None:
     names = sorted(name for name, counts in succeeded.items() if counts.finds_nothing and not counts.bytes_written)
     if not names:
         return None
-    return Problem(
-        "Nothing found",
+    return make_problem(
+        Kind.NOTHING_FOUND,
         f"in {', '.join(names)}, no read found its key, so the figures are those of absent keys; --dry-run shows the "
         "keys",
     )
@@ -176,26 +175,28 @@ def failed_operations(
     still running."""
     if plan.allowed_errors.allows(ended.failed + ended.unknown, ended.done):
         return None
-    title, count, more = "Operations failed", ended.failed, ""
+    kind, count, more = Kind.OPERATIONS_FAILED, ended.failed, ""
     if not ended.failed:
-        title, count = "Outcome unknown", ended.unknown
+        kind, count = Kind.OUTCOME_UNKNOWN, ended.unknown
     elif ended.unknown:
         more = f", and {ended.unknown:,} with an unknown outcome"
     if so_far:
-        return Problem(title, f"{count:,} of {ended.done:,} so far{more}{most_frequent(errors)}", RunError.exit_code)
+        return make_problem(
+            kind, f"{count:,} of {ended.done:,} so far{more}{most_frequent(errors)}", RunError.exit_code
+        )
     text = f"{count:,} of {ended.done:,}{more}{most_frequent(errors)}"
     if raised := next(filter(_is_in_scenario, errors), None):  # a mistake is to be corrected, not allowed
         if (place := printable(raised.example, _LONGEST_EXCEPTION)) not in text:
             text += f"; also {place}"
     else:
         text += f"; --allow-errors sets how many may fail (now {plan.allowed_errors})"
-    return Problem(title, text, RunError.exit_code)
+    return make_problem(kind, text, RunError.exit_code)
 
 
 def started_late(late_ns: int) -> Problem:
     """The problem of a load generator that missed the common start."""
     text = f"{late_ns / NS_PER_SECOND:,.1f} s after the common start, so the load was lower until then"
-    return Problem("Started late", f"{text}; choose a later --start-at")
+    return make_problem(Kind.STARTED_LATE, f"{text}; choose a later --start-at")
 
 
 def most_frequent(errors: Sequence[ErrorCount]) -> str:
@@ -215,33 +216,35 @@ def _is_in_scenario(error: ErrorCount) -> bool:
 
 def _events(summary: Summary) -> list[Problem]:
     """What the server's counters say has happened to the records."""
-    events = (finding for finding in summary.findings if finding.rule in (RESTART, EVICTIONS))
-    return [Problem(event.title, f"{event.evidence}. {event.advice}") for event in events]
+    events = (finding for finding in summary.findings if finding.rule in EVENT_KINDS)
+    return [make_problem(EVENT_KINDS[event.rule], f"{event.evidence}. {event.advice}") for event in events]
 
 
 def _wrong_data(summary: Summary) -> Problem | None:
     if not summary.integrity_violations:
         return None
     text = f"{summary.integrity_violations:,} reads returned wrong data; the first: {summary.integrity_example}"
-    return Problem("Wrong data", text, DataIntegrityError.exit_code)
+    return make_problem(Kind.WRONG_DATA, text, DataIntegrityError.exit_code)
 
 
 def _stop_problem(plan: PhasePlan, summary: Summary, seen: Sequence[Problem]) -> Problem | None:
     """Return a problem if the phase ended before it was complete."""
     ended = summary.accounting
     if summary.stopped_by == INTERRUPT:
-        return Problem("Interrupted", "the figures cover only the time before the interruption", Interrupted.exit_code)
+        return make_problem(
+            Kind.INTERRUPTED, "the figures cover only the time before the interruption", Interrupted.exit_code
+        )
     if summary.stopped_by == NO_PROGRESS:
-        symptoms = (CONNECTIONS_LOST, CONNECTIONS_RENEWED, SERVER_LEFT_OUT)
-        causes = [problem for problem in seen if problem.title not in symptoms]
+        symptoms = (Kind.CONNECTIONS_LOST, Kind.CONNECTIONS_RENEWED, Kind.SERVER_LEFT_OUT)
+        causes = [problem for problem in seen if problem.kind not in symptoms]
         why = f"; {causes[0].text}" if causes else most_frequent(summary.errors)
         text = f"nothing succeeded for {plan.give_up_after:g} s{why}"
-        return Problem("Gave up", text, RunError.exit_code)
+        return make_problem(Kind.GAVE_UP, text, RunError.exit_code)
     if summary.stopped_by and plan.phase == Phase.LOAD:
         records = "records" if plan.batch == 1 else "batches of records"
         why = "the time limit (maxexecutiontime)" if summary.stopped_by == "time limit" else "the load was stopped"
         text = f"{ended.ok:,} of {ended.planned:,} {records} were loaded before {why}"
-        return Problem("Load incomplete", text, RunError.exit_code)
+        return make_problem(Kind.LOAD_INCOMPLETE, text, RunError.exit_code)
     return None
 
 
@@ -254,7 +257,7 @@ def with_diagnosis(summary: Summary, diagnosis: Diagnosis) -> Summary:
     if events := _events(diagnosed):
         diagnosed = replace(diagnosed, problems=worst_first([*events, *summary.problems]))
     problems = diagnosed.problems
-    for find in (no_answers, _target_missed):
+    for find in (no_answers, _find_missed_target):
         before, now = find(summary), find(diagnosed)
         if now is not None:
             problems = tuple(now if one == before else one for one in problems)
@@ -263,32 +266,32 @@ def with_diagnosis(summary: Summary, diagnosis: Diagnosis) -> Summary:
 
 def without_more_clients(summary: Summary, reason: str) -> Summary:
     """Take the advice of more clients out of a phase, and give another reason if it has missed its target."""
-    problems = tuple(_with_reason(one, reason) if _asks_for_clients(one) else one for one in summary.problems)
+    problems = tuple(
+        target_missed(summary, Cause.CLUSTER, reason) if one.cause == Cause.FEW_CLIENTS else one
+        for one in summary.problems
+    )
     diagnosis = summary.diagnosis
     if diagnosis is not None:
         diagnosis = replace(diagnosis, findings=tuple(one for one in diagnosis.findings if one.rule != FEW_CLIENTS))
     return replace(summary, problems=problems, diagnosis=diagnosis)
 
 
-def after_early_warning(problem: Problem) -> Problem:
-    """A problem for a reader who was told during the run that the clients are too few."""
-    if _asks_for_clients(problem):
-        _, busy, evidence = problem.text.partition(_BUSY_MACHINE)
-        return _with_reason(problem, f"see the warning about the clients above{busy}{evidence}")
-    if problem.title == TARGET_MISSED:
-        return replace(problem, text=f"{problem.text}; this replaces the warning about the clients above")
-    return problem
+def after_early_warning(missed: Problem, summary: Summary) -> Problem:
+    """Reword the missed target of a phase for a reader who was told during the run that the clients are too few."""
+    if missed.cause == Cause.FEW_CLIENTS:
+        reason = f"see the warning about the clients above{_busy_machine(summary)}"
+        return target_missed(summary, Cause.FEW_CLIENTS, reason)
+    return replace(missed, text=f"{missed.text}; this replaces the warning about the clients above")
 
 
-def _asks_for_clients(problem: Problem) -> bool:
-    return problem.title == TARGET_MISSED and _TOO_FEW in problem.text
+def target_missed(summary: Summary, cause: Cause, reason: str) -> Problem:
+    """The problem of a phase that has missed its target. ``reason`` explains the ``cause`` to the reader."""
+    reached = (summary.accounting.done * summary.batch - summary.short_batch) / summary.seconds
+    target = f"{per_second(summary.target or 0)} a second{' on average' if summary.targets else ''}"
+    return make_problem(Kind.TARGET_MISSED, f"{per_second(reached)} of {target}; {reason}", cause=cause)
 
 
-def _with_reason(missed: Problem, reason: str) -> Problem:
-    return replace(missed, text=f"{missed.text.partition(';')[0]}; {reason}")
-
-
-def _target_missed(summary: Summary, seen: Sequence[Problem] = ()) -> Problem | None:
+def _find_missed_target(summary: Summary, seen: Sequence[Problem] = ()) -> Problem | None:
     """Return a problem, with its reason, if a phase with a target fell behind its schedule."""
     ended, total = summary.accounting, summary.series.get(TOTAL)
     if not summary.target or not summary.due_rate or total is None or not summary.elapsed_ns:
@@ -300,11 +303,9 @@ def _target_missed(summary: Summary, seen: Sequence[Problem] = ()) -> Problem | 
         late_ns = summary.elapsed_ns - ended.done / calls_a_second * NS_PER_SECOND - summary.last_service_ns
     if late_ns < max(LATE_NS, LATE_SHARE * summary.elapsed_ns):
         return None
-    reached = (ended.done * summary.batch - summary.short_batch) / summary.seconds
-    target = f"{per_second(summary.target)} a second{' on average' if summary.targets else ''}"
-    absent = next((_ABSENT[problem.title] for problem in seen if problem.title in _ABSENT), "")
-    reason = absent or _reason(summary, late_ns)
-    return Problem(TARGET_MISSED, f"{per_second(reached)} of {target}; {reason}")
+    if absent := next((_ABSENT[problem.kind] for problem in seen if problem.kind in _ABSENT), ""):
+        return target_missed(summary, Cause.LOAD_GENERATOR, absent)
+    return target_missed(summary, *_cause_and_reason(summary, late_ns))
 
 
 def client_is_limit(summary: Summary) -> bool:
@@ -328,28 +329,29 @@ def cpu_advice(summary: Summary) -> str:
 
 
 def _is_delayed_by_python(summary: Summary) -> bool:
-    return any(problem.title == PYTHON_DELAYS for problem in summary.problems)
+    return has_problem(summary.problems, Kind.DELAYED_BY_PYTHON)
 
 
-def _reason(summary: Summary, late_ns: float) -> str:
+def _cause_and_reason(summary: Summary, late_ns: float) -> tuple[Cause, str]:
     """Return why the clients fell behind: too little CPU time, contention, too few clients, or the cluster."""
     if silent_ns(summary) >= min(late_ns, summary.elapsed_ns) / 4 and (silence := no_answers(summary)):
-        return f"the cluster was the limit: {silence.text}"
+        return Cause.NO_ANSWERS, f"the cluster was the limit: {silence.text}"
     if _is_delayed_by_python(summary):
-        return "Python was the limit"
+        return Cause.PYTHON, "Python was the limit"
     latencies = [series.service for name, series in summary.series.items() if name != TOTAL]
     all_ns = sum(counts.sum_ns for counts in latencies)
     late_by_themselves = all_ns / summary.clients < late_ns / 2  # for longer than they waited for the cluster
     if client_is_limit(summary):
-        return f"this client's CPU was the limit: give it {cpu_advice(summary)}"
+        return Cause.CLIENT_CPU, f"this client's CPU was the limit: give it {cpu_advice(summary)}"
     if late_by_themselves:
-        return "this client sent late, not because of the cluster: it began late, was paused, or lacked a free core"
+        why = "it began late, was paused, or lacked a free core"
+        return Cause.SENT_LATE, f"this client sent late, not because of the cluster: {why}"
     if evidence := contention(summary):
-        return f"contention: {evidence}, and more clients would compete more"
+        return Cause.CONTENTION, f"contention: {evidence}, and more clients would compete more"
     return _clients_or_cluster(summary, latencies)
 
 
-def _clients_or_cluster(summary: Summary, latencies: Sequence[LatencyCounts]) -> str:
+def _clients_or_cluster(summary: Summary, latencies: Sequence[LatencyCounts]) -> tuple[Cause, str]:
     """The reason if the clients were waiting for answers. If there is a diagnosis, it decides."""
     diagnosis = summary.diagnosis
     if diagnosis is not None and diagnosis.breakdowns and not diagnosis.is_short:
@@ -357,15 +359,17 @@ def _clients_or_cluster(summary: Summary, latencies: Sequence[LatencyCounts]) ->
     else:
         advice = too_few_clients(summary)
     if advice is not None:
-        return f"{_TOO_FEW}: {advice.evidence}. {advice.advice}{_busy_machine(summary)}"
+        reason = f"the clients are too few: {advice.evidence}. {advice.advice}{_busy_machine(summary)}"
+        return Cause.FEW_CLIENTS, reason
     mean = duration(sum(counts.sum_ns for counts in latencies) / sum(counts.total for counts in latencies))
     if summary.findings or is_unsteady(summary):
         slowest = duration(max(counts.max_ns for counts in latencies))
-        return f"the cluster was the limit: operations took {mean} on average and up to {slowest}"
+        return Cause.CLUSTER, f"the cluster was the limit: operations took {mean} on average and up to {slowest}"
     if has_slow_writes(summary):
-        return f"operations took {mean} on average, mostly in writes, and it is not known what these waited for"
+        reason = f"operations took {mean} on average, mostly in writes, and it is not known what these waited for"
+        return Cause.UNKNOWN, reason
     fastest = duration(min(counts.min_ns for counts in latencies if counts.total))
-    return (
+    return Cause.UNKNOWN, (
         f"operations took {mean} on average with {counted(summary.clients, 'client')}, and the fastest {fastest}, so "
         "they may queue in the cluster; ycsbpy capacity finds its limit"
     )
@@ -376,4 +380,4 @@ def _busy_machine(summary: Summary) -> str:
     load = summary.client_load
     if load is None or load.waiting < _WAITING_SHARE or any(one.rule == "other_programs" for one in summary.findings):
         return ""
-    return f"{_BUSY_MACHINE}the client waited for a core {load.waiting:.0%} of the time"
+    return f". Busy machine: the client waited for a core {load.waiting:.0%} of the time"

@@ -8,12 +8,12 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.properties import MAX_COUNT
 from ycsbpy.errors import RunError
-from ycsbpy.measure.problems import Problem
+from ycsbpy.measure.problems import Kind, Problem, make_problem
 from ycsbpy.tables.deleted_records import Deleted, deleted_records, deletes
 from ycsbpy.tables.description import DROPPING, is_explicit
 from ycsbpy.tables.insert_position import exist, first_existing, first_free
 from ycsbpy.tables.inserted_records import narrow_gaps, read_gaps
-from ycsbpy.tables.loaded_records import NOT_FOUND, may_miss
+from ycsbpy.tables.loaded_records import may_miss
 from ycsbpy.wording import counted
 from ycsbpy.workload.core import CoreWorkload, known_gaps, on_records, records_of
 from ycsbpy.workload.gaps import Gaps
@@ -118,7 +118,7 @@ async def on_remaining(
     if lost and table is not None and table.keeps_notes:
         text = f"the oldest {counted(lost, 'record')} of {table} cannot be found, and no run has noted such deletes"
         is_allowed = may_miss(job, lost, lost + len(records))
-        report(Problem(NOT_FOUND, text, 0 if is_allowed else RunError.exit_code))
+        report(make_problem(Kind.RECORDS_NOT_FOUND, text, 0 if is_allowed else RunError.exit_code))
     if records == wanted:
         remaining = on_records(workload, records, gaps) if gaps else workload
         return remaining, ""

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.settings import is_cache
 from ycsbpy.config.values import printable
 from ycsbpy.errors import ClusterError, DataIntegrityError, NotSupportedError, RunError
-from ycsbpy.measure.problems import Problem
+from ycsbpy.measure.problems import Kind, Problem, make_problem
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.tables.deleted_records import deletes
 from ycsbpy.tables.insert_position import SAMPLE, exist, missing_share
@@ -26,11 +26,8 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import Driver, SyncDriver
     from ycsbpy.tables.work import Report, Work
 
-__all__ = ["NOT_FOUND", "OTHER_KEYS", "UNFINISHED", "check_finished", "check_records", "may_miss"]
+__all__ = ["check_finished", "check_records", "may_miss"]
 
-UNFINISHED, OTHER_KEYS = "Load unfinished", "Other keys"
-"""The titles of the problems that explain missing records."""
-NOT_FOUND = "Records not found"
 
 _WITHIN_S = 5.0
 _FIRST_OF_REST = 256
@@ -88,7 +85,9 @@ async def _check_load(
     text = _unfinished_load_text(job.workload.table, rest)
     is_checked = job.workload.checks or job.workload.strict_data is not None
     matters = is_checked or not may_miss(job, (share or 1) * len(rest), len(records))
-    _report_or_raise(job, report, Problem(UNFINISHED, text), is_fatal=matters and (job.finds_all or share is None))
+    _report_or_raise(
+        job, report, make_problem(Kind.LOAD_UNFINISHED, text), is_fatal=matters and (job.finds_all or share is None)
+    )
 
 
 async def _check_holes(job: Work, report: Report, driver: Driver | SyncDriver, table: Table, records: range) -> None:
@@ -100,7 +99,7 @@ async def _check_holes(job: Work, report: Report, driver: Driver | SyncDriver, t
     with suppress(NotSupportedError):  # the workload does not number its records
         if not all(await exist(driver, job.workload, noted)):
             text = f"the database has lost records of {table} during its load; load --resume writes them"
-            report(Problem(UNFINISHED, text))
+            report(make_problem(Kind.LOAD_UNFINISHED, text))
 
 
 async def check_finished(driver: Driver | SyncDriver, config: Config) -> None:
@@ -146,7 +145,7 @@ async def _check_profile(job: Work, report: Report, driver: Driver | SyncDriver,
     other = make_workload(job.config.with_value("profile", profile, ""), job.seed)
     if await missing_share(driver, other, first) == 0:
         text = f"the table {printable(other.table)} was loaded with the keys of {tool}; write -p profile={profile}"
-        _report_or_raise(job, report, Problem(OTHER_KEYS, text), is_fatal=job.finds_all)
+        _report_or_raise(job, report, make_problem(Kind.OTHER_KEYS, text), is_fatal=job.finds_all)
 
 
 def _report_or_raise(job: Work, report: Report, problem: Problem, *, is_fatal: bool) -> None:
@@ -167,4 +166,4 @@ async def _check_sample(job: Work, report: Report, driver: Driver | SyncDriver, 
             f"{share:.0%} of a sample of the {len(records):,} records are missing: perhaps nothing was loaded into "
             "this table, or recordcount is too large"
         )
-        report(Problem(NOT_FOUND, text, RunError.exit_code))
+        report(make_problem(Kind.RECORDS_NOT_FOUND, text, RunError.exit_code))

@@ -7,13 +7,12 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from ycsbpy.errors import ClusterError, RunError
-from ycsbpy.measure.problems import Problem
+from ycsbpy.measure.problems import Kind, Problem, make_problem
 from ycsbpy.ops import OpKind
 from ycsbpy.runner.run_problems import asking
 from ycsbpy.tables.deleted_records import deletes
 from ycsbpy.tables.insert_position import first_free, missing_share
-from ycsbpy.tables.loaded_records import NOT_FOUND, may_miss
-from ycsbpy.tables.users import LOST_TABLE
+from ycsbpy.tables.loaded_records import may_miss
 from ycsbpy.workload.core import CoreWorkload, insert_results, next_to_delete, records_of
 
 if TYPE_CHECKING:
@@ -39,7 +38,7 @@ async def loss_after(
         async with asyncio.timeout(_WITHIN_S):
             if table is not None and await _was_emptied(job, table, workload, summary):
                 text = f"{table} was dropped or emptied during this {job.command}; load it again"
-                return Problem(LOST_TABLE, text, RunError.exit_code)
+                return make_problem(Kind.TABLE_LOST, text, RunError.exit_code)
             if job.command == "run" and isinstance(workload, CoreWorkload) and deletes(workload):
                 return _vain_deletes(workload, summary) or await _unexplained_misses(job, driver, workload, summary)
     return None
@@ -99,4 +98,6 @@ async def _unexplained_misses(
     text = (
         f"{ended.not_found:,} of {ended.done:,} operations found no record, and the run's deletes do not explain that"
     )
-    return Problem(NOT_FOUND, f"{text}; ycsbpy verify data counts the missing records", RunError.exit_code)
+    return make_problem(
+        Kind.RECORDS_NOT_FOUND, f"{text}; ycsbpy verify data counts the missing records", RunError.exit_code
+    )

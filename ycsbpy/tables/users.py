@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.values import printable
 from ycsbpy.errors import RunError, UsageError, YcsbpyError
 from ycsbpy.formats import Format
-from ycsbpy.measure.problems import Problem
+from ycsbpy.measure.problems import Kind, Problem, make_problem
 from ycsbpy.runner.run_problems import FOR_A_CACHE
 from ycsbpy.runner.stop import TABLE_LOST, StopSignal
 from ycsbpy.tables import load_parts
@@ -31,14 +31,13 @@ if TYPE_CHECKING:
     from ycsbpy.tables.table import Table
     from ycsbpy.tables.work import Report
 
-__all__ = ["LOST_TABLE", "Presence", "User", "check_not_dropped", "check_not_used", "each_second", "users_of", "using"]
+__all__ = ["Presence", "User", "check_not_dropped", "check_not_used", "each_second", "users_of", "using"]
 
 FORMAT = Format("user of a table", key="format")
 
 BEAT_S = 1.0
 SILENT_S = 3.5
 """A command whose note stays the same for this long counts as killed."""
-LOST_TABLE = "Table lost"
 """The title of the problem of a command whose note has gone."""
 _LOOK_S = 0.2
 _READ_S = 5.0
@@ -158,7 +157,7 @@ class Presence:
         self.name = _PREFIX + secrets.token_hex(8)
         self._table, self._user, self._report, self._stop = table, user, report, stop
         self._seen: dict[str, User] = {}
-        self._told_titles: set[str] = set()
+        self._told_kinds: set[str] = set()
         self._is_listed = False
         """Whether the catalog has shown this note. Not every driver for TiKV can list notes."""
         self._was_described = False
@@ -297,7 +296,7 @@ class Presence:
     def _stop_for_lost_table(self, why: str) -> None:
         self._table.is_lost = True
         text = f"this {self._user.command} has lost {self._table}: {why}; records may be missing or wrong"
-        self._report(Problem(LOST_TABLE, f"{text}, so load it again", RunError.exit_code))
+        self._report(make_problem(Kind.TABLE_LOST, f"{text}, so load it again", RunError.exit_code))
         if not self._stop.reason:
             self._stop.request(TABLE_LOST)
 
@@ -319,8 +318,8 @@ class Presence:
                 self._tell_once(Problem("Shared table", text))
 
     def _tell_once(self, problem: Problem) -> None:
-        if problem.title not in self._told_titles:
-            self._told_titles.add(problem.title)
+        if problem.kind not in self._told_kinds:
+            self._told_kinds.add(problem.kind)
             self._report(problem)
 
 

@@ -6,6 +6,7 @@ from html import escape
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.measure.problems import Kind, has_problem
 from ycsbpy.measure.windows import added
 from ycsbpy.report.call_counts import call_lines, call_rows, event_rows, statement_rows
 from ycsbpy.report.capacity_curve import answer
@@ -103,7 +104,7 @@ def verdict(document: Document, title: str) -> str:
     for summary in document.phases:
         lines += [("good", objective.text) for objective in summary.objectives if objective.met]
         ended = summary.accounting
-        is_lost = any(problem.title == "Worker lost" for problem in summary.problems)
+        is_lost = has_problem(summary.problems, Kind.WORKER_LOST)
         if ended.done and not is_lost and not ended.failed + ended.unknown + ended.dropped:
             lines.append(("good", f"All {ended.done:,} operations were answered"))
     return verdict_list(lines)

@@ -1,0 +1,26 @@
+"""Problems have a kind and a cause, whatever their titles and texts say."""
+
+import json
+from dataclasses import asdict, replace
+
+import pytest
+
+from ycsbpy.measure.known_fields import made_of
+from ycsbpy.measure.problems import Cause, Kind, Problem, has_problem, make_problem
+
+
+@pytest.mark.parametrize("kind", Kind)
+def test_a_stored_title_gives_the_kind(kind):
+    problem = make_problem(kind, "text")
+    assert made_of(Problem, {"title": problem.title, "text": "text"}) == problem
+
+
+def test_the_kind_and_the_cause_outlive_another_wording():
+    problem = replace(make_problem(Kind.TARGET_MISSED, "text", cause=Cause.CONTENTION), title="Behind")
+    stored = made_of(Problem, json.loads(json.dumps(asdict(problem))))
+    assert has_problem([stored], Kind.TARGET_MISSED)
+    assert stored.cause == Cause.CONTENTION
+
+
+def test_a_kind_of_a_later_version_is_kept():
+    assert made_of(Problem, {"title": "New", "text": "", "kind": "later", "cause": "too"}).kind == "later"
