@@ -17,11 +17,10 @@ from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.jobs.job import Job
 from ycsbpy.measure.capacity import Capacity, CapacityPoint, Limit
 from ycsbpy.measure.objectives import Objective
-from ycsbpy.measure.progress import Silent
 from ycsbpy.measure.summary import ClientLoad
 from ycsbpy.ops import Outcome, Phase, Result
 from ycsbpy.report.capacity_curve import answer, capacity_lines
-from ycsbpy.runner.phases import run_phase
+from ycsbpy.runner.phase_runner import PhaseOrder, run_here
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.testing import VirtualClock
@@ -72,7 +71,7 @@ def search(
 
         interruption = asyncio.ensure_future(interrupt(interrupt_after or 1000))
         driver = Scripted(each)
-        summary = await found(PhasePlan(Phase.RUN, None), Numbered(), driver, clock, stop=stop, observer=Silent())
+        summary = await found(run_here, PhaseOrder(PhasePlan(Phase.RUN, None), Numbered(), driver, clock, stop))
         interruption.cancel()
         return summary
 
@@ -132,15 +131,15 @@ def test_a_rate_that_the_client_cannot_reach_is_no_limit_of_the_cluster() -> Non
     def highest():
         return 41 if too_fast else HIGHEST
 
-    async def run(plan, *arguments, **options):
-        summary = await run_phase(plan, *arguments, **options)
+    async def run(order):
+        plan, summary = order.plan, await run_here(order)
         if plan.target and plan.target > highest():
             too_fast.append(plan.target)
         return replace(summary, client_load=ClientLoad(1, 1.0 if len(too_fast) > 1 else 0.85, 0.0))
 
     found = RateSearch([Objective.parse("p99 < 100ms")], 180, lambda _: None)
     plan, driver = PhasePlan(Phase.RUN, None), Scripted(one_at_a_time(clock, highest))
-    clock.run(found(plan, Numbered(), driver, clock, stop=StopSignal(), observer=Silent(), run=run))
+    clock.run(found(run, PhaseOrder(plan, Numbered(), driver, clock)))
     assert len(too_fast) == 2
     assert (found.capacity.limit, found.capacity.high) == (Limit.CLIENT, None)
     assert all(point.met for point in found.capacity.points)
@@ -248,6 +247,6 @@ def test_a_search_stays_within_the_connections_of_the_server():
     clock, lines = VirtualClock(), []
     found = RateSearch([Objective.parse("p99<500ms")], 60, lines.append)
     plan, driver = PhasePlan(Phase.RUN, None, clients=10), Limited(one_at_a_time(clock))
-    clock.run(found(plan, Numbered(), driver, clock, stop=StopSignal(), observer=Silent()))
+    clock.run(found(run_here, PhaseOrder(plan, Numbered(), driver, clock)))
     assert lines[0] == "warning: too many clients; the search goes on with 10 clients (--threads)"
     assert (found.capacity.clients, found.capacity.rate > 0) == (10, True)

@@ -28,6 +28,7 @@ from ycsbpy.measure.objectives import Objective
 from ycsbpy.measure.sinks import Sinks
 from ycsbpy.measure.summary import TOTAL, Interval, Series
 from ycsbpy.ops import Phase
+from ycsbpy.runner.phase_runner import PhaseOrder
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.runner.stop import MISSED_OBJECTIVE, StopSignal
 from ycsbpy.workload.core import CoreWorkload
@@ -284,7 +285,7 @@ def test_the_phases_of_a_search_are_jobs_with_its_rate_and_clients() -> None:
     plan = PhasePlan(Phase.RUN, None, clients=7, target=1000, seconds=0.05)
     workload = CoreWorkload.from_config(job.config, 9)
     stop = StopSignal()
-    summary = asyncio.run(phases.run(plan, workload, None, SystemClock(), stop=stop, observer=Seen(), sinks=Sinks()))
+    summary = asyncio.run(phases.run(PhaseOrder(plan, workload, None, SystemClock(), stop)))
     assert (summary.clients, summary.target, jobs[0].seed, jobs[0].settings.max_seconds) == (7, 1000, 9, 0.05)
     assert (jobs[0].objectives, phases.with_result(summary).config["threadcount"]) == ((), "3")
 

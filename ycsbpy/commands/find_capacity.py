@@ -9,7 +9,7 @@ from __future__ import annotations
 import math
 from dataclasses import dataclass, field, replace
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.clock import NS_PER_SECOND
@@ -29,7 +29,6 @@ from ycsbpy.measure.progress import Silent
 from ycsbpy.measure.sinks import Sinks
 from ycsbpy.measure.summary import TOTAL
 from ycsbpy.runner.client_estimate import needed
-from ycsbpy.runner.phases import run_phase
 from ycsbpy.runner.run_problems import client_is_limit, cpu_advice, failed_operations, most_frequent
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.statistics.capacity_search import CapacitySearch, Ending
@@ -39,17 +38,17 @@ from ycsbpy.wording import counted, duration
 from ycsbpy.workload.given_table import keep_given_table
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Coroutine, Iterable, Iterator, Mapping, Sequence
+    from collections.abc import Iterable, Iterator, Mapping, Sequence
 
-    from ycsbpy.clock import Clock
     from ycsbpy.config import Config
-    from ycsbpy.drivers.base import Driver, DriverBase
+    from ycsbpy.drivers.base import DriverBase
     from ycsbpy.jobs.job import Perform, Say
     from ycsbpy.measure.diagnosis import Diagnosis
     from ycsbpy.measure.objectives import Objective
     from ycsbpy.measure.progress import Observer, Progress
     from ycsbpy.measure.summary import Series, Summary
     from ycsbpy.report.document import Document
+    from ycsbpy.runner.phase_runner import PhaseOrder, PhaseRunner
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.statistics.capacity_search import Answer, Step
     from ycsbpy.workload.base import Workload
@@ -109,7 +108,7 @@ def capacity_search(minutes: float = 3.0, how: Perform | None = None, max_rate: 
         job: Job, *, observer: Observer | None = None, say: Say = lambda _: None, stop: StopSignal | None = None
     ) -> Document:
         measurement = RateSearch(check_objectives(job.objectives), minutes * 60, say, max_rate)
-        job = replace(job, objectives=(), measure=measurement)
+        job = replace(job, objectives=(), search=measurement)
         document = await (how or perform_async)(job, observer=observer, say=say, stop=stop)
         document = replace(document, command="capacity", problems=(*document.problems, *measurement.problems))
         if measurement.capacity is None:
@@ -236,20 +235,11 @@ class _OnlyProgress(Silent):
 
 
 class _Steps:
-    """Runs the phases of a search on an open driver."""
+    """Runs the phases of a search."""
 
-    def __init__(
-        self,
-        workload: Workload,
-        plan: PhasePlan,
-        driver: Driver | SyncDriver | None,
-        clock: Clock,
-        stop: StopSignal,
-        observer: Observer,
-        run: Callable[..., Coroutine[Any, Any, Summary]],
-        say: Say,
-    ) -> None:
-        self.stop = stop
+    def __init__(self, run: PhaseRunner, order: PhaseOrder, say: Say) -> None:
+        plan, driver = order.plan, order.driver
+        self.stop = order.stop
         self._say = say
         self._accepted = plan.clients
         """The most clients that the database has accepted, or those that the user asks for."""
@@ -264,8 +254,9 @@ class _Steps:
             abort_after=0.0,
             allowed_errors=AllowedErrors(percent=100),  # they count as late operations
         )
-        self._workload = self._last = workload
-        self._driver, self._clock, self._observer = driver, clock, _OnlyProgress(observer)
+        self._workload = self._last = order.workload
+        self._driver = driver
+        self._order = replace(order, observer=_OnlyProgress(order.observer), start=None)
         self._most_clients = max(plan.clients, _MOST_THREADS if isinstance(driver, SyncDriver) else _MOST_CLIENTS)
         self._service_ns = 0.0
         """The shortest mean service time of a phase, which is that at low load."""
@@ -306,9 +297,7 @@ class _Steps:
 
     async def _phase(self, plan: PhasePlan, workload: Workload, stop: StopSignal, sinks: Sinks) -> Summary:
         try:
-            summary = await self._run(
-                plan, workload, self._driver, self._clock, stop=stop, observer=self._observer, sinks=sinks
-            )
+            summary = await self._run(replace(self._order, plan=plan, workload=workload, stop=stop, sinks=sinks))
         except ClusterError as error:  # SQL servers limit their connections
             if plan.clients <= self._accepted:
                 raise
@@ -339,8 +328,7 @@ class _Steps:
 
 
 class RateSearch:
-    """Takes the place of ``run_phase`` for the measured phase of a job. It runs the steps of the search, and returns
-    the summary of the one that is nearest to the result."""
+    """The ``Search`` of a job. It runs the steps, and returns the summary of the one that is nearest to the result."""
 
     def __init__(
         self, objectives: Sequence[Objective], seconds: float, say: Say, max_rate: float | None = None
@@ -353,20 +341,9 @@ class RateSearch:
         self._max_rate = max_rate
         self._done: list[tuple[_Counted, Summary]] = []
 
-    async def __call__(
-        self,
-        plan: PhasePlan,
-        workload: Workload,
-        driver: Driver | SyncDriver | None,
-        clock: Clock,
-        *,
-        stop: StopSignal,
-        observer: Observer,
-        run: Callable[..., Coroutine[Any, Any, Summary]] = run_phase,
-        **_unused: object,
-    ) -> Summary:
-        """``run`` runs one phase. If it uses other machines, there is no driver here."""
-        steps = _Steps(workload, plan, driver, clock, stop, observer, run, self._say)
+    async def __call__(self, run: PhaseRunner, order: PhaseOrder) -> Summary:
+        plan, stop = order.plan, order.stop
+        steps = _Steps(run, order, self._say)
         summary = await steps.probe(self._max_rate)
         if _is_worthless(summary):
             return summary

@@ -9,7 +9,7 @@ from dataclasses import replace
 from functools import partial
 from itertools import chain, islice
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from ycsbpy.config.settings import RunSettings, WorkloadSettings
 from ycsbpy.config.stages import MAX_RATE, mean_rate
@@ -27,7 +27,7 @@ from ycsbpy.measure.silences import silent_ns
 from ycsbpy.ops import OpKind
 from ycsbpy.processes.memory_limit import COPIES_IN_FLIGHT, lack_of_memory
 from ycsbpy.report.distinct_files import named
-from ycsbpy.runner.phases import run_phase
+from ycsbpy.runner.phase_runner import PhaseOrder, run_here
 from ycsbpy.runner.recorded_times import RecordedTimes
 from ycsbpy.runner.run_problems import client_is_limit, target_missed
 from ycsbpy.wording import counted, seconds
@@ -43,7 +43,6 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.data_limits import DataLimits
     from ycsbpy.jobs.job import Say
     from ycsbpy.measure.summary import Summary
-    from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.workload.trace_formats.request import Request
 
 __all__ = ["replay_job"]
@@ -116,8 +115,8 @@ def replay_job(
         records = workload.plan_preload(keep_misses=keep_misses) if preload else 0
         job = Job.of("run", database, config, driver=driver, workload=workload)
         part = None if streams or reader.is_at_end else store.count
-        measure = partial(_measure, times, stream, part, _why_missing(store, preload=preload))
-        yield replace(job, preload=records, measure=measure, inputs=tuple(named("the trace", *files)))
+        runner = partial(_run_replay, times, stream, part, _why_missing(store, preload=preload))
+        yield replace(job, preload=records, phase_runner=runner, inputs=tuple(named("the trace", *files)))
 
 
 def _other_rate(config: Config) -> str:
@@ -226,20 +225,15 @@ def _why_missing(store: TraceStore, *, preload: bool) -> str:
     return f"{recorded}--preload first writes the records that the trace expects, and --table selects another table"
 
 
-async def _measure(
-    times: RecordedTimes | None,
-    stream: TraceStream,
-    part: int | None,
-    why_missing: str,
-    plan: PhasePlan,
-    workload: ReplayWorkload,
-    *rest: Any,
-    **watchers: Any,
+async def _run_replay(
+    times: RecordedTimes | None, stream: TraceStream, part: int | None, why_missing: str, order: PhaseOrder
 ) -> Summary:
     """Run the phase, and add what only a replay can say. ``part`` is the number of operations that were read, if the
     trace has more."""
+    plan, workload = order.plan, order.workload
+    assert isinstance(workload, ReplayWorkload)
     workload.key_order.waits = 0
-    summary = await run_phase(replace(plan, recorded=times), workload, *rest, **watchers)
+    summary = await run_here(replace(order, plan=replace(plan, recorded=times)))
     ended, problems = summary.accounting, list(summary.problems)
     waits = min(workload.key_order.waits, ended.done)
     if waits > _WAITING_SHARE * ended.done:

@@ -10,7 +10,7 @@ import threading
 from contextlib import suppress
 from dataclasses import replace
 from functools import cache
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.masking import MASK, masked
@@ -19,18 +19,18 @@ from ycsbpy.diagnosis.conclusion import diagnose
 from ycsbpy.diagnosis.keys import KeySamples
 from ycsbpy.diagnosis.store_setup import setup_of_stores
 from ycsbpy.measure.diagnosis import Diagnosis
-from ycsbpy.measure.progress import Observers, Silent
+from ycsbpy.measure.progress import Silent
 from ycsbpy.measure.store_facts import stores_from_json
 from ycsbpy.runner.run_problems import with_diagnosis
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable, Mapping, Sequence
+    from collections.abc import Mapping, Sequence
 
     from ycsbpy.config.tls import TlsFiles
-    from ycsbpy.measure.progress import Observer, Progress
+    from ycsbpy.measure.progress import Progress
     from ycsbpy.measure.store_facts import Store
     from ycsbpy.measure.summary import Summary
-    from ycsbpy.runner.plan import PhasePlan
+    from ycsbpy.runner.phase_runner import PhaseOrder, PhaseRunner
 
 __all__ = ["run_diagnosed"]
 
@@ -39,20 +39,12 @@ _START_S = 0.5
 _ANSWER_S = 5.0
 
 
-async def run_diagnosed(
-    run_phase: Callable[..., Awaitable[Summary]],
-    pd: Sequence[str],
-    tls: TlsFiles | None,
-    plan: PhasePlan,
-    *arguments: Any,
-    observer: Observer | None = None,
-    **options: Any,
-) -> Summary:
-    """Call ``run_phase`` with the arguments from ``plan`` on."""
+async def run_diagnosed(run: PhaseRunner, pd: Sequence[str], tls: TlsFiles | None, order: PhaseOrder) -> Summary:
+    """Let ``run`` run a phase, and return its summary with the diagnosis."""
     watcher = _Watcher(pd, tls)
     try:
-        summary = await run_phase(plan, *arguments, observer=Observers(observer or Silent(), watcher), **options)
-        diagnosis = await asyncio.to_thread(watcher.diagnosis, summary, is_whole=plan.shard.is_whole)
+        summary = await run(order.with_observer(watcher))
+        diagnosis = await asyncio.to_thread(watcher.diagnosis, summary, is_whole=order.plan.shard.is_whole)
     finally:
         watcher.close()
     return with_diagnosis(summary, diagnosis)

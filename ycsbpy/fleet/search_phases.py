@@ -13,15 +13,10 @@ from ycsbpy.jobs.job import Job
 if TYPE_CHECKING:
     from collections.abc import Callable, Coroutine
 
-    from ycsbpy.clock import Clock
     from ycsbpy.jobs.job import Say
-    from ycsbpy.measure.progress import Observer
-    from ycsbpy.measure.sinks import Sinks
     from ycsbpy.measure.summary import Summary
     from ycsbpy.report.document import Document
-    from ycsbpy.runner.plan import PhasePlan
-    from ycsbpy.runner.stop import StopSignal
-    from ycsbpy.workload.base import Workload
+    from ycsbpy.runner.phase_runner import PhaseOrder
 
 __all__ = ["SearchPhases"]
 
@@ -35,18 +30,9 @@ class SearchPhases:
         self._say = say
         self._last: Document | None = None
 
-    async def run(
-        self,
-        plan: PhasePlan,
-        workload: Workload,
-        _driver: None,
-        _clock: Clock,
-        *,
-        stop: StopSignal,
-        observer: Observer,
-        sinks: Sinks,
-    ) -> Summary:
-        """Run a phase like ``run_phase``."""
+    async def run(self, order: PhaseOrder) -> Summary:
+        """Run a step."""
+        plan, workload = order.plan, order.workload
         config = self._job.config
         config = replace(config, settings={**config.settings, "slo": Setting(None, "default", Rank.DEFAULT)})
         values = {
@@ -62,7 +48,7 @@ class SearchPhases:
         for name, value in values.items():
             config = config.with_value(name, value, "capacity")
         job = Job.of("run", self._job.database, config)
-        self._last = await self._run_shards(job, Live(observer, sinks, plan=plan), self._say, stop)
+        self._last = await self._run_shards(job, Live(order.observer, order.sinks, plan=plan), self._say, order.stop)
         if not self._last.phases:
             raise Interrupted("interrupted before the first operation")
         return self._last.phases[-1]

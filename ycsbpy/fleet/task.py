@@ -28,7 +28,7 @@ from ycsbpy.measure.progress import Progress
 from ycsbpy.measure.summary import TOTAL, Series
 from ycsbpy.report.document import to_json
 from ycsbpy.runner.common_start import CommonStart
-from ycsbpy.runner.phases import run_phase
+from ycsbpy.runner.phase_runner import PhaseOrder, run_here
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.version import __version__
 from ycsbpy.workload.gaps import Gaps
@@ -40,9 +40,7 @@ if TYPE_CHECKING:
     from ycsbpy.clock import Clock
     from ycsbpy.config import Command, Config
     from ycsbpy.measure.problems import Problem
-    from ycsbpy.measure.sinks import Sinks
     from ycsbpy.measure.summary import Interval, Summary
-    from ycsbpy.runner.plan import PhasePlan
 
 __all__ = ["TOPIC", "Order", "deliver", "facts", "refusal_of", "run_shard", "unpacked"]
 
@@ -123,7 +121,7 @@ class _Shard:
         helpers = [asyncio.create_task(self._beat()), asyncio.create_task(self._end_if_unwanted())]
         try:
             job = Job.of(order.command, order.database, order.config)
-            job = replace(job, existing_data=order.existing_data, left_out=order.left_out, measure=self._measure)
+            job = replace(job, existing_data=order.existing_data, left_out=order.left_out, phase_runner=self._measure)
             document = await perform_async(job, observer=self, say=self._say, stop=self._stop, start=self._common_start)
             return zlib.compress(json.dumps(to_json(document)).encode())
         finally:
@@ -166,10 +164,10 @@ class _Shard:
         self._stop.request()
         self._stop.request()
 
-    async def _measure(self, plan: PhasePlan, *arguments: Any, sinks: Sinks, **watchers: Any) -> Summary:
+    async def _measure(self, order: PhaseOrder) -> Summary:
         """Run the measured phase. Then send what came after its last full second."""
-        last = _LastWindow()
-        summary = await run_phase(plan, *arguments, sinks=replace(sinks, windows=(*sinks.windows, last)), **watchers)
+        plan, sinks, last = order.plan, order.sinks, _LastWindow()
+        summary = await run_here(replace(order, sinks=replace(sinks, windows=(*sinks.windows, last))))
         done, errors = summary.accounting.done, sum(error.count for error in summary.errors)
         ended = Progress(plan.phase, done, plan.operations, summary.elapsed_ns, plan.seconds, errors, None, done)
         self.progress(replace(ended, target=summary.target, calls=summary.calls))

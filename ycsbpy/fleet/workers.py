@@ -53,7 +53,7 @@ from ycsbpy.report.document import environment, from_json
 from ycsbpy.report.recording import recording
 from ycsbpy.runner.common_start import PAUSE_NS
 from ycsbpy.runner.pacing import due_times
-from ycsbpy.runner.phases import run_phase
+from ycsbpy.runner.phase_runner import PhaseOrder
 from ycsbpy.runner.stop import INTERRUPT, StopSignal
 from ycsbpy.version import __version__
 from ycsbpy.workload.registry import CORE_NAMES
@@ -214,10 +214,10 @@ class Fleet:
                 if loaded.exit_code:
                     return loaded
             plan = phase_plans(job, load_first=False)[-1]
-            if job.measure is not run_phase:
+            if job.search is not None:
                 phases = SearchPhases(self.run_shards, job, say)
-                measured = await job.measure(
-                    plan, job.workload, None, SystemClock(), stop=stop, observer=observers, run=phases.run
+                measured = await job.search(
+                    phases.run, PhaseOrder(plan, job.workload, None, SystemClock(), stop, observers)
                 )
                 return phases.with_result(measured)
             sinks = job.journal.following(files.sinks, plan, job.document((), cluster=database.facts), say)

@@ -70,15 +70,17 @@ async def perform_async(
     With ``start``, its phases begin together with those of other load generators, and their client shows the
     progress."""
     observers = Observers(observer or Silent(), job.journal)
-    running = RunningJob(job, observers, say, stop or StopSignal(), start or _own_start(job))
+    running = RunningJob(
+        job, observers, say, stop or StopSignal(), start or _own_start(job), is_worker=start is not None
+    )
     reads = reading_the_leader() if job.existing_data else nullcontext()  # a verification must see every write
     with memory_errors_in_one_line(), logging_to(ConnectionLog()), reads:
-        return await _perform_steps(running, has_client=start is not None)
+        return await _perform_steps(running)
 
 
-async def _perform_steps(running: RunningJob, *, has_client: bool) -> Document:
+async def _perform_steps(running: RunningJob) -> Document:
     job, stop = running.job, running.stop
-    database = check_job(job, running.warn_once, has_client=has_client)
+    database = check_job(job, running.warn_once, has_client=running.is_worker)
     async with AsyncExitStack() as stack:
         running.observer = await stack.enter_async_context(with_metrics(running.observer, job, running.say))
         await stack.enter_async_context(found(job, database, running.say))
@@ -91,17 +93,16 @@ async def _perform_steps(running: RunningJob, *, has_client: bool) -> Document:
                 check_memory(running.job, None)  # the table may have larger records
             ready = await stop.unless_requested(check_server(running, database, ready, stack))
         if ready is not None and not stop.reason:
-            await _write(running, database, ready, has_client=has_client)
+            await _write(running, database, ready)
     return running.document()
 
 
-async def _write(running: RunningJob, database: Database, ready: Ready, *, has_client: bool) -> None:
-    """The third step: prepare the table and run the phases. On a worker, ``has_client`` is True, and that client shows
-    the progress."""
+async def _write(running: RunningJob, database: Database, ready: Ready) -> None:
+    """The third step: prepare the table and run the phases."""
     job = running.job = with_watcher(running.job, database, ready.driver)
     with (
         recording(job.outputs, job.settings.shown_latency, job.workload.kind_names) as files,
-        nullcontext(running.observer) if has_client else database.shown(running.observer) as running.observer,
+        nullcontext(running.observer) if running.is_worker else database.shown(running.observer) as running.observer,
     ):
         async with database.watched(running), prepared_table(running, database, ready):
             await run_phases(running, ready.workload, ready.driver, ready.table, files, is_new=ready.is_new)

@@ -20,7 +20,7 @@ from ycsbpy.jobs.scenario_settings import unused_defaults
 from ycsbpy.measure.objectives import Objective, for_operations, objectives_of
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.report.document import Document, environment
-from ycsbpy.runner.phases import run_phase
+from ycsbpy.runner.phase_runner import PhaseOrder, PhaseRunner, Search, run_here
 from ycsbpy.scenario.config import ScenarioConfig
 from ycsbpy.workload.gaps import Gaps
 from ycsbpy.workload.given_table import table_warnings
@@ -76,9 +76,8 @@ class Job:
 
     ``driver`` is a driver that is already open, for users of the library; without it the configuration names one.
     ``warnings`` are lines about settings that work but are probably not intended. With ``existing_data`` the job starts
-    no cluster and loads no data; it raises ``ClusterError`` if there are none. ``measure`` runs the measured phase; it
-    has the arguments of ``run_phase``. At the end, ``concluded`` compares the result with the ``baseline``, and
-    writes ``json_file`` and ``html_file``.
+    no cluster and loads no data; it raises ``ClusterError`` if there are none. At the end, ``concluded`` compares
+    the result with the ``baseline``, and writes ``json_file`` and ``html_file``.
     """
 
     command: Command
@@ -92,7 +91,10 @@ class Job:
     warnings: tuple[str, ...] = ()
     objectives: tuple[Objective, ...] = ()
     existing_data: bool = False
-    measure: Callable[..., Coroutine[Any, Any, Summary]] = run_phase
+    phase_runner: PhaseRunner = run_here
+    """Runs each measured phase."""
+    search: Search | None = None
+    """Runs several phases in the place of the measured one."""
     json_file: str = ""
     html_file: str = ""
     junit_file: str = ""
@@ -154,6 +156,12 @@ class Job:
             objectives=objectives,
             has_own_workload=is_own,
         )
+
+    async def measure(self, order: PhaseOrder) -> Summary:
+        """Run the measured phase, or the search that takes its place."""
+        if self.search is None:
+            return await self.phase_runner(order)
+        return await self.search(self.phase_runner, order)
 
     def completed(self, config: Config) -> Job:
         """This job with the properties that its ``completion`` has read. Raises ``UsageError``."""

@@ -20,6 +20,7 @@ from ycsbpy.jobs.running_job import not_written
 from ycsbpy.jobs.strict_checks import save_log
 from ycsbpy.measure.progress import Observers
 from ycsbpy.ops import Phase
+from ycsbpy.runner.phase_runner import PhaseOrder
 from ycsbpy.runner.phases import run_phase
 from ycsbpy.tables.load_progress import RESUME, ProgressKeeper
 from ycsbpy.tables.refill import can_find_holes, plan_refill
@@ -67,7 +68,7 @@ async def run_phases(
             observer = running.observer if keeper is None else Observers(running.observer, keeper)
             sinks = job.journal.following(files.sinks, measured, running.document(), running.say)
             summary = await job.measure(
-                measured, workload, client, clock, stop=stop, observer=observer, sinks=sinks, start=running.start
+                PhaseOrder(measured, workload, client, clock, stop, observer, sinks, running.start)
             )
             running.phases.append(summary)
             running.ran = True

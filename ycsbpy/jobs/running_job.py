@@ -43,6 +43,8 @@ class RunningJob:
     say: Say
     stop: StopSignal
     start: CommonStart | None = None
+    is_worker: bool = False
+    """Whether the job is the shard of a worker. Its parent then shows the progress."""
     phases: list[Summary] = field(default_factory=list)
     ran: bool = False
     """Whether the measured phase has run."""
@@ -53,6 +55,13 @@ class RunningJob:
     warnings: list[str] = field(default_factory=list)
     problems: list[Problem] = field(default_factory=list)
     events: list[ClusterEvent] = field(default_factory=list)
+
+    async def agree(self, is_ok: bool) -> bool:
+        """Wait until all workers have called this, and return whether ``is_ok`` for all of them. The answer is False if
+        a worker has ended, and after a stop. A job without workers does not wait."""
+        if not self.is_worker or self.start is None:
+            return is_ok
+        return bool(await self.stop.unless_requested(self.start.agree(is_ok)))
 
     def warn(self, line: str) -> None:
         """Show a warning now, and keep it for the report."""

@@ -4,17 +4,15 @@ from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import Callable, Coroutine
 from contextlib import asynccontextmanager
 from dataclasses import replace
 from functools import partial
-from inspect import signature
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.jobs.probes import Prober
 from ycsbpy.measure.diagnosis import counters_of
-from ycsbpy.measure.progress import Observer, Observers, Silent
+from ycsbpy.measure.progress import Observer, Observers
 from ycsbpy.runner.run_problems import with_diagnosis
 from ycsbpy.workload.base import Workload
 
@@ -28,11 +26,9 @@ if TYPE_CHECKING:
     from ycsbpy.measure.diagnosis import Diagnosis
     from ycsbpy.measure.server_facts import Probe
     from ycsbpy.measure.summary import Summary
+    from ycsbpy.runner.phase_runner import PhaseOrder
 
-__all__ = ["around_phases", "with_metrics", "with_watcher"]
-
-Run = Callable[..., Coroutine[Any, Any, "Summary"]]
-"""Runs a phase, with the arguments of ``run_phase``."""
+__all__ = ["with_metrics", "with_watcher"]
 
 _BEFORE_START_S = 3.0
 
@@ -58,13 +54,13 @@ def with_watcher(job: Job, database: Database, driver: DriverBase) -> Job:
     if new_watcher is None or job.settings.shard.index:
         return job
 
-    async def watched(run: Run, *arguments: Any, **options: Any) -> Summary:
+    async def run_watched(order: PhaseOrder) -> Summary:
         watcher = new_watcher(driver)
         prober = Prober(watcher, database.second_driver if database.given is None else None)
         if job.config.boolean("diagnosis"):
-            options["observer"] = Observers(options.get("observer") or Silent(), prober)
+            order = order.with_observer(prober)
         try:
-            summary = await _after_begin(watcher, job, partial(run, *arguments, **options))
+            summary = await _after_begin(watcher, job, order)
         finally:
             probes = await prober.finish()
         summary = await watcher.end(summary)
@@ -72,16 +68,16 @@ def with_watcher(job: Job, database: Database, driver: DriverBase) -> Job:
             return summary
         return _with_diagnosis(summary, summary.diagnosis, job, probes)
 
-    return around_phases(job, lambda run: partial(watched, run))
+    return replace(job, phase_runner=run_watched)
 
 
-async def _after_begin(watcher: Watcher, job: Job, run: Run) -> Summary:
+async def _after_begin(watcher: Watcher, job: Job, order: PhaseOrder) -> Summary:
     """If the phase has to wait long for a common start, the watcher begins shortly before that."""
     begin = partial(watcher.begin, reads=job.config.boolean("diagnosis"))
     pause_s = ((job.settings.start_at_ns or 0) - time.time_ns()) / NS_PER_SECOND - _BEFORE_START_S
     if pause_s <= 0:
         await begin()
-        return await run()
+        return await job.phase_runner(order)
 
     async def begin_later() -> None:
         await asyncio.sleep(pause_s)
@@ -89,7 +85,7 @@ async def _after_begin(watcher: Watcher, job: Job, run: Run) -> Summary:
 
     later = asyncio.create_task(begin_later())
     try:
-        return await run()
+        return await job.phase_runner(order)
     finally:
         later.cancel()
         await asyncio.wait([later])
@@ -105,11 +101,3 @@ def _with_diagnosis(summary: Summary, recorded: Diagnosis, job: Job, probes: tup
         recorded = replace(recorded, _counters=replace(counters, probes=probes))
     diagnosis = diagnose_again(summary, recorded, is_whole=job.settings.shard.is_whole)
     return with_diagnosis(replace(summary, diagnosis=None), diagnosis)
-
-
-def around_phases(job: Job, wrap: Callable[[Run], Run]) -> Job:
-    """The job with another function for each phase that it measures."""
-    steps = signature(job.measure).parameters.get("run")  # a search runs each of its steps with that function
-    if steps is not None:
-        return replace(job, measure=partial(job.measure, run=wrap(steps.default)))
-    return replace(job, measure=wrap(job.measure))

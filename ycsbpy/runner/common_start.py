@@ -45,6 +45,11 @@ class CommonStart:
 
         return cls(first)
 
+    async def agree(self, is_ok: bool) -> bool:
+        """Wait until all workers of a job have called this, and return whether ``is_ok`` for all of them. Shards
+        without workers cannot ask each other, so each gets its own answer."""
+        return is_ok
+
     async def wait_to_connect(self) -> None:
         """If no other connection comes between those of the clients, a balancer spreads them evenly."""
         if self._prepared is not None and self._next_ns is None:

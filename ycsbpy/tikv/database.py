@@ -16,7 +16,6 @@ from ycsbpy.drivers.tikv.tikv_driver import TikvDriver
 from ycsbpy.drivers.tikv.tikv_python import TikvPythonDriver
 from ycsbpy.jobs.database import Database
 from ycsbpy.jobs.opening import opened
-from ycsbpy.jobs.watchers import around_phases
 from ycsbpy.measure.progress import Observers
 from ycsbpy.observe.clock_check import clock_warnings
 from ycsbpy.observe.events import recorded_events
@@ -192,7 +191,7 @@ class TikvDatabase(Database):
         if is_first and job.config.boolean("diagnosis"):
             from ycsbpy.diagnosis.phases import run_diagnosed
 
-            running.job = around_phases(job, lambda run: partial(run_diagnosed, run, pd, tls))
+            running.job = replace(job, phase_runner=partial(run_diagnosed, job.phase_runner, pd, tls))
         with recorded_events(running.observer, pd if is_first and job.config.boolean("events") else (), tls) as events:
             running.observer = events
             if job.outputs.write_log or job.settings.start_at_ns is not None:

@@ -13,6 +13,7 @@ from ycsbpy.config.tls import TlsFiles
 from ycsbpy.diagnosis.phases import run_diagnosed
 from ycsbpy.measure.progress import Progress
 from ycsbpy.ops import Phase
+from ycsbpy.runner.phase_runner import PhaseOrder
 from ycsbpy.runner.plan import PhasePlan
 
 
@@ -25,13 +26,14 @@ def diagnosis_of(name, answers, config=b"{}", context=None, tls=None):
             asked.set()
         return (left.pop(0) if left[1:] else left[0])()
 
-    async def phase(_plan, observer):
-        observer.progress(Progress(Phase.RUN, 0, None, 10**9, None, 0, None))
+    async def phase(order):
+        order.observer.progress(Progress(Phase.RUN, 0, None, 10**9, None, 0, None))
         assert await asyncio.to_thread(asked.wait, 60)
         return recorded(name).phases[0]
 
     with status_ports({"/metrics": metrics, "/config": lambda: config}, context=context) as address:
-        return asyncio.run(run_diagnosed(phase, [address], tls, PhasePlan(Phase.RUN, None))).diagnosis
+        order = PhaseOrder(PhasePlan(Phase.RUN, None), None, None, None)
+        return asyncio.run(run_diagnosed(phase, [address], tls, order)).diagnosis
 
 
 def test_metrics_and_settings_are_read_with_tls_and_without_secrets(certificates):
