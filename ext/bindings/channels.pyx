@@ -50,6 +50,7 @@ cdef class Channel:
 
     cdef readonly str server
     cdef readonly bint is_open
+    cdef public object before_closing
     cdef object wire
     cdef ByteStream* stream  # of the wire; use it only while the channel is open
     cdef int fd
@@ -106,6 +107,9 @@ cdef class Channel:
             self.loop.remove_writer(self.fd)
         if self.timer is not None:
             self.timer.cancel()
+        before_closing, self.before_closing = self.before_closing, None
+        if before_closing is not None:
+            before_closing(self)
         self.wire.close()
         self.fail_calls(error, detail)
 

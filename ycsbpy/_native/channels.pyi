@@ -23,6 +23,9 @@ class Statement:
 class Channel:
     """A connection after its login. It is closed if a reply is late or not understood."""
 
+    before_closing: Callable[[Any], None] | None
+    """Gets the channel while its socket is still open, and its calls have not failed yet."""
+
     @property
     def server(self) -> str:
         """For messages, such as ``mysql at 127.0.0.1:3306``."""
