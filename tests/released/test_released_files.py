@@ -116,6 +116,15 @@ def test_a_sweep_is_continued_and_its_trace_replayed(tmp_path):
     assert "Operations: 10 " in command("replay", RELEASED / "b6362a7" / "trace.jsonl", "memory")
 
 
+def test_a_sweep_of_the_last_version_is_continued_and_names_the_versions(tmp_path):
+    folder = unpacked("5c4d0ef7", "sweep", tmp_path) / "sweep"
+    sizes = ("-P", "workloada", "-p", "recordcount=20", "-p", "operationcount=50")
+    sweep = ("sweep", "memory", *sizes, "--vary", "threadcount=1,2", "--out", folder)
+    assert "several versions" not in command(*sweep)
+    (folder / "threadcount=2.1.json").unlink()
+    assert "several versions" in command(*sweep)
+
+
 def test_versions():
     assert [Format("trace", 2).version_of(data, "t") for data in ({}, {"version": 2})] == [1, 2]
     for wrong in (0, "1", True, None):

@@ -1,0 +1,160 @@
+"""What scenarios and inserts of 5c4d0ef7 have left in the database servers is run, resumed, verified and dropped."""
+
+import json
+import re
+import subprocess
+import uuid
+
+import pytest
+from click.testing import CliRunner
+from releases import unpacked
+from servers import Etcd, MariaDB, MongoDB, PostgreSQL, Redis, output_of
+
+from ycsbpy.cli.app import app
+
+on_sql = pytest.mark.parametrize("kind", [PostgreSQL, MariaDB], ids=lambda kind: kind.name)
+
+
+class SqlDatabase:
+    """A database of its own on a shared server, because the tables of the models have fixed names."""
+
+    def __init__(self, server, name):
+        self.server, self.name = server, name
+        self.address = f"{server.database} -p {server.database}.port={server.port} -p {server.database}.db={name}"
+
+    def sql(self, statements):
+        if self.server.database == "mysql":
+            return self.server.sql(f"USE {self.name}; {statements}")
+        place = f"host=127.0.0.1 port={self.server.port} user=root dbname={self.name} sslmode=disable"
+        return output_of("psql", place, "--no-psqlrc", "--quiet", "--no-align", "-t", "-c", statements).strip()
+
+    def restore(self, dump):
+        self.sql(dump)
+        if self.server.database == "pg":  # the note has each table's number, which a restore changes
+            for table, number in re.findall(r'"((?:tpcb|oltp)_\w+)": "(\d+)"', dump):
+                old, new = (f'"{table}": "{one}"' for one in (number, self.sql(f"SELECT '{table}'::regclass::oid")))
+                self.sql(f"UPDATE ycsbpy_notes SET note = replace(note, '{old}', '{new}')")
+
+    def assert_is_empty(self):
+        schema = "public" if self.server.database == "pg" else self.name
+        tables = self.sql(f"SELECT table_name FROM information_schema.tables WHERE table_schema = '{schema}'")
+        assert tables.split() in ([], ["ycsbpy_notes"])
+        assert not self.sql("SELECT * FROM ycsbpy_notes")
+
+
+@pytest.fixture(scope="module")
+def files(tmp_path_factory):
+    return unpacked("5c4d0ef7", "servers", tmp_path_factory.mktemp("released"))
+
+
+@pytest.fixture
+def restored(shared_servers, kind, files, monkeypatch):
+    """A function that restores a dump, and returns its database."""
+    monkeypatch.setattr("ycsbpy.tables.users.SILENT_S", 0.5)  # the wait for a killed command
+    server = shared_servers.of(kind)
+    database = SqlDatabase(server, f"released_{uuid.uuid4().hex}")
+    server.sql(f"CREATE DATABASE {database.name}")
+
+    def restore(name):
+        database.restore((files / f"{server.name}.{name}.dump").read_text())
+        return database
+
+    yield restore
+    server.sql(f"DROP DATABASE {database.name}")
+
+
+def command(address, words, exit_code=0):
+    done = CliRunner().invoke(app, f"{words} {address}".split(), catch_exceptions=False)
+    assert done.exit_code == exit_code, done.output
+    return " ".join(done.output.split())
+
+
+def run_verify_and_drop(address, model, verdict):
+    assert "all successful" in command(address, f"run -P {model} -p operationcount=5 --threads 1")
+    assert verdict in command(address, f"verify data -P {model}")
+    command(address, f"drop -P {model} --yes")
+
+
+@on_sql
+@pytest.mark.parametrize(("model", "verdict"), [("tpcb", "agree with 20 payments"), ("oltp", "all 40 rows")])
+def test_a_loaded_model(restored, files, model, verdict):
+    database = restored(model)
+    assert "an earlier load" in command(database.address, f"load -P {model}", 2)
+    baseline = files / f"{database.server.name}.{model}.json"
+    assert "p99" in command(database.address, f"run -P {model} -p operationcount=5 --baseline {baseline}")
+    run_verify_and_drop(database.address, model, verdict)
+    database.assert_is_empty()
+
+
+@on_sql
+def test_a_killed_load_of_tpcb_writes_no_row_twice(restored):
+    database = restored("tpcb-half")
+    assert "unfinished" in command(database.address, "run -P tpcb -p operationcount=5", 1)
+    command(database.address, "load -P tpcb --resume")
+    assert database.sql("SELECT aid FROM tpcb_accounts ORDER BY aid").split() == [str(n) for n in range(1, 41)]
+    assert [database.sql(f"SELECT COUNT(*) FROM tpcb_{name}") for name in ("branches", "tellers")] == ["1", "10"]
+    run_verify_and_drop(database.address, "tpcb", "agree with 5 payments")
+    database.assert_is_empty()
+
+
+@on_sql
+def test_a_killed_load_of_oltp_gets_the_rows_that_the_release_would_write(restored, files):
+    database = restored("oltp-half")
+    command(database.address, "load -P oltp --resume")
+    rows = database.sql("SELECT id, k, c, pad FROM oltp_rows ORDER BY id")
+    assert rows == (files / f"{database.server.name}.oltp-resumed.rows").read_text()
+    indexes = "SHOW INDEX FROM oltp_rows" if database.server.database == "mysql" else "SELECT * FROM pg_indexes"
+    assert "oltp_rows_k" in database.sql(indexes)
+    run_verify_and_drop(database.address, "oltp", "all 40 rows")
+    database.assert_is_empty()
+
+
+@on_sql
+def test_the_keys_of_a_scenario_in_sql(restored):
+    database = restored("economy")
+    run_verify_and_drop(database.address, "economy", "1,400")
+    database.assert_is_empty()
+
+
+@on_sql
+def test_only_the_acknowledged_inserts_of_a_killed_run_must_exist(restored):
+    database = restored("inserts")
+    verify = "verify data --table inserts -p recordcount=36"
+    assert "33 of 33 records" in command(database.address, verify)
+    database.sql("DELETE FROM inserts WHERE ycsb_key = 'user24'")
+    command(database.address, verify, 3)
+
+
+def test_the_keys_of_a_scenario_in_etcd(files):
+    with Etcd() as server:
+        for key, value in json.loads((files / "etcd.economy.dump").read_text()).items():
+            server.cli("put", key, value)
+        run_verify_and_drop(f"etcd -p etcd.endpoints={server.url}", "economy", "1,400")
+        assert not server.cli("get", "", "--prefix")
+
+
+def test_the_prefixes_of_a_scenario_in_redis(files):
+    with Redis() as server:
+        dump = (files / "redis.leaderboard.dump").read_bytes()
+        subprocess.run(["redis-cli", "-p", str(server.port)], input=dump, capture_output=True, check=True)
+        run_verify_and_drop(f"redis -p redis.addr={server.address}", "leaderboard", "20 players")
+        assert server.cli("dbsize") == "0"
+
+
+def test_the_collections_of_a_scenario_in_mongodb(shared_servers, files):
+    server = shared_servers.of(MongoDB)
+    import pymongo
+    from bson import Binary, json_util
+
+    collections = json_util.loads((files / "mongodb.wallets.dump").read_text())
+    [created] = [note["text"] for note in collections["ycsbpy.tables"] if note["_id"]["name"] == "created"]
+    identity = Binary(bytes.fromhex(json.loads(created)["tables"]["wallet"]), 4)
+    with pymongo.MongoClient(server.address) as client:
+        create = {"op": "c", "ns": "released.$cmd", "ui": identity, "o": {"create": "wallet"}}
+        client.admin.command("applyOps", [create])  # with the UUID that the note has
+        for name, documents in collections.items():
+            client.released[name].insert_many(documents)
+        address = f"mongodb -p mongodb.url=mongodb://{server.address} -p mongodb.db=released"
+        run_verify_and_drop(address, files / "wallets.py", "no_coin_is_lost")
+        assert "wallet" not in client.released.list_collection_names()
+        client.drop_database("released")
