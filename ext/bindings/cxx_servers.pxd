@@ -4,6 +4,7 @@ from libc.stdint cimport uint8_t, uint32_t, uint64_t
 from libcpp cimport bool
 from libcpp.memory cimport shared_ptr
 from libcpp.string cimport string
+from libcpp.utility cimport pair
 from libcpp.vector cimport vector
 
 from cxx_engine cimport CxxOperationSource, CxxPhaseEngine, PhasePlan, TlsFiles
@@ -48,6 +49,7 @@ cdef extern from "servers/worker/server_engine.hpp" namespace "ycsbpy::servers" 
         void add(uint32_t, uint32_t, uint64_t, CxxWire&, const vector[string]&) except +
         int lost_fd()
         vector[uint64_t] take_lost() except +
+        vector[pair[uint64_t, int]] take_unanswered() except +
         void set_problem(uint32_t, const string&) except +
         void tell(const vector[string]&) except +
         void disconnect() except +

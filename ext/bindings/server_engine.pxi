@@ -121,6 +121,9 @@ cdef class ServerEngine(PhaseEngine):
     def take_lost(self):
         return self.checked().take_lost()
 
+    def take_unanswered(self):
+        return self.checked().take_unanswered()
+
     def set_problem(self, uint32_t pool, str problem not None):
         self.checked().set_problem(pool, problem.encode(errors="replace"))
 

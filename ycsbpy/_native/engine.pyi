@@ -293,6 +293,10 @@ class ServerEngine(PhaseEngine):
         """Becomes readable when a connection is lost."""
 
     def take_lost(self) -> list[int]: ...
+    def take_unanswered(self) -> list[tuple[int, int]]:
+        """The ticket and the socket (or -1) of each connection that was closed without the answer to a call. The caller
+        must close the socket. A connection is here before it is in ``take_lost``, and also after a forced stop."""
+
     def set_problem(self, pool: int, problem: str) -> None:
         """Why no connection of a pool can be made, for the errors of calls that wait in vain; empty if one can."""
 

@@ -22,6 +22,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.catalog import Catalog
     from ycsbpy.drivers.native_path import NativePath
     from ycsbpy.drivers.own_tables import OwnTables
+    from ycsbpy.measure.problems import Problem
     from ycsbpy.measure.summary import Summary
     from ycsbpy.ops import Result
 
@@ -143,6 +144,8 @@ class Capabilities:
     """Raises for the arguments of ``db.command`` that no server would get. A dry run asks this."""
     own_tables: Callable[[Any], OwnTables] | None = None
     """For a database whose scenarios can name ``tables``."""
+    finish_cancelling: Callable[[Any], Awaitable[Problem | None]] | None = None
+    """Waits until the server has ended the calls that were given up. Returns a warning if it may not have."""
     watcher: Callable[[Any], Watcher] | None = None
     native: Callable[[Any], NativePath] | None = None
 

@@ -9,15 +9,16 @@ from contextlib import asynccontextmanager
 from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.base import Driver, SyncDriver
-from ycsbpy.drivers.capabilities import capabilities_of
+from ycsbpy.drivers.capabilities import capabilities_of, unwrapped
 from ycsbpy.runner.blocking import to_its_end
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable
 
     from ycsbpy.jobs.job import Say
+    from ycsbpy.measure.problems import Problem
 
-__all__ = ["opened"]
+__all__ = ["finish_cancelling", "opened"]
 
 CLOSE_S = 5.0
 """How long a driver may take to close."""
@@ -35,7 +36,19 @@ async def opened(driver: Driver | SyncDriver, say: Say, warn: Say | None = None)
             await driver.open()
         yield
     finally:
-        await _close(driver, warn or (lambda line: say(f"warning: {line}")))
+        warn = warn or (lambda line: say(f"warning: {line}"))
+        try:
+            await finish_cancelling(driver, lambda problem: warn(str(problem)))
+        finally:
+            await _close(driver, warn)
+
+
+async def finish_cancelling(driver: Driver | SyncDriver, report: Callable[[Problem], object]) -> None:
+    """Wait until the server has ended the calls that were given up. ``report`` gets the warning if it may not have."""
+    driver = unwrapped(driver)
+    finish = capabilities_of(driver).finish_cancelling
+    if finish is not None and (problem := await finish(driver)) is not None:
+        report(problem)
 
 
 async def _close(driver: Driver | SyncDriver, warn: Say) -> None:

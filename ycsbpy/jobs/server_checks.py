@@ -14,7 +14,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.errors import ClusterError, NoClusterError, NotSupportedError, RunError
 from ycsbpy.jobs.conclusion import check_files
 from ycsbpy.jobs.job_checks import check_driver, intent_of
-from ycsbpy.jobs.opening import opened
+from ycsbpy.jobs.opening import finish_cancelling, opened
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.scenario_schema import check_tables
 from ycsbpy.ops import Phase
@@ -104,6 +104,7 @@ async def _open(running: RunningJob, database: Database, stack: AsyncExitStack) 
     driver = database.driver()
     if database.given is None:
         await stack.enter_async_context(opened(driver, running.say, running.warn))
+    stack.push_async_callback(finish_cancelling, driver, running.problems.append)
     running.driver = {"name": driver.name} | {name: str(fact) for name, fact in driver.describe().items()}
 
 

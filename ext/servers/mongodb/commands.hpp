@@ -26,12 +26,17 @@ enum class Write : std::uint8_t { insert, replace, update, remove };
 /// What Python's login returns. The options are encoded elements, such as the write concern.
 struct Target {
     explicit Target(const servers::Words& login)
-        : table(login.at(0)), database(login.at(1)), read_options(login.at(2)), write_options(login.at(3)) {}
+        : table(login.at(0)),
+          database(login.at(1)),
+          read_options(login.at(2)),
+          write_options(login.at(3)),
+          session(login.size() > 4 ? login[4] : "") {}
 
     std::string table;
     std::string database;
     std::string read_options;
     std::string write_options;
+    std::string session;  ///< in each command, so that Python can cancel it; empty if the server has no sessions
 };
 
 class Commands {
@@ -143,6 +148,7 @@ class Commands {
 
     void end(std::string_view options) {
         _out.bytes(options);
+        _out.bytes(_target.session);
         _bson.text("$db", _target.database);
         _bson.close(_body);
         _bson.set_length(_message);

@@ -107,6 +107,14 @@ std::vector<std::uint64_t> ServerEngine::take_lost() {
     return _parts->shared.lost.take();
 }
 
+std::vector<std::pair<std::uint64_t, int>> ServerEngine::take_unanswered() {
+    std::vector<std::pair<std::uint64_t, int>> taken;
+    for (const Unanswered& connection : _parts->shared.unanswered.take()) {
+        taken.emplace_back(connection.ticket, duplicate(connection.socket.get()));
+    }
+    return taken;
+}
+
 void ServerEngine::set_problem(std::uint32_t pool, const std::string& problem) {
     _parts->shared.set_problem(pool, problem);
 }

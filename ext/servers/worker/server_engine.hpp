@@ -9,6 +9,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "common/phase/phase_engine.hpp"
@@ -74,6 +75,9 @@ class ServerEngine final : public engine::PhaseEngine {
     /// Becomes readable when a connection is lost.
     [[nodiscard]] int lost_fd() const noexcept;
     [[nodiscard]] std::vector<std::uint64_t> take_lost();
+    /// The ticket and the socket (or -1) of each connection that was closed without the answer to a call. The caller
+    /// must close the socket. A connection is here before it is in `take_lost`, and also after a forced stop.
+    [[nodiscard]] std::vector<std::pair<std::uint64_t, int>> take_unanswered();
 
     /// Why no connection of a pool can be made, for the errors of calls that wait in vain; empty if one can.
     void set_problem(std::uint32_t pool, const std::string& problem);

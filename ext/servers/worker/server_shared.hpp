@@ -1,6 +1,8 @@
 // What the threads of a phase on a database server share, and their mail from and to Python.
 #pragma once
 
+#include <fcntl.h>
+
 #include <cstdint>
 #include <map>
 #include <mutex>
@@ -49,6 +51,17 @@ struct Arrival {
     Words login;
 };
 
+/// A second descriptor, which keeps the socket open; -1 if the process has too many.
+[[nodiscard]] inline int duplicate(int socket) noexcept {
+    return ::fcntl(socket, F_DUPFD_CLOEXEC, 0);
+}
+
+/// A connection that was closed while a call waited for its answer. The server may still work on that call.
+struct Unanswered {
+    std::uint64_t ticket = 0;
+    loop::Fd socket;
+};
+
 class ServerShared final : public engine::SharedPhase {
   public:
     explicit ServerShared(const ServerPlan& given) : SharedPhase(given), plan(given), mailboxes(plan.threads) {}
@@ -65,6 +78,7 @@ class ServerShared final : public engine::SharedPhase {
     ServerPlan plan;                                               ///< constant while threads run
     std::vector<Mailbox<std::variant<Arrival, Words>>> mailboxes;  ///< of the threads: connections, and news
     Mailbox<std::uint64_t> lost;                                   ///< of Python: the tickets of lost connections
+    Mailbox<Unanswered> unanswered;                                ///< of Python, which cancels their calls
 
   private:
     void wake_threads() noexcept override {

@@ -268,6 +268,9 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         const bool was_busy = std::exchange(_is_busy, true);
         _reactor.remove(connection.fd());
         _closed.push_back(connection.id);
+        if (connection.calls > connection.session().ended.size()) {
+            _shared.unanswered.put({connection.ticket, loop::Fd(duplicate(connection.fd()))});
+        }
         if (!_told_forced) {
             _shared.lost.put(connection.ticket);
         }

@@ -9,7 +9,8 @@ The connection was lost, or no answer came in time         ``FAILED``  ``UNKNOWN
 =========================================================  ==========  ===========
 
 Nothing is sent twice. While the server is away, a call tries to connect until its time is over. After an answer
-such as "read only", later calls get new connections (``renewals.py``).
+such as "read only", later calls get new connections (``renewals.py``). A call without an answer is cancelled in the
+server (``cancellations.py``).
 """
 
 from __future__ import annotations
@@ -92,7 +93,7 @@ class Calls:
             answer = await work(connection, *arguments)
         except asyncio.CancelledError:
             if connection is not None:
-                connections.discard(connection, is_lost=task not in self._begun)
+                connections.give_up(connection, is_lost=task not in self._begun)
             if task in self._begun or task.uncancel():  # somebody else has cancelled it
                 raise
             return self._too_late(connections, if_lost, was_sent=connection is not None)
@@ -101,7 +102,7 @@ class Calls:
                 raise
             if task not in self._begun:  # the library has turned the cancellation into an error
                 task.uncancel()
-                connections.discard(connection)
+                connections.give_up(connection)
                 return self._too_late(connections, if_lost, was_sent=True)
             return self._failure(connections, connection, error, if_lost)
         else:
@@ -157,7 +158,7 @@ class Calls:
             if connection is not None and is_usable:
                 connections.give_back(connection)
             elif connection is not None:
-                connections.discard(connection, is_lost=is_lost)
+                connections.give_up(connection, is_lost=is_lost)
         return answer
 
     def close(self) -> None:
@@ -185,7 +186,7 @@ class Calls:
     def _failure(self, connections: Connections[C], connection: C, error: Exception, if_lost: Outcome) -> Result:
         refusal = self._refusal(error)
         if refusal is None:
-            connections.discard(connection)
+            connections.give_up(connection)
             return Result(if_lost, error="connection_lost", detail=one_line(error))
         connector = connections.connector
         if connector.renewals.is_sign(refusal):

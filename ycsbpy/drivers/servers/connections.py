@@ -45,6 +45,9 @@ class Connector(ABC, Generic[C]):
     def abort(self, connection: C) -> None:
         """Close a connection at once, without waiting for the server. It may be closed already."""
 
+    def cancel_call(self, connection: C) -> None:
+        """Cancel in the server a call that is left without an answer (``cancellations.py``). ``abort`` follows."""
+
     def retire(self, connection: C) -> None:
         """Close a shared connection as soon as the calls on it have ended."""
         self.abort(connection)
@@ -79,7 +82,7 @@ class Connector(ABC, Generic[C]):
 
 
 class Connections(ABC, Generic[C]):
-    """Lends connections. Each one that was taken must be passed to ``give_back`` or to ``discard``."""
+    """Lends connections. Each one that was taken must be passed to ``give_back``, ``give_up`` or ``discard``."""
 
     def __init__(self, connector: Connector[C]) -> None:
         self.connector = connector
@@ -98,8 +101,13 @@ class Connections(ABC, Generic[C]):
 
     @abstractmethod
     def discard(self, connection: C, *, is_lost: bool = True) -> None:
-        """The call has no answer, so nobody knows what the connection will deliver next. Pass ``is_lost=False`` if we
-        end the connection ourselves; the report then does not count it."""
+        """Close a connection that no call can use any more. Pass ``is_lost=False`` if we end the connection ourselves;
+        the report then does not count it."""
+
+    def give_up(self, connection: C, *, is_lost: bool = True) -> None:
+        """Like ``discard``, for a call that the server may still work on."""
+        self.connector.cancel_call(connection)
+        self.discard(connection, is_lost=is_lost)
 
     def retire(self, connection: C) -> None:
         """The call has its answer, but the connection leads to the wrong server. Other calls keep their answers."""

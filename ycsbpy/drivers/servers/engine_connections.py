@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import socket
 import time
 from contextlib import closing, suppress
 from dataclasses import dataclass, field
@@ -16,7 +17,7 @@ from ycsbpy.errors import ClusterError
 from ycsbpy.processes.open_files import raise_file_limit
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Callable, Mapping, Sequence
 
     from ycsbpy._native.engine import ServerEngine
     from ycsbpy.drivers.servers.renewals import Renewals
@@ -59,6 +60,8 @@ class _Slot:
     """What ``Renewals`` needs to know about that connection."""
     is_outdated: bool = False
     """Whether the engine was told to close that connection, so that it is not lost."""
+    cancel_call: Callable[[socket.socket | None], None] | None = None
+    """That of its last connection's ``Wire``."""
     making: asyncio.Task[None] | None = field(default=None, repr=False)
 
 
@@ -169,17 +172,26 @@ class EngineConnections(NativeEngine):
             rounds_before = self._server.renewals.rounds
             login = await self._server.logged_in(wire, slot.pool, slot.number)
             slot.server, slot.rounds_before, slot.is_outdated = self._server.server_of(wire), rounds_before, False
+            slot.cancel_call = wire.cancel_call
             self.engine.add(slot.thread, slot.pool, slot.ticket, wire.native, login)
         slot.is_open = True
 
     def _take_lost(self) -> None:
-        for ticket in self.engine.take_lost():
+        tickets = self.engine.take_lost()
+        self._cancel_unanswered()
+        for ticket in tickets:
             slot = self._slots[ticket]
             slot.is_open = False
             if not slot.is_outdated:
                 self._log.lost(slot.server)
             self._server.lost(slot.pool)
             self._make_again(slot)
+
+    def _cancel_unanswered(self) -> None:
+        for ticket, fd in self.engine.take_unanswered():
+            cancel_call = self._slots[ticket].cancel_call
+            assert cancel_call is not None
+            cancel_call(socket.socket(fileno=fd) if fd >= 0 else None)
 
     def _make_again(self, slot: _Slot) -> None:
         if not (self._is_cancelled or slot.is_open or slot.making) and slot.pool in self._pools:
@@ -214,6 +226,7 @@ class EngineConnections(NativeEngine):
 
     async def _close(self) -> None:
         self._cancel()
+        self._cancel_unanswered()
         if tasks := self._tasks():
             await asyncio.wait(tasks)
         self.engine.disconnect()

@@ -12,7 +12,7 @@ from ycsbpy.drivers.native_path import NeedsPythonError
 from ycsbpy.drivers.servers.settings import address_text
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable, Iterator
 
     from ycsbpy.drivers.servers.tls import TlsContext
 
@@ -30,6 +30,9 @@ class Wire:
     def __init__(self) -> None:
         self.address = ""
         """Where it is connected, or has last tried to connect."""
+        self.cancel_call: Callable[[socket.socket | None], None] = _close
+        """Cancels in the server a call that is left without an answer. It gets a duplicate of the connection's socket,
+        and closes that. The login sets it, if the database can cancel."""
         self._fd = -1
 
     @property
@@ -101,6 +104,11 @@ class Wire:
             await is_ready.wait()
         finally:
             remove(self._fd)
+
+
+def _close(kept: socket.socket | None) -> None:
+    if kept is not None:
+        kept.close()
 
 
 @contextmanager

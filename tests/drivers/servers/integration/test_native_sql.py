@@ -78,7 +78,7 @@ def test_a_record_that_is_longer_than_a_packet(server, table):
 @pytest.mark.parametrize("sslmode", ["disable", "require"])
 @pytest.mark.parametrize("is_cached", [True, False], ids=["cached", "full"])
 def test_the_logins_of_mysql_8(server, table, sslmode, is_cached, monkeypatch):
-    from ycsbpy.drivers.servers.sql.native import MysqlPath
+    from ycsbpy.drivers.servers.sql.mysql import MysqlPath
 
     async def forget_passwords(_path):  # after the driver has logged in
         server.sql("FLUSH PRIVILEGES")

@@ -71,6 +71,7 @@ class MongoDriver(Driver):
         address=lambda driver: driver.connector.address,
         check_job=lambda driver, intent: driver.check_job(intent),
         check_server=lambda driver, intent: driver.check_server(intent),
+        finish_cancelling=lambda driver: driver.connector.cancellations.finish(),
         watcher=lambda driver: ServerWatcher(driver.reading),
         native=lambda driver: MongoPath(driver.config, driver.connector, driver.databases),
         scenario_calls=frozenset({"command"}),
@@ -181,6 +182,7 @@ class MongoDriver(Driver):
         self._calls.close()
         self._commands.close()
         self._sessions.close()
+        await self.connector.cancellations.finish()
         with pymongo.timeout(_GOODBYE_S):  # PyMongo would wait for a dead server, to end its sessions
             await self._client.close()
 

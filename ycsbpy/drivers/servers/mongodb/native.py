@@ -5,10 +5,13 @@ from __future__ import annotations
 
 import asyncio
 import re
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
+from uuid import uuid4
 
 import bson
+from bson import Binary
 from pymongo import ReadPreference
 from pymongo.errors import PyMongoError
 from pymongo.uri_parser import parse_uri
@@ -24,6 +27,7 @@ from ycsbpy.drivers.servers.tls import check_of, tls_context
 from ycsbpy.ops import Outcome, Result
 
 if TYPE_CHECKING:
+    import socket
     from collections.abc import Mapping, Sequence
     from ssl import SSLContext
 
@@ -127,7 +131,15 @@ class MongoPath(ServerPath):
         writing: Document = {}
         if self._client.write_concern.document:
             writing["writeConcern"] = self._client.write_concern.document
-        return self.table, self._databases.home_of(self.table).name, _elements(reading), _elements(writing)
+        session = {"id": Binary.from_uuid(uuid4())} if "logicalSessionTimeoutMinutes" in hello else None
+        wire.cancel_call = partial(self._cancel_call, session)
+        options = (reading, writing, {"lsid": session} if session else {})
+        return self.table, self._databases.home_of(self.table).name, *map(_elements, options)
+
+    def _cancel_call(self, session: Document | None, kept: socket.socket | None) -> None:
+        if kept is not None:
+            kept.close()
+        self._connector.kill(session)
 
     def _is_direct(self) -> bool:
         """Whether the URL names one server, whatever its role."""

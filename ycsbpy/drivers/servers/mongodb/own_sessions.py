@@ -303,7 +303,7 @@ class _MongoTransaction(_MongoSession):
         return None
 
     async def rollback(self) -> None:
-        """This is tried also after a lost connection: MongoDB would keep the transaction's locks for a minute."""
+        """If this fails, ``release`` kills the session: MongoDB would keep the transaction's locks for a minute."""
         self.has_ended = True
         try:
             async with self._turn:
@@ -346,9 +346,12 @@ class _KeptSession(Connections[AsyncClientSession]):
 
     def close(self) -> None:
         session, self.session = self.session, None
-        if session is not None and (self._is_broken or session.in_transaction):
-            self._pool.discard(session, is_lost=self._is_lost)
-        elif session is not None:
+        if session is None:
+            return
+        has_server = session.client.topology_description.has_writable_server()  # PyMongo hides that an abort has failed
+        if self._is_broken or session.in_transaction or not has_server:
+            self._pool.give_up(session, is_lost=self._is_lost)
+        else:
             self._pool.give_back(session)
 
 

@@ -22,7 +22,9 @@ from pymongo.uri_parser import split_options
 
 from ycsbpy.config.property_class import Property
 from ycsbpy.config.values import Kind, printable
+from ycsbpy.drivers.servers.cancellations import Cancellations
 from ycsbpy.drivers.servers.connections import Connector, one_line
+from ycsbpy.drivers.servers.mongodb.cancel import MongoLeftover
 from ycsbpy.drivers.servers.renewals import Renewals
 from ycsbpy.drivers.servers.settings import address_text, of_go_ycsb, timeout_property
 from ycsbpy.drivers.servers.tls import tls_context
@@ -152,6 +154,7 @@ class MongoConnector(Connector[AsyncClientSession]):
         _check_options(config)
         self.options = _options(config)
         self.renewals = Renewals(NOT_PRIMARY.values())
+        self.cancellations = Cancellations()
         self._rounds_of_sockets = 0
         self._open: set[AsyncClientSession] = set()
         try:
@@ -189,6 +192,13 @@ class MongoConnector(Connector[AsyncClientSession]):
         known = self.client.topology_description.server_descriptions()
         failed = [address_text(host, port) if port else host for (host, port), server in known.items() if server.error]
         return f"mongodb at {','.join(sorted(failed))}" if failed else self.place
+
+    def cancel_call(self, connection: AsyncClientSession) -> None:
+        self.kill(connection.session_id)
+
+    def kill(self, session: Mapping[str, Any] | None) -> None:
+        """End the commands and the transaction of a session, in the background. It must not be used again."""
+        self.cancellations.add(MongoLeftover(self.place, self.client, session))
 
     def abort(self, connection: AsyncClientSession) -> None:
         """PyMongo has closed the socket of a failed call. The server forgets a session that is not used."""

@@ -13,6 +13,7 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, ClassVar
 
 from ycsbpy.drivers.connection_log import connection_log
+from ycsbpy.drivers.servers.cancellations import Cancellations
 from ycsbpy.drivers.servers.connections import Connector, one_line
 from ycsbpy.drivers.servers.settings import address_text
 from ycsbpy.drivers.servers.sql.settings import KEY, KEY_LENGTH
@@ -149,6 +150,7 @@ class Dialect(Connector[SqlConnection]):
         self.address = self.socket or ",".join(address_text(*one) for one in self.addresses)
         self.place = f"{name} at {self.address}"
         self.seconds = min(self.seconds, login.seconds)
+        self.cancellations = Cancellations()
         self._name = name
         self._turns = itertools.cycle(self.addresses)
         self._is_tls_settled = login.needs_tls
@@ -200,6 +202,9 @@ class Dialect(Connector[SqlConnection]):
     async def connect_to(self, host: str, port: int) -> SqlConnection:
         """Like ``connect``, with ``socket`` and ``tls``. Raises ``NoTlsError``, and the library's errors."""
         raise NotImplementedError
+
+    @abstractmethod
+    def cancel_call(self, connection: SqlConnection) -> None: ...
 
     def abort(self, connection: SqlConnection) -> None:
         connection.abort()

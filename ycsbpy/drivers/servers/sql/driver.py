@@ -68,6 +68,7 @@ class SqlDriver(Driver):
         check_server=lambda driver, intent: driver.checks(intent).perform(),
         scenario_calls=frozenset({"keys", "sql"}),
         own_tables=lambda driver: driver.own_tables(driver.dialect, driver.catalog()),
+        finish_cancelling=lambda driver: driver.dialect.cancellations.finish(),
         watcher=lambda driver: ServerWatcher(driver.reading_with_layout),
     )
 
@@ -118,6 +119,7 @@ class SqlDriver(Driver):
                 self._channels.close()
             for pool in pools:
                 pool.close()
+            await self.dialect.cancellations.finish()
 
     @property
     def rows_per_insert(self) -> int:

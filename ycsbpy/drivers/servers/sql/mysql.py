@@ -5,6 +5,7 @@ from __future__ import annotations
 import copy
 import json
 import re
+from collections import Counter
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
@@ -30,11 +31,12 @@ from ycsbpy.drivers.servers.sql.dialect import (
 )
 from ycsbpy.drivers.servers.sql.driver import SqlDriver
 from ycsbpy.drivers.servers.sql.layout import Column, Design, KeyIndex
+from ycsbpy.drivers.servers.sql.mysql_cancel import WHO_AM_I, MysqlLeftover, SessionName, session_name
 from ycsbpy.drivers.servers.sql.mysql_counters import read_mysql
 from ycsbpy.drivers.servers.sql.mysql_design import NONCLUSTERED, design_of
-from ycsbpy.drivers.servers.sql.mysql_login import with_remedy
+from ycsbpy.drivers.servers.sql.mysql_login import log_in, with_remedy
 from ycsbpy.drivers.servers.sql.mysql_session import IN_TRANSACTION, STATE, USUAL_SETUP, corrections, set_up
-from ycsbpy.drivers.servers.sql.native import MysqlPath
+from ycsbpy.drivers.servers.sql.native import SqlPath
 from ycsbpy.drivers.servers.sql.own_statements import MYSQL
 from ycsbpy.drivers.servers.sql.own_tables import MysqlTables
 from ycsbpy.drivers.servers.sql.settings import KEY, Login, login_properties
@@ -42,11 +44,14 @@ from ycsbpy.errors import NotSupportedError
 from ycsbpy.ops import Outcome, Result
 
 if TYPE_CHECKING:
+    import socket
     from collections.abc import Awaitable, Mapping, Sequence
 
     from ycsbpy.config import Config
+    from ycsbpy.drivers.servers.native_path import Words
     from ycsbpy.drivers.servers.sql.layout import TableName
     from ycsbpy.drivers.servers.watcher import Reading
+    from ycsbpy.drivers.servers.wire import Wire
 
 __all__ = ["MysqlDriver"]
 
@@ -111,8 +116,10 @@ class _Library(Connection):
 
 
 class _Connection(SqlConnection):
-    def __init__(self, library: Any) -> None:
-        self.library = library
+    session: SessionName | None = None
+
+    def __init__(self, library: Any, host: str, port: int) -> None:
+        self.library, self.host, self.port = library, host, port
         self._transport = library._transport  # noqa: SLF001  close() waits for the server
         self._statements: dict[str, Any] = {}
 
@@ -165,6 +172,8 @@ class _Mysql(Dialect):
     note_type = "MEDIUMTEXT CHARACTER SET utf8mb4"
     find_schema = "SELECT 1 FROM information_schema.schemata WHERE schema_name = ?"
     session_setup = USUAL_SETUP
+    names_sessions = False
+    """Whether the server is known to tell which session a connection has."""
 
     def __init__(self, config: Config) -> None:
         socket = str(Path(config.text("mysql.socket")).expanduser()) if config.value("mysql.socket") else ""
@@ -187,7 +196,7 @@ class _Mysql(Dialect):
         if config.boolean("mysql.force_index"):
             self.index_hint = " FORCE INDEX(`PRIMARY`)"
 
-    async def connect_to(self, host: str, port: int) -> SqlConnection:
+    async def connect_to(self, host: str, port: int) -> _Connection:
         login = self.login
         library = _Library(  # type: ignore[no-untyped-call]
             host=host,
@@ -210,13 +219,40 @@ class _Mysql(Dialect):
             if message := with_remedy(error, self, getattr(library, "server_version", "")):
                 raise ConnectionError(message) from None
             raise
-        connection = _Connection(library)
+        connection = _Connection(library, host, port)
         try:
             await self._set_up(connection, self.session_setup)
+            if self.names_sessions:
+                await self.name_session(connection)
         except BaseException:
             connection.abort()
             raise
         return connection
+
+    async def name_session(self, connection: SqlConnection) -> None:
+        """Ask which session a connection has. If the server tells it, all later connections ask too."""
+        assert isinstance(connection, _Connection)
+        for (answer,) in await _query_texts(connection, WHO_AM_I):
+            connection.session = session_name(str(answer), connection.library.thread_id())
+        self.names_sessions |= connection.session is not None
+
+    def cancel_call(self, connection: SqlConnection) -> None:
+        assert isinstance(connection, _Connection)
+        self.kill(connection.host, connection.port, connection.session)
+
+    def kill(self, host: str, port: int, session: SessionName | None) -> None:
+        """End a session of ours in the background."""
+
+        async def connect() -> tuple[SqlConnection, SessionName | None]:
+            try:
+                connection = await self.connect_to(host, port)
+            except MySQLError as error:
+                if isinstance(error.__cause__, ConnectionRefusedError | FileNotFoundError):
+                    raise ConnectionRefusedError from error
+                raise ConnectionError(self.why_not(error)) from error
+            return connection, connection.session
+
+        self.cancellations.add(MysqlLeftover(self.place_at(host, port), session, connect, is_tidb=self._is_tidb))
 
     async def _set_up(self, connection: _Connection, statements: Sequence[str]) -> None:
         async def status_after(sql: str) -> int:
@@ -465,6 +501,33 @@ def server_name(version: str) -> str:
     return f"MySQL {version}"
 
 
+class MysqlPath(SqlPath):
+    codec: ClassVar[str] = "mysql"
+    _dialect: _Mysql
+
+    def __init__(self, driver: SqlDriver) -> None:
+        super().__init__(driver)
+        self._failures: Counter[int] = Counter()
+
+    async def log_in(self, wire: Wire, pool: int, number: int) -> Words:
+        """After a failure, the connection tries the next server."""
+        addresses = self._dialect.addresses
+        host, port = addresses[(number + self._failures[number]) % len(addresses)]
+        self._failures[number] += 1
+        with self._dialect.trying(host, port):
+            await wire.connect(self._dialect.socket or (host, port))
+            session = await log_in(wire, self._dialect, host, names_session=self._dialect.names_sessions)
+        del self._failures[number]
+
+        def cancel_call(kept: socket.socket | None) -> None:
+            if kept is not None:
+                kept.close()
+            self._dialect.kill(host, port, session)
+
+        wire.cancel_call = cancel_call
+        return ()
+
+
 class MysqlDriver(SqlDriver):
     _ycsbpy_capabilities = replace(SqlDriver._ycsbpy_capabilities, native=MysqlPath, skips_equal_writes=True)
     name: ClassVar[str] = "mysql"
@@ -501,6 +564,7 @@ class MysqlDriver(SqlDriver):
         assert isinstance(dialect, _Mysql)
         await ask("the session's state", dialect.correct_sessions)
         server = await super()._identify()
+        await ask("the session's number", dialect.name_session)
         await ask("the server's limits", dialect.read_limits)
         return server
 

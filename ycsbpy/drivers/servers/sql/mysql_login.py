@@ -12,6 +12,7 @@ from asyncmy.constants import CLIENT, COMMAND, ER
 
 from ycsbpy.drivers.native_path import NeedsPythonError
 from ycsbpy.drivers.servers.entry import install_command
+from ycsbpy.drivers.servers.sql.mysql_cancel import WHO_AM_I, SessionName, session_name
 from ycsbpy.drivers.servers.sql.mysql_session import set_up
 
 if TYPE_CHECKING:
@@ -66,10 +67,17 @@ class _Packets:
         self._sequence = 0
         return await self.ask(bytes([COMMAND.COM_QUERY]) + sql.encode())
 
+    async def short_text(self, sql: str) -> str:
+        """The answer to a query that has one row, with one text of at most 250 bytes."""
+        await self.command(sql)
+        _column, _end, row, _end = [await self.receive() for _ in range(4)]
+        return row[1:].decode(errors="replace")
 
-async def log_in(wire: Wire, dialect: Dialect, host: str) -> None:
+
+async def log_in(wire: Wire, dialect: Dialect, host: str, *, names_session: bool) -> SessionName | None:
+    """Log in. With ``names_session``, return what is needed to cancel the session's statements."""
     login, packets = dialect.login, _Packets(wire)
-    offered, salt, plugin = _read_greeting(await packets.receive())
+    number, offered, salt, plugin = _read_greeting(await packets.receive())
     if offered & _NEEDED != _NEEDED:
         raise NeedsPythonError("the server's protocol is older than that of MySQL 5.5")
     flags = _NEEDED | _WANTED | (0 if dialect.tls is None else CLIENT.SSL)
@@ -98,6 +106,7 @@ async def log_in(wire: Wire, dialect: Dialect, host: str) -> None:
 
     _status(reply)  # it must be an OK
     await set_up(partial(_status_after, packets, dialect), dialect.session_setup)
+    return session_name(await packets.short_text(WHO_AM_I), number) if names_session else None
 
 
 def with_remedy(error: Exception, dialect: Dialect, server_version: str) -> str:
@@ -129,14 +138,14 @@ async def _send_password(packets: _Packets, password: bytes, salt: bytes, *, is_
     return await packets.ask(_hashes.sha2_rsa_encrypt(password, salt, key))
 
 
-def _read_greeting(packet: bytes) -> tuple[int, bytes, bytes]:
-    """The server's capabilities, the salt, and the name of its usual login."""
+def _read_greeting(packet: bytes) -> tuple[int, int, bytes, bytes]:
+    """The number of the connection, the server's capabilities, the salt, and the name of its usual login."""
     _, _, rest = packet.partition(b"\0")  # after the version
     if not packet.startswith(b"\x0a") or len(rest) < 31:
         raise ConnectionError("it speaks another protocol")
-    salt, low, high, salt_length = struct.unpack_from("<4x8sxH3xHB10x", rest)
+    number, salt, low, high, salt_length = struct.unpack_from("<I8sxH3xHB10x", rest)
     end = 31 + max(13, salt_length - 8)
-    return high << 16 | low, salt + rest[31:43], rest[end:].partition(b"\0")[0]
+    return number, high << 16 | low, salt + rest[31:43], rest[end:].partition(b"\0")[0]
 
 
 def _status(packet: bytes) -> int:

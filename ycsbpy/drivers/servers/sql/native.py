@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from collections import Counter
-from typing import TYPE_CHECKING, ClassVar
+from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.native_path import RecordForm
 from ycsbpy.drivers.servers.native_path import ServerPath
@@ -15,10 +14,9 @@ if TYPE_CHECKING:
 
     from ycsbpy.drivers.servers.native_path import Words
     from ycsbpy.drivers.servers.sql.driver import SqlDriver
-    from ycsbpy.drivers.servers.wire import Wire
     from ycsbpy.ops import Result
 
-__all__ = ["MysqlPath", "SqlPath"]
+__all__ = ["SqlPath"]
 
 
 class SqlPath(ServerPath):
@@ -73,24 +71,3 @@ class SqlPath(ServerPath):
             case _:
                 text = statements.delete(table, rows)
         return (text,)
-
-
-class MysqlPath(SqlPath):
-    codec: ClassVar[str] = "mysql"
-
-    def __init__(self, driver: SqlDriver) -> None:
-        super().__init__(driver)
-        self._failures: Counter[int] = Counter()
-
-    async def log_in(self, wire: Wire, pool: int, number: int) -> Words:
-        """After a failure, the connection tries the next server."""
-        from ycsbpy.drivers.servers.sql.mysql_login import log_in
-
-        addresses = self._dialect.addresses
-        host, port = addresses[(number + self._failures[number]) % len(addresses)]
-        self._failures[number] += 1
-        with self._dialect.trying(host, port):
-            await wire.connect(self._dialect.socket or (host, port))
-            await log_in(wire, self._dialect, host)
-        del self._failures[number]
-        return ()

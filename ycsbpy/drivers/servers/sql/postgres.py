@@ -6,8 +6,10 @@ import asyncio
 import re
 import secrets
 import string
+import struct
 from contextlib import nullcontext
 from dataclasses import replace
+from functools import partial
 from typing import TYPE_CHECKING, Any, ClassVar, Self, TypeVar
 
 import asyncpg
@@ -29,13 +31,14 @@ from ycsbpy.drivers.servers.sql.layout import Column, Design, KeyIndex
 from ycsbpy.drivers.servers.sql.native import SqlPath
 from ycsbpy.drivers.servers.sql.own_statements import POSTGRES
 from ycsbpy.drivers.servers.sql.own_tables import PostgresTables
+from ycsbpy.drivers.servers.sql.postgres_cancel import PostgresLeftover
 from ycsbpy.drivers.servers.sql.postgres_counters import PUBLISH, read_postgres
 from ycsbpy.drivers.servers.sql.postgres_design import read_design
 from ycsbpy.drivers.servers.sql.postgres_hosts import Hosts
 from ycsbpy.drivers.servers.sql.postgres_login import TO_PRIMARY, Handshake
 from ycsbpy.drivers.servers.sql.postgres_properties import PROPERTIES
 from ycsbpy.drivers.servers.sql.postgres_settings import PostgresSettings
-from ycsbpy.drivers.servers.sql.postgres_stream import connect_library
+from ycsbpy.drivers.servers.sql.postgres_stream import connect_library, detach_socket
 from ycsbpy.drivers.servers.sql.settings import KEY
 from ycsbpy.errors import ClusterError
 from ycsbpy.ops import Outcome, Result
@@ -86,8 +89,10 @@ class _Connection(SqlConnection):
     """A connection of asyncpg, with its prepared statements. A pooler lends one session of the server to many clients.
     So a statement has either no name, and is sent with each call, or a name that no other statement anywhere has."""
 
-    def __init__(self, library: Any, *, names_statements: bool) -> None:
-        self._library = library
+    def __init__(self, library: Any, attempt: Attempt, *, names_statements: bool) -> None:
+        self._library, self._attempt = library, attempt
+        self._protocol = library._protocol  # noqa: SLF001  no public way to the key for cancelling
+        self._cancel_key = struct.pack(">ii", library.get_server_pid(), self._protocol.backend_secret)
         self._names_statements = names_statements
         self._statements: dict[str, Any] = {}
 
@@ -123,6 +128,14 @@ class _Connection(SqlConnection):
     def announced_process(self) -> int:
         """The number of the server's process, according to the login. A pooler invents one."""
         return self._library.get_server_pid()  # type: ignore[no-any-return]
+
+    def leftover(self, settings: PostgresSettings) -> PostgresLeftover | None:
+        """The statement of a call that was given up; ``None`` if its answer has come at the last moment."""
+        if not self.is_open():
+            return PostgresLeftover(settings, self._attempt, self._cancel_key, None)
+        if not self._protocol._is_cancelling():  # noqa: SLF001  no public way
+            return None
+        return PostgresLeftover(settings, self._attempt, self._cancel_key, detach_socket(self._library))
 
     async def leave(self) -> None:
         await self._library.close()
@@ -176,9 +189,14 @@ class Postgres(Dialect):
         library = await connect_library(self.settings, attempt)
         for name in ("text", "varchar", "bpchar", "bytea"):  # this does not wait for the server
             await library.set_type_codec(name, schema="pg_catalog", encoder=str.encode, decoder=bytes, format="binary")
-        connection = _Connection(library, names_statements=self.names_statements)
+        connection = _Connection(library, attempt, names_statements=self.names_statements)
         connection.place = f"pg at {attempt.server}"
         return connection
+
+    def cancel_call(self, connection: SqlConnection) -> None:
+        assert isinstance(connection, _Connection)
+        if (leftover := connection.leftover(self.settings)) is not None:
+            self.cancellations.add(leftover)
 
     def refusal(self, error: Exception) -> Result | None:
         sqlstate = getattr(error, "sqlstate", None)
@@ -325,6 +343,8 @@ class PostgresPath(SqlPath):
             request = await handshake.begin()
             await handshake.authenticate(request, wire.native.peer_certificate)
             await handshake.finish()
+            leftover = partial(PostgresLeftover, settings, attempt, handshake.cancel_key)
+            wire.cancel_call = lambda kept: self._dialect.cancellations.add(leftover(kept))
 
         with reading_the_leader() if self._is_check else nullcontext():
             await self._dialect.log_in(log_in_by)

@@ -83,10 +83,11 @@ class Handshake:
 
     def __init__(self, channel: _Channel, settings: PostgresSettings, attempt: Attempt) -> None:
         self._channel, self._settings, self._attempt = channel, settings, attempt
+        self.cancel_key = b""
+        """With this, the session's statements can be cancelled. ``finish`` sets it."""
 
-    async def begin(self) -> Request:
-        """Connect, and return the server's first request if the settings allow it. Raises ``NoTlsError`` and
-        ``NotAdmittedError`` if the server might take the other choice about TLS."""
+    async def connect(self) -> None:
+        """Connect, with TLS if the attempt has it. Raises ``NoTlsError``."""
         server, tls = self._attempt.server, self._attempt.tls
         await self._channel.connect(server.target)
         if tls is not None and self._settings.starts_with_tls:
@@ -97,6 +98,11 @@ class Handshake:
         elif tls is not None:
             await self._ask_for_tls()
             await self._channel.start_tls(tls, server.host)
+
+    async def begin(self) -> Request:
+        """Connect, and return the server's first request if the settings allow it. Raises ``NoTlsError`` and
+        ``NotAdmittedError`` if the server might take the other choice about TLS."""
+        await self.connect()
         parameters = "".join(f"{name}\0{text}\0" for name, text in self._settings.startup.items())
         await self._send(b"", struct.pack(">I", _VERSION_3) + parameters.encode() + b"\0")
         request = await self._request(refusal=NotAdmittedError)
@@ -166,6 +172,8 @@ class Handshake:
             if message.kind == b"S":
                 name, value, _ = message.body.split(b"\0")
                 reported[name] = value == b"on"
+            elif message.kind == b"K":
+                self.cancel_key = message.body
         if (role := self._attempt.role) == "any":
             return
         if reported.keys() >= {b"in_hot_standby", b"default_transaction_read_only"}:

@@ -13,23 +13,25 @@ from typing import TYPE_CHECKING, Any
 import asyncpg
 
 from ycsbpy.drivers.native_path import NeedsPythonError
+from ycsbpy.drivers.servers.cancellations import duplicate_socket
 from ycsbpy.drivers.servers.sql.postgres_login import Handshake, WrongRoleError
 
 if TYPE_CHECKING:
+    import socket
     from collections.abc import Callable
 
     from ycsbpy.drivers.servers.sql.postgres_login import Attempt
     from ycsbpy.drivers.servers.sql.postgres_settings import PostgresSettings
     from ycsbpy.drivers.servers.tls import TlsContext
 
-__all__ = ["connect_library"]
+__all__ = ["Stream", "connect_library", "detach_socket"]
 
 _LONGEST_MESSAGE = 1 << 20
 
 
 async def connect_library(settings: PostgresSettings, attempt: Attempt) -> Any:
     """A connection of asyncpg. Raises the errors of ``Handshake`` and those of asyncpg."""
-    stream = _Stream()
+    stream = Stream()
     try:
         handshake = Handshake(stream, settings, attempt)
         request = await handshake.begin()
@@ -59,7 +61,13 @@ async def connect_library(settings: PostgresSettings, attempt: Attempt) -> Any:
         raise
 
 
-class _Stream(asyncio.Protocol):
+def detach_socket(library: Any) -> socket.socket | None:
+    """Take the socket from an open connection of asyncpg, which must be terminated next. The server notices neither."""
+    transport: _TransportAfterStartup = library._transport  # noqa: SLF001  it is ours
+    return transport.detach()
+
+
+class Stream(asyncio.Protocol):
     """The bytes of a connection of the Python path during its login. The native engine has ``Wire`` for this."""
 
     def __init__(self) -> None:
@@ -135,6 +143,12 @@ class _TransportAfterStartup:
     def _drop(self, _startup: bytes) -> None:
         self.write = self._transport.write
 
+    def detach(self) -> socket.socket | None:
+        """Send nothing more, and return a duplicate of the socket."""
+        self.write = lambda _goodbye: None
+        own = self._transport.get_extra_info("socket")
+        return None if own is None else duplicate_socket(own.fileno())
+
     def get_extra_info(self, _name: str) -> None:
         """The socket is set up already, and may be closed."""
 
@@ -145,15 +159,15 @@ class _TransportAfterStartup:
 class _LoopWithConnection:
     """The running loop, except that its only connection is the stream."""
 
-    def __init__(self, stream: _Stream, repeated: bytes) -> None:
+    def __init__(self, stream: Stream, repeated: bytes) -> None:
         self._loop = asyncio.get_running_loop()
-        self._stream: _Stream | None = stream
+        self._stream: Stream | None = stream
         self._repeated = repeated
 
     async def create_connection(self, new_protocol: Callable[[], asyncio.Protocol], *_address: object) -> Any:
         stream, self._stream = self._stream, None
         if stream is None:
-            raise ConnectionError("a statement is cancelled by closing its connection")
+            raise ConnectionError("ycsbpy cancels statements itself")
         protocol = new_protocol()
         return stream.hand_over(protocol, self._repeated), protocol
 

@@ -1,0 +1,151 @@
+"""Cancels in the server what ycsbpy has given up.
+
+A server does not notice that the connection of a running statement is closed. The statement would go on, hold its locks
+and its connection, and spoil this run and the next. So each call without an answer becomes a ``Leftover``. There are
+three ways to send a call, and each reports them: ``Calls``, the channels of scenarios, and ``EngineConnections``. A
+database only says how one of its leftovers is cancelled.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import socket
+from abc import ABC, abstractmethod
+from collections import defaultdict
+from contextlib import closing
+from typing import ClassVar
+
+from ycsbpy.measure.problems import Problem
+from ycsbpy.wording import counted
+
+__all__ = ["Cancellations", "CannotCancelError", "Leftover", "duplicate_socket"]
+
+_AT_ONCE = 8
+"""Attempts for each server."""
+_MOST_ATTEMPTS = 20
+"""Of those that reach a server. Behind a balancer, some reach the wrong one."""
+_ATTEMPT_S = 5.0
+_FIRST_PAUSE_S, _LONGEST_PAUSE_S = 0.05, 0.5
+_PATIENCE_S = 3.0
+"""How long ``finish`` waits for the next leftover to end."""
+
+
+class CannotCancelError(Exception):
+    """No further attempt would help. The message is the reason."""
+
+
+class Leftover(ABC):
+    """A statement or a transaction that the server may still work on."""
+
+    advice: ClassVar[str]
+    """How the user finds and ends it."""
+    place: str
+    """Its server, such as ``mysql at 127.0.0.1:3306``."""
+    why_running = "the server has not confirmed its end"
+
+    @abstractmethod
+    async def cancel(self) -> bool:
+        """Try once, and return whether it is known to have ended. This must never hit the work of others, also if the
+        address leads to another server by now. Raises ``CannotCancelError``, ``ConnectionRefusedError`` if the server
+        is gone, and any other exception if the server was not reached."""
+
+    async def wait_for_end(self, seconds: float) -> bool:
+        """Wait between two attempts, and return whether it has ended."""
+        await asyncio.sleep(seconds)
+        return False
+
+    def close(self) -> None:  # noqa: B027  optional
+        """Free what was kept for the attempts."""
+
+
+class Cancellations:
+    """Cancels the leftovers of one driver in the background. While a server does not answer, it keeps trying."""
+
+    def __init__(self) -> None:
+        self._pending: dict[Leftover, asyncio.Task[None]] = {}
+        self._failed = 0
+        self._last_failed: Leftover | None = None
+        self._turns: defaultdict[str, asyncio.Semaphore] = defaultdict(lambda: asyncio.Semaphore(_AT_ONCE))
+
+    def add(self, leftover: Leftover) -> None:
+        if leftover not in self._pending:
+            self._pending[leftover] = asyncio.get_running_loop().create_task(self._pursue(leftover))
+
+    async def finish(self) -> Problem | None:
+        """Wait as long as leftovers keep ending, and give up the rest. Return the warning about all that were not
+        cancelled since the last call."""
+        try:
+            while self._pending:
+                ended, _ = await asyncio.wait(
+                    self._pending.values(), timeout=_PATIENCE_S, return_when=asyncio.FIRST_COMPLETED
+                )
+                if not ended:
+                    break
+        finally:
+            await self._give_up()
+        count, example, self._failed, self._last_failed = self._failed, self._last_failed, 0, None
+        if example is None:
+            return None
+        what = f"{counted(count, 'call')} that ycsbpy has given up may still run, or hold locks, on {example.place}"
+        return Problem("Not cancelled", f"{what}: {example.why_running}; {example.advice}")
+
+    async def _give_up(self) -> None:
+        pending, self._pending = self._pending, {}
+        for leftover, task in pending.items():
+            task.cancel()
+            self._note_failure(leftover)
+        try:
+            await asyncio.gather(*pending.values(), return_exceptions=True)
+        finally:
+            for leftover in pending:  # a task that has not begun closes nothing
+                leftover.close()
+
+    def _note_failure(self, leftover: Leftover) -> None:
+        self._failed += 1
+        self._last_failed = leftover
+
+    async def _pursue(self, leftover: Leftover) -> None:
+        with closing(leftover):
+            try:
+                has_ended = await self._cancel_repeatedly(leftover)
+            except ConnectionRefusedError:
+                has_ended = True
+            except CannotCancelError as error:
+                has_ended, leftover.why_running = False, str(error)
+        if self._pending.pop(leftover, None) and not has_ended:
+            self._note_failure(leftover)
+
+    async def _cancel_repeatedly(self, leftover: Leftover) -> bool:
+        pause = _FIRST_PAUSE_S
+        for _ in range(_MOST_ATTEMPTS):
+            if await self._cancel_when_reached(leftover) or await leftover.wait_for_end(pause):
+                return True
+            pause = min(2 * pause, _LONGEST_PAUSE_S)
+        return False
+
+    async def _cancel_when_reached(self, leftover: Leftover) -> bool:
+        """An attempt that fails keeps its turn during the pause, so a server that is full or frozen gets few."""
+        leftover.why_running = "it does not answer"
+        while leftover in self._pending:  # a library can swallow the cancellation of this task
+            async with self._turns[leftover.place]:
+                try:
+                    async with asyncio.timeout(_ATTEMPT_S):
+                        has_ended = await leftover.cancel()
+                except (CannotCancelError, ConnectionRefusedError):
+                    raise
+                except Exception as error:  # noqa: BLE001  each library has its own
+                    leftover.why_running = " ".join(str(error).split()) or "it does not answer"
+                    await asyncio.sleep(_LONGEST_PAUSE_S)
+                else:
+                    leftover.why_running = Leftover.why_running
+                    return has_ended
+        raise asyncio.CancelledError
+
+
+def duplicate_socket(fd: int) -> socket.socket | None:
+    """A socket that keeps a connection open after its owner has closed it; ``None`` if there are too many files."""
+    try:
+        return socket.socket(fileno=os.dup(fd))
+    except OSError:
+        return None

@@ -1,0 +1,75 @@
+"""Cancels a command on MongoDB, and aborts its transaction, with ``killSessions``. The id of a session is a random
+UUID, so it is nobody else's on any server."""
+
+from __future__ import annotations
+
+import asyncio
+import errno
+from contextlib import suppress
+from typing import TYPE_CHECKING, Any
+
+from pymongo.errors import ConnectionFailure, OperationFailure
+
+from ycsbpy.drivers.servers.cancellations import CannotCancelError, Leftover
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from pymongo import AsyncMongoClient
+
+__all__ = ["MongoLeftover"]
+
+_REFUSALS = (13, 59, 115)
+"""Unauthorized, CommandNotFound and CommandNotSupported."""
+_SEARCH_S = 1.0
+
+
+class MongoLeftover(Leftover):
+    """``session`` is the ``lsid`` of the commands; ``None`` if the server has no sessions."""
+
+    advice = "find them with db.currentOp(), and end them with killOp or killSessions"
+
+    def __init__(self, place: str, client: AsyncMongoClient[Any], session: Mapping[str, Any] | None) -> None:
+        self.place, self._client, self._session = place, client, session
+
+    def __eq__(self, other: object) -> bool:
+        """A transaction is given up with its command, and again when it ends."""
+        return isinstance(other, MongoLeftover) and self._session == other._session
+
+    def __hash__(self) -> int:
+        return hash(self._session and self._session["id"])
+
+    async def cancel(self) -> bool:
+        if self._session is None:
+            raise CannotCancelError("it has no sessions")
+        await self._find_server()
+        try:
+            await self._client.admin.command({"killSessions": [self._session]})
+        except OperationFailure as error:
+            if error.code in _REFUSALS:
+                raise CannotCancelError("it refuses killSessions") from error
+            raise
+        return False
+
+    async def wait_for_end(self, seconds: float) -> bool:
+        assert self._session is not None
+        await asyncio.sleep(seconds)  # a server that was frozen may begin our command only after the kill
+        pipeline = [{"$currentOp": {"allUsers": False}}, {"$match": {"lsid.id": self._session["id"]}}, {"$limit": 1}]
+        try:
+            async with asyncio.timeout(_SEARCH_S):
+                answer = await self._client.admin.command({"aggregate": 1, "pipeline": pipeline, "cursor": {}})
+        except OperationFailure:  # a router shows this only to some users, but it has accepted the kill
+            return True
+        except (ConnectionFailure, TimeoutError):
+            return False
+        return not answer["cursor"]["firstBatch"]
+
+    async def _find_server(self) -> None:
+        """Raise ``ConnectionRefusedError`` if all servers are gone. PyMongo would wait for one."""
+        with suppress(TimeoutError, ConnectionFailure):
+            async with asyncio.timeout(_SEARCH_S):
+                await self._client.admin.command("ping")
+            return
+        errors = [str(server.error) for server in self._client.topology_description.server_descriptions().values()]
+        if all(f"[Errno {errno.ECONNREFUSED}]" in error for error in errors):
+            raise ConnectionRefusedError
