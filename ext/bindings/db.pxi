@@ -33,6 +33,30 @@ cdef struct Sums:
     uint64_t lost_swaps
     int64_t own_ns
     int64_t paused_ns
+    int64_t own_in_transactions_ns
+
+
+@cython.final
+cdef class _KeyCalls:
+    """The calls on keys of one kind."""
+
+    cdef readonly uint64_t count
+    cdef readonly uint64_t failed
+    cdef readonly int64_t sum_ns
+    cdef readonly int64_t max_ns
+    cdef readonly set places
+    cdef bint needs_places
+
+    def __cinit__(self):
+        self.places = set()
+        self.needs_places = True
+
+    cdef void note(self, int64_t began_ns, bint has_failed) noexcept:
+        cdef int64_t ns = monotonic_ns() - began_ns
+        self.count += 1
+        self.failed += has_failed
+        self.sum_ns += ns
+        self.max_ns = max(self.max_ns, ns)
 
 
 @cython.final
@@ -40,10 +64,18 @@ cdef class Tally:
     cdef readonly Sums sums
     cdef readonly dict events
     cdef public object statements
+    cdef readonly dict key_calls
 
     def __cinit__(self):
         self.events = {}
         self.statements = {}
+        self.key_calls = {}
+
+    cdef _KeyCalls calls_named(self, str name):
+        counts = self.key_calls.get(name)
+        if counts is None:
+            counts = self.key_calls[name] = _KeyCalls()
+        return <_KeyCalls> counts
 
 
 cdef inline int64_t monotonic_ns() noexcept:
@@ -79,35 +111,37 @@ cdef class DbCalls:
     cdef size_t _written  # bytes of a transaction; they count when it is committed
     cdef Py_ssize_t _in_flight
     cdef int64_t _own_since_ns
+    cdef bint _has_called
 
     def __cinit__(self, table, calls):
         self._table = table
         self._calls = calls
 
     def get(self, key, *, lock=True):
-        return self.begun(self._calls.get(key, to_write=lock), VALUE, key, 0)
+        return self.on_keys("db.get", self._calls.get(key, to_write=lock), VALUE, key, 0)
 
     def get_many(self, keys, *, lock=True):
         keys = tuple(keys)
-        return self.begun(self._calls.get_many(keys, to_write=lock), VALUES, keys, 0)
+        return self.on_keys("db.get_many", self._calls.get_many(keys, to_write=lock), VALUES, keys, 0)
 
     def put(self, key, value, *, ttl=None):
-        return self.begun(self._calls.put(key, value, ttl=ttl), WRITE, size_of(key) + size_of(value), 1)
+        return self.on_keys("db.put", self._calls.put(key, value, ttl=ttl), WRITE, size_of(key) + size_of(value), 1)
 
     def put_many(self, pairs, *, ttl=None):
         cdef dict plain = pairs if type(pairs) is dict else dict(pairs)
-        return self.begun(self._calls.put_many(plain, ttl=ttl), WRITE, size_of_pairs(plain), 1)
+        return self.on_keys("db.put_many", self._calls.put_many(plain, ttl=ttl), WRITE, size_of_pairs(plain), 1)
 
     def delete(self, key):
-        return self.begun(self._calls.delete(key), WRITE, size_of(key), 1)
+        return self.on_keys("db.delete", self._calls.delete(key), WRITE, size_of(key), 1)
 
     def delete_many(self, keys):
         cdef dict different = dict.fromkeys(keys)
-        return self.begun(self._calls.delete_many(list(different)), WRITE, size_of_pairs(different), 1)
+        call = self._calls.delete_many(list(different))
+        return self.on_keys("db.delete_many", call, WRITE, size_of_pairs(different), 1)
 
     def compare_and_swap(self, key, expected, value, *, ttl=None):
         call = (self._outer or self)._calls.compare_and_swap(key, expected, value, ttl=ttl)
-        return self.begun(call, SWAP, size_of(key) + size_of(value), 1)
+        return self.on_keys("db.compare_and_swap", call, SWAP, size_of(key) + size_of(value), 1)
 
     def sql(self, text, /, *values):
         sql = getattr(self._calls, "sql", None)
@@ -119,13 +153,20 @@ cdef class DbCalls:
         return self.begun(call, REPLY, None, 0)
 
     def _scanned(self, call):
-        return self.begun(call, PAIRS, None, 0)
+        return self.on_keys("db.scan", call, PAIRS, None, 0)
 
     def _combined(self, calls, writes):
         return self.begun(calls, OTHER_CALLS, None, writes)
 
     def _committed(self, work, tuple arguments not None, dict mode not None):
         return transaction_of(self, work, arguments, mode)
+
+    cdef _Call on_keys(self, str name, awaitable, Asked asked, subject, int writes):
+        cdef _Call call = self.begun(awaitable, asked, subject, writes)
+        call.counts = self.tally().calls_named(name)
+        if call.counts.needs_places:
+            call.counts.needs_places = self._note_place(call.counts.places, call.counts.count)
+        return call
 
     cdef _Call begun(self, awaitable, Asked asked, subject, int writes):
         cdef _Call call = _Call.__new__(_Call)
@@ -183,8 +224,13 @@ cdef class DbCalls:
     cdef void begin_waiting(self) noexcept:
         """The operation's own time is that in which it waits for no call."""
         cdef DbCalls whole = self if self._outer is None else self._outer
+        cdef int64_t own_ns
         if whole._in_flight == 0 and whole._own_since_ns != 0:
-            whole._tally.sums.own_ns += monotonic_ns() - whole._own_since_ns
+            own_ns = monotonic_ns() - whole._own_since_ns
+            whole._tally.sums.own_ns += own_ns
+            if self._outer is not None and self._has_called:
+                whole._tally.sums.own_in_transactions_ns += own_ns
+        self._has_called = True
         whole._in_flight += 1
 
     cdef void end_waiting(self) noexcept:
@@ -208,6 +254,8 @@ cdef class _Call(_Relay):
     cdef object subject
     cdef Asked asked
     cdef int writes
+    cdef _KeyCalls counts  # None for statements and commands, which their sessions count
+    cdef int64_t began_ns
 
     cdef object begin(self):
         cdef Tally tally = self.db.tally()
@@ -215,6 +263,8 @@ cdef class _Call(_Relay):
         if self.asked != OTHER_CALLS:
             tally.sums.calls += 1
             self.db.begin_waiting()
+        if self.counts is not None:
+            self.began_ns = monotonic_ns()
         awaitable, self.awaitable = self.awaitable, None
         return awaitable
 
@@ -222,15 +272,17 @@ cdef class _Call(_Relay):
         self.db.count_answer(self.asked, self.subject, answer)
         if self.asked == SWAP:
             answer = answer[0]
-        self.end()
+        self.end(False)
         return answer
 
     cdef object failed(self, error):
-        self.end()
+        self.end(True)
         self.db._note_failure(error, self.writes)
         raise error
 
-    cdef void end(self) noexcept:
+    cdef void end(self, bint has_failed) noexcept:
+        if self.counts is not None:
+            self.counts.note(self.began_ns, has_failed)
         self.db._open -= 1
         if self.asked != OTHER_CALLS:
             self.db.end_waiting()
@@ -251,6 +303,7 @@ cdef class _Transaction(_Relay):
     cdef Py_ssize_t conflicts
     cdef int64_t began_ns
     cdef int64_t failed_ns
+    cdef int64_t commit_began_ns
 
     cdef object begin(self):
         cdef Tally tally = self.outer.tally()
@@ -279,10 +332,12 @@ cdef class _Transaction(_Relay):
                 raise self.outer._forgotten
             self.answer = answer
             self.doing = COMMITTING
-            self.outer.begin_waiting()
+            self.db.begin_waiting()
+            self.commit_began_ns = monotonic_ns()
             return self.wait_for(self.db._calls.commit())
         self.outer.end_waiting()
         if self.doing == COMMITTING:
+            self.outer._tally.calls_named("commit").note(self.commit_began_ns, False)
             sums.bytes_written += self.db._written
             self.keep_events()
             return self.answer
@@ -300,7 +355,9 @@ cdef class _Transaction(_Relay):
             self.keep_events()
             raise error
         if self.doing == WORKING:
-            self.outer.begin_waiting()
+            self.db.begin_waiting()
+        else:
+            self.outer._tally.calls_named("commit").note(self.commit_began_ns, True)
         self.doing = PAUSING
         self.failed_ns = monotonic_ns()
         seconds = (self.failed_ns - self.began_ns) / 1e9

@@ -83,7 +83,7 @@ def test_each_count_of_a_scenario_is_a_counter() -> None:
     metrics = Metrics()
     metrics.progress(replace(progress(1), calls={"buy": CallCounts(lost_swaps=3, own_ns=MS, events={'a "b"': 2})}))
     shown = {key: value for key, value in samples(metrics).items() if key[0].startswith("ycsbpy_scenario_")}
-    assert len(shown) == len(fields(CallCounts)) - 1  # the texts of statements would be too many labels
+    assert len(shown) == len(fields(CallCounts)) - 3  # statements, kinds of calls and own time in transactions
     assert shown["ycsbpy_scenario_lost_swaps_total", "buy"] == 3
     assert shown["ycsbpy_scenario_own_seconds_total", "buy"] == 0.001
     assert shown["ycsbpy_scenario_events_total", 'a "b" buy'] == 2

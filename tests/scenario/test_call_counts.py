@@ -40,7 +40,7 @@ def run_one(function, *, transaction=False, count=1, **more):
 
 
 def without_times(summary):
-    return replace(summary.calls["it"], own_ns=0, paused_ns=0)
+    return replace(summary.calls["it"], own_ns=0, paused_ns=0, own_in_transactions_ns=0, key_calls={})
 
 
 def test_each_kind_of_call_is_counted():
@@ -132,6 +132,31 @@ def test_a_wrong_event_fails_the_operation(event, amount, text):
     assert text in run_one(note).errors[0].example
 
 
+def test_calls_on_keys_are_timed_by_kind_with_their_lines():
+    async def calls(db, draw):
+        await db.get(b"a")
+        await asyncio.gather(db.get(b"b"), db.scan(limit=3))
+
+    first = calls.__code__.co_firstlineno
+    kinds = run_one(calls, transaction=True, count=3).calls["it"].key_calls
+    lines = {name: [place.removeprefix("test_call_counts.py:") for place in one.places] for name, one in kinds.items()}
+    assert lines == {"db.get": [f"{first + 1}", f"{first + 2}"], "db.scan": [f"{first + 2}"], "commit": []}
+    assert {name: one.count for name, one in kinds.items()} == {"db.get": 6, "db.scan": 3, "commit": 3}
+    assert all(0 < one.max_ns <= one.sum_ns for one in kinds.values())
+
+
+@pytest.mark.parametrize("sleeps_first", [False, True])
+def test_a_transaction_is_open_from_its_first_call(sleeps_first):
+    async def calls(db, draw):
+        await asyncio.sleep(0.005 if sleeps_first else 0)
+        await db.put(b"a", b"1")
+        await asyncio.sleep(0 if sleeps_first else 0.005)
+
+    counts = run_one(calls, transaction=True).calls["it"]
+    slept_ns = counts.own_ns - counts.own_in_transactions_ns if sleeps_first else counts.own_in_transactions_ns
+    assert slept_ns >= 4 * MS
+
+
 @pytest.mark.parametrize("transaction", [False, True])
 def test_events_cannot_fill_the_memory(transaction):
     async def note(db, draw):
@@ -143,7 +168,7 @@ def test_events_cannot_fill_the_memory(transaction):
 
 
 def test_counts_are_added_field_by_field():
-    names = [one.name for one in fields(CallCounts) if one.name not in ("events", "statements")]
+    names = [one.name for one in fields(CallCounts) if one.name not in ("events", "statements", "key_calls")]
 
     def counts(factor, events):
         return CallCounts(**{name: factor * place for place, name in enumerate(names, 1)}, events=events)

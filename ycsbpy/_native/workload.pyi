@@ -408,6 +408,8 @@ class Tally:
     events: Final[dict[str, int]]
     statements: Mapping[str, Any]
     """A ``channels.Statement`` for each text."""
+    key_calls: Final[dict[str, Any]]
+    """For each kind of call on keys: its ``count``, ``failed``, ``sum_ns``, ``max_ns`` and ``places``."""
 
 @final
 class Client:

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Self
 from ycsbpy._native.channels import Statement
 from ycsbpy.config.masking import safe_data
 from ycsbpy.drivers.access import Access, AccessError
+from ycsbpy.drivers.places import PLACED_CALLS, note_place
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS
 from ycsbpy.ops import Outcome
 
@@ -56,13 +57,21 @@ class StatementError(AccessError):
 class StatementTally(dict[str, Statement]):
     """The counts of the statements of one kind of operation, by their texts. All beyond the first 200 share one."""
 
+    def __init__(self) -> None:
+        super().__init__()
+        self.places: dict[str, set[str]] = {}
+        """The lines of the scenario that have sent each text."""
+
     def counts_of(self, text: str) -> Statement:
         name = safe_data(" ".join(text.split()))
         if len(name) > _LONGEST_TEXT:
             name = f"{name[:_LONGEST_TEXT]}…"
         if name not in self and len(self) >= _MOST_STATEMENTS:
             name = OTHER_STATEMENTS
-        return self.setdefault(name, Statement())
+        counts = self.setdefault(name, Statement())
+        if counts.count < PLACED_CALLS:
+            note_place(self.places.setdefault(name, set()))
+        return counts
 
 
 class Session(Access):

@@ -78,7 +78,7 @@ class Member:
     def calls(self) -> dict[str, CallCounts]:
         """What the calls of a scenario had done at the last message."""
         calls = self.progress.get("calls", {})  # the statements are shown only in the result
-        return {name: CallCounts(**{**counts, "statements": {}}) for name, counts in calls.items()}
+        return {name: CallCounts(**{**counts, "statements": {}, "key_calls": {}}) for name, counts in calls.items()}
 
     def summary_of_lost(self, *, started_wall_ns: int, clients: int, target: float | None, due: int = 0) -> Summary:
         """The result of a worker that was lost while it measured. Its operations in flight are of unknown outcome.

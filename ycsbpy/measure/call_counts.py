@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping  # noqa: TC003  reports are read by their annotations
+from collections.abc import Mapping
 from dataclasses import dataclass, field, fields
+from typing import Any
 
 from ycsbpy.measure.windows import added
 
@@ -15,16 +16,19 @@ OTHER_STATEMENTS = "(all others)"
 
 @dataclass(frozen=True, slots=True)
 class StatementCounts:
-    """How often a statement or command was sent, how often it ``failed``, and the times until its answers."""
+    """How often a statement or command was sent, how often it ``failed``, and the times until its answers.
+    ``places`` are the lines of the scenario that sent it first, such as ``shop.py:12``."""
 
     count: int = 0
     failed: int = 0
     sum_ns: int = 0
     max_ns: int = 0
+    places: tuple[str, ...] = ()
 
     def __add__(self, other: StatementCounts) -> StatementCounts:
         count, failed, sum_ns = self.count + other.count, self.failed + other.failed, self.sum_ns + other.sum_ns
-        return StatementCounts(count, failed, sum_ns, max(self.max_ns, other.max_ns))
+        places = tuple(sorted({*self.places, *other.places}))
+        return StatementCounts(count, failed, sum_ns, max(self.max_ns, other.max_ns), places)
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,6 +43,8 @@ class CallCounts:
     ``own_ns`` is the time in which an operation waited for no call: the scenario's own code, or its sleep.
     ``paused_ns`` is the time between a conflict and the next attempt. ``events`` are those of ``db.count``.
     ``statements`` are those of ``db.sql`` and ``db.command``, by their texts; each row that they return is a key.
+    ``key_calls`` are the calls on keys, by names such as ``db.get``. ``own_in_transactions_ns`` is the part of the own
+    time that lies between the calls of a transaction.
     """
 
     calls: int = 0
@@ -54,6 +60,8 @@ class CallCounts:
     paused_ns: int = 0
     events: Mapping[str, int] = field(default_factory=dict)
     statements: Mapping[str, StatementCounts] = field(default_factory=dict)
+    key_calls: Mapping[str, StatementCounts] = field(default_factory=dict)
+    own_in_transactions_ns: int = 0
 
     @property
     def finds_nothing(self) -> bool:
@@ -61,7 +69,8 @@ class CallCounts:
         return self.keys_absent > 0 and self.keys_found == 0
 
     def __add__(self, other: CallCounts) -> CallCounts:
-        names = [one.name for one in fields(self) if one.name not in ("events", "statements")]
-        sums = {name: getattr(self, name) + getattr(other, name) for name in names}
-        events, statements = added((self.events, other.events)), added((self.statements, other.statements))
-        return CallCounts(**sums, events=events, statements=statements)
+        sums: dict[str, Any] = {}
+        for one in fields(self):
+            ours, theirs = getattr(self, one.name), getattr(other, one.name)
+            sums[one.name] = added((ours, theirs)) if isinstance(ours, Mapping) else ours + theirs
+        return CallCounts(**sums)

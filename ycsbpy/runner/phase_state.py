@@ -20,6 +20,8 @@ from ycsbpy.runner.retries import InsertRetries
 from ycsbpy.scenario.workload import ScenarioWorkload
 
 if TYPE_CHECKING:
+    from collections.abc import Iterable
+
     from ycsbpy._native.recording import Recorder
     from ycsbpy._native.workload import Tally
     from ycsbpy.clock import Clock
@@ -107,11 +109,7 @@ class PhaseState:
 
     def call_counts(self) -> dict[str, CallCounts]:
         """The tallies so far, of the operations that have occurred."""
-        return {
-            name: CallCounts(**_sums_of(tally), events=dict(tally.events), statements=_statements_of(tally))
-            for name, tally in self.tallies.items()
-            if any(tally.sums.values())
-        }
+        return {name: _counts_of(tally) for name, tally in self.tallies.items() if any(tally.sums.values())}
 
     def give_up(self, operation: Operation, due_ns: int) -> None:
         """Record an operation that is too late to start, with the time that it has waited."""
@@ -122,6 +120,15 @@ class PhaseState:
             self.inner_recorder.record_dropped(OpKind.UPDATE, due_ns, now_ns)
 
 
+def _counts_of(tally: Tally) -> CallCounts:
+    places = getattr(tally.statements, "places", {})
+    statements = {text: _frozen(each, places.get(text, ())) for text, each in tally.statements.items() if each.count}
+    key_calls = {name: _frozen(each, each.places) for name, each in tally.key_calls.items() if each.count}
+    if key_calls.keys() == {"commit"}:  # of a transaction of statements, which have it too
+        key_calls = {}
+    return CallCounts(**_sums_of(tally), events=dict(tally.events), statements=statements, key_calls=key_calls)
+
+
 def _sums_of(tally: Tally) -> dict[str, Any]:
     """What ``Db`` has counted, and what the sessions have counted for commands."""
     sums = dict(tally.sums)
@@ -130,9 +137,8 @@ def _sums_of(tally: Tally) -> dict[str, Any]:
     return sums
 
 
-def _statements_of(tally: Tally) -> dict[str, StatementCounts]:
-    sent = ((text, counts) for text, counts in tally.statements.items() if counts.count)
-    return {text: StatementCounts(counts.count, counts.failed, counts.sum_ns, counts.max_ns) for text, counts in sent}
+def _frozen(counts: Any, places: Iterable[str]) -> StatementCounts:
+    return StatementCounts(counts.count, counts.failed, counts.sum_ns, counts.max_ns, tuple(sorted(places)))
 
 
 class AnswerChecks:

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 from ycsbpy._native.workload import DbCalls
 from ycsbpy.drivers.access import ISOLATION_LEVELS, AccessError
+from ycsbpy.drivers.places import PLACED_CALLS, note_place
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.ops import Outcome, Result
 
@@ -174,6 +175,11 @@ class Db(DbCalls):
             self._events = pending
 
     # -- called by the native part
+
+    def _note_place(self, places: set[str], count: int) -> bool:
+        """Add the line that makes a call on keys, and return whether the next call of this kind needs that too."""
+        note_place(places)
+        return count < PLACED_CALLS
 
     def _refuse_sql(self) -> NotSupportedError:
         return NotSupportedError(f"{self._table.database} has no SQL; db.sql needs PostgreSQL or MySQL")

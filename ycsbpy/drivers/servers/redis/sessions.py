@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any, Self
 
 from ycsbpy._native.channels import command_word, packed_command
 from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.drivers.places import PLACED_CALLS
 from ycsbpy.drivers.servers.calls import take_connection
 from ycsbpy.drivers.servers.redis.channels import Lane, failure_of
 from ycsbpy.drivers.servers.redis.own_commands import ATOMIC_ADVICE, CommandTable, check_multi, check_words
@@ -141,6 +142,7 @@ class RedisSessions(Sessions):
             self.known_marks[words[0]] = command
         elif (
             len(self.known) < _MOST_KNOWN
+            and command.counts.count >= PLACED_CALLS  # other lines may send it too
             and info.is_known_by_first_word
             and not (self.is_cluster and info.name in _FOR_ALL_MASTERS)
         ):
