@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping  # noqa: TC003  reports are read by their annotations
 from dataclasses import dataclass, field
 
+from ycsbpy.measure.known_fields import made_of
+
 __all__ = ["Counters", "Probe", "Setup"]
 
 
@@ -16,7 +18,8 @@ class Setup:
     ``copies`` of the ``replicas`` have it; these count the leader too, and are 0 if they are not known.
     With ``only_leader_syncs``, the other copies have received the write, but need not have synced it.
     ``write_settings`` are the server's and our settings that decide this, and ``settings`` the others. ``layout`` names
-    the table's shards, partitions, indexes or engine in one line; it is empty for a table as ycsbpy creates it.
+    the table's shards, partitions, indexes or engine in one line; it is empty for a table as ycsbpy creates it, and
+    ``None`` in a report of a release that did not look.
     """
 
     syncs: bool | None = None
@@ -25,7 +28,11 @@ class Setup:
     write_settings: Mapping[str, str] = field(default_factory=dict)
     settings: Mapping[str, str] = field(default_factory=dict)
     only_leader_syncs: bool = False
-    layout: str = ""
+    layout: str | None = ""
+
+    @classmethod
+    def from_json(cls, data: Mapping[str, object]) -> Setup:
+        return made_of(cls, {"layout": None, **data})
 
 
 @dataclass(frozen=True, slots=True)

@@ -65,7 +65,7 @@ def _only_leader_syncs(setup: Setup) -> bool:
 
 def layout_text(setup: Setup | None) -> str:
     """Say how the table is laid out: ``sharded by a hashed _id``. Empty for a table as ycsbpy creates it."""
-    return safe_text(setup.layout) if setup else ""
+    return safe_text(setup.layout or "") if setup else ""
 
 
 def settings_text(settings: Mapping[str, str]) -> str:
@@ -103,5 +103,6 @@ def different_settings(setups: Sequence[Setup | None]) -> dict[str, list[str]]:
     for setup in filter(None, setups):
         for name, value in {**setup.write_settings, **setup.settings}.items():
             values.setdefault(name, {})[value] = None
-        values.setdefault("the table's layout", {})[_quoted_layout(layout_text(setup))] = None
+        if setup.layout is not None:
+            values.setdefault("the table's layout", {})[_quoted_layout(layout_text(setup))] = None
     return {name: list(found) for name, found in values.items() if len(found) > 1}
