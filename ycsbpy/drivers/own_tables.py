@@ -49,6 +49,10 @@ class OwnTables(ABC):
         """A text that tells this table from an earlier one of the same name; ``None`` if there is no such table. It is
         empty in a database that cannot tell. Raises ``UsageError`` for a name that the database cannot have."""
 
+    async def is_same(self, noted: str, present: str) -> bool:
+        """Whether the table with the ``present`` identity is proven to be the one that had the ``noted`` identity."""
+        return present == noted
+
     async def claim(self, name: str) -> str | None:
         """Return the identity of a table that did not exist before the scenario's schema was called. A database that
         needs no schema creates the table here, or returns the identity that the table will have."""
@@ -61,6 +65,10 @@ class OwnTables(ABC):
     @abstractmethod
     async def drop(self, names: Sequence[str], say: Callable[[str], None]) -> None:
         """Delete these tables, and nothing else. ``say`` shows progress."""
+
+    @abstractmethod
+    async def drop_statement(self, names: Sequence[str]) -> str:
+        """What users can send themselves to delete these tables, if ycsbpy must not."""
 
     async def analyze(self, name: str) -> None:  # noqa: B027  optional
         """Update the database's statistics after a load."""

@@ -10,15 +10,17 @@ from typing import TYPE_CHECKING
 from ycsbpy.commands.drop import drop
 from ycsbpy.config.property_class import Section
 from ycsbpy.config.values import printable
+from ycsbpy.errors import UsageError
 from ycsbpy.experiment.plan import checksum
 from ycsbpy.jobs.bench import verdict
 from ycsbpy.jobs.described_job import LoadComplete, resumed_job
-from ycsbpy.jobs.existing_table import is_empty, stored_description
+from ycsbpy.jobs.existing_table import ask, is_empty, stored_description
 from ycsbpy.jobs.job import Job
 from ycsbpy.ops import Phase
 from ycsbpy.report.sweep_state import OwnTable
 from ycsbpy.scenario.config import ScenarioConfig
 from ycsbpy.tables.description import Description, is_explicit
+from ycsbpy.tables.scenario_tables import ScenarioTables
 from ycsbpy.workload.core import CoreWorkload
 from ycsbpy.workload.given_table import with_default_table
 from ycsbpy.workload.registry import make_workload
@@ -31,6 +33,7 @@ if TYPE_CHECKING:
     from ycsbpy.experiment.plan import Case, Plan
     from ycsbpy.jobs.job import Say
     from ycsbpy.report.document import Document
+    from ycsbpy.tables.table import Table
 
 __all__ = ["Tables"]
 
@@ -56,7 +59,11 @@ class Tables:
         self._are_alike = all(each == records[0] for each in records)
 
     def check(self, case: Case, config: Config) -> None:
-        """Raise ``UsageError`` if neither the variant nor the user's table says how many records there are."""
+        """Raise ``UsageError`` if neither the variant nor the user's table says how many records there are, or
+        if the sweep would have to replace tables that it has not loaded."""
+        has_to_create = _own_tables(config) and case.job.workload.needs_load and not self._state.tables
+        if has_to_create and not self._like_users_table(case.database, config)[1]:
+            _check_names_are_free(case.database, config)
         if not config.integer("recordcount") and case.job.workload.operation_names(Phase.LOAD):
             config, fits = self._like_users_table(case.database, config)
             if not fits:
@@ -101,6 +108,8 @@ class Tables:
                     and _own_tables(other.config) & _own_tables(config)
                 ):
                     await self.drop(other, other.config)
+            if key not in self._state.tables and _own_tables(config):
+                await asyncio.to_thread(_check_names_are_free, database, config)
             await self._load(case, config)
         return self._at(config, self._mark(key, "changed" if spoils else "ready"))
 
@@ -154,7 +163,9 @@ class Tables:
             values |= {name: given[name] for name in given if is_explicit(config, name)}
             config = stored.taken(config, values, "")
             wanted = Description.of(config)
-            fits = wanted.properties == stored.properties and stored.of_load.items() <= wanted.of_load.items()
+            unknown = [name for name in stored.unknown_parameters(config) if not is_explicit(config, name)]
+            known = {name: text for name, text in wanted.properties.items() if name not in unknown}
+            fits = known == stored.properties and stored.of_load.items() <= wanted.of_load.items()
             fits = fits and not config.was_set("presplit")
         return config, fits and self._are_alike and not is_empty(database, config)
 
@@ -192,6 +203,19 @@ class Tables:
 def _own_tables(config: Config) -> set[str]:
     """The tables that the statements of a scenario name, whatever ``table`` is."""
     return set(config.scenario.tables) if isinstance(config, ScenarioConfig) else set()
+
+
+def _check_names_are_free(database: str, config: Config) -> None:
+    """Raise ``UsageError`` if the tables of a scenario exist, since the sweep cannot give its own ones other names."""
+
+    async def name_existing(_: object, table: Table) -> str:
+        return await table.catalog.existing_text(table.name) if isinstance(table.catalog, ScenarioTables) else ""
+
+    if existing := ask(database, config, None, name_existing, ""):
+        raise UsageError(
+            f"the sweep has to load data of its own, and does not replace {existing} of your load; run ycsbpy drop "
+            "with this scenario first, or use another database"
+        )
 
 
 def _using_line(config: Config) -> str:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from contextlib import AsyncExitStack, asynccontextmanager
 from typing import TYPE_CHECKING
 
-from ycsbpy.jobs.scenario_schema import create_schema
+from ycsbpy.jobs.scenario_schema import create_schema, restore_note
 from ycsbpy.jobs.server_checks import user_of
 from ycsbpy.scenario.workload import ScenarioWorkload
 from ycsbpy.tables.analysis import analyze
@@ -44,6 +44,7 @@ async def _prepare(running: RunningJob, database: Database, ready: Ready, stack:
     if table is not None and job.drops:
         await drop_data(job, table, running.say)
     if table is not None and job.writes:
+        stack.push_async_callback(restore_note, table)
         presence = await stack.enter_async_context(using(table, user_of(job), running.report, running.stop))
         if not isinstance(ready.workload, ScenarioWorkload) or database.capabilities.needs_tikv:
             await table.catalog.create(table.name)

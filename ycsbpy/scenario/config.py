@@ -14,10 +14,10 @@ from ycsbpy.scenario.script import Script, is_script, scenario_in
 from ycsbpy.workload.registry import ConfigWithWorkload
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Iterable, Sequence
 
     from ycsbpy.config import Command
-    from ycsbpy.scenario.definition import Scenario
+    from ycsbpy.scenario.definition import Scenario, Step
     from ycsbpy.scenario.workload import ScenarioWorkload
 
 __all__ = ["ScenarioConfig", "configured"]
@@ -49,8 +49,15 @@ class ScenarioConfig(ConfigWithWorkload):
         return self.origin(name) == _SCENARIO_ORIGIN
 
     def table_properties(self) -> Sequence[str]:
-        step = self.scenario.load_step
-        return [one.name for one in step.arguments if one.name in self.scenario.parameters] if step else []
+        return self._parameters_of(filter(None, [self.scenario.load_step, *self.scenario.schema_steps.values()]))
+
+    def schema_properties(self) -> Sequence[str]:
+        of_records = self._parameters_of(filter(None, [self.scenario.load_step]))
+        return [name for name in self.table_properties() if name not in of_records]
+
+    def _parameters_of(self, steps: Iterable[Step]) -> list[str]:
+        names = dict.fromkeys(argument.name for step in steps for argument in step.arguments)
+        return [name for name in names if name in self.scenario.parameters]
 
     def for_command(self, command: Command) -> Config:
         from ycsbpy.scenario.blocks import block_size
@@ -136,8 +143,7 @@ def _check(config: Config, scenario: Scenario) -> None:
 
 
 def _warnings(config: Config, scenario: Scenario) -> list[str]:
-    steps = filter(None, (scenario.load_step, *scenario.operations.values()))
-    used = _USED_PROPERTIES | {argument.name for step in steps for argument in step.arguments}
+    used = _USED_PROPERTIES | {argument.name for step in scenario.steps for argument in step.arguments}
     unused = [
         name
         for name, entry in config.properties.items()

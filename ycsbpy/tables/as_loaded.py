@@ -34,7 +34,7 @@ async def as_loaded(driver: Driver | SyncDriver, table: Table, config: Config) -
     try:
         return await _complete_by_table(driver, table, config)
     except PropertyError:
-        if (stored := table.description) is None or not capabilities_of(driver).has_server:
+        if (stored := table.description) is None or stored.is_scenario or not capabilities_of(driver).has_server:
             raise
         first = range(min(_SAMPLE, stored.all_records, config.integer("recordcount") or _SAMPLE))
         wanted = await exist(driver, _workload_for_keys(Description.of(config), table.name), first)

@@ -19,7 +19,7 @@ from ycsbpy.version import __version__
 from ycsbpy.workload.registry import CLOSED_ECONOMY, CORE_NAMES, ConfigWithWorkload
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Iterator, Mapping
 
     from ycsbpy.config import Config
     from ycsbpy.errors import UsageError
@@ -89,6 +89,12 @@ def _parameters(config: Config) -> list[str]:
     return [name for name in sorted(names) if MASK not in config.everything()[name]]
 
 
+def _schema_parameters(config: Config) -> list[str]:
+    """Those of the parameters that only the scenario's schema has."""
+    names = config.schema_properties() if isinstance(config, ConfigWithWorkload) else ()
+    return [name for name in _parameters(config) if name in names]
+
+
 def _secret_traces(config: Config) -> dict[str, str]:
     """A trace of each value that determines the records, but must not be stored."""
     parameters = config.table_properties() if isinstance(config, ConfigWithWorkload) else ()
@@ -116,6 +122,8 @@ class Description:
     """Whether a scenario's load found keys of somebody else in the table."""
     secrets: Mapping[str, str] = field(default_factory=dict, compare=False, repr=False)
     """The traces of the secret values that the load had."""
+    of_schema: tuple[str, ...] | None = field(default=None, compare=False, repr=False)
+    """The names of those ``properties`` that only a scenario's schema has. Version 0.4.0 did not store these."""
 
     @classmethod
     def of(cls, config: Config, seed: int | None = None) -> Description:
@@ -134,6 +142,7 @@ class Description:
             of_load=of_load,
             given=given,
             secrets=secrets,
+            of_schema=tuple(_schema_parameters(config)),
         )
 
     @classmethod
@@ -153,6 +162,7 @@ class Description:
                 given=tuple(map(str, stored["given"])) if "given" in stored else None,
                 is_shared=bool(stored.get("shared")),
                 secrets={name: str(trace) for name, trace in stored.get("secrets", {}).items()},
+                of_schema=None if stored.get("schema") is None else tuple(map(str, stored["schema"])),
             )
         except (AttributeError, KeyError, TypeError, ValueError, OverflowError, RecursionError):
             return None
@@ -163,7 +173,8 @@ class Description:
         signs = {"given": self.given or (), "shared": self.is_shared, "secrets": dict(self.secrets)}
         more = dict(self.properties)
         usual = {name: more.pop(name) for name in _PROPERTIES}
-        return json.dumps({**FORMAT.marker, **usual, "more": more, **self.of_load, **facts, **signs})
+        parameters = {"more": more, "schema": self.of_schema}
+        return json.dumps({**FORMAT.marker, **usual, **parameters, **self.of_load, **facts, **signs})
 
     @property
     def is_scenario(self) -> bool:
@@ -175,15 +186,31 @@ class Description:
         """What the records look like, however many there are."""
         return {**self.properties, "recordcount": ""}
 
+    @property
+    def of_records(self) -> dict[str, str]:
+        """The properties without those of the schema. The names of the notes about progress depend on these."""
+        return {name: text for name, text in self.properties.items() if name not in (self.of_schema or ())}
+
+    def unknown_parameters(self, config: Config) -> list[str]:
+        """The parameters of the schema whose values the release that has loaded the table did not store."""
+        return _schema_parameters(config) if self.of_schema is None else []
+
+    def check_same_schema(self, config: Config) -> None:
+        """Raise ``PropertyError`` if a load that adds to these tables would describe them with another schema."""
+        wanted = description_of(config)
+        for name in self.of_schema or ():
+            if wanted.get(name, stored := self.properties.get(name, "")) != stored:
+                _raise_contradiction(config, name, f"was created with {printable(stored)}; repeat that, or drop it")
+
     def applies_to(self, config: Config) -> bool:
         """Whether the workload of a command uses the records of this load."""
         workload = Description.of(config).workload
         return workload == self.workload or (workload in _BUILT_IN and self.workload in _BUILT_IN)
 
     def changed_parameters(self, config: Config) -> str:
-        """Name the parameters that a scenario's load step has gained or lost since this load; empty if none."""
+        """Name the parameters that a scenario's load has gained or lost since this load; empty if none."""
         then, now = self.properties.keys() - {*_PROPERTIES, *_KEY_LENGTHS}, set(_parameters(config))
-        gained = (now - then) & as_in_releases(description_of(config)).keys()
+        gained = (now - then - set(self.unknown_parameters(config))) & as_in_releases(description_of(config)).keys()
         changes = [f"without the parameter {name}" for name in sorted(gained)]
         changes += [
             f"with {name}={self.properties[name]}, which the load step no longer has" for name in sorted(then - now)
@@ -254,13 +281,8 @@ def completed(config: Config, text: str, records: int = 0) -> Config:
     if description is None or not description.applies_to(config):
         return config
     values = dict(description.properties)
-    if changes := description.changed_parameters(config):
-        config = config.with_warning(f"the table {table} was loaded {changes}; load it again if that changes its data")
-    for name in description.other_secrets(config):
-        config = config.with_warning(f"the table {table} was loaded with another value of {name}, which is not stored")
-    for name in description.changed_defaults(config):
-        used = f"{name}={printable(values[name])} is used, not the default {config.everything()[name]}"
-        config = config.with_warning(f"{used}, because the table {table} was loaded with it")
+    for warning in _parameter_warnings(description, config, table):
+        config = config.with_warning(warning)
     if is_explicit(config, "recordcount"):
         wanted, stored = config.integer("recordcount"), int(values.pop("recordcount"))
         if wanted > (records := max(records, description.all_records)):
@@ -273,6 +295,21 @@ def completed(config: Config, text: str, records: int = 0) -> Config:
             if is_explicit(config, name) and (loaded := values.pop(name)) != config.everything()[name]:
                 config = config.with_warning(f"the table {table} was loaded with {name}={printable(loaded)}")
     return description.taken(config, values, advice)
+
+
+def _parameter_warnings(description: Description, config: Config, table: str) -> Iterator[str]:
+    """Where a scenario's parameters may differ from those of its load."""
+    if changes := description.changed_parameters(config):
+        yield f"the table {table} was loaded {changes}; load it again if that changes its data"
+    for name in description.unknown_parameters(config):
+        if is_explicit(config, name):
+            unknown = f"{name} shapes the schema, but the table {table} was loaded by a version that did not store it"
+            yield f"{unknown}; load it again if it had another value"
+    for name in description.other_secrets(config):
+        yield f"the table {table} was loaded with another value of {name}, which is not stored"
+    for name in description.changed_defaults(config):
+        used = f"{name}={printable(description.properties[name])} is used, not the default {config.everything()[name]}"
+        yield f"{used}, because the table {table} was loaded with it"
 
 
 def _with_misses(config: Config, records: int, advice: str) -> Config:

@@ -8,7 +8,7 @@ from hashlib import blake2b
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.config.settings import RunSettings
-from ycsbpy.tables.description import as_in_releases, description_of
+from ycsbpy.tables.description import Description, as_in_releases
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
@@ -60,7 +60,8 @@ class Part(NamedTuple):
 
     def name(self, config: Config, loaded_with: Mapping[str, str] | None = None) -> str:
         """The name of its note. It also depends on what the records look like, by default as in the configuration."""
-        description = {**as_in_releases(loaded_with or description_of(config)), "recordcount": str(self.recordcount)}
+        records = as_in_releases(loaded_with or Description.of(config).of_records)
+        description = {**records, "recordcount": str(self.recordcount)}
         text = json.dumps([[self.end, self.shard, self.shards, self.batch], description])
         return PREFIX + blake2b(text.encode(), digest_size=8).hexdigest()
 

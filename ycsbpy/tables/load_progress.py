@@ -100,6 +100,8 @@ class ProgressKeeper(Silent):
         old, new, parts = table.description, Description.of(config, seed), stored_parts(table, config)
         if config.origin("insertstart") == RESUME:
             self.earlier = range(_first_written([each for each in parts.values() if each], part.first), part.first)
+        if self.earlier and old is not None and old.of_schema is None:  # the values of its schema are not known
+            new = replace(new, properties=new.of_records, of_schema=None)
         outdated = [name for name in (DROPPING, DELETES) if name in table.notes and not self.earlier]
         if DROPPING in outdated:
             warn(f"the drop of {table} was interrupted; records that this load does not replace may remain")
@@ -135,7 +137,7 @@ class ProgressKeeper(Silent):
         """Whether the table has keys that this scenario is not known to have written."""
         if old is not None and old.workload == new.workload:
             return old.is_shared
-        if await self._table.is_empty():
+        if self._table.was_empty or await self._table.is_empty():
             return False
         await self._table.refresh()  # another shard may have described the table meanwhile, and begun
         now = self._table.description

@@ -64,7 +64,7 @@ async def check_records(
 def _load_parts(table: Table, config: Config) -> list[Part]:
     """The progress of the table's loads. A scenario's parameters may have changed since."""
     stored = table.description
-    loaded_with = stored.properties if stored and stored.is_scenario and stored.applies_to(config) else None
+    loaded_with = stored.of_records if stored and stored.is_scenario and stored.applies_to(config) else None
     return [part for part in stored_parts(table, config, loaded_with).values() if part is not None]
 
 

@@ -52,6 +52,8 @@ def key_pattern(config: Config, *, of_load: bool = False) -> Callable[[bytes], b
 def _examples(config: ScenarioConfig, *, of_load: bool) -> set[bytes]:
     scenario = config.scenario
     rehearsal, done = Rehearsal(scenario, config, 0), []
+    for step in scenario.schema_steps.values():
+        done += rehearsal.perform(step, Phase.LOAD, range(1))
     if scenario.load_step:
         done += rehearsal.perform(scenario.load_step, Phase.LOAD, range(min(_EXAMPLES, config.integer("recordcount"))))
     if not of_load:

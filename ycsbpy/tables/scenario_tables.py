@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import json
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
@@ -18,7 +19,7 @@ from ycsbpy.formats import Format
 from ycsbpy.tables.description import CREATED, DESCRIPTION, Description
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable, Mapping, Sequence
+    from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 
     from ycsbpy.drivers.catalog import Selection
     from ycsbpy.drivers.own_tables import OwnTables
@@ -40,12 +41,12 @@ class _State:
     """The identities in the note."""
     is_ready: bool
     """Whether the schema has ended without an error."""
+    is_unfinished: bool
+    """Whether a schema has begun, and its load has not lived to note what it has created."""
     present: Mapping[str, str]
     """The identities of the scenario's tables that exist now."""
-
-    @property
-    def ours(self) -> list[str]:
-        return [name for name, identity in self.present.items() if self.created.get(name) == identity]
+    ours: Sequence[str]
+    """Those of them that are proven to be the created ones."""
 
     @property
     def foreign(self) -> list[str]:
@@ -95,7 +96,7 @@ class ScenarioTables(Catalog):
         """Drop the tables that the scenario's load has created. Not even ``--all-keys`` drops one of somebody else."""
         state = await self._read_state(table)
         if state.foreign:
-            raise UsageError(f"{self._foreign_text(state)}, so nothing is dropped")
+            raise await self._refusal(state, "so nothing is dropped")
         await self.own.drop(state.ours, selection.say)
         await self.own.clear_load_log(table)
         self._kept = await self._tables_no_longer_named(state)
@@ -115,8 +116,7 @@ class ScenarioTables(Catalog):
             return
         state = await self._read_state(table)
         if state.foreign:
-            advice = "use another database, or run the scenario without a load"
-            raise UsageError(f"{self._foreign_text(state)}, so nothing is loaded; {advice}")
+            raise await self._refusal(state, "so nothing is loaded; use another database, or run without a load")
         if is_new_load and state.is_ready and state.ours and not await self.is_empty(table):
             raise UsageError(
                 f"an earlier load has filled {self._names_text(state.ours)}; -p dropdata=true loads anew, and --resume "
@@ -130,18 +130,16 @@ class ScenarioTables(Catalog):
         if state.is_ready and state.ours and not (is_alone and await self.is_empty(table)):
             return
         kept = await self._tables_no_longer_named(state)
-        await self._write_created_note(
-            table, {**kept, **state.created}, is_ready=False
-        )  # proves that notes can be written
+        await self._write_created_note(table, {**kept, **state.created}, is_ready=False, is_unfinished=True)
         await self.own.drop(state.ours, lambda _: None)
         await self.own.clear_load_log(table)
-        is_ready = False
         try:
             await schema()
-            is_ready = True
-        finally:
-            missing = await asyncio.shield(self._claim(table, kept, is_ready=is_ready))
-        if missing:
+        except BaseException:
+            with suppress(ClusterError):  # the error of the schema says more
+                await asyncio.shield(self._claim(table, kept, is_ready=False))
+            raise
+        if missing := await asyncio.shield(self._claim(table, kept, is_ready=True)):
             raise RunError(f"tables= names {self._names_text(missing)}, which the scenario's schema does not create")
 
     async def wait_until_created(self, table: str, say: Callable[[str], None]) -> None:
@@ -161,6 +159,22 @@ class ScenarioTables(Catalog):
             await asyncio.sleep(_PAUSE_S)
         raise ClusterError(f"no part of the load has created its tables within {_WAIT_S:.0f} s; start the first one")
 
+    async def restore_note(self, table: str, note: str) -> None:
+        """Store the ``note`` of the created tables again if the database has lost it, as Redis does in a restart. What
+        a command has written since then can be dropped, and the next load replaces it."""
+        if CREATED in await self.notes(table):
+            return
+        state = await self._state_by(note, table)
+        if state.ours:
+            await self._write_created_note(table, state.created, is_ready=False)
+
+    async def existing_text(self, table: str) -> str:
+        """Name the tables that a load of this scenario has created; empty if there are none. Raises ``UsageError`` if
+        a table of somebody else has one of their names."""
+        await self.check_load(table, is_first=True, is_new_load=False)
+        state = await self._read_state(table)
+        return self._names_text(state.ours) if state.ours else ""
+
     def _expected_tables(self, state: _State) -> list[str]:
         """The tables that must exist after the schema. A prefix of keys has no identity, and exists only with keys."""
         return [name for name in self.names if state.created.get(name) != ""]
@@ -169,33 +183,61 @@ class ScenarioTables(Catalog):
         """Note the tables that exist after the schema, and return the others."""
         created = {name: identity for name in self.names if (identity := await self.own.claim(name)) is not None}
         missing = [name for name in self.names if name not in created]
-        await self._write_created_note(table, {**kept, **created}, is_ready=is_ready and not missing)
+        is_unfinished = bool(missing) and not is_ready  # the server may still work on a statement that was given up
+        await self._write_created_note(
+            table, {**kept, **created}, is_ready=is_ready and not missing, is_unfinished=is_unfinished
+        )
         return missing
 
-    async def _write_created_note(self, table: str, created: Mapping[str, str], *, is_ready: bool) -> None:
+    async def _write_created_note(
+        self, table: str, created: Mapping[str, str], *, is_ready: bool, is_unfinished: bool = False
+    ) -> None:
         if self._keeps_notes and self.names:
-            await self.write_note(table, CREATED, json.dumps({**FORMAT.marker, "tables": created, "ready": is_ready}))
+            note = {**FORMAT.marker, "tables": created, "ready": is_ready, "unfinished": is_unfinished}
+            await self.write_note(table, CREATED, json.dumps(note))
 
     async def _read_state(self, table: str) -> _State:
-        present = {name: identity for name in self.names if (identity := await self.own.identity(name)) is not None}
         notes = await self.notes(table)
         description = Description.parse(notes.get(DESCRIPTION, ""), table)
         if description is not None and not description.is_scenario:
             raise UsageError(f"the table {printable(table)} is that of another workload; name another with --table")
+        return await self._state_by(notes.get(CREATED, ""), table)
+
+    async def _state_by(self, note: str, table: str) -> _State:
         try:
-            stored = json.loads(notes.get(CREATED, ""))
+            stored = json.loads(note)
             FORMAT.version_of(stored, f"table {printable(table)}")
-            return _State(dict(stored["tables"]), bool(stored["ready"]), present)
+            created = {name: str(identity) for name, identity in stored["tables"].items()}
         except (AttributeError, KeyError, TypeError, ValueError, RecursionError):
-            return _State({}, is_ready=False, present=present)
+            stored, created = {}, {}
+        present = await self._identities(self.names)
+        ours = await self._proven(created, present)
+        return _State(created, bool(stored.get("ready")), bool(stored.get("unfinished")), present, ours)
+
+    async def _identities(self, names: Iterable[str]) -> dict[str, str]:
+        """The identities of those of the tables that exist."""
+        return {name: identity for name in names if (identity := await self.own.identity(name)) is not None}
+
+    async def _proven(self, created: Mapping[str, str], present: Mapping[str, str]) -> list[str]:
+        """The present tables that are the created ones."""
+        noted = (name for name in present if name in created)
+        return [name for name in noted if await self.own.is_same(created[name], present[name])]
 
     async def _tables_no_longer_named(self, state: _State) -> dict[str, str]:
         """The tables that an earlier form of the scenario has created, and that still exist."""
-        others = {name: identity for name, identity in state.created.items() if name not in self.names}
-        return {name: identity for name, identity in others.items() if await self.own.identity(name) == identity}
+        others = await self._identities(name for name in state.created if name not in self.names)
+        return {name: others[name] for name in await self._proven(state.created, others)}
 
-    def _foreign_text(self, state: _State) -> str:
-        return f"this scenario's load has not created {self._names_text(state.foreign)}"
+    async def _refusal(self, state: _State, consequence: str) -> UsageError:
+        """The error for tables that are not proven to be ours. It has the statement that clears the way."""
+        names = self._names_text(state.foreign)
+        reason = f"by its notes, this scenario's load has not created {names}"
+        if state.is_unfinished:
+            reason = f"a load has ended during its schema, and it is not known whether it has created {names}"
+        elif state.created.keys() & state.foreign:
+            reason += " (a copy, a restore or a rebuild counts as another one)"
+        statement = printable(await self.own.drop_statement(list(state.present)), 4000)
+        return UsageError(f"{reason}, {consequence}; if nobody needs the data, delete them with: {statement}")
 
     def _names_text(self, names: Sequence[str]) -> str:
         noun = self.own.noun

@@ -49,6 +49,8 @@ class Table:
         """The notes of commands that seem to have been killed. One that changes shows that its command is alive."""
         self.is_lost = False
         """Whether the table was dropped or replaced while this command used it. No further note is written then."""
+        self.was_empty = False
+        """Whether the table is known to have had nobody else's data before a scenario's schema was called."""
         self.load: Disturbances | None = None
         """Set while this command loads records that it can look up. It then goes on if the database loses data."""
 

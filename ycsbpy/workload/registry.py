@@ -42,6 +42,10 @@ class ConfigWithWorkload(Config, ABC):
         """Its own properties that determine what a load writes."""
 
     @abstractmethod
+    def schema_properties(self) -> Sequence[str]:
+        """Those of ``table_properties`` that shape only the tables, and not the records."""
+
+    @abstractmethod
     def for_command(self, command: Command) -> Config:
         """The configuration with the defaults that depend on the command."""
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import hashlib
+import json
 from functools import partial
 from typing import TYPE_CHECKING
 
@@ -25,6 +27,8 @@ if TYPE_CHECKING:
 
 __all__ = ["MongoTables"]
 
+_WITHOUT_UUID = "view "
+
 
 class MongoTables(OwnTables):
     noun = "collection"
@@ -33,11 +37,17 @@ class MongoTables(OwnTables):
         self._catalog, self._database = catalog, home.on_primary
 
     async def identity(self, name: str) -> str | None:
-        """A view has no UUID."""
-        listing = {"listCollections": 1, "filter": {"name": self._collection(name).name}}
-        for found in documents_of(await self._catalog.ask(partial(self._database.command, listing))):
-            return bytes(found.get("info", {}).get("uuid", b"")).hex()
-        return None
+        """A view has no UUID, so its definition stands in. A time series takes the UUID of its buckets."""
+        if (found := await self._listed(self._collection(name).name)) is None:
+            return None
+        if uuid := _uuid_of(found):
+            return uuid
+        buckets = await self._listed(f"system.buckets.{name}") or {}
+        return _WITHOUT_UUID + (_uuid_of(buckets) or hashlib.sha256(repr(found.get("options")).encode()).hexdigest())
+
+    async def is_same(self, noted: str, present: str) -> bool:
+        """Version 0.4.0 has noted an empty identity for a view and for a time series."""
+        return present == noted or (not noted and present.startswith(_WITHOUT_UUID))
 
     async def claim(self, name: str) -> str | None:
         """MongoDB would create the collection at the first insert, when nobody notes that any more."""
@@ -52,6 +62,14 @@ class MongoTables(OwnTables):
         for name in names:
             await self._catalog.ask(self._collection(name).drop, WHOLE_TABLE_S)
 
+    async def drop_statement(self, names: Sequence[str]) -> str:
+        database = f"db.getSiblingDB({json.dumps(self._database.name)})"
+        return "; ".join(f"{database}.getCollection({json.dumps(name)}).drop()" for name in names)
+
+    async def _listed(self, name: str) -> Document | None:
+        listing = {"listCollections": 1, "filter": {"name": name}}
+        return next(iter(documents_of(await self._catalog.ask(partial(self._database.command, listing)))), None)
+
     def _collection(self, name: str) -> AsyncCollection[Document]:
         if name == NOTES or name.startswith("system."):
             raise UsageError(f"tables: the name {printable(name)} is reserved")
@@ -59,3 +77,7 @@ class MongoTables(OwnTables):
             return self._database[name]
         except InvalidName as error:
             raise UsageError(f"tables: {printable(name)}: {one_line(error)}") from None
+
+
+def _uuid_of(listed: Document) -> str:
+    return bytes(listed.get("info", {}).get("uuid", b"")).hex()

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import json
+import re
 from contextlib import aclosing
 from time import monotonic
 from typing import TYPE_CHECKING
@@ -21,6 +23,7 @@ if TYPE_CHECKING:
 __all__ = ["RedisPrefixes"]
 
 _NOTES = notes_key("")
+_UNLINK_ALL = "for _, p in ipairs(ARGV) do for _, k in ipairs(redis.call('KEYS', p)) do redis.call('UNLINK', k) end end"
 
 
 class RedisPrefixes(OwnTables):
@@ -47,6 +50,10 @@ class RedisPrefixes(OwnTables):
                 if monotonic() - said_s >= PROGRESS_S:
                     said_s = monotonic()
                     say(f"deleted {counted(deleted, 'key')} so far, now with the prefix {printable(name)} …")
+
+    async def drop_statement(self, names: Sequence[str]) -> str:
+        patterns = (json.dumps(re.sub(r"([][*?\\])", r"\\\1", name) + "*", ensure_ascii=False) for name in names)
+        return f'(on each master) EVAL "{_UNLINK_ALL}" 0 {" ".join(patterns)}'
 
     async def _pages(self, name: str) -> AsyncGenerator[list[bytes]]:
         """The keys with a prefix. A short one such as ``y`` does not get the notes of ycsbpy."""

@@ -1,7 +1,7 @@
 """The tables and views that a scenario creates on an SQL server, and the log of its load.
 
-PostgreSQL numbers its tables. MySQL does not, so a table gets a random word at the end of its comment. The log is a set
-of rows in the table of notes: the name of a row is the first record of a block, and its note is the block's end.
+PostgreSQL numbers its tables; ``mysql_identity.py`` has what MySQL needs instead. The log is a set of rows in the
+table of notes: the name of a row is the first record of a block, and its note is the block's end.
 """
 # ruff: noqa: S608  the dialect quotes all names, and data are parameters
 
@@ -9,19 +9,19 @@ from __future__ import annotations
 
 import hashlib
 import re
-import secrets
 from abc import abstractmethod
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.own_tables import LoadLog, OwnTables
-from ycsbpy.drivers.servers.sql.dialect import NO_TABLE, NOT_ALLOWED
+from ycsbpy.drivers.servers.sql.dialect import NO_TABLE
 from ycsbpy.drivers.servers.sql.key_table import KeyTable
+from ycsbpy.drivers.servers.sql.mysql_identity import MysqlIdentities
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.ops import Result
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
+    from collections.abc import Callable, Iterator, Mapping, Sequence
 
     from ycsbpy.drivers.servers.sql.catalog import SqlCatalog
     from ycsbpy.drivers.servers.sql.dialect import Dialect
@@ -30,13 +30,6 @@ __all__ = ["MysqlTables", "PostgresTables"]
 
 _PART = r'[^\W0-9][\w$]*|"[^"\0]+"|`[^`\0]+`'
 _NAME = re.compile(rf"(?:(?P<schema>{_PART})\.)?(?P<table>{_PART})")
-_MARK = re.compile(r"\(ycsbpy [0-9a-f]{12}\)$")
-
-
-class _Relation(NamedTuple):
-    kind: str
-    """The words after ``DROP``."""
-    identity: str
 
 
 class _SqlTables(OwnTables):
@@ -44,11 +37,8 @@ class _SqlTables(OwnTables):
         self._dialect, self._catalog = dialect, catalog
 
     @abstractmethod
-    async def _find(self, name: str) -> _Relation | None: ...
-
-    async def identity(self, name: str) -> str | None:
-        found = await self._find(name)
-        return None if found is None else found.identity
+    async def _kind_of(self, name: str) -> str | None:
+        """The words after ``DROP``; ``None`` if there is no such table."""
 
     async def is_empty(self, name: str) -> bool:
         return not await self._rows(f"SELECT 1 FROM {self._quoted_name(name)} LIMIT 1")
@@ -59,15 +49,22 @@ class _SqlTables(OwnTables):
         rest = await self._kinds_of(names[::-1])
         while rest:
             try:
-                for kind in ("VIEW", "MATERIALIZED VIEW", "TABLE"):
-                    if listed := ", ".join(self._quoted_name(name) for name in rest if rest[name] == kind):
-                        await self._catalog.command_on_whole(f"DROP {kind} IF EXISTS {listed}")
+                for statement in self._drop_statements(rest):
+                    await self._catalog.command_on_whole(statement)
             except ClusterError:
                 before, rest = rest, await self._kinds_of(list(rest))
                 if rest == before:
                     raise
             else:
                 return
+
+    async def drop_statement(self, names: Sequence[str]) -> str:
+        return "; ".join(self._drop_statements(await self._kinds_of(names[::-1])))
+
+    def _drop_statements(self, kinds: Mapping[str, str]) -> Iterator[str]:
+        for kind in ("VIEW", "MATERIALIZED VIEW", "TABLE"):
+            if listed := ", ".join(self._quoted_name(name) for name in kinds if kinds[name] == kind):
+                yield f"DROP {kind} IF EXISTS {listed}"
 
     async def analyze(self, name: str) -> None:
         if await self._kinds_of([name]) == {name: "TABLE"}:
@@ -108,7 +105,7 @@ class _SqlTables(OwnTables):
 
     async def _kinds_of(self, names: Sequence[str]) -> dict[str, str]:
         """The words after ``DROP``, for those that exist."""
-        return {name: found.kind for name in names if (found := await self._find(name)) is not None}
+        return {name: kind for name in names if (kind := await self._kind_of(name)) is not None}
 
     async def _rows(self, sql: str, *values: object) -> Sequence[Sequence[Any]]:
         """A table that does not exist has no rows."""
@@ -121,42 +118,43 @@ class _SqlTables(OwnTables):
 
 
 class PostgresTables(_SqlTables):
-    async def _find(self, name: str) -> _Relation | None:
-        sql = "SELECT relkind::text, oid::text FROM pg_class WHERE oid = to_regclass($1::text)"
-        for kind, number in await self._rows(sql, self._quoted_name(name)):
-            return _Relation({b"v": "VIEW", b"m": "MATERIALIZED VIEW"}.get(kind, "TABLE"), number.decode())
-        return None
+    async def identity(self, name: str) -> str | None:
+        number = await self._column_of_class("oid", name)
+        return None if number is None else number.decode()
+
+    async def _kind_of(self, name: str) -> str | None:
+        kind = await self._column_of_class("relkind", name)
+        return None if kind is None else {b"v": "VIEW", b"m": "MATERIALIZED VIEW"}.get(kind, "TABLE")
+
+    async def _column_of_class(self, column: str, name: str) -> bytes | None:
+        sql = f"SELECT {column}::text FROM pg_class WHERE oid = to_regclass($1::text)"
+        return next((value for (value,) in await self._rows(sql, self._quoted_name(name))), None)
 
 
 class MysqlTables(_SqlTables):
-    async def _find(self, name: str) -> _Relation | None:
-        if (described := await self._kind_and_comment(name)) is None:
-            return None
-        kind, comment = described
-        if kind == "VIEW":
-            return _Relation(kind, "a view")
-        mark = _MARK.search(comment)
-        return _Relation(kind, mark[0] if mark else "")
+    def __init__(self, dialect: Dialect, catalog: SqlCatalog) -> None:
+        super().__init__(dialect, catalog)
+        self._identities = MysqlIdentities(catalog)
+
+    async def identity(self, name: str) -> str | None:
+        return await self._identities.identity(_parts(name))
+
+    async def is_same(self, noted: str, present: str) -> bool:
+        return await self._identities.is_same(noted, present)
 
     async def claim(self, name: str) -> str | None:
-        """A view has no comment, and a user may lack the right to write one."""
-        kind, comment = await self._kind_and_comment(name) or ("", "")
-        if kind == "TABLE":
-            comment = re.sub(r"['\\\0]", " ", comment)[:1000]  # so that sql_mode cannot change its meaning
-            marked = f"{comment} (ycsbpy {secrets.token_hex(6)})".strip()
-            sql = f"ALTER TABLE {self._quoted_name(name)} COMMENT = '{marked}'"
-            await self._catalog.ask(lambda connection: connection.command(sql), NOT_ALLOWED)
+        await self._identities.add_mark(_parts(name), self._quoted_name(name))
         return await self.identity(name)
 
-    async def _kind_and_comment(self, name: str) -> tuple[str, str] | None:
-        *schema, table = (part.strip('"`') for part in _parts(name))
-        sql = (
-            "SELECT table_type, table_comment FROM information_schema.tables "
-            f"WHERE table_schema = {'?' if schema else 'DATABASE()'} AND table_name = ?"
-        )
-        for kind, comment in await self._rows(sql, *schema, table):
-            return "VIEW" if kind == b"VIEW" else "TABLE", (comment or b"").decode(errors="replace")
-        return None
+    async def drop_statement(self, names: Sequence[str]) -> str:
+        """MariaDB would keep a table that comes before one that refers to it."""
+        statement = await super().drop_statement(names)
+        if len(names) == 1:
+            return statement
+        return f"SET foreign_key_checks = 0; {statement}; SET foreign_key_checks = 1"
+
+    async def _kind_of(self, name: str) -> str | None:
+        return await self._identities.kind_of(_parts(name))
 
 
 def _parts(name: str) -> list[str]:
