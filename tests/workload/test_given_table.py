@@ -10,7 +10,6 @@ import ycsbpy
 from ycsbpy import Operation, OpKind, Outcome, Result
 from ycsbpy.cli.app import app
 from ycsbpy.config import make_config
-from ycsbpy.errors import UsageError
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.job_checks import check_job
 
@@ -145,10 +144,12 @@ def test_a_file_does_not_change_a_table_of_its_own(tmp_path):
     assert "uses its own" not in warnings_of("Carts", "-P", file, "--table", "other")
 
 
-def test_a_table_that_cannot_be_changed_is_refused():
+def test_a_table_that_cannot_be_changed_stays_with_a_warning():
     assert tables_of(Fixed()) == tables_of(Fixed(), table="fixed") == {"fixed"}
-    with pytest.raises(UsageError, match=r"Fixed\.table is fixed and cannot be set"):
-        tables_of(Fixed(), table="other")
+    assert tables_of(Fixed(), table="other") == tables_of("Fixed", table="other") == {"fixed"}
+    summary = ycsbpy.run(workload=Fixed(), driver=Tables(), table="other", **FEW)
+    assert any("Fixed uses its own, fixed" in problem.text for problem in summary.problems)
+    assert "no setter" in warnings_of("Fixed", "--table", "other")
 
 
 def test_one_object_cannot_run_on_two_tables_at_once():

@@ -6,7 +6,7 @@ table of a workload that has none of its own: such files serve many workloads, a
 
 from __future__ import annotations
 
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, replace
 from inspect import getattr_static
 from typing import TYPE_CHECKING
@@ -54,7 +54,7 @@ def borrowed_workload(workload: Workload, config: Config) -> Iterator[None]:
     object on another table."""
     loan = _loans.get(id(workload)) or _Loan(workload.table)
     table = _table_for(loan.own_table, config)
-    if table != workload.table:
+    if table != workload.table and not _has_read_only_table(workload):
         if loan.calls:
             in_use = f"this {type(workload).__name__} runs on the table {printable(workload.table)} now"
             raise UsageError(f"workload: {in_use}; make another object for {printable(table)}")
@@ -91,7 +91,16 @@ def table_warnings(workload: Workload, config: Config) -> list[str]:
     if not config.was_set("table") or workload.table == config.text("table"):
         return []
     reason = f"{type(workload).__name__} uses its own, {printable(workload.table)}"
-    return [str(config.error("table", reason if _is_explicit(config) else f"{reason}; --table changes that"))]
+    if _has_read_only_table(workload):
+        reason += ", because its property table has no setter"
+    elif not _is_explicit(config):
+        reason += "; --table changes that"
+    return [str(config.error("table", reason))]
+
+
+def _has_read_only_table(workload: Workload) -> bool:
+    declared = getattr_static(workload, "table")
+    return isinstance(declared, property) and declared.fset is None
 
 
 def _is_explicit(config: Config) -> bool:
@@ -115,9 +124,7 @@ def _reads_property(kind: type[Workload], table: str, config: Config, seed: int)
 
 
 def _change_table(workload: Workload, table: str) -> None:
-    try:
+    """A table that cannot be set stays, and ``table_warnings`` says so."""
+    with suppress(AttributeError):
         object.__setattr__(workload, "table", table)  # also of a frozen dataclass
-    except AttributeError:
-        fixed = f"{type(workload).__name__}.table is {printable(workload.table)} and cannot be set"
-        raise UsageError(f"table: {fixed}; name no table, or give that property a setter") from None
-    vars(workload)[_GIVEN] = table
+        vars(workload)[_GIVEN] = table
