@@ -15,6 +15,7 @@ from ycsbpy.ops import OpKind, Outcome, Phase, Result
 from ycsbpy.runner.client_estimate import _reach
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.runner.run_monitor import Watch
+from ycsbpy.runner.run_problems import commonest_error
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.testing import VirtualClock
 
@@ -336,3 +337,11 @@ def test_wrong_data_comes_before_everything_else() -> None:
     clock = VirtualClock()
     summary = go(clock, PhasePlan(Phase.RUN, 10), taking(clock, MS), Checking(lambda _: OpKind.READ))
     assert [problem.exit_code for problem in summary.problems] == [3, 1]
+
+
+def test_the_commonest_error_counts_all_kinds_of_operations_and_outcomes():
+    single = ErrorCount("pay", "FAILED", "deadlock", 23)
+    spread = [ErrorCount(kind, outcome, "timeout", 16) for kind in ("buy", "view") for outcome in ("FAILED", "UNKNOWN")]
+    assert commonest_error([single, *spread]).error == "timeout"
+    lines = [ErrorCount(f"op{line}", "FAILED", "raised_KeyError", 16, f"shop.py:{line}: KeyError") for line in (1, 2)]
+    assert commonest_error([single, *lines]) == single

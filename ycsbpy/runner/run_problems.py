@@ -33,7 +33,7 @@ from ycsbpy.runner.stop import INTERRUPT, NO_PROGRESS
 from ycsbpy.wording import counted, duration, per_second
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Iterable, Mapping, Sequence
 
     from ycsbpy._native.recording import LatencyCounts
     from ycsbpy.measure.diagnosis import Diagnosis
@@ -46,6 +46,7 @@ __all__ = [
     "after_early_warning",
     "asking",
     "client_is_limit",
+    "commonest_error",
     "cpu_advice",
     "failed_operations",
     "missing_records",
@@ -199,9 +200,21 @@ def started_late(late_ns: int) -> Problem:
     return make_problem(Kind.STARTED_LATE, f"{text}; choose a later --start-at")
 
 
+def commonest_error(errors: Iterable[ErrorCount]) -> ErrorCount | None:
+    """An example of the error that occurred most often, in all kinds of operations and with all outcomes together.
+    Exceptions of a scenario are the same error only if the same line has raised them."""
+    same_errors: dict[tuple[str, str], list[ErrorCount]] = {}
+    for error in errors:
+        place = error.example.partition(": ")[0] if _is_in_scenario(error) else ""
+        same_errors.setdefault((error.error, place), []).append(error)
+    if not same_errors:
+        return None
+    return max(same_errors.values(), key=lambda same: sum(error.count for error in same))[0]
+
+
 def most_frequent(errors: Sequence[ErrorCount]) -> str:
     """Name the most frequent error, except interruptions by the user, and say what helps or where it was raised."""
-    first = next((count for count in errors if count.error != INTERRUPTED), None)
+    first = commonest_error(count for count in errors if count.error != INTERRUPTED)
     if first is None:
         return ""
     text = first.error + _ADVICE.get(first.error, "")
