@@ -28,6 +28,7 @@ if TYPE_CHECKING:
     from ycsbpy.runner.stop import StopSignal
     from ycsbpy.scenario.db import Db
     from ycsbpy.scenario.definition import Scenario
+    from ycsbpy.scenario.expected import Rollback
     from ycsbpy.workload.base import Workload
     from ycsbpy.workload.core import CoreWorkload
 
@@ -47,6 +48,7 @@ __all__ = [
     "Phase",
     "Property",
     "Result",
+    "Rollback",
     "Scenario",
     "Series",
     "StopSignal",
@@ -99,6 +101,7 @@ _HOMES = {
     "ycsbpy.runner.stop": ("StopSignal",),
     "ycsbpy.scenario.db": ("Db",),
     "ycsbpy.scenario.definition": ("Scenario",),
+    "ycsbpy.scenario.expected": ("Rollback",),
     "ycsbpy.workload.base": ("Workload",),
     "ycsbpy.workload.core": ("CoreWorkload",),
 }

@@ -63,11 +63,13 @@ cdef class _KeyCalls:
 cdef class Tally:
     cdef readonly Sums sums
     cdef readonly dict events
+    cdef readonly dict expected
     cdef public object statements
     cdef readonly dict key_calls
 
     def __cinit__(self):
         self.events = {}
+        self.expected = {}
         self.statements = {}
         self.key_calls = {}
 
@@ -108,6 +110,7 @@ cdef class DbCalls:
     cdef public object _failure
     cdef public object _forgotten  # the exception for a coroutine that nobody has awaited
     cdef public dict _events  # of a transaction; they count unless it is repeated
+    cdef public dict _expected  # the same for its expected outcomes
     cdef size_t _written  # bytes of a transaction; they count when it is committed
     cdef Py_ssize_t _in_flight
     cdef int64_t _own_since_ns
@@ -364,11 +367,17 @@ cdef class _Transaction(_Relay):
         return self.wait_for(self.db._prepare_repetition(error, self.conflicts, seconds))
 
     cdef int keep_events(self) except -1:
-        cdef dict events = self.outer._tally.events
         if self.db._events is not None:
-            for name, amount in self.db._events.items():
-                events[name] = events.get(name, 0) + amount
+            add_counts(self.outer._tally.events, self.db._events)
+        if self.db._expected is not None:
+            add_counts(self.outer._tally.expected, self.db._expected)
         return 0
+
+
+cdef int add_counts(dict sums, dict counts) except -1:
+    for name, amount in counts.items():
+        sums[name] = sums.get(name, 0) + amount
+    return 0
 
 
 cdef _Transaction transaction_of(DbCalls outer, work, tuple arguments, dict mode):

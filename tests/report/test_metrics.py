@@ -81,7 +81,12 @@ def test_windows_are_added_up() -> None:
 
 def test_each_count_of_a_scenario_is_a_counter() -> None:
     metrics = Metrics()
-    metrics.progress(replace(progress(1), calls={"buy": CallCounts(lost_swaps=3, own_ns=MS, events={'a "b"': 2})}))
+    metrics.progress(
+        replace(
+            progress(1),
+            calls={"buy": CallCounts(lost_swaps=3, own_ns=MS, events={'a "b"': 2}, expected={"rollback": 1})},
+        )
+    )
     shown = {key: value for key, value in samples(metrics).items() if key[0].startswith("ycsbpy_scenario_")}
     assert len(shown) == len(fields(CallCounts)) - 3  # statements, kinds of calls and own time in transactions
     assert shown["ycsbpy_scenario_lost_swaps_total", "buy"] == 3

@@ -14,11 +14,11 @@ from abc import abstractmethod
 from typing import TYPE_CHECKING, Protocol, TypeVar
 
 from ycsbpy.drivers.own_writes import OwnWrites
-from ycsbpy.errors import NotSupportedError
+from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.ops import Outcome, Result
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable, Iterable, Mapping
+    from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 
 __all__ = [
     "CONFLICTS",
@@ -31,6 +31,7 @@ __all__ = [
     "OwnWrites",
     "Pair",
     "Transaction",
+    "ended_by",
     "refusal",
 ]
 
@@ -63,6 +64,13 @@ class AccessError(Exception):
     """A call has failed. ``result`` is ``FAILED`` if nothing was written, otherwise ``UNKNOWN``. With ``is_conflict``,
     the transaction has lost against another one, and can be repeated from its beginning."""
 
+    others: Sequence[AccessError] = ()
+    """The further failures of the same call, as in a pipeline."""
+    ends_transaction = True
+    """Whether a transaction can only be rolled back after it."""
+    is_counted = False
+    """Whether it was counted as an expected outcome."""
+
     def __init__(self, outcome: int, error: str, detail: str = "") -> None:
         super().__init__(outcome, error, detail)
         self.result = Result(Outcome(outcome), error=error, detail=detail)
@@ -70,6 +78,12 @@ class AccessError(Exception):
 
     def __str__(self) -> str:
         return ": ".join(filter(None, (self.result.error, self.result.detail)))
+
+
+def ended_by(error: AccessError) -> UsageError:
+    """The error for a function that goes on although an expected refusal has ended its transaction."""
+    name = error.result.error
+    return UsageError(f"the transaction cannot go on after {name}; do not catch it, or catch it around db.transaction")
 
 
 def refusal(what: str) -> NotSupportedError:

@@ -97,6 +97,9 @@ class Session(Access):
     def check_ended(self) -> None:
         """Raise ``UsageError`` if the operation has left something unfinished, such as a transaction."""
 
+    def give_up(self) -> None:
+        """The operation no longer waits for one of its calls, which should end in the server too."""
+
     def release(self) -> None:
         """Give the connection back, or close it if another operation could not use it."""
 
@@ -141,6 +144,8 @@ class Sessions(ABC):
     statements: StatementTally
     has_own_tables = False
     """Whether the scenario has ``tables=``. Its notes then describe those, so it cannot have a table of keys too."""
+    survives_refusals = False
+    """Whether ``begin(is_expected=…)`` returns a transaction that can go on after an expected refusal."""
     merges_inserts = False
     """Whether ``begin(is_block=True)`` returns the transaction for a block of a load (``scenario/blocks.py``)."""
 

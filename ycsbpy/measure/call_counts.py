@@ -44,7 +44,8 @@ class CallCounts:
     ``paused_ns`` is the time between a conflict and the next attempt. ``events`` are those of ``db.count``.
     ``statements`` are those of ``db.sql`` and ``db.command``, by their texts; each row that they return is a key.
     ``key_calls`` are the calls on keys, by names such as ``db.get``. ``own_in_transactions_ns`` is the part of the own
-    time that lies between the calls of a transaction.
+    time that lies between the calls of a transaction. ``expected`` counts the refusals that ``expect=`` names, and
+    each ``rollback`` on purpose.
     """
 
     calls: int = 0
@@ -62,6 +63,7 @@ class CallCounts:
     statements: Mapping[str, StatementCounts] = field(default_factory=dict)
     key_calls: Mapping[str, StatementCounts] = field(default_factory=dict)
     own_in_transactions_ns: int = 0
+    expected: Mapping[str, int] = field(default_factory=dict)
 
     @property
     def finds_nothing(self) -> bool:

@@ -34,6 +34,10 @@ def call_lines(summary: Summary) -> list[tuple[str, str]]:
         if remarks := "; ".join(_remarks(summary, name, counts)):
             lines.append(("Calls", f"{name}: {remarks}"))
     for name, counts in sorted(summary.calls.items()):
+        if outcomes := ", ".join(f"{count:,} x {outcome}" for outcome, count in sorted(counts.expected.items())):
+            operations = counted(summary.by_kind[name].done if name in summary.by_kind else 0, "operation")
+            lines.append(("Expected", f"{name}: {outcomes} in {operations}"))
+    for name, counts in sorted(summary.calls.items()):
         events = [f"{count:,} x {event}" for event, count in _events_by_count(counts)]
         if len(events) > _SHOWN_EVENTS:
             events[_SHOWN_EVENTS:] = [f"and {len(events) - _SHOWN_EVENTS} more"]
@@ -54,6 +58,7 @@ def call_rows(summary: Summary) -> list[list[str]]:
         "bytes written": [one.bytes_written for one in counts],
         "transactions": [one.transactions for one in counts],
         "repeated": [one.repeated_transactions for one in counts],
+        "expected": [sum(one.expected.values()) for one in counts],
         "swaps": [one.swaps for one in counts],
         "lost swaps": [one.lost_swaps for one in counts],
     }

@@ -174,6 +174,13 @@ def _call_counters(phase: str, calls: Mapping[str, CallCounts]) -> Iterator[Metr
         for event, count in counts.events.items():
             events.add_metric([phase, operation, event], count)
     yield events
+    expected = CounterMetricFamily(
+        "ycsbpy_scenario_expected", "Expected refusals, and rollbacks.", labels=["phase", "operation", "outcome"]
+    )
+    for operation, counts in calls.items():
+        for outcome, count in counts.expected.items():
+            expected.add_metric([phase, operation, outcome], count)
+    yield expected
 
 
 def _add(family: Any, labels: list[str], counts: CoarseCounts) -> None:

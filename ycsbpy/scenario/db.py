@@ -8,20 +8,22 @@ from __future__ import annotations
 import asyncio
 import random
 from dataclasses import dataclass
+from functools import partial
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from ycsbpy._native.workload import DbCalls
-from ycsbpy.drivers.access import ISOLATION_LEVELS, AccessError
+from ycsbpy.drivers.access import ISOLATION_LEVELS, AccessError, ended_by
 from ycsbpy.drivers.places import PLACED_CALLS, note_place
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.ops import Outcome, Result
+from ycsbpy.scenario.expected import NOTHING_TO_ROLL_BACK, ROLLBACK, Rollback, expected_name, leaves_of
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine
 
     from ycsbpy.drivers.access import Pair
 
-__all__ = ["Db", "MissingAwaitError", "Table", "check_calls", "database_failure", "is_mistake"]
+__all__ = ["Db", "MissingAwaitError", "Table", "check_calls", "database_failure", "ends_as_expected", "is_mistake"]
 
 Answer = TypeVar("Answer")
 
@@ -57,6 +59,8 @@ class Table:
     has_sessions: bool = False
     database: str = ""
     is_rehearsal: bool = False
+    expected: frozenset[str] = frozenset()
+    """The names of the outcomes that are no failures of this step."""
 
     def mode(self, asked: bool | str) -> dict[str, object]:
         """The arguments of ``begin`` for a transaction: ``True``, a kind of TiKV, or an isolation level."""
@@ -64,7 +68,10 @@ class Table:
         if self.has_sessions:
             isolation = "" if asked is True else asked
             self.access.check_transaction(isolation)
-            return {"pessimistic": pessimistic, "isolation": isolation}
+            mode: dict[str, object] = {"pessimistic": pessimistic, "isolation": isolation}
+            if self.access.survives_refusals and self.expected - {ROLLBACK}:
+                mode["is_expected"] = partial(expected_name, expected=self.expected)
+            return mode
         if asked in ISOLATION_LEVELS and not self.is_rehearsal:
             raise NotSupportedError(
                 f'{self.database} has no isolation level "{asked}"; write transaction="optimistic" or "pessimistic"'
@@ -77,12 +84,13 @@ class Db(DbCalls):
 
     Keys and values are ``bytes``, and no key leaves the table; ``sql`` and ``command`` reach whatever they name. An
     absent key is an answer. A call that fails raises an exception, and the operation counts as failed even if you catch
-    it.
+    it, unless ``expect=`` names the refusal.
     """
 
     __slots__ = ()
     _table: Table
     _failure: AccessError | None
+    """The first failure of a call. An expected refusal is here only if it has ended the transaction."""
 
     def scan(
         self,
@@ -131,6 +139,8 @@ class Db(DbCalls):
         except AttributeError:
             database = self._table.database
             raise NotSupportedError(f"{database} has no commands; db.command needs Redis or MongoDB") from None
+        if self._failure is not None and _is_expected(self, self._failure):
+            raise ended_by(self._failure)
         return self._with_reply(command(words))
 
     def transaction(
@@ -146,7 +156,7 @@ class Db(DbCalls):
         ``isolation`` names a level, such as ``"serializable"``."""
         table = self._table
         if hasattr(self._calls, "end_record"):  # a block of a load is one transaction anyway
-            return self._combined(work(self, *arguments), 0)
+            return self._combined(_without_rollback(work(self, *arguments)), 0)
         if self._outer is not None:
             raise UsageError("this is a transaction already")
         if isolation and isolation not in ISOLATION_LEVELS:
@@ -157,7 +167,7 @@ class Db(DbCalls):
             return self._combined(self._committed(work, arguments, mode), 1)
         if not table.has_transactions:
             raise UsageError("db.transaction needs transactional data; write Scenario(…, transactions=True)")
-        return self._combined(work(self, *arguments), 0)
+        return self._combined(_without_rollback(work(self, *arguments)), 0)
 
     def count(self, event: str, amount: int = 1) -> None:
         """Count an event of your own, such as ``"out of stock"``, for this operation. It needs no ``await``. The events
@@ -185,12 +195,20 @@ class Db(DbCalls):
         return NotSupportedError(f"{self._table.database} has no SQL; db.sql needs PostgreSQL or MySQL")
 
     def _note_failure(self, error: BaseException, writes: int) -> None:
-        if isinstance(error, AccessError):
+        if isinstance(error, asyncio.CancelledError):
+            error = AccessError(Outcome.FAILED, "cancelled", "the scenario gave up a call")
+            if self._table.has_sessions:
+                self._calls.give_up()
+        elif isinstance(error, Rollback) or (isinstance(error, AccessError) and error.result.outcome is Outcome.FAILED):
+            self._writes -= writes
+        if not isinstance(error, AccessError):
+            return
+        if not _is_expected(self, error):
+            self._failure = _unexpected_failure(self) or error
+            return
+        _count_expected(self, error)
+        if self._outer is not None and error.ends_transaction:
             self._failure = self._failure or error
-            if error.result.outcome is Outcome.FAILED:
-                self._writes -= writes
-        elif isinstance(error, asyncio.CancelledError):
-            self._failure = self._failure or AccessError(Outcome.FAILED, "cancelled", "the scenario gave up a call")
 
     def _raise_overlooked(self) -> None:
         check_calls(self)
@@ -201,7 +219,14 @@ class Db(DbCalls):
             await self._calls.rollback()
         if not isinstance(error, Exception):
             raise error
-        failure = self._failure or error  # the function may have wrapped it, as a TaskGroup does
+        for leaf in leaves_of(error):
+            if isinstance(leaf, Rollback):
+                leaf._is_done = True
+        if ends_as_expected(self, error):
+            for leaf in leaves_of(error):
+                _count_expected(self, leaf)
+            raise error
+        failure = _unexpected_failure(self) or error  # the function may have wrapped it, as a TaskGroup does
         if not isinstance(failure, AccessError):
             raise error
         if not failure.is_conflict or conflicts == self._table.retries or seconds > self._table.seconds:
@@ -216,13 +241,51 @@ class Db(DbCalls):
 def check_calls(db: Db) -> None:
     """After a function has returned, raise what it has overlooked: a call that failed, or one that has not ended."""
     if db._failure is not None:
-        raise db._failure
+        raise _unexpected_failure(db) or ended_by(db._failure)
     if db._open:
         dropped = (db._outer or db)._forgotten
         line = dropped.line if isinstance(dropped, MissingAwaitError) else None
         raise MissingAwaitError("a call of db has no await", line, is_of_db=True)
     if db._forgotten is not None:
         raise db._forgotten
+
+
+def ends_as_expected(db: Db, error: BaseException) -> bool:
+    """Whether a function that has raised this exception is successful."""
+    if _unexpected_failure(db) or (db._outer or db)._forgotten is not None:
+        return False
+    return all(_is_expected(db, leaf) for leaf in leaves_of(error))
+
+
+def _is_expected(db: Db, error: BaseException) -> bool:
+    return bool(expected_name(error, db._table.expected))
+
+
+def _unexpected_failure(db: Db) -> AccessError | None:
+    return None if db._failure is None or _is_expected(db, db._failure) else db._failure
+
+
+def _count_expected(db: Db, error: BaseException) -> None:
+    """Count an expected outcome. A refusal counts once, although it also ends the calls around it."""
+    if isinstance(error, AccessError):
+        if error.is_counted:
+            return
+        error.is_counted = True
+    assert db._tally is not None
+    if db._outer is None:
+        counts = db._tally.expected
+    else:
+        counts = db._expected = db._expected or {}
+    name = expected_name(error, db._table.expected)
+    counts[name] = counts.get(name, 0) + 1
+
+
+async def _without_rollback(work: Awaitable[Answer]) -> Answer:
+    """Await the function of a ``db.transaction`` that is no transaction of its own."""
+    try:
+        return await work
+    except Rollback:
+        raise UsageError(NOTHING_TO_ROLL_BACK) from None
 
 
 def database_failure(db: Db, error: AccessError | None = None) -> Result | None:

@@ -155,6 +155,7 @@ def _calls(summary: Summary) -> str:
         cells = [list(column) for column in zip(*cells, strict=True)]
     head, *rows = cells
     remarks = [f"<p>{escape(text)}.</p>" for title, text in call_lines(summary) if title == "Calls"]
+    remarks += [f"<p>Expected in {escape(text)}.</p>" for title, text in call_lines(summary) if title == "Expected"]
     parts = [*_statements(summary), "<h2>What the calls did</h2>", *remarks, table(head, rows, kind="operations")]
     if events := [[escape(cell) for cell in row] for row in event_rows(summary)]:
         parts.append("<p class=soft>The scenario has counted these events itself.</p>")

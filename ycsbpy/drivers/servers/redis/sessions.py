@@ -294,7 +294,9 @@ class RedisSession(Session):
             replies += answer
         _count(parts, replies, monotonic_ns() - began_ns, has_failed=bool(failures))
         if failures:
-            raise failures[0]
+            first, *others = failures
+            first.others = [other for other in others if other.result.error != "execabort"]
+            raise first
         return replies
 
     async def _connect(self, part: _Part) -> RedisChannel:

@@ -1,0 +1,74 @@
+"""The outcomes that are no failures of an operation: its own ``Rollback``, and the refusals that ``expect=`` names."""
+
+from __future__ import annotations
+
+import re
+from typing import TYPE_CHECKING
+
+from ycsbpy.drivers.access import AccessError
+from ycsbpy.errors import UsageError
+from ycsbpy.ops import Outcome
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Sequence
+
+__all__ = ["NOTHING_TO_ROLL_BACK", "ROLLBACK", "Rollback", "checked_names", "expected_name", "leaves_of"]
+
+ROLLBACK = "rollback"
+"""The name under which results count ``Rollback``."""
+NOTHING_TO_ROLL_BACK = "Rollback works only in a transaction of an operation, not in a load step or with tikv.type=raw"
+
+_DUPLICATE_KEY = "duplicate_key"
+_DUPLICATE_KEYS = ("unique_violation", "dup_entry", "dup_entry_with_key_name", "dup_key", "dup_unique", "busykey")
+"""What PostgreSQL, MySQL and Redis call that error."""
+_NO_REFUSALS = frozenset(
+    {
+        *("timeout", "deadline_exceeded", "connection_lost", "bad_reply", "result_too_large", "undetermined_result"),
+        *("no_connection", "unavailable", "store_unreachable", "pd_unreachable", "no_region", "call_failed"),
+        *("cancelled", "interrupted", "transaction_ended"),
+    }
+)
+"""The errors of calls that no server has refused. A read with one of them has failed, and is not unknown."""
+
+
+class Rollback(Exception):  # noqa: N818  it is no error
+    """Raise this in a transaction of an operation to roll it back on purpose. The operation is successful, and the
+    result counts it as an expected ``rollback``."""
+
+    _is_done = False
+    """Whether a transaction was rolled back for it."""
+
+
+def checked_names(names: Sequence[str], operation: str) -> frozenset[str]:
+    """Check the argument ``expect``. Raises ``UsageError``."""
+    if not isinstance(names, list | tuple | set | frozenset):
+        raise UsageError(f'{operation}: expect must be a list of names, such as ["duplicate_key"], not {names!r:.40}')
+    for name in names:
+        if not isinstance(name, str) or not re.fullmatch("[a-z][a-z0-9_]*", name):
+            raise UsageError(
+                f'{operation}: expect takes names as results print them, such as "deadlock", not {name!r:.40}'
+            )
+        if name in _NO_REFUSALS or name.startswith("raised_"):
+            raise UsageError(f"{operation}: {name} cannot be expected, because it is no refusal of a server")
+    return frozenset(names)
+
+
+def expected_name(error: BaseException, expected: Collection[str]) -> str:
+    """The name in ``expected`` under which an exception is counted; empty if it is a failure."""
+    if isinstance(error, Rollback):
+        return ROLLBACK if error._is_done and ROLLBACK in expected else ""  # noqa: SLF001  hidden from users
+    if not isinstance(error, AccessError) or error.result.outcome is not Outcome.FAILED:
+        return ""
+    if not all(expected_name(other, expected) for other in error.others):
+        return ""
+    name = error.result.error
+    if name not in expected and name in _DUPLICATE_KEYS:
+        name = _DUPLICATE_KEY
+    return name if name in expected else ""
+
+
+def leaves_of(error: BaseException) -> list[BaseException]:
+    """The exception itself, or those that a ``TaskGroup`` has collected in it."""
+    if isinstance(error, BaseExceptionGroup):
+        return [leaf for inner in error.exceptions for leaf in leaves_of(inner)]
+    return [error]
