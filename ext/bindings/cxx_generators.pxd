@@ -138,6 +138,7 @@ cdef extern from "common/generators/draws.hpp" namespace "ycsbpy" nogil:
         uint64_t zipfian(ZipfCache&, uint64_t, double, bool)
         uint64_t hotspot(uint64_t, double, double)
         void fill(char*, size_t)
+        void fill_text(char*, size_t)
 
 
 cdef extern from "common/generators/key_names.hpp" namespace "ycsbpy" nogil:

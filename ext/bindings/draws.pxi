@@ -1,6 +1,7 @@
 # The random choices of a scenario's operations. Part of workload.pyx. Definition: ext/common/generators/drawing.md, section 8.
 
 from cpython.number cimport PyNumber_Index
+from cpython.unicode cimport PyUnicode_DATA, PyUnicode_New
 from libc.math cimport INFINITY
 
 from cxx_generators cimport CxxDraws, ZipfCache, kMaxExponent, kMaxFieldLength, kMaxRecords
@@ -175,6 +176,12 @@ cdef class Draw:
                 number = smallest_free
             taken[number] = None
         return list(taken)
+
+    def text(self, length):
+        cdef size_t size = count_of(length, 0, kMaxFieldLength, "draw.text: the length")
+        value = PyUnicode_New(size, 127)
+        self._draws.fill_text(<char*> PyUnicode_DATA(value), size)
+        return value
 
     def bytes(self, length):
         cdef size_t size = count_of(length, 0, kMaxFieldLength, "draw.bytes: the length")

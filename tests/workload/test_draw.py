@@ -2,6 +2,7 @@
 
 import bisect
 import math
+import string
 
 import oracle
 import pytest
@@ -11,6 +12,12 @@ from ycsbpy._native.workload import DrawSource
 from ycsbpy.ops import Phase
 
 EXPONENTS = [0, 0.3, 0.99, 1 - 1e-9, 1, 1.00001, 1.21, 2.68, 100]
+
+
+def text_of(stream, length):
+    digits = string.digits + string.ascii_uppercase + string.ascii_lowercase
+    words = [stream.draw() for _ in range(0, length, 8)]
+    return "".join(digits[(word * 62**place >> 64) % 62] for word in words for place in range(1, 9))[:length]
 
 
 def draws(count, weights=(1,)):
@@ -29,6 +36,7 @@ def test_each_call_is_as_defined_also_after_a_restart(phase):
             assert draw.uniform(2**64) == stream.draw()
             assert draw.between(-3, 3) == stream.below(7) - 3
             assert draw.bytes(number % 70) == stream.take(number % 70).translate(oracle.PRINTABLE)
+            assert draw.text(number % 70) == text_of(stream, number % 70)
             for exponent in EXPONENTS:
                 assert draw.zipfian(number or 1, exponent) == oracle.exact_zipf(stream, number or 1, exponent) - 1
             assert draw.zipfian(50, scattered=True) == oracle.permuted(oracle.exact_zipf(stream, 50) - 1, 50)
@@ -89,6 +97,7 @@ def test_a_sample_has_no_number_twice(exponent):
         ("choice", ["ab", [0, 0]], ValueError, "at least one must be above 0"),
         ("choice", ["ab", [math.inf, 1]], ValueError, "must be finite"),
         ("sample", [3, 4], ValueError, "count must be from 0 to 3, not 4"),
+        ("text", [-1], ValueError, "length must be from 0 to"),
         ("bytes", [-1], ValueError, "length must be from 0 to"),
     ],
 )

@@ -224,6 +224,9 @@ class Draw:
     def sample(self, n: int, count: int, exponent: float = 0) -> list[int]:
         """`count` different integers from 0 to n - 1, unsorted. With an `exponent`, they are drawn like `zipfian`."""
 
+    def text(self, length: int) -> str:
+        """Random digits and letters, from A to Z in both cases."""
+
     def bytes(self, length: int) -> builtins.bytes:
         """Random printable characters, like the values of the core workload."""
 

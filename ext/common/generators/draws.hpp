@@ -70,6 +70,17 @@ class Draws {
         _rng.skip(values::draws(length));
     }
 
+    /// Each draw gives eight characters: the first digits of draw / 2^64 in base 62.
+    void fill_text(char* out, std::size_t length) noexcept {
+        static constexpr char kCharacters[] = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
+        static constexpr std::uint64_t kBase = sizeof kCharacters - 1;
+        std::uint64_t fraction = 0;
+        for (std::size_t place = 0; place < length; ++place) {
+            fraction = place % 8 == 0 ? _rng.next() : fraction * kBase;
+            out[place] = kCharacters[below(fraction, kBase)];
+        }
+    }
+
   private:
     SplitMix64 _rng{0, kGolden};
 };
