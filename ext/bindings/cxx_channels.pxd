@@ -45,6 +45,10 @@ cdef extern from "servers/sql/own_statements.hpp" namespace "ycsbpy::sql" nogil:
         int64_t integer
         double real
         string_view data
+        uint32_t oid
+        uint8_t kind
+
+    bool is_whole(double)
 
     cdef cppclass Cell "ycsbpy::sql::Reply::Cell":
         Type type
@@ -56,6 +60,7 @@ cdef extern from "servers/sql/own_statements.hpp" namespace "ycsbpy::sql" nogil:
         size_t most_bytes
         bool is_complete
         bool is_in_transaction
+        bool has_run
         uint64_t changed
         size_t columns
         size_t rows
@@ -70,7 +75,10 @@ cdef extern from "servers/sql/own_statements.hpp" namespace "ycsbpy::sql" nogil:
         vector[Parameter] parameters
         Output out
         Reply reply
+        bool only_stores
+        size_t displaced
         void send(uint64_t, string_view) except +
+        void describe(string_view) except +
         size_t receive(string_view) except +
         void leave() except +
 

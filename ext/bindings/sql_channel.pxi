@@ -1,10 +1,9 @@
 # A connection to an SQL server, with one statement at a time. Part of channels.pyx. What is rare is in
 # ycsbpy/drivers/servers/sql/sessions.py.
 
-from cpython.long cimport PyLong_AsLongLongAndOverflow
 from cpython.ref cimport Py_INCREF
 from cpython.tuple cimport PyTuple_New, PyTuple_SET_ITEM
-from cpython.unicode cimport PyUnicode_AsUTF8AndSize, PyUnicode_DecodeUTF8
+from cpython.unicode cimport PyUnicode_DecodeUTF8
 from libcpp.memory cimport unique_ptr
 from libcpp.vector cimport vector
 
@@ -39,106 +38,7 @@ cdef class Guard:
     cdef readonly object statement
 
 
-@cython.final
-cdef class SqlStatement:
-    cdef bytes text
-    cdef int effect
-    cdef Statement counts
-    cdef uint64_t id
-    cdef Py_ssize_t marks
-    cdef vector[Py_ssize_t] order
-    cdef bint returns_changed
-    cdef object plain_value
-    cdef object loop  # asyncio makes a system call to find it
-
-    def __cinit__(
-        self, *, bytes text not None, uint64_t id, int effect, order, bint returns_changed, plain_value,
-        Statement counts not None,
-    ):
-        self.loop = _asyncio.get_running_loop()
-        self.counts = counts
-        self.text = text
-        self.id = id
-        self.effect = effect
-        self.order = order
-        self.marks = max(order, default=-1) + 1
-        self.returns_changed = returns_changed
-        self.plain_value = plain_value
-
-    cdef Request request(self, tuple values, int64_t limit_ns, Guard guard):
-        """A call that is not sent yet. Raises TypeError for wrong values."""
-        if len(values) != self.marks:
-            raise TypeError(f"the statement has {self.marks} marks such as $1, but the values are {len(values)}")
-        cdef Request request = Request.__new__(Request)
-        cdef size_t place
-        request._loop = self.loop
-        request.statement = self
-        request.limit_ns = limit_ns
-        request.guard = guard
-        request.values = values
-        request.size = len(self.text)
-        request.parameters.resize(self.order.size())
-        for place in range(self.order.size()):
-            request.set_parameter(&request.parameters[place], values[self.order[place]])
-        return request
-
-
-@cython.final
-cdef class Request(_Future):
-    cdef SqlStatement statement
-    cdef vector[Parameter] parameters
-    cdef tuple values  # the parameters point into these objects, so the request keeps them alive
-    cdef list converted  # the same for values that were converted first, such as dates
-    cdef size_t size  # of the text and the data
-    cdef int64_t limit_ns
-    cdef Guard guard
-
-    def fail(self, error):
-        if self.guard is not None and self.guard.failure is None:
-            self.guard.failure = error
-        self.end(error)
-
-    cdef int set_parameter(self, Parameter* parameter, value) except -1:
-        cdef Py_ssize_t size = 0
-        cdef const char* data
-        cdef int is_too_large = 0
-        kind = type(value)
-        if kind is int:
-            parameter.type = Type.integer
-            parameter.integer = PyLong_AsLongLongAndOverflow(value, &is_too_large)
-            if is_too_large:
-                self.set_parameter(parameter, _Decimal(value))
-        elif kind is str:
-            data = PyUnicode_AsUTF8AndSize(value, &size)
-            self.set_data(parameter, Type.text, string_view(data, size))
-        elif kind is bytes:
-            self.set_data(parameter, Type.bytes, view(value))
-        elif kind is float:
-            parameter.type = Type.real
-            parameter.real = value
-        elif kind is bool:
-            parameter.type = Type.boolean
-            parameter.integer = value
-        elif kind is _Decimal:
-            self.set_data(parameter, Type.decimal, view(self.keep(format(value, "f").encode())))
-        elif value is not None:
-            self.set_parameter(parameter, self.keep(self.statement.plain_value(value)))
-        return 0
-
-    cdef object keep(self, value):
-        if self.converted is None:
-            self.converted = []
-        self.converted.append(value)
-        return value
-
-    cdef int set_data(self, Parameter* parameter, Type kind, string_view data) except -1:
-        self.size += data.size()
-        parameter.type = kind
-        parameter.data = data
-        return 0
-
-
-resume_with(<PyTypeObject*> Request, send_to_future)
+include "sql_request.pxi"
 
 
 cdef object value_of(Reply* reply, Cell* cell):
@@ -187,6 +87,8 @@ cdef class SqlChannel(Channel):
     cdef object queued
     cdef int64_t sent_ns
     cdef bint is_reversible  # whether the current statement cannot commit anything
+    cdef bint was_in_transaction  # when the current statement was sent
+    cdef object questions  # about the types for the current statement, while these are asked before it is sent
     cdef str problem  # why it is closed
 
     def __init__(self, wire, int fd, str server, *, str codec, login, size_t most_prepared, size_t most_bytes, errors):
@@ -238,16 +140,55 @@ cdef class SqlChannel(Channel):
             return request.fail(request.error)
         if request.guard is not None and not codec.reply.is_in_transaction and statement.effect != STEERS:
             return request.fail(self.errors.outside_of_transaction())
-        self.is_reversible = statement.effect == STEERS or (codec.reply.is_in_transaction and statement.effect < STEERS)
         self.current = request
+        self.was_in_transaction = codec.reply.is_in_transaction
         self.sent_ns = now_ns()
-        codec.parameters.swap(request.parameters)
-        codec.send(statement.id, view(statement.text))
         self.expect_answer(self.sent_ns, request.limit_ns)
+        if request.take_types():
+            self.send_current()
+        else:
+            self.is_reversible = True
+            self.questions = request.questions_about_types(self.was_in_transaction)
+            self.ask_next(None)
+
+    cdef send_current(self):
+        cdef StatementCodec* codec = self.codec.get()
+        cdef SqlStatement statement = self.current.statement
+        self.is_reversible = statement.effect == STEERS or (self.was_in_transaction and statement.effect < STEERS)
+        codec.parameters.swap(self.current.parameters)
+        codec.only_stores = statement.only_stores
+        codec.send(statement.id, view(statement.text))
         if codec.reply.is_complete:  # the codec has refused it
             self.loop.call_soon(self._finish)
         else:
             self.send_output()
+
+    cdef ask_next(self, answer):
+        """Send the next question about types, or after the last one the statement itself."""
+        cdef StatementCodec* codec = self.codec.get()
+        cdef size_t place
+        try:
+            text, types = self.questions.send(answer)
+        except StopIteration:
+            self.questions = None
+            self.current.take_types()
+            return self.send_current()
+        if types is None:
+            codec.send(0, view(text))
+        else:
+            codec.parameters.resize(len(types))
+            for place in range(codec.parameters.size()):
+                codec.parameters[place].oid = types[place]
+            codec.describe(view(text))
+        self.send_output()
+
+    cdef bint answers_question(self, Reply* reply) except -1:
+        """Pass on the reply to a question. An error that is not about the text is that of the statement."""
+        code = reply.error_code.decode("utf-8", "replace")
+        if code and (reply.has_run or not code.startswith(("0/42", "0/22", "0/0A"))):
+            return False
+        self.ask_next(code or rows_of(reply))
+        return True
 
     def _finish(self):
         self.finish_calls()
@@ -263,6 +204,11 @@ cdef class SqlChannel(Channel):
         cdef Reply* reply = &self.codec.get().reply
         if request is None or not reply.is_complete:
             return
+        if self.questions is not None and self.answers_question(reply):
+            return
+        if self.codec.get().displaced != 0:
+            self.errors.displaced(self.server, self.codec.get().displaced)
+            self.codec.get().displaced = 0
         rows, error = None, self.error_in(reply)
         if not self.is_open:
             return
@@ -286,6 +232,8 @@ cdef class SqlChannel(Channel):
             error = self.errors.refused(self.server, code, text, self.is_reversible)
             if error is None:
                 self.lose("connection_lost", text)
+            elif reply.has_run and self.questions is None and self.current.statement.effect == UNKNOWN_EFFECT:
+                return self.errors.refused_midway(error, self.current.statement.text, self.was_in_transaction)
             return error
         return None
 
@@ -302,13 +250,13 @@ cdef class SqlChannel(Channel):
 
     cdef settle(self, Request request, error):
         """The current statement has ended."""
-        self.current = None
+        self.current = self.questions = None
         self.deadline_ns = 0
         request.statement.counts.note(now_ns() - self.sent_ns, error is not None)
         if error is not None:
             self.has_committed |= error.may_have_written
             if request.guard is not None and request.guard.failure is None:
-                request.guard.failure, request.guard.statement = error, request.statement
+                request.guard.failure, request.guard.statement = error, request.origin
 
     cdef fail_calls(self, str error, str detail):
         cdef Request request = self.current

@@ -23,6 +23,7 @@ struct Exchange {
     std::size_t parameters;
     std::vector<std::vector<std::string>> rounds;
     std::string expected;
+    bool is_described = false;
 };
 
 /// Reads all that the bindings read of a complete reply.
@@ -49,7 +50,7 @@ inline std::string text_of(const sql::Reply& reply) {
 inline std::string result_of(std::unique_ptr<sql::StatementCodec>& codec, const Exchange& exchange,
                              std::string_view replies, std::size_t step) {
     codec->parameters.assign(exchange.parameters, {sql::Type::text, 0, 0, "value"});
-    codec->send(exchange.id, "the statement");
+    exchange.is_described ? codec->describe("the statement") : codec->send(exchange.id, "the statement");
     std::string result = "waiting";
     try {
         fuzz::feed_in_steps(replies, step, [&](std::string_view bytes) { return codec->receive(bytes); });
@@ -166,6 +167,11 @@ inline Protocol postgres_protocol() {
             {2, 2, {{"1", "2", "n", inserted, "ZT"}}, "3 changed"},
             {3, 0, {{"3", "1", "2", "n", "I", "ZI"}}, "0 changed"},
             {0, 0, {{columns, row, selected, "ZI"}}, values},
+            {0,
+             1,
+             {{"1", "t" + big(1, 2) + big(25, 4), columns, "ZI"}},
+             "0 changed, 25, 16, 20, 1700, 701, 17, 17, 1042",
+             true},
         },
     };
 }

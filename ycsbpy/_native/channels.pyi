@@ -55,8 +55,13 @@ class Guard:
 class SqlStatement:
     """``id`` is the same for the same text, or 0 for a statement that is never prepared. ``order`` has the index of the
     value for each parameter. ``returns_changed`` says that the rows of its result are those that it has changed.
-    ``plain_value`` converts a value of a rare type, or raises ``TypeError``."""
+    ``plain_value`` converts a value of a rare type, or raises ``TypeError``.
 
+    ``types`` is a ``MarkTypes`` for PostgreSQL, and ``origins`` has the mark in it for each parameter. ``shapes`` is a
+    ``Shapes`` if some values need another text. ``only_stores`` says that the values are only inserted."""
+
+    @property
+    def types(self) -> Any: ...
     def __new__(
         cls,
         *,
@@ -67,6 +72,10 @@ class SqlStatement:
         returns_changed: bool,
         plain_value: Callable[[object], object],
         counts: Statement,
+        types: object = None,
+        origins: Sequence[int] = (),
+        shapes: object = None,
+        only_stores: bool = False,
     ) -> Self: ...
 
 @final

@@ -26,20 +26,17 @@ class OwnStatements final : public sql::StatementCodec {
 
     void send(std::uint64_t id, std::string_view text) override {
         reply.clear();
+        reply.has_run = false;
         _columns.clear();
         _text = text;
         if (id == 0) {
             return send_as_text();
         }
         _key.assign(reinterpret_cast<const char*>(&id), sizeof id);
-        if (const auto* const prepared = _prepared.find(_key)) {
+        if (const auto* const prepared = find_for_types()) {
             return execute(*prepared);
         }
-        if (const auto oldest = _prepared.make_room()) {
-            _packets.close_statement(out, *oldest);
-        }
-        _packets.request(out, kPrepare, text);
-        _next = Next::prepared;
+        prepare();
     }
 
     [[nodiscard]] std::size_t receive(std::string_view bytes) override {
@@ -51,13 +48,47 @@ class OwnStatements final : public sql::StatementCodec {
   private:
     enum class Next : std::uint8_t { nothing, prepared, parameters, prepared_columns, result, columns, rows };
 
-    static constexpr std::string_view kCannotPrepare = "1295/", kWrongArguments = "1210/HY000";
+    static constexpr std::string_view kCannotPrepare = "1295/", kWrongArguments = "1210/HY000",
+                                      kTooManyPrepared = "1461/";
+    static constexpr std::uint64_t kOutParameters = 0x1000;  ///< in the status of a result
     static constexpr std::uint8_t kNullText = 0xFB;
     static constexpr std::uint64_t kMostColumns = 0xFFFF;
 
     // ---- requests
 
+    /// Once a parameter was a number, MySQL converts all its later values to numbers. So values of other types get a
+    /// statement of their own. NULL fits all types.
+    [[nodiscard]] const sql::PreparedStatements::Entry* find_for_types() {
+        static constexpr char kNull = static_cast<char>(sql::Type::null);
+        sql::PreparedStatements::Entry* const first = _prepared.find(_key);
+        _new.types.assign(only_stores ? 0 : parameters.size(), kNull);
+        bool fits_first = true;
+        for (std::size_t i = 0; i < _new.types.size(); ++i) {
+            const char type = static_cast<char>(parameters[i].type);
+            const char earlier = first != nullptr && i < first->types.size() ? first->types[i] : kNull;
+            _new.types[i] = type == kNull ? earlier : type;
+            fits_first = fits_first && (earlier == kNull || earlier == _new.types[i]);
+        }
+        if (!fits_first) {
+            return _prepared.find(_key.append(_new.types));
+        }
+        if (first != nullptr) {
+            first->types = _new.types;
+        }
+        return first;
+    }
+
+    void prepare() {
+        _prepared.make_room(_text.size(), [this](std::uint32_t handle) {
+            _packets.close_statement(out, handle);
+            ++displaced;
+        });
+        _packets.request(out, kPrepare, _text);
+        _next = Next::prepared;
+    }
+
     void send_as_text() {
+        reply.has_run = true;
         _packets.request(out, kQuery, _text);
         _is_text = true;
         _next = Next::result;
@@ -75,6 +106,7 @@ class OwnStatements final : public sql::StatementCodec {
             write_parameters();
         }
         _packets.end_request(out, start);
+        reply.has_run = true;
         _is_text = false;
         _next = Next::result;
     }
@@ -125,7 +157,8 @@ class OwnStatements final : public sql::StatementCodec {
                 return first == kOk ? written(reader) : result_begins(reader);
             case Next::rows:
                 if (first == kEof && reader.rest().size() < 9) {  // a text of 16 MiB begins with this byte too
-                    return ended(read_eof(reader));
+                    // An OK follows the row of a procedure's OUT parameters, although MySQL does not announce it.
+                    return ended(read_eof(reader) | (_has_out_parameters ? kMoreResults : 0));
                 }
                 return _is_text ? text_row(reader) : binary_row(reader);
         }
@@ -138,6 +171,10 @@ class OwnStatements final : public sql::StatementCodec {
         }
         if (_next == Next::prepared && code.starts_with(kCannotPrepare) && parameters.empty()) {
             return send_as_text();
+        }
+        if (_next == Next::prepared && code.starts_with(kTooManyPrepared) && !_prepared.empty()) {
+            _prepared.halve();  // the limit is for all connections together, so others need room too
+            return prepare();
         }
         refused(std::move(code), reader.rest());
     }
@@ -152,6 +189,7 @@ class OwnStatements final : public sql::StatementCodec {
     void prepared(Reader reader) {
         expect(reader.byte() == kOk, "a statement was not prepared");
         _new.handle = static_cast<std::uint32_t>(reader.little_endian(4));
+        _new.text_bytes = _text.size();
         _prepared_columns = reader.little_endian(2);
         _definitions = _new.parameters = reader.little_endian(2);
         _next = Next::parameters;
@@ -169,7 +207,7 @@ class OwnStatements final : public sql::StatementCodec {
     }
 
     void definitions_ended(Reader reader) {
-        read_eof(reader);
+        _has_out_parameters = (read_eof(reader) & kOutParameters) != 0;
         next_list();
     }
 
@@ -240,10 +278,11 @@ class OwnStatements final : public sql::StatementCodec {
     Packets _packets;
     sql::PreparedStatements _prepared;
     Next _next = Next::nothing;
-    std::string_view _text;                     ///< of the current statement
-    std::string _key;                           ///< of the current statement among the prepared ones
-    bool _is_text = false;                      ///< whether the rows come as text
-    sql::PreparedStatements::Entry _new{0, 0};  ///< the statement that is being prepared
+    std::string_view _text;                 ///< of the current statement
+    std::string _key;                       ///< of the current statement among the prepared ones
+    bool _has_out_parameters = false;       ///< whether the current result has those of a procedure
+    bool _is_text = false;                  ///< whether the rows come as text
+    sql::PreparedStatements::Entry _new{};  ///< the statement that is being prepared
     std::uint64_t _prepared_columns = 0;
     std::uint64_t _definitions = 0;  ///< that are still to come
     std::vector<Column> _columns;

@@ -1,7 +1,8 @@
 // A user's own statements in PostgreSQL's extended query protocol, with results as text.
 //
-// A parameter gets the type that a literal would have, so a statement is prepared for each combination of types. Texts
-// have no type, and the server reads them as whatever is needed, such as a date.
+// A statement is prepared for each combination of its parameters' types. ycsbpy/drivers/servers/sql/postgres_types.py
+// chooses these. A value is sent in binary form if it has its usual type, and otherwise as a text for the server to
+// read.
 #pragma once
 
 #include <bit>
@@ -26,10 +27,9 @@ class OwnStatements final : public sql::StatementCodec {
         : _prefix(std::move(prefix)), _prepared(most_prepared) {}
 
     void send(std::uint64_t id, std::string_view text) override {
-        reply.clear();
-        _types.clear();
-        _key.clear();
+        begin_statement();
         if (id == 0) {
+            reply.has_run = true;
             const std::size_t start = begin_message(out, 'Q');
             out.text(text);
             end_message(out, start);
@@ -38,31 +38,47 @@ class OwnStatements final : public sql::StatementCodec {
         }
         _key.append(reinterpret_cast<const char*>(&id), sizeof id);
         for (const sql::Parameter& parameter : parameters) {
-            _key.push_back(static_cast<char>(oid_of(parameter)));
+            const std::uint32_t oid = oid_of(parameter);
+            _key.append(reinterpret_cast<const char*>(&oid), sizeof oid);
         }
         _next = Next::bound;
         if (const auto* const prepared = _prepared.find(_key)) {
             _handle = prepared->handle;
         } else {
-            parse(text);
+            prepare(text);
         }
         bind();
-        const std::size_t start = begin_message(out, 'D');
-        out.byte('P');
-        out.text("");
-        end_message(out, start);
+        describe_unnamed('P');
         execute_and_sync(out);
     }
 
+    void describe(std::string_view text) override {
+        begin_statement();
+        parse({}, text);
+        describe_unnamed('S');
+        empty_message(out, 'S');
+        _next = Next::parsed_to_describe;
+    }
+
     [[nodiscard]] std::size_t receive(std::string_view bytes) override {
-        return each_message(bytes, "2DCZTn13IENSAGH", kLongestMessage,
+        return each_message(bytes, "2DCZTn13IENSAGHt", kLongestMessage,
                             [this](std::uint8_t type, Reader reader) { message(type, reader); });
     }
 
     void leave() override { empty_message(out, 'X'); }
 
   private:
-    enum class Next : std::uint8_t { nothing, parsed, bound, description, rows, ready };
+    enum class Next : std::uint8_t {
+        nothing,
+        parsed,
+        bound,
+        description,
+        rows,
+        ready,
+        parsed_to_describe,
+        types_of_marks,
+        types_of_columns
+    };
     enum Oid : std::uint32_t {
         kUnknown = 0,
         kBool = 16,
@@ -80,8 +96,30 @@ class OwnStatements final : public sql::StatementCodec {
 
     // ---- requests
 
-    /// These differ in their lowest bytes, which are part of a statement's key.
-    [[nodiscard]] static Oid oid_of(const sql::Parameter& parameter) noexcept {
+    void begin_statement() {
+        reply.clear();
+        reply.has_run = false;
+        _types.clear();
+        _key.clear();
+    }
+
+    [[nodiscard]] static std::uint32_t oid_of(const sql::Parameter& parameter) noexcept {
+        return parameter.oid == sql::Parameter::kUsualOid ? usual_oid(parameter) : parameter.oid;
+    }
+
+    [[nodiscard]] static bool is_number(std::uint32_t oid) noexcept {
+        return oid == kInt2 || oid == kInt4 || oid == kInt8 || oid == kFloat4 || oid == kFloat8 || oid == kNumeric;
+    }
+
+    [[nodiscard]] static bool is_binary(const sql::Parameter& parameter) noexcept {
+        const std::uint32_t oid = oid_of(parameter);
+        if (parameter.type == sql::Type::integer && oid == kInt8) {
+            return true;
+        }
+        return oid == usual_oid(parameter) && oid != kUnknown && oid != kNumeric;
+    }
+
+    [[nodiscard]] static Oid usual_oid(const sql::Parameter& parameter) noexcept {
         switch (parameter.type) {
             case sql::Type::boolean:
                 return kBool;
@@ -100,20 +138,34 @@ class OwnStatements final : public sql::StatementCodec {
 
     [[nodiscard]] std::string_view prefix() const noexcept { return _prepared.is_off() ? std::string_view() : _prefix; }
 
-    void parse(std::string_view text) {
-        if (const auto oldest = _prepared.make_room()) {
-            close_statement(out, _prefix, *oldest);
-        }
+    void prepare(std::string_view text) {
+        _prepared.make_room(text.size(), [this](std::uint32_t handle) {
+            close_statement(out, _prefix, handle);
+            ++displaced;
+        });
         _handle = ++_last_handle;
+        _text_bytes = text.size();
+        parse(prefix(), text);
+        _next = Next::parsed;
+    }
+
+    /// `what` is S for the statement, and P for the portal.
+    void describe_unnamed(char what) {
+        const std::size_t start = begin_message(out, 'D');
+        out.byte(static_cast<std::uint8_t>(what));
+        out.text("");
+        end_message(out, start);
+    }
+
+    void parse(std::string_view name_prefix, std::string_view text) {
         const std::size_t start = begin_message(out, 'P');
-        write_name(out, prefix(), _handle);
+        write_name(out, name_prefix, _handle);
         out.text(text);
         out.big_endian(parameters.size(), 2);
         for (const sql::Parameter& parameter : parameters) {
             out.big_endian(oid_of(parameter), 4);
         }
         end_message(out, start);
-        _next = Next::parsed;
     }
 
     void bind() {
@@ -122,8 +174,7 @@ class OwnStatements final : public sql::StatementCodec {
         write_name(out, prefix(), _handle);
         out.big_endian(parameters.size(), 2);
         for (const sql::Parameter& parameter : parameters) {
-            const Oid oid = oid_of(parameter);
-            out.big_endian(oid != kUnknown && oid != kNumeric ? 1 : 0, 2);  // binary, or text
+            out.big_endian(is_binary(parameter) ? 1 : 0, 2);
         }
         out.big_endian(parameters.size(), 2);
         for (const sql::Parameter& parameter : parameters) {
@@ -142,20 +193,48 @@ class OwnStatements final : public sql::StatementCodec {
             case sql::Type::null:
                 return out.big_endian(kNullSize, 4);
             case sql::Type::boolean:
-                return number(static_cast<std::uint64_t>(parameter.integer), 1);
+                if (is_binary(parameter)) {
+                    return number(static_cast<std::uint64_t>(parameter.integer), 1);
+                }
+                if (is_number(oid_of(parameter))) {
+                    return write_digits(parameter.integer);
+                }
+                return write_data(parameter.integer != 0 ? "true" : "false");
             case sql::Type::integer:
+                if (!is_binary(parameter)) {
+                    return write_digits(parameter.integer);
+                }
                 return number(static_cast<std::uint64_t>(parameter.integer), oid_of(parameter) == kInt4 ? 4 : 8);
             case sql::Type::real:
-                return number(std::bit_cast<std::uint64_t>(parameter.real), 8);
+                if (is_binary(parameter)) {
+                    return number(std::bit_cast<std::uint64_t>(parameter.real), 8);
+                }
+                if (sql::is_whole(parameter.real)) {  // an integer type does not read 1e+06
+                    return write_digits(static_cast<std::int64_t>(parameter.real));
+                }
+                return write_digits(parameter.real);
             default:
-                out.big_endian(parameter.data.size(), 4);
-                return out.bytes(parameter.data);
+                return write_data(parameter.data);
         }
+    }
+
+    template <class Number>
+    void write_digits(Number number) {
+        char digits[32];
+        write_data({digits, std::to_chars(digits, digits + sizeof digits, number).ptr});
+    }
+
+    void write_data(std::string_view data) {
+        out.big_endian(data.size(), 4);
+        out.bytes(data);
     }
 
     // ---- replies
 
     void message(std::uint8_t type, Reader reader) {
+        if (_next >= Next::parsed_to_describe && add_to_description(type, reader)) {
+            return;
+        }
         switch (type) {
             case 'E':
                 return error(read_error(reader));
@@ -163,8 +242,9 @@ class OwnStatements final : public sql::StatementCodec {
                 return go_on(Next::parsed, Next::parsed);
             case '1':
                 go_on(Next::parsed, Next::bound);
-                return _prepared.add(_key, {_handle, parameters.size()});
+                return _prepared.add(_key, {_handle, parameters.size(), _text_bytes});
             case '2':
+                reply.has_run = true;
                 return go_on(Next::bound, Next::description);
             case 'T':
                 go_on(Next::description, Next::rows);
@@ -179,6 +259,8 @@ class OwnStatements final : public sql::StatementCodec {
                 return completed(reader.text());
             case 'I':  // EmptyQueryResponse
                 return go_on(Next::description, Next::ready);
+            case 't':
+                servers::bad_reply("nobody has asked for the types of the marks");
             case 'G':
             case 'H':
                 servers::bad_reply("COPY cannot send or receive data here");
@@ -188,6 +270,32 @@ class OwnStatements final : public sql::StatementCodec {
             default:  // a notice, a changed setting and a notification can come at any time
                 return;
         }
+    }
+
+    /// Whether a message is a part of the answer to `describe`.
+    [[nodiscard]] bool add_to_description(std::uint8_t type, Reader reader) {
+        if (type == '1') {
+            go_on(Next::parsed_to_describe, Next::types_of_marks);
+        } else if (type == 't') {
+            go_on(Next::types_of_marks, Next::types_of_columns);
+            expect(reader.big_endian(2) == parameters.size(), "a statement has other marks");
+            for (std::size_t mark = 0; mark < parameters.size(); ++mark) {
+                _types.push_back(static_cast<std::uint32_t>(reader.big_endian(4)));
+            }
+        } else if (type == 'T' || type == 'n') {
+            go_on(Next::types_of_columns, Next::ready);
+            if (type == 'T') {
+                description(reader);
+            }
+            reply.columns = _types.size();
+            reply.begin_row();
+            for (const std::uint32_t oid : _types) {
+                reply.add_integer(sql::Type::integer, oid);
+            }
+        } else {
+            return false;
+        }
+        return true;
     }
 
     void go_on(Next expected, Next then) {
@@ -297,8 +405,9 @@ class OwnStatements final : public sql::StatementCodec {
     std::string _prefix;
     sql::PreparedStatements _prepared;
     Next _next = Next::nothing;
-    std::string _key;           ///< of the current statement among the prepared ones
-    std::uint32_t _handle = 0;  ///< of the current statement
+    std::string _key;             ///< of the current statement among the prepared ones
+    std::uint32_t _handle = 0;    ///< of the current statement
+    std::size_t _text_bytes = 0;  ///< of the statement that is being prepared
     std::uint32_t _last_handle = 0;
     std::vector<std::uint32_t> _types;  ///< of the current result's columns
 };

@@ -3,12 +3,14 @@
 
 #include <algorithm>
 #include <charconv>
+#include <cmath>
 #include <cstddef>
 #include <cstdint>
-#include <optional>
+#include <list>
 #include <stdexcept>
 #include <string>
 #include <string_view>
+#include <unordered_map>
 #include <vector>
 
 #include "servers/worker/bytes.hpp"
@@ -21,11 +23,20 @@ enum class Type : std::uint8_t { null, boolean, integer, real, decimal, text, by
 
 /// A value for a mark of a statement. The caller keeps the `data` until the statement has its reply.
 struct Parameter {
+    static constexpr std::uint32_t kUsualOid = 0xFFFFFFFF;
+
     Type type = Type::null;
     std::int64_t integer = 0;
     double real = 0;
     std::string_view data;
+    std::uint32_t oid = kUsualOid;  ///< the type that PostgreSQL gets, if that was chosen for the mark
+    std::uint8_t kind = 0;          ///< for the bindings, which choose the `oid` by it
 };
+
+/// Whether an integer of 64 bits can hold this number.
+[[nodiscard]] inline bool is_whole(double number) noexcept {
+    return std::abs(number) < 0x1p63 && number == std::trunc(number);
+}
 
 /// A reply has more data than `Reply::most_bytes`. Its connection cannot be used again.
 struct TooLarge : std::overflow_error {
@@ -48,6 +59,7 @@ class Reply {
     std::size_t most_bytes = 0;
     bool is_complete = false;
     bool is_in_transaction = false;  ///< MySQL does not say this after an error, and then it stays as it was
+    bool has_run = false;            ///< false if the server has refused the statement before it began
     std::uint64_t changed = 0;       ///< rows that were inserted, updated or deleted
     std::size_t columns = 0;
     std::size_t rows = 0;
@@ -115,41 +127,59 @@ class Reply {
     std::size_t _value_bytes = 0;
 };
 
-/// The statements that a connection has prepared, with the server's handles.
+/// The statements that a connection has prepared, with the server's handles. Their number and the size of their texts
+/// are limited, because each takes memory in the server.
 class PreparedStatements {
   public:
     struct Entry {
         std::uint32_t handle;
         std::size_t parameters;
+        std::size_t text_bytes;
+        std::string types{};  ///< for MySQL, the `Type` that each parameter has had
     };
 
     explicit PreparedStatements(std::size_t most) : _most(most) {}
 
     [[nodiscard]] bool is_off() const noexcept { return _most == 0; }
+    [[nodiscard]] bool empty() const noexcept { return _by_key.empty(); }
 
-    [[nodiscard]] const Entry* find(const std::string& key) const {
-        const auto found = std::ranges::find(_oldest_first, key, &Prepared::key);
-        return found == _oldest_first.end() ? nullptr : &found->entry;
-    }
-
-    /// Forget the oldest statement if there is no room for another one. Returns its handle, for the server.
-    [[nodiscard]] std::optional<std::uint32_t> make_room() {
-        if (_oldest_first.empty() || _oldest_first.size() < _most) {
-            return std::nullopt;
+    /// Find a statement, and note that it is used.
+    [[nodiscard]] Entry* find(const std::string& key) {
+        const auto found = _by_key.find(key);
+        if (found == _by_key.end()) {
+            return nullptr;
         }
-        const std::uint32_t handle = _oldest_first.front().entry.handle;
-        _oldest_first.erase(_oldest_first.begin());
-        return handle;
+        _idlest_first.splice(_idlest_first.end(), _idlest_first, found->second);
+        return &found->second->entry;
     }
+
+    /// Forget the statements that were not used for the longest time, until there is room for another one. Calls
+    /// `close(handle)` for each.
+    template <class Close>
+    void make_room(std::size_t text_bytes, Close&& close) {
+        while (!empty() && (_by_key.size() >= _most || _text_bytes + text_bytes > kMostTextBytes)) {
+            close(_idlest_first.front().entry.handle);
+            forget(_idlest_first.front().key);
+        }
+    }
+
+    /// From now on, keep half as many statements as there are.
+    void halve() noexcept { _most = std::max<std::size_t>(_by_key.size() / 2, 1); }
 
     void add(const std::string& key, Entry entry) {
-        if (!is_off() && find(key) == nullptr) {
-            _oldest_first.push_back({key, entry});
+        if (!is_off() && !_by_key.contains(key)) {
+            _by_key.emplace(key, _idlest_first.insert(_idlest_first.end(), {key, entry}));
+            _text_bytes += entry.text_bytes;
         }
     }
 
     void forget(const std::string& key) {
-        std::erase_if(_oldest_first, [&](const Prepared& prepared) { return prepared.key == key; });
+        if (const auto found = _by_key.find(key); found != _by_key.end()) {
+            const auto prepared = found->second;
+            _text_bytes -= prepared->entry.text_bytes;
+            _by_key.erase(found);
+            _idlest_first.erase(prepared);
+        }
     }
 
   private:
@@ -158,8 +188,12 @@ class PreparedStatements {
         Entry entry;
     };
 
+    static constexpr std::size_t kMostTextBytes = 2 << 20;
+
     std::size_t _most;
-    std::vector<Prepared> _oldest_first;  ///< there are few, so a search from the front is quick
+    std::size_t _text_bytes = 0;
+    std::list<Prepared> _idlest_first;
+    std::unordered_map<std::string, std::list<Prepared>::iterator> _by_key;
 };
 
 /// One connection, with one statement at a time. After an exception of `receive`, it is only destroyed.
@@ -171,6 +205,10 @@ class StatementCodec {
     /// and 0 for a statement without parameters that is not to be prepared. The caller keeps `text` until the reply.
     virtual void send(std::uint64_t id, std::string_view text) = 0;
 
+    /// Ask which types the server gives to the marks and the columns of a statement, if the marks get the `oid` of the
+    /// current `parameters`. Nothing is run. The reply has one row: the types of the marks, then those of the columns.
+    virtual void describe(std::string_view /*text*/) { throw std::logic_error("this server describes no types"); }
+
     /// Use the whole messages at the front of `bytes`, and return their size. This may write further requests. Throws
     /// `BadReply`, `Lost` and `TooLarge`.
     [[nodiscard]] virtual std::size_t receive(std::string_view bytes) = 0;
@@ -181,6 +219,8 @@ class StatementCodec {
     std::vector<Parameter> parameters;
     servers::Output out;
     Reply reply;
+    bool only_stores = false;   ///< whether the current statement does nothing with its values but insert them
+    std::size_t displaced = 0;  ///< counts the prepared statements that had to make room for others
 };
 
 }  // namespace ycsbpy::sql

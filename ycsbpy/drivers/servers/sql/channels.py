@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import itertools
+import re
 from typing import TYPE_CHECKING
 
 from ycsbpy._native.channels import SqlChannel
 from ycsbpy.config.masking import safe_text
 from ycsbpy.drivers.access import WRITE_CONFLICT
 from ycsbpy.drivers.servers.connections import Connector
+from ycsbpy.drivers.servers.sql.own_statements import calls_procedure
 from ycsbpy.drivers.servers.wire import Wire
 from ycsbpy.drivers.sessions import MOST_RESULT_BYTES, StatementError
 from ycsbpy.ops import Outcome
@@ -33,6 +35,9 @@ _MISTAKES = ("0A", "21", "22", "23", "2B", "3F", "42", "44", "45", "P0")
 """The SQLSTATEs of statements that are wrong, or that break a rule of the schema. They have changed nothing."""
 _WRONG_ARGUMENTS = ("1210/", "1295/", "1364/", "1366/")
 """The same among MySQL's errors with the general SQLSTATE."""
+_WRONG_CALL = re.compile(r"PROCEDURE \S*\.(\w+)(?: does not exist|; expected)")
+_WRONG_INFERENCES = ("invalid input syntax for type interval", "could not determine data type of parameter")
+_ADVICE_TO_CAST = "; write the value's type after its first mark, as in $1::timestamp"
 
 
 class Channels(Connector[SqlChannel]):
@@ -84,7 +89,24 @@ class Channels(Connector[SqlChannel]):
             return StatementError(Outcome.FAILED, conflict, result.detail)
         is_mistake = sqlstate.startswith(_MISTAKES) or code.startswith(_WRONG_ARGUMENTS)
         outcome = Outcome.FAILED if is_reversible or is_mistake else result.outcome
-        return StatementError(outcome, result.error, result.detail, is_mistake=is_mistake)
+        advice = _ADVICE_TO_CAST if text.startswith(_WRONG_INFERENCES) else ""
+        return StatementError(outcome, result.error, result.detail + advice, is_mistake=is_mistake)
+
+    def refused_midway(self, error: StatementError, statement: bytes, was_in_transaction: bool, /) -> StatementError:
+        """The exception for a statement with an unknown effect that has failed after it began. A procedure may have
+        committed a part, except in a transaction of PostgreSQL. MySQL also commits before it changes a schema."""
+        text, syntax = statement.decode(), self._dialect.syntax
+        wrong_call = _WRONG_CALL.search(error.result.detail)
+        if wrong_call and re.search(rf"\b{wrong_call[1]}\b", text):  # the statement's own procedure has not begun
+            return error
+        if was_in_transaction:
+            outcome = Outcome.UNKNOWN if syntax.is_mysql and not error.is_conflict else Outcome.FAILED
+        else:
+            outcome = Outcome.UNKNOWN if calls_procedure(text, syntax) else error.result.outcome
+        return StatementError(outcome, error.result.error, error.result.detail, is_mistake=error.is_mistake)
+
+    def displaced(self, server: str, count: int, /) -> None:
+        """That many prepared statements had to make room for others."""
 
     def lost(self, error: str, detail: str, is_reversible: bool, /) -> StatementError:
         outcome = Outcome.FAILED if is_reversible else Outcome.UNKNOWN

@@ -14,6 +14,7 @@ from functools import lru_cache
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy._native.channels import Rows
+from ycsbpy.drivers.servers.sql.preparation import Preparation
 from ycsbpy.drivers.servers.sql.sessions import SqlTransaction
 from ycsbpy.drivers.sessions import StatementError
 
@@ -158,14 +159,18 @@ class BlockTransaction(SqlTransaction):
         self._merged.clear()
         self._bytes = 0
 
-    def _send(self, text: str, rows: Sequence[Sequence[object]]) -> None:
-        """Nobody needs to wait for it: if it fails, so do the statements after it."""
+    def _statement_for(self, text: str, rows: int) -> SqlStatement:
         sessions, insert = self.sessions, _plain_insert(text)
         assert insert is not None
-        statement = sessions.merged.get((text, len(rows)))
-        if statement is None:
+        if (text, rows) not in sessions.merged:
             sessions.statement(text)  # refuses wrong marks
-            statement = sessions.statement(_with_rows(insert, len(rows)), counted_as=text)
-            sessions.merged[text, len(rows)] = statement
+            single = self._statement_for(text, 1) if rows > 1 else None
+            preparation = Preparation(sessions.dialect.syntax, sessions.statements.counts_of(text), only_stores=True)
+            sessions.merged[text, rows] = preparation.insert(_with_rows(insert, rows), rows, single)
+        return sessions.merged[text, rows]
+
+    def _send(self, text: str, rows: Sequence[Sequence[object]]) -> None:
+        """Nobody needs to wait for it: if it fails, so do the statements after it."""
+        statement = self._statement_for(text, len(rows))
         self._texts[statement] = text
         self._last_sent = self.submit(statement, [value for row in rows for value in row])

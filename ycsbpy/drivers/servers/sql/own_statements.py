@@ -2,22 +2,31 @@
 
 from __future__ import annotations
 
-import datetime as dt
 import itertools
 import re
-from decimal import Decimal
-from enum import IntEnum
+from enum import Enum, IntEnum, auto
 from functools import lru_cache
-from numbers import Integral, Real
 from typing import TYPE_CHECKING, NamedTuple
-from uuid import UUID
 
-from ycsbpy.errors import UsageError
+from ycsbpy.drivers.servers.sql.values import mysql_value, postgres_value
+from ycsbpy.errors import NotSupportedError, UsageError
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Iterator, Sequence
 
-__all__ = ["MYSQL", "POSTGRES", "Effect", "Parsed", "Syntax", "parse"]
+__all__ = [
+    "MOST_VALUES",
+    "MYSQL",
+    "POSTGRES",
+    "Effect",
+    "Mark",
+    "Parsed",
+    "Place",
+    "Syntax",
+    "calls_procedure",
+    "find_marks",
+    "parse",
+]
 
 
 class Effect(IntEnum):
@@ -37,7 +46,7 @@ class Syntax(NamedTuple):
     in which these do not count."""
 
     tokens: re.Pattern[str]
-    has_question_marks: bool
+    is_mysql: bool
     plain_value: Callable[[object], object]
 
 
@@ -51,30 +60,61 @@ class Parsed(NamedTuple):
     returns_changed: bool
 
 
+class Place(Enum):
+    """Where a mark stands in its statement."""
+
+    COMPARED = auto()
+    """It is all of one side of a comparison."""
+    IN = auto()
+    NOT_IN = auto()
+    IN_SUM = auto()
+    """It is added or subtracted."""
+    ELSEWHERE = auto()
+
+
+class Mark(NamedTuple):
+    """One ``$1`` in a text. ``value`` is 0 for that one."""
+
+    value: int
+    start: int
+    end: int
+    place: Place
+    width: int = 0
+    """If it is alone in ``IN (…)``, how many columns are compared."""
+    end_of_list: int = 0
+    """Then also the place after the closing parenthesis."""
+
+
 _EFFECTS = {
     **dict.fromkeys(("select", "with", "values", "table", "show", "explain", "describe", "desc"), Effect.READS),
     **dict.fromkeys(("insert", "update", "delete", "replace", "merge", "upsert"), Effect.WRITES),
     **dict.fromkeys(("begin", "start", "rollback", "abort", "savepoint", "release", "set"), Effect.STEERS),
     **dict.fromkeys(("commit", "end"), Effect.COMMITS),
 }
-_MOST_VALUES = 65_535
+MOST_VALUES = 65_535
 _MARK_OR_WORD = r"\$(?P<mark>[0-9]+)|(?P<word>[^\W0-9][\w$]*)|(?P<end>;)"
+_SIGN = re.compile(r"[<>=!]+|\S")
+_COMPARISONS = ("=", "<", ">", "<=", ">=", "<>", "!=")
+_BEFORE_CONDITIONS = ("where", "and", "or", "not", "on", "having", "when", "select", "row", "(", ",")
+_FUNCTIONS_WITH_INTERVALS = ("date_add", "date_sub", "adddate", "subdate")
+_FARTHEST_OPENING = 200
 _ids = itertools.count(1)
 
 
-@lru_cache(maxsize=1000)
+@lru_cache(maxsize=2000)
 def parse(text: str, syntax: Syntax) -> Parsed:
     """Find a statement's marks and its effect. Raises ``UsageError`` for a text that cannot be sent."""
     if "\0" in text:
         raise UsageError("db.sql: the statement contains a zero byte; pass bytes as a value, with a mark such as $1")
     tokens = list(syntax.tokens.finditer(text))
     words = [token["word"].lower() for token in tokens if token["word"]]
+    _refuse_streams(words)
     effect = _effect(words)
     marks = [token for token in tokens if token["mark"]] if effect is not Effect.UNKNOWN or _has_values(words) else []
     order = [int(mark["mark"]) - 1 for mark in marks]
-    if len(order) > _MOST_VALUES or set(order) != set(range(len(set(order)))):
-        raise UsageError(f"db.sql: number the marks from $1 without a gap, up to ${_MOST_VALUES}")
-    if syntax.has_question_marks:
+    if len(order) > MOST_VALUES or set(order) != set(range(len(set(order)))):
+        raise UsageError(f"db.sql: number the marks from $1 without a gap, up to ${MOST_VALUES}")
+    if syntax.is_mysql:
         starts, ends = [0, *(mark.end() for mark in marks)], [*(mark.start() for mark in marks), len(text)]
         text = "?".join(text[start:end] for start, end in zip(starts, ends, strict=True))
     else:
@@ -84,7 +124,92 @@ def parse(text: str, syntax: Syntax) -> Parsed:
     return Parsed(text.encode(), 0 if is_plain else next(_ids), effect, tuple(order), returns_changed)
 
 
+def calls_procedure(text: str, syntax: Syntax) -> bool:
+    """Whether a statement runs other statements, which may commit before one of them fails."""
+    words = (token["word"].lower() for token in syntax.tokens.finditer(text) if token["word"])
+    return next(words, "") in ("call", "do", "execute", "begin", "if", "case", "for", "loop", "repeat", "while")
+
+
+def find_marks(text: str, syntax: Syntax) -> list[Mark]:
+    """The marks of a statement, with what their neighbours say about them."""
+    pieces = list(_pieces(text, syntax))
+    names = [piece[0].lower() for piece in pieces]
+    marks = []
+    for at, piece in enumerate(pieces):
+        if piece.lastgroup == "mark":
+            mark = Mark(int(piece["mark"]) - 1, piece.start(), piece.end(), _place(names, at))
+            if mark.place in (Place.IN, Place.NOT_IN):
+                operator = at - (3 if mark.place is Place.NOT_IN else 2)
+                mark = mark._replace(width=_width(names, operator - 1), end_of_list=pieces[at + 1].end())
+            marks.append(mark)
+    return marks
+
+
+def _pieces(text: str, syntax: Syntax) -> Iterator[re.Match[str]]:
+    """The tokens and the signs between them, without comments."""
+    end = 0
+    for token in syntax.tokens.finditer(text):
+        yield from _SIGN.finditer(text, end, token.start())
+        if not token[0].startswith(("--", "/*", "#")):
+            yield token
+        end = token.end()
+    yield from _SIGN.finditer(text, end)
+
+
+def _place(names: Sequence[str], at: int) -> Place:
+    third, second, before, after = (
+        names[near] if 0 <= near < len(names) else "" for near in (at - 3, at - 2, at - 1, at + 1)
+    )
+    if (second, before, after) == ("in", "(", ")"):
+        return Place.NOT_IN if third == "not" else Place.IN
+    ends_operand = after in ("", ")", ",", ";") or after.isalpha()
+    if (before in ("+", "-") and (ends_operand or after in ("+", "-", *_COMPARISONS))) or after == "+":
+        return Place.IN_SUM
+    is_right_side = ends_operand and (before in (*_COMPARISONS, "between") or (third, before) == ("between", "and"))
+    is_left_side = before in _BEFORE_CONDITIONS and after in _COMPARISONS
+    is_item = before in ("(", ",") and after in (",", ")")
+    before_list = names[max(0, _opening(names, at) - 1)] if is_item else ""
+    if is_right_side or is_left_side or before_list == "in":
+        return Place.COMPARED
+    return Place.IN_SUM if before_list in _FUNCTIONS_WITH_INTERVALS else Place.ELSEWHERE
+
+
+def _opening(names: Sequence[str], inside: int) -> int:
+    """The place of the parenthesis before a piece that is inside of it. The search ends early in a long list."""
+    depth = 0
+    for at in range(inside, max(-1, inside - _FARTHEST_OPENING), -1):
+        depth += (names[at] == ")") - (names[at] == "(")
+        if depth < 0:
+            return at
+    return 0
+
+
+def _width(names: Sequence[str], last: int) -> int:
+    """The number of columns in the operand that ends at ``last``, such as 2 in ``(a, b)``."""
+    if last < 0 or names[last] != ")":
+        return 1
+    opening = _opening(names, last - 1)
+    if names[opening - 1] not in _BEFORE_CONDITIONS or names[opening + 1] == "select":
+        return 1
+    return 1 + sum(names[at] == "," and _opening(names, at) == opening for at in range(opening, last))
+
+
+def _refuse_streams(words: list[str]) -> None:
+    """After these statements, the server waits for a stream of data from the client, or sends one."""
+    pairs = set(itertools.pairwise(words)) if words[:1] in (["copy"], ["load"]) else ()
+    if ("to", "stdout") in pairs or ("to", "stdin") in pairs:
+        raise NotSupportedError("db.sql does not support COPY … TO STDOUT; write a SELECT")
+    for pair in (("from", "stdin"), ("from", "stdout"), ("local", "infile")):
+        if pair in pairs:
+            raise NotSupportedError(
+                f"db.sql does not support {words[0].upper()} … {' '.join(pair).upper()}; write an INSERT for each row, "
+                "which a load merges"
+            )
+
+
 def _effect(words: list[str]) -> Effect:
+    if words[:3] == ["begin", "not", "atomic"]:
+        return Effect.UNKNOWN
     effect = _EFFECTS.get(words[0], Effect.UNKNOWN) if words else Effect.UNKNOWN
     if effect is Effect.READS and words[0] in ("with", "explain"):
         after_no_lock = (word for before, word in itertools.pairwise(words) if before not in ("for", "key"))
@@ -99,40 +224,17 @@ def _has_values(words: list[str]) -> bool:
     return "function" not in words[:4] and "procedure" not in words[:4] and words[:1] != ["prepare"]
 
 
-def _plain_value(value: object, *, zone: str) -> object:
-    """Convert a value to one of the types that the engine sends. A moment with a time zone is sent in UTC, followed by
-    ``zone``."""
-    if isinstance(value, dt.datetime) and value.utcoffset() is not None:
-        return value.astimezone(dt.UTC).replace(tzinfo=None).isoformat(" ") + zone
-    if isinstance(value, dt.date | dt.time | UUID):
-        return str(value)
-    if isinstance(value, str):
-        return str.__str__(value)
-    if isinstance(value, bytes | bytearray | memoryview):
-        return bytes(value)
-    if isinstance(value, Integral):
-        return int(value)
-    if isinstance(value, Decimal | Real):
-        return Decimal(value) if isinstance(value, Decimal) else float(value)
-    raise TypeError(
-        f"db.sql cannot pass a {type(value).__name__}; pass None, bool, int, float, Decimal, str, bytes, a date, "
-        "a time or a UUID, each for a mark of its own"
-    )
-
-
-def _syntax(*skipped: str, has_question_marks: bool, zone: str) -> Syntax:
+def _syntax(*skipped: str, is_mysql: bool) -> Syntax:
     tokens = re.compile("|".join((*skipped, _MARK_OR_WORD)), re.DOTALL)
-    return Syntax(tokens, has_question_marks, lambda value: _plain_value(value, zone=zone))
+    return Syntax(tokens, is_mysql, mysql_value if is_mysql else postgres_value)
 
 
 POSTGRES = _syntax(
     *(r"[Ee]'(?:[^'\\]|\\.|'')*+'", r"'[^']*+'", r'"[^"]*+"', r"--[^\n]*", r"/\*.*?\*/"),
     r"(?P<quote>\$(?:[^\W0-9]\w*)?\$).*?(?P=quote)",
-    has_question_marks=False,
-    zone="+00",
+    is_mysql=False,
 )
 MYSQL = _syntax(
     *(r"'(?:[^'\\]|\\.)*+'", r'"(?:[^"\\]|\\.)*+"', r"`[^`]*+`", r"(?:--\s|#)[^\n]*", r"/\*.*?\*/"),
-    has_question_marks=True,
-    zone="",
+    is_mysql=True,
 )

@@ -15,6 +15,7 @@ from ycsbpy._native.channels import Guard, SqlSender, SqlStatement
 from ycsbpy.drivers.access import ISOLATION_LEVELS, AccessError, refusal
 from ycsbpy.drivers.servers.calls import take_connection
 from ycsbpy.drivers.servers.sql.own_statements import Effect, parse
+from ycsbpy.drivers.servers.sql.preparation import Preparation
 from ycsbpy.drivers.sessions import (
     NO_KEYS_BESIDE_TABLES,
     UNMEASURED_S,
@@ -36,7 +37,7 @@ if TYPE_CHECKING:
 
 __all__ = ["SqlSession", "SqlSessions", "SqlTransaction"]
 
-_MOST_TEXTS = 1000
+_MOST_TEXTS = 2000
 _MIXED = "a transaction has either calls on keys or db.sql; write two transactions"
 
 
@@ -95,12 +96,15 @@ class SqlSessions(Sessions):
         parsed = parse(text, syntax)
         if self.only_reads and parsed.effect in (Effect.WRITES, Effect.UNKNOWN):
             raise UsageError("a check cannot write, and neither can a function of before_run")
-        if is_on_keys and parsed.effect is Effect.READS:
-            parsed = parsed._replace(effect=Effect.STEERS)  # the one effect whose lost answer is a plain failure
         if len(self.known) >= _MOST_TEXTS:
             self.known.clear()
             self.merged.clear()
         counts = self.statements.counts_of(counted_as or text)
+        if not is_on_keys:
+            self.known[text] = Preparation(syntax, counts).statement(text)
+            return self.known[text]
+        if parsed.effect is Effect.READS:
+            parsed = parsed._replace(effect=Effect.STEERS)  # the one effect whose lost answer is a plain failure
         self.known[text] = SqlStatement(**parsed._asdict(), plain_value=syntax.plain_value, counts=counts)
         return self.known[text]
 

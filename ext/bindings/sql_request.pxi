@@ -1,0 +1,195 @@
+# A statement for an SQL server, and a call of it with values. Part of sql_channel.pxi. What is rare is in
+# ycsbpy/drivers/servers/sql/: values.py, shapes.py and postgres_types.py.
+
+from cpython.long cimport PyLong_AsLongLongAndOverflow
+from cpython.unicode cimport PyUnicode_AsUTF8AndSize
+from libc.stdint cimport INT32_MAX, INT32_MIN
+
+from cxx_channels cimport is_whole
+
+
+cdef enum:  # `Kind` in ycsbpy/drivers/servers/sql/values.py
+    OF_NULL
+    OF_BOOLEAN
+    OF_INTEGER
+    OF_LARGE_INTEGER
+    OF_FLOAT
+    OF_WHOLE_FLOAT
+    OF_DECIMAL
+    OF_WHOLE_DECIMAL
+    OF_TEXT
+    OF_BYTES
+    OF_LIST = 17  # and all that follow
+    KINDS = 20
+
+cdef enum:
+    DIGITS_THAT_FIT = 18  # into an integer of 64 bits
+
+
+cdef bint has_rare_value(tuple values) noexcept:
+    for value in values:
+        kind = type(value)
+        if not (kind is int or kind is str or value is None or kind is float or kind is bytes or kind is _Decimal):
+            return True
+    return False
+
+
+@cython.final
+cdef class SqlStatement:
+    cdef bytes text
+    cdef int effect
+    cdef Statement counts
+    cdef uint64_t id
+    cdef Py_ssize_t marks
+    cdef vector[Py_ssize_t] order
+    cdef bint returns_changed
+    cdef object plain_value
+    cdef readonly object types
+    cdef list chosen_types  # of `types`
+    cdef vector[Py_ssize_t] origins
+    cdef object shapes
+    cdef bint only_stores
+    cdef object loop  # asyncio makes a system call to find it
+
+    def __cinit__(
+        self, *, bytes text not None, uint64_t id, int effect, order, bint returns_changed, plain_value,
+        Statement counts not None, types=None, origins=(), shapes=None, bint only_stores=False,
+    ):
+        self.loop = _asyncio.get_running_loop()
+        self.counts = counts
+        self.text = text
+        self.id = id
+        self.effect = effect
+        self.order = order
+        self.marks = max(order, default=-1) + 1
+        self.returns_changed = returns_changed
+        self.plain_value = plain_value
+        self.types = types
+        self.origins = origins
+        self.shapes = shapes
+        self.only_stores = only_stores
+        if types is not None:
+            self.chosen_types = types.chosen
+            if self.origins.size() != self.order.size():
+                raise ValueError("each parameter needs an origin")
+
+    cdef Request request(self, tuple values, int64_t limit_ns, Guard guard):
+        """A call that is not sent yet. Raises TypeError for wrong values."""
+        if len(values) != self.marks:
+            raise TypeError(f"the statement has {self.marks} marks such as $1, but the values are {len(values)}")
+        cdef Request request
+        if self.shapes is not None and has_rare_value(values) and (shaped := self.shapes.fit(values)) is not None:
+            request = (<SqlStatement?> shaped[0]).request(shaped[1], limit_ns, guard)
+            request.origin = self
+            return request
+        request = Request.__new__(Request)
+        cdef size_t place
+        request._loop = self.loop
+        request.statement = request.origin = self
+        request.limit_ns = limit_ns
+        request.guard = guard
+        request.values = values
+        request.size = len(self.text)
+        request.parameters.resize(self.order.size())
+        for place in range(self.order.size()):
+            request.set_parameter(&request.parameters[place], values[self.order[place]])
+        return request
+
+
+@cython.final
+cdef class Request(_Future):
+    cdef SqlStatement statement
+    cdef SqlStatement origin  # the statement that was called, before it was shaped for the values
+    cdef vector[Parameter] parameters
+    cdef tuple values  # the parameters point into these objects, so the request keeps them alive
+    cdef list converted  # the same for values that were converted first, such as dates
+    cdef size_t size  # of the text and the data
+    cdef int64_t limit_ns
+    cdef Guard guard
+
+    def fail(self, error):
+        if self.guard is not None and self.guard.failure is None:
+            self.guard.failure = error
+        self.end(error)
+
+    cdef int set_parameter(self, Parameter* parameter, value) except -1:
+        cdef int is_too_large = 0
+        cdef bytes digits
+        kind = type(value)
+        if kind is int:
+            parameter.type = Type.integer
+            parameter.integer = PyLong_AsLongLongAndOverflow(value, &is_too_large)
+            parameter.kind = OF_INTEGER if INT32_MIN <= parameter.integer <= INT32_MAX else OF_LARGE_INTEGER
+            if is_too_large:
+                self.set_parameter(parameter, _Decimal(value))
+        elif kind is str:
+            self.set_text(parameter, value)
+            parameter.kind = OF_TEXT
+        elif kind is bytes:
+            self.set_data(parameter, Type.bytes, view(value))
+            parameter.kind = OF_BYTES
+        elif kind is float:
+            parameter.type = Type.real
+            parameter.real = value
+            parameter.kind = OF_WHOLE_FLOAT if is_whole(parameter.real) else OF_FLOAT
+        elif kind is bool:
+            parameter.type = Type.boolean
+            parameter.integer = value
+            parameter.kind = OF_BOOLEAN
+        elif kind is _Decimal:
+            digits = self.keep(format(value, "f").encode())
+            self.set_data(parameter, Type.decimal, view(digits))
+            is_integer = len(digits) <= DIGITS_THAT_FIT and digits.lstrip(b"-").isdigit()
+            parameter.kind = OF_WHOLE_DECIMAL if is_integer else OF_DECIMAL
+        elif value is not None:
+            self.set_rare(parameter, self.keep(self.statement.plain_value(value)))
+        return 0
+
+    cdef int set_rare(self, Parameter* parameter, plain) except -1:
+        if not isinstance(plain, tuple):
+            return self.set_parameter(parameter, plain)
+        parameter.kind, text = plain
+        return self.set_text(parameter, text)
+
+    cdef int set_text(self, Parameter* parameter, text) except -1:
+        cdef Py_ssize_t size = 0
+        cdef const char* data = PyUnicode_AsUTF8AndSize(text, &size)
+        return self.set_data(parameter, Type.text, string_view(data, size))
+
+    cdef bint take_types(self) except -1:
+        """Give the parameters the types that were chosen for PostgreSQL. Returns whether all have one."""
+        cdef SqlStatement statement = self.statement
+        cdef Parameter* parameter
+        cdef size_t place
+        cdef int64_t chosen
+        cdef bint is_complete = True
+        for place in range(statement.origins.size() if statement.types is not None else 0):
+            parameter = &self.parameters[place]
+            chosen = statement.chosen_types[statement.origins[place] * KINDS + parameter.kind]
+            if chosen < 0:
+                is_complete = False
+                continue
+            parameter.oid = chosen
+            if parameter.kind >= OF_LIST and (text := statement.types.text_of_list(self.values[place], chosen)):
+                self.set_text(parameter, self.keep(text))
+        return is_complete
+
+    cdef object questions_about_types(self, bint is_in_transaction):
+        cdef size_t place
+        kinds = [(self.statement.origins[place], self.parameters[place].kind) for place in range(self.parameters.size())]
+        return self.statement.types.choose(kinds, is_in_transaction)
+
+    cdef object keep(self, value):
+        if self.converted is None:
+            self.converted = []
+        self.converted.append(value)
+        return value
+
+    cdef int set_data(self, Parameter* parameter, Type kind, string_view data) except -1:
+        self.size += data.size()
+        parameter.type = kind
+        parameter.data = data
+        return 0
+
+
+resume_with(<PyTypeObject*> Request, send_to_future)

@@ -1,0 +1,66 @@
+"""Makes the engine's statement for a user's text, with all that fits the statement to its values."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ycsbpy._native.channels import SqlStatement
+from ycsbpy.drivers.servers.sql.own_statements import Place, find_marks, parse
+from ycsbpy.drivers.servers.sql.postgres_types import MarkTypes
+from ycsbpy.drivers.servers.sql.shapes import Shapes
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from ycsbpy._native.channels import Statement
+    from ycsbpy.drivers.servers.sql.own_statements import Syntax
+
+__all__ = ["Preparation"]
+
+_COMPARED = (Place.COMPARED, Place.IN, Place.NOT_IN)
+
+
+class Preparation:
+    """All statements that it makes are counted as one, in ``counts``."""
+
+    def __init__(self, syntax: Syntax, counts: Statement, *, only_stores: bool = False) -> None:
+        """``only_stores`` says that the statement does nothing with its values but insert them."""
+        self._syntax, self._counts, self._only_stores = syntax, counts, only_stores
+
+    def statement(self, text: str) -> SqlStatement:
+        return self._make(text, self._types(text), (), self._shapes(text, rows=1))
+
+    def insert(self, text: str, rows: int, single: SqlStatement | None) -> SqlStatement:
+        """An insert of plain ``rows``. Its marks have the types of the insert of a ``single`` row."""
+        types = self._types(text) if single is None else single.types
+        origins = [] if types is None else [*range(types.marks)] * rows
+        return self._make(text, types, origins, self._shapes(text, rows=rows) if self._syntax.is_mysql else None)
+
+    def _reshaped(self, text: str, short: SqlStatement | None, origins: Sequence[int]) -> SqlStatement:
+        return self._make(text, self._types(text) if short is None else short.types, origins, None)
+
+    def _make(self, text: str, types: MarkTypes | None, origins: Sequence[int], shapes: Shapes | None) -> SqlStatement:
+        parsed = parse(text, self._syntax)
+        return SqlStatement(
+            **parsed._asdict(),
+            plain_value=self._syntax.plain_value,
+            counts=self._counts,
+            types=types,
+            origins=origins or parsed.order,
+            shapes=shapes,
+            only_stores=self._only_stores,
+        )
+
+    def _types(self, text: str) -> MarkTypes | None:
+        parsed = parse(text, self._syntax)
+        if self._syntax.is_mysql or not parsed.order:
+            return None
+        elsewhere = {mark.value for mark in find_marks(text, self._syntax) if mark.place not in _COMPARED}
+        compared = set(parsed.order) - elsewhere
+        return MarkTypes(parsed.text, len(parsed.order), compared=compared, are_stored=self._only_stores)
+
+    def _shapes(self, text: str, *, rows: int) -> Shapes | None:
+        marks = find_marks(text, self._syntax) if parse(text, self._syntax).order else []
+        if not any(self._syntax.is_mysql or mark.width for mark in marks):
+            return None
+        return Shapes(text, marks, self._syntax, self._reshaped, rows=rows)
