@@ -19,10 +19,10 @@ class Balancer(socketserver.ThreadingTCPServer):
 
     request_queue_size = 128
 
-    def __init__(self, port: int, ways: int) -> None:
+    def __init__(self, port: int, ways: int, word: bytes) -> None:
         super().__init__(("127.0.0.1", 0), socketserver.BaseRequestHandler)
         self.port = self.server_address[1]
-        self.to, self._ways = port, ways
+        self.to, self._ways, self._word = port, ways, word
         self.on_connection: Callable[[], object] = lambda: None
         self._events: list[tuple[int, Callable[[], object]]] = []
         self._lock = threading.Lock()
@@ -55,7 +55,7 @@ class Balancer(socketserver.ThreadingTCPServer):
                 if not (data := source.recv(2**16)):
                     return
                 if source is request:
-                    self._counts[request] += data.count(b"balanced")
+                    self._counts[request] += data.count(self._word)
                     self._call_events()
                 (server if source is request else request).sendall(data)
 
@@ -67,9 +67,9 @@ class Balancer(socketserver.ThreadingTCPServer):
 
 
 @contextlib.contextmanager
-def balancer(port: int, ways: int = 1) -> Iterator[Balancer]:
-    """The records' keys must begin with ``balanced``."""
-    with Balancer(port, ways) as running:
+def balancer(port: int, ways: int = 1, word: bytes = b"balanced") -> Iterator[Balancer]:
+    """``keys`` counts the ``word``, with which the records' keys should begin."""
+    with Balancer(port, ways, word) as running:
         thread = threading.Thread(target=running.serve_forever, args=(0.02,))
         thread.start()
         try:

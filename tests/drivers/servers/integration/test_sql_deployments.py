@@ -240,54 +240,53 @@ def test_a_unix_socket(server, table):
     assert server.sql(f"SELECT count(*) FROM {table}") == "12"
 
 
-BALANCED = {"recordcount": 12, "keyprefix": "balanced", "fieldcount": 1}
+BALANCED = {"recordcount": 12, "fieldcount": 1, "dataintegrity": "true"}
+IN_A_VALUE = b":field0:"
 
 
-def assert_even(keys, total):
-    """A slow moment of one way gives the others a few more, and the checks before a run read some records."""
-    assert sum(keys) >= total
-    assert min(keys) > total / len(keys) * 0.7, keys
+def update_in_turn(server, table, clients, updates, ways):
+    """A slow server keeps a connection busy for longer, and then gets fewer requests. So these tests either have one
+    client, or as many updates as connections: taken in turn, each connection then gets one, whatever its speed.
+    Only updates are counted, because the checks before a run read some records."""
+    if "workers" in clients:
+        pytest.importorskip("distributed")
+    invoke(server, "load", table=table, **BALANCED)
+    only_updates = {"readproportion": 0, "updateproportion": 1, "operationcount": updates, "native.threads": 1}
+    command = f"run -P workloada --ignore-manifest {clients}"  # a note would take a connection's turn
+    with started(server, command, table=table, **BALANCED, **only_updates, **ways) as run:
+        output, _ = run.communicate()
+    assert run.returncode == 0, output
 
 
 @pytest.mark.parametrize(
-    "clients",
+    ("clients", "updates"),
     [
-        "--threads 48 --target 300",
-        "--threads 1",
-        "--threads 4 --target 300 -p engine=python",
-        pytest.param("--threads 6 --workers 3", marks=pytest.mark.long),
+        ("--threads 48 --target 100", 48),
+        ("--threads 1", 60),
+        ("--threads 6 --target 20 -p engine=python", 6),
+        ("--threads 1 -p engine=python", 60),
+        pytest.param("--threads 6 --workers 3", 9, marks=pytest.mark.long),
     ],
 )
 @on(MariaDB)
-def test_instances_get_even_load(server, table, clients):
-    if "workers" in clients:
-        pytest.importorskip("distributed")
-    invoke(server, "load", table=table, **BALANCED)
+def test_instances_get_even_load(server, table, clients, updates):
     with ExitStack() as stack:
-        instances = [stack.enter_context(balancer(server.port)) for _ in range(3)]
+        instances = [stack.enter_context(balancer(server.port, word=IN_A_VALUE)) for _ in range(3)]
         addresses = {"tidb.instances": ",".join(f"127.0.0.1:{each.port}" for each in instances)}
-        with started(server, f"run -P workloadc {clients}", table=table, operationcount=300, **addresses) as run:
-            output, _ = run.communicate()
-    assert run.returncode == 0, output
-    assert_even([each.keys[0] for each in instances], 300)
+        update_in_turn(server, table, clients, updates, addresses)
+    assert [each.keys[0] for each in instances] == [updates // 3] * 3
 
 
 @pytest.mark.parametrize(
-    "clients",
+    ("clients", "updates"),
     [
-        "--threads 48",
-        pytest.param("--threads 6 --workers 3", marks=pytest.mark.long),
-        pytest.param("--threads 6 --workers 3 -p engine=python", marks=[pytest.mark.long, pytest.mark.release]),
+        ("--threads 48", 48),
+        pytest.param("--threads 6 --workers 3", 6, marks=pytest.mark.long),
+        pytest.param("--threads 6 --workers 3 -p engine=python", 6, marks=[pytest.mark.long, pytest.mark.release]),
     ],
 )
 @pytest.mark.each_value_once
-def test_the_servers_behind_a_balancer_get_even_load(server, table, clients):
-    if "workers" in clients:
-        pytest.importorskip("distributed")
-    invoke(server, "load", table=table, **BALANCED)
-    with balancer(server.port, ways=3) as front:
-        command, port = f"run -P workloadc --target 300 {clients}", server.properties_at(front.port)
-        with started(server, command, table=table, operationcount=300, **port) as run:
-            output, _ = run.communicate()
-    assert run.returncode == 0, output
-    assert_even(front.keys, 300)
+def test_the_servers_behind_a_balancer_get_even_load(server, table, clients, updates):
+    with balancer(server.port, ways=3, word=IN_A_VALUE) as front:
+        update_in_turn(server, table, f"--target 100 {clients}", updates, server.properties_at(front.port))
+    assert front.keys == [updates // 3] * 3
