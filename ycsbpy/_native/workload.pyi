@@ -409,6 +409,7 @@ class Tally:
 
     sums: Final[dict[str, int]]
     events: Final[dict[str, int]]
+    expected: Final[dict[str, int]]
     statements: Mapping[str, Any]
     """A ``channels.Statement`` for each text."""
     key_calls: Final[dict[str, Any]]
@@ -452,6 +453,7 @@ class DbCalls:
     _failure: Any
     _forgotten: Exception | None
     _events: dict[str, int] | None
+    _expected: dict[str, int] | None
 
     def __init__(self, table: object, calls: object) -> None: ...
     def get(self, key: bytes, *, lock: bool = True) -> Coroutine[Any, Any, bytes | None]:

@@ -17,7 +17,7 @@ from ycsbpy.measure.call_counts import OTHER_STATEMENTS
 from ycsbpy.ops import Outcome
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Iterable, Mapping
+    from collections.abc import Awaitable, Callable, Iterable, Mapping
 
     from ycsbpy.drivers.access import Pair, Transaction
     from ycsbpy.errors import NotSupportedError
@@ -164,6 +164,10 @@ class Sessions(ABC):
     def unmeasured(self, *, only_reads: bool) -> Self:
         """A copy for a schema or a check, whose calls may take an hour. With ``only_reads``, a call that is known to
         write raises ``UsageError``, and reads see every acknowledged write."""
+
+    def set_up_with(self, function: Callable[[Session], Awaitable[None]] | None) -> None:  # noqa: B027  only for SQL
+        """From now on, call a function on each new connection of the clients. No connection may be in use. Those that
+        an unequal function has set up, or none, are closed."""
 
     @abstractmethod
     async def connect(self, clients: int) -> None:

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import itertools
 import re
+from functools import partial
 from typing import TYPE_CHECKING
 
 from ycsbpy._native.channels import SqlChannel
 from ycsbpy.config.masking import safe_text
 from ycsbpy.drivers.access import WRITE_CONFLICT
+from ycsbpy.drivers.servers.cancellations import duplicate_socket
 from ycsbpy.drivers.servers.connections import Connector
 from ycsbpy.drivers.servers.sql.own_statements import calls_procedure
 from ycsbpy.drivers.servers.wire import Wire
@@ -18,6 +20,7 @@ from ycsbpy.ops import Outcome
 if TYPE_CHECKING:
     from ycsbpy.drivers.servers.native_path import ServerPath
     from ycsbpy.drivers.servers.sql.dialect import Dialect
+    from ycsbpy.drivers.servers.sql.sessions import ChannelSetUp
 
 __all__ = ["Channels"]
 
@@ -43,6 +46,8 @@ _ADVICE_TO_CAST = "; write the value's type after its first mark, as in $1::time
 class Channels(Connector[SqlChannel]):
     """``path`` logs in, as it does for the built-in workloads."""
 
+    set_up: ChannelSetUp | None = None
+
     def __init__(self, dialect: Dialect, path: ServerPath) -> None:
         self._dialect, self._path = dialect, path
         self.place, self.seconds, self.renewals = dialect.place, dialect.seconds, dialect.renewals
@@ -52,7 +57,7 @@ class Channels(Connector[SqlChannel]):
         wire = Wire()
         try:
             login = await self._path.logged_in(wire, 0, next(self._numbers))
-            return SqlChannel(
+            channel = SqlChannel(
                 wire.native,
                 wire.fd,
                 self._path.server_of(wire),
@@ -65,6 +70,14 @@ class Channels(Connector[SqlChannel]):
         except BaseException:
             wire.close()
             raise
+        channel.before_closing = partial(_cancel_statement, wire)
+        try:
+            if self.set_up is not None:
+                await self.set_up(channel)
+        except BaseException:
+            channel.leave()
+            raise
+        return channel
 
     def abort(self, connection: SqlChannel) -> None:
         connection.leave()
@@ -115,3 +128,8 @@ class Channels(Connector[SqlChannel]):
     def outside_of_transaction(self) -> StatementError:
         detail = "a statement has ended the transaction early; leave that to ycsbpy, and change no schema in it"
         return StatementError(Outcome.FAILED, "transaction_ended", detail, is_mistake=True)
+
+
+def _cancel_statement(wire: Wire, closing: SqlChannel) -> None:
+    if closing.is_busy:
+        wire.cancel_call(duplicate_socket(wire.fd))

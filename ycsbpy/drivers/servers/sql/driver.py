@@ -149,12 +149,13 @@ class SqlDriver(Driver):
         from ycsbpy.drivers.servers.sql.key_calls import KeyCalls
         from ycsbpy.drivers.servers.sql.key_table import KeyTable
         from ycsbpy.drivers.servers.sql.merged_inserts import BlockTransaction
+        from ycsbpy.drivers.servers.sql.refusals import ExpectingTransaction
         from ycsbpy.drivers.servers.sql.sessions import SqlSessions
 
         if self._channels is None:
             self._channels = Pool(Channels(self.dialect, cast("ServerPath", native_path_of(self))))
         key_calls = partial(KeyCalls, table=KeyTable(self.dialect, self._catalog, table), atomic=atomic)
-        return SqlSessions(self.dialect, self._channels, BlockTransaction, key_calls)
+        return SqlSessions(self.dialect, self._channels, BlockTransaction, ExpectingTransaction, key_calls)
 
     def catalog(self) -> SqlCatalog:
         return self._catalog

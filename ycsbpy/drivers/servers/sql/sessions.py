@@ -9,11 +9,13 @@ from __future__ import annotations
 import asyncio
 import copy
 from contextlib import suppress
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Self, cast
 
 from ycsbpy._native.channels import Guard, SqlSender, SqlStatement
 from ycsbpy.drivers.access import ISOLATION_LEVELS, AccessError, refusal
 from ycsbpy.drivers.servers.calls import take_connection
+from ycsbpy.drivers.servers.connections import Pool
 from ycsbpy.drivers.servers.sql.own_statements import Effect, parse
 from ycsbpy.drivers.servers.sql.preparation import Preparation
 from ycsbpy.drivers.sessions import (
@@ -28,29 +30,52 @@ from ycsbpy.errors import ClusterError, NotSupportedError, UsageError
 from ycsbpy.ops import Outcome
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
+    from collections.abc import Awaitable, Callable, Sequence
 
     from ycsbpy._native.channels import Request, SqlChannel
     from ycsbpy.drivers.access import Access, Transaction
-    from ycsbpy.drivers.servers.connections import Pool
+    from ycsbpy.drivers.servers.sql.channels import Channels
     from ycsbpy.drivers.servers.sql.dialect import Dialect
 
-__all__ = ["SqlSession", "SqlSessions", "SqlTransaction"]
+__all__ = ["ChannelSetUp", "SqlSession", "SqlSessions", "SqlTransaction"]
 
 _MOST_TEXTS = 2000
 _MIXED = "a transaction has either calls on keys or db.sql; write two transactions"
 
 
+@dataclass(frozen=True, slots=True)
+class ChannelSetUp:
+    """Calls a user's function with a session on a new connection."""
+
+    function: Callable[[Session], Awaitable[None]]
+    sessions: SqlSessions = field(compare=False)
+
+    async def __call__(self, channel: SqlChannel) -> None:
+        session = self.sessions.session()
+        session._channel = channel
+        await self.function(session)
+        channel.has_committed = False
+
+
+class _SingleUse(Pool["SqlChannel"]):
+    """Keeps no idle connection, so nobody has to close it."""
+
+    def give_back(self, connection: SqlChannel) -> None:
+        self.discard(connection, is_lost=False)
+
+
 class SqlSessions(Sessions):
-    merges_inserts = True
+    merges_inserts = survives_refusals = True
 
     def __init__(
         self,
         dialect: Dialect,
         pool: Pool[SqlChannel],
         for_blocks: type[SqlTransaction],
+        for_refusals: Callable[[SqlSession, str, Callable[[StatementError], object]], SqlTransaction],
         key_calls: Callable[[SqlSession], Access],
     ) -> None:
+        self.for_refusals = for_refusals
         self.dialect, self.pool, self.for_blocks, self.key_calls = dialect, pool, for_blocks, key_calls
         self.seconds = self.connect_seconds = dialect.login.seconds
         self.statements = StatementTally()
@@ -70,7 +95,21 @@ class SqlSessions(Sessions):
     def unmeasured(self, *, only_reads: bool) -> Self:
         other = self.counted_as(0)
         other.seconds, other.only_reads = max(self.seconds, UNMEASURED_S), only_reads
+        if self._channels.set_up is not None:
+            plain = copy.copy(self._channels)
+            plain.set_up = None
+            other.pool = _SingleUse(plain)
         return other
+
+    @property
+    def _channels(self) -> Channels:
+        return cast("Channels", self.pool.connector)
+
+    def set_up_with(self, function: Callable[[Session], Awaitable[None]] | None) -> None:
+        set_up = None if function is None else ChannelSetUp(function, self.counted_as(0))
+        if set_up != self._channels.set_up:
+            self._channels.set_up = set_up
+            self.pool.close()
 
     async def connect(self, clients: int) -> None:
         await self.pool.fill(self.dialect.connections_for(clients))
@@ -123,8 +162,18 @@ class SqlSession(SqlSender, Session):
         """Prepare a statement of a call on keys, which this session submits next."""
         return self.sessions.statement(text, counted_as=counted_as, is_on_keys=True)
 
-    def begin(self, *, pessimistic: bool = False, isolation: str = "", is_block: bool = False) -> Transaction:
-        transaction = (self.sessions.for_blocks if is_block else SqlTransaction)(self, isolation)
+    def begin(
+        self,
+        *,
+        pessimistic: bool = False,
+        isolation: str = "",
+        is_block: bool = False,
+        is_expected: Callable[[StatementError], object] | None = None,
+    ) -> Transaction:
+        if is_expected is not None:
+            transaction = self.sessions.for_refusals(self, isolation, is_expected)
+        else:
+            transaction = (self.sessions.for_blocks if is_block else SqlTransaction)(self, isolation)
         transaction.is_pessimistic = pessimistic
         if self._transactions:
             self._transactions = tuple(each for each in self._transactions if not each.has_ended)
@@ -144,6 +193,11 @@ class SqlSession(SqlSender, Session):
     def check_ended(self) -> None:
         if self._channel is not None and self._channel.is_in_transaction:
             raise UsageError("its transaction was not committed; write transaction=True instead of BEGIN")
+
+    def give_up(self) -> None:
+        """Closing the connection cancels its statement. A later statement gets another connection."""
+        if self._channel is not None and self._channel.is_busy:
+            self._let_go()
 
     def release(self) -> None:
         for transaction in self._transactions:
