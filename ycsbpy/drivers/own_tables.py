@@ -9,7 +9,7 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from bisect import bisect_right
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, ClassVar
+from typing import TYPE_CHECKING, Any, ClassVar
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -24,8 +24,11 @@ class LoadLog:
 
     loaded: Sequence[range]
     """In order; no two of them touch."""
-    entry_for: Callable[[range], tuple[str, Sequence[object]]]
-    """The statement that adds a block, and its values."""
+    is_torn: bool
+    """Whether an entry was begun and not finished, because a statement of the load has committed within a block."""
+    begin_entry: Callable[[int], tuple[str, Sequence[object]]]
+    finish_entry: Callable[[range], tuple[str, Sequence[object]]]
+    """The first and the last statement of a block, with their values."""
 
     def missing(self, records: range) -> list[range]:
         """The runs of these records that are in no block."""
@@ -83,6 +86,19 @@ class OwnTables(ABC):
 
     async def drop_key_table(self, table: str) -> None:  # noqa: B027  optional
         """Delete that table, after ``has_key_table`` has found it."""
+
+    async def why_not_durable(self, name: str) -> str:
+        """Why a crash or a rollback can leave other rows in this table than the log of the load says; empty if it
+        cannot."""
+        return ""
+
+    async def is_spread(self) -> bool:
+        """Whether the records are on several servers, so that a crash can take them without the notes."""
+        return False
+
+    @abstractmethod
+    async def repeatable_calls(self) -> Callable[[Any], bool]:
+        """Return a test whether a statement's text, or a command's words, change nothing when they are sent again."""
 
     async def load_log(self, table: str) -> LoadLog | None:
         """The log of the scenario whose notes are those of ``table``; ``None`` if the database keeps no such logs."""

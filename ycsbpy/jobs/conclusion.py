@@ -19,6 +19,7 @@ from ycsbpy.report.files import SavedElsewhereError, check_writable, write_somew
 from ycsbpy.report.junit import write_junit
 from ycsbpy.report.page.run_report import write_page
 from ycsbpy.report.recording import check_outputs
+from ycsbpy.scenario.config import ScenarioConfig
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -30,6 +31,7 @@ if TYPE_CHECKING:
 __all__ = ["baseline_of", "check_files", "concluded", "with_advice", "with_reports"]
 
 _ADVICE = "Load can continue: --resume starts at the first missing record"
+_ADVICE_FOR_SCENARIO = "To go on: --resume continues the load if that is safe, or says how to start anew"
 
 
 def baseline_of(reports: Sources | None, fail_on: str | Sequence[str], *, fail_inconclusive: bool) -> Baseline | None:
@@ -88,7 +90,8 @@ def with_advice(job: Job, document: Document) -> Document:
     is_lost = has_problem(document.problems, Kind.TABLE_LOST)
     if is_lost or not is_described(job.database, job.config, job.driver):
         return document
-    return replace(document, warnings=(*document.warnings, _ADVICE))
+    advice = _ADVICE_FOR_SCENARIO if isinstance(job.config, ScenarioConfig) else _ADVICE
+    return replace(document, warnings=(*document.warnings, advice))
 
 
 def _save_reports(job: Job, document: Document) -> Document:

@@ -22,7 +22,9 @@ from ycsbpy.measure.progress import Observers
 from ycsbpy.ops import Phase
 from ycsbpy.runner.phase_runner import PhaseOrder
 from ycsbpy.runner.phases import run_phase
+from ycsbpy.scenario.config import ScenarioConfig
 from ycsbpy.tables.load_progress import RESUME, ProgressKeeper
+from ycsbpy.tables.load_proof import RefusedCalls, why_log_proves_nothing
 from ycsbpy.tables.refill import can_find_holes, plan_refill
 from ycsbpy.wording import counted
 
@@ -65,7 +67,8 @@ async def run_phases(
             await _fill_holes(running, keeper, table, driver, clock)
         if not stop.reason:
             client = driver if files.history is None else files.history.recorded(driver)
-            observer = running.observer if keeper is None else Observers(running.observer, keeper)
+            refused = RefusedCalls(table, stop)
+            observer = running.observer if keeper is None else Observers(running.observer, keeper, refused)
             sinks = job.journal.following(files.sinks, measured, running.document(), running.say)
             summary = await job.measure(
                 PhaseOrder(measured, workload, client, clock, stop, observer, sinks, running.start)
@@ -74,6 +77,7 @@ async def run_phases(
             running.ran = True
             if keeper is not None:
                 await keeper.end(summary)
+                refused.check(summary)
             await _finish_files(running, files, summary)
     if job.outputs.write_log and running.phases and workload.strict_data is not None:
         running.problems += map(not_written, save_log(workload, job.outputs.write_log, began_ns))
@@ -105,7 +109,10 @@ async def _begin_keeping_progress(
         return None
     keeper = running.keeper = ProgressKeeper(table, job.config, workload)
     connection_log().listeners.append(keeper.disturbances.server_lost)
-    if can_find_holes(job.config, workload) or await table.load_log() is not None:
+    if isinstance(job.config, ScenarioConfig) and not table.is_cached:
+        keeper.has_log = await table.load_log() is not None and not await why_log_proves_nothing(table)
+        keeper.needs_quiet = not keeper.has_log
+    if can_find_holes(job.config, workload) or keeper.has_log or keeper.needs_quiet:
         table.load = keeper.disturbances
     if table.keeps_notes:
         await running.stop.unless_requested(keeper.begin(job.seed, running.say, running.warn))

@@ -11,7 +11,7 @@ if TYPE_CHECKING:
 
 Answer = TypeVar("Answer")
 
-__all__ = ["INTERRUPT", "LOW_DISK", "MISSED_OBJECTIVE", "NO_PROGRESS", "TABLE_LOST", "StopSignal"]
+__all__ = ["INTERRUPT", "LOW_DISK", "MISSED_OBJECTIVE", "NO_PROGRESS", "REFUSED_CALL", "TABLE_LOST", "StopSignal"]
 
 INTERRUPT = "interrupt"
 NO_PROGRESS = "no progress"
@@ -20,6 +20,7 @@ MISSED_OBJECTIVE = "a missed objective"
 objective for a long time."""
 LOW_DISK = "low disk space"
 TABLE_LOST = "the loss of its table"
+REFUSED_CALL = "a refused call"
 
 
 class StopSignal:

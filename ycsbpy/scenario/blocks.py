@@ -1,21 +1,26 @@
 """Loads the tables of a scenario's schema in blocks of ``batch.size`` records. Each block is one operation.
 
 On an SQL server a block is also one transaction, which merges its inserts and adds itself to the log of the load. So
-``--resume`` writes no record twice, whatever keys the tables have.
+``--resume`` writes no record twice, whatever keys the tables have. After conflicts, a block takes several transactions.
 """
 # ruff: noqa: SLF001  these parts of Db are hidden from users
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING, Protocol, runtime_checkable
+import itertools
+from dataclasses import dataclass, field, replace
+from functools import partial
+from typing import TYPE_CHECKING, Any, Protocol, runtime_checkable
 
 from ycsbpy._native.workload import DrawSource
+from ycsbpy.errors import UsageError
 from ycsbpy.ops import Phase
 from ycsbpy.scenario.db import check_calls
 from ycsbpy.scenario.steps import Performer
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator
+
     from ycsbpy._native.workload import Draw
     from ycsbpy.drivers.own_tables import LoadLog
     from ycsbpy.scenario.db import Db, Table
@@ -25,6 +30,7 @@ __all__ = ["Blocks", "block_size"]
 
 _MOST_RECORDS = 1000
 _FEWEST_BLOCKS = 256
+_SHRINK_AFTER_CONFLICT = 8
 
 
 def block_size(recordcount: int) -> int:
@@ -64,45 +70,72 @@ class Blocks:
     size: int
     seed: int
     log: LoadLog | None = None
+    _most_in_transaction: int = field(init=False)
+    """How many records a transaction may have. Each conflict lowers this for all clients, because records that change
+    the same rows deadlock only if a transaction has several of them."""
+
+    def __post_init__(self) -> None:
+        self._most_in_transaction = self.size
 
     def performer(self, step: Step, function: Function, table: Table) -> Performer:
         """Return what loads one block in each operation. ``function`` is that of the load step, with its parameters."""
         source = DrawSource(self.seed, Phase.LOAD)
 
-        async def in_one_transaction(db: Db, draw: Draw) -> None:
-            transaction = db._calls
-            try:
-                for records in self._missing_parts(db, draw.number):
-                    if self.log is not None:
-                        transaction.sql(*self.log.entry_for(records)).close()
-                        transaction.end_record()
-                    for number in records:
-                        await function(db, source.draw(number))
-                        check_calls(db)
-                        transaction.end_record()
-                await db._with_reply(transaction.send_rest())
-            except Exception as error:
-                transaction.name_caller(db._failure or error)
-                raise
+        async def load_record(db: Db, number: int) -> None:
+            await function(db, source.draw(number))
+
+        async def in_transactions(db: Db, draw: Draw) -> None:
+            for missing in self._missing_parts(db, draw.number):
+                rest = missing
+                while rest:
+                    attempt = partial(self._attempt_transaction, load_record, rest, itertools.count())
+                    rest = await db._combined(db._committed(attempt, (), mode), 1)
 
         async def one_by_one(db: Db, draw: Draw) -> None:
             is_transaction = bool(step.transaction) and not table.is_raw
             for number in self._block(draw.number):
                 if is_transaction:
-                    await db._combined(db._committed(with_new_draw, (number,), table.mode(step.transaction)), 1)
+                    await db._combined(db._committed(load_record, (number,), table.mode(step.transaction)), 1)
                 else:
-                    await with_new_draw(db, number)
+                    await load_record(db, number)
                 check_calls(db)
 
-        async def with_new_draw(db: Db, number: int) -> None:
-            await function(db, source.draw(number))
+        if table.has_sessions and table.access.merges_inserts:
+            mode = {**table.mode(step.transaction or True), "is_block": True}
+            load_block: Function = in_transactions
+        else:
+            load_block = _with_merged_inserts(one_by_one)
+        return Performer(replace(step, transaction=False), load_block, table, self.seed, Phase.LOAD)
 
-        if not (table.has_sessions and table.access.merges_inserts):
-            return Performer(
-                replace(step, transaction=False), _with_merged_inserts(one_by_one), table, self.seed, Phase.LOAD
-            )
-        step = replace(step, transaction=step.transaction or True)
-        return Performer(step, in_one_transaction, table, self.seed, Phase.LOAD, is_block=True)
+    async def _attempt_transaction(
+        self, load_record: Function, records: range, earlier_attempts: Iterator[int], db: Db
+    ) -> range:
+        """Load the first of these records in the transaction of ``db``, and return the others."""
+        if next(earlier_attempts):
+            self._most_in_transaction = max(1, self._most_in_transaction // _SHRINK_AFTER_CONFLICT)
+        transaction, count = db._calls, 0
+        try:
+            if self.log is not None:
+                transaction.sql(*self.log.begin_entry(records.start)).close()
+                transaction.end_record()
+            for number in records:
+                await load_record(db, number)
+                check_calls(db)
+                transaction.end_record()
+                count += 1
+                if count >= self._most_in_transaction:
+                    break
+            await db._with_reply(self._finish(transaction, records[:count]))
+        except Exception as error:
+            transaction.name_caller(db._failure or error)
+            raise
+        return records[count:]
+
+    async def _finish(self, transaction: Any, records: range) -> None:
+        """Send the inserts that wait, and complete the entry in the log."""
+        await transaction.send_rest()
+        if self.log is not None and not (await transaction.sql(*self.log.finish_entry(records))).changed:
+            raise UsageError("a statement has rolled the block of the load back; leave transactions to ycsbpy")
 
     def _block(self, operation: int) -> range:
         first = (operation - self.records.start) * self.size

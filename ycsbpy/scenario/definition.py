@@ -108,6 +108,11 @@ class Scenario:
         return bool(self.schema_steps and self.tables)
 
     @property
+    def _loads_records(self) -> bool:
+        """Whether a load does more than to create empty tables."""
+        return self.load_step not in (None, _ONLY_SCHEMA)
+
+    @property
     def steps(self) -> list[Step]:
         """All functions that were declared."""
         named = (self.schema_steps, self.lookups, self.operations, self.checks)

@@ -16,6 +16,7 @@ from ycsbpy.ops import Outcome, Phase, Result
 from ycsbpy.scenario.awaits import CLIENT
 from ycsbpy.scenario.db import Db, MissingAwaitError, Table, database_failure, is_mistake
 from ycsbpy.scenario.definition import RETRIES
+from ycsbpy.scenario.repeating import RepeatingDb, RepeatingTable
 from ycsbpy.scenario.script import file_of, located, place_of
 from ycsbpy.scenario.unawaited import unawaited_line
 
@@ -81,15 +82,12 @@ def with_parameters(
 class Performer(StepCall):
     """Does the operations of a step, and counts their calls. ``function`` is that of ``with_parameters``."""
 
-    def __init__(
-        self, step: Step, function: Function, table: Table, seed: int, phase: Phase, *, is_block: bool = False
-    ) -> None:
+    def __init__(self, step: Step, function: Function, table: Table, seed: int, phase: Phase) -> None:
         self._step = step
         self._is_transaction = bool(step.transaction) and not table.is_raw
         mode = table.mode(step.transaction) if self._is_transaction else None
-        if mode is not None and is_block:
-            mode["is_block"] = True
-        super().__init__(function, table, DrawSource(seed, phase), mode, db_type=Db, client=CLIENT, done=_DONE)
+        db_type = RepeatingDb if isinstance(table, RepeatingTable) else Db
+        super().__init__(function, table, DrawSource(seed, phase), mode, db_type=db_type, client=CLIENT, done=_DONE)
         if table.has_sessions:
             self.tally.statements = table.access.statements
 

@@ -17,6 +17,7 @@ from ycsbpy.scenario.blocks import Blocks
 from ycsbpy.scenario.checks import run_checks
 from ycsbpy.scenario.dry_run import dry_run_lines
 from ycsbpy.scenario.rehearsal import ALL_CALLS, Rehearsal
+from ycsbpy.scenario.repeating import REPEATS, RepeatingTable
 from ycsbpy.scenario.steps import Performer, table_of, with_parameters
 from ycsbpy.scenario.unmeasured import call_once
 from ycsbpy.workload.base import Workload
@@ -47,6 +48,7 @@ class ScenarioWorkload(StepSource, Workload):
     _calls_of_database = ALL_CALLS
     """The kinds of call that a dry run accepts; all of them until the database is known."""
     _check_command: CommandCheck | None = None
+    _can_repeat: Callable[[object], bool] | None = None
 
     def __init__(self, scenario: Scenario, config: Config, seed: int, script: Script | None = None) -> None:
         self.scenario, self.config, self.seed, self.script = scenario, config, seed, script
@@ -75,6 +77,8 @@ class ScenarioWorkload(StepSource, Workload):
 
     def own_calls(self, driver: DriverBase, phase: Phase) -> Mapping[int, Callable[[Operation], Awaitable[Result]]]:
         table = table_of(self.scenario, self.config, driver)
+        if self._can_repeat is not None:
+            table = RepeatingTable.of(table, self._can_repeat)
         calls = {}
         for kind, step in enumerate(self._steps, _FIRST_KIND):
             counted = replace(table, access=table.access.counted_as(kind))
@@ -102,6 +106,8 @@ class ScenarioWorkload(StepSource, Workload):
                     )
         elif self._blocks is not None and own_tables is not None and not self.config.boolean("ignoremanifest"):
             self._blocks.log = await own_tables(driver).load_log(self.table)
+        if phase == Phase.LOAD and self.config.origin("insertcount") == REPEATS:
+            self._can_repeat = await own_tables(driver).repeatable_calls() if own_tables else lambda _: False
         table = table_of(self.scenario, self.config, driver)
         if table.has_sessions:
             await table.access.connect(clients)

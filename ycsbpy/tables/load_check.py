@@ -51,11 +51,16 @@ class LoadCheck:
         self._has_errors = bool(summary.errors)
         self._share_gone = 0.0
         self._holes = Holes()
-        self._has_log = False
         self._why_unchecked = "the command was stopped"
 
     async def perform(self, presence: Presence, say: Callable[[str], None]) -> None:
         job, table = self._job, self._table
+        if self._keeper.needs_quiet:
+            await presence.look_between_beats()
+            table.load = None
+            if self._keeper.is_in_doubt:
+                await self._keeper.take_back(self._keeper.part.first)
+            return
         if table.is_lost or expires(job.config, job.workload):
             return
         if self._is_complete:
@@ -88,12 +93,8 @@ class LoadCheck:
         job, keeper, disturbances = self._job, self._keeper, self._keeper.disturbances
         earlier = await kept_records(self._driver, self._table, job.workload, keeper.earlier)
         records = Acknowledged(keeper.part, [*earlier, *disturbances.acknowledged()])
-        if (log := await self._table.load_log()) is not None:
-            self._has_log = True
-            ranks = filter(None, map(records.ranks, log.missing(range(keeper.part.first, keeper.part.end))))
-            for hole in ranks:
-                self._holes.ranges.append(range(records.record(hole[0]), records.record(hole[-1]) + 1))
-                self._holes.missing += len(hole)
+        if keeper.has_log:
+            await self._read_log(records)
             return
         for _ in range(_MOST_SEARCHES):  # a server that is lost during a search can take records that were just read
             servers_lost = disturbances.servers_lost
@@ -104,12 +105,31 @@ class LoadCheck:
                 break
         await keeper.replace_suspects(self._holes.ranges)
 
+    async def _read_log(self, records: Acknowledged) -> None:
+        """The load does not count as complete until the log has shown that it is."""
+        keeper = self._keeper
+        proven_until = keeper.part.first
+        try:
+            log = await self._table.load_log()
+            assert log is not None
+            for hole in filter(None, map(records.ranks, log.missing(range(keeper.earlier.start, keeper.part.end)))):
+                self._holes.ranges.append(range(records.record(hole[0]), records.record(hole[-1]) + 1))
+                self._holes.missing += len(hole)
+            proven_until = self._holes.ranges[0].start if self._holes else keeper.part.end
+        finally:
+            if proven_until < keeper.part.end:
+                await keeper.take_back(proven_until)
+
     def _is_allowed(self, missing: float, count: int) -> bool:
         return is_explicit(self._job.config, "allowmisses") and may_miss(self._job, missing, count)
 
     def problem(self) -> Problem | None:
         """What the user must know about the records of the load."""
         job, table, part = self._job, self._table, self._keeper.part
+        if self._keeper.is_in_doubt and not table.is_lost:
+            text = "connections broke, so acknowledged records may be gone, and this load cannot prove that none is"
+            remedy = self._remedy("repeats the whole load if that is harmless, or says how to start anew")
+            return Problem(NOT_CHECKED, f"{text}; {remedy}", RunError.exit_code)
         if table.is_lost or expires(job.config, job.workload):
             return None
         disturbances = self._keeper.disturbances
@@ -129,7 +149,7 @@ class LoadCheck:
         """A problem if a disturbed load was not searched."""
         text = "connections broke, so acknowledged records may be gone"
         exit_code = RunError.exit_code if self._is_complete else 0  # or the load has failed already
-        if not numbers_its_records(self._job.workload) and not self._has_log:
+        if not numbers_its_records(self._job.workload) and not self._keeper.has_log:
             first = self._keeper.part.record_at(0)
             if all(place.stop <= first + 1 for place in self._keeper.disturbances.suspects.places):
                 return None  # nothing had been acknowledged yet

@@ -93,6 +93,21 @@ class ProgressKeeper(Silent):
         """The records between these two were acknowledged, to this command or to earlier ones."""
         self._name = self.part.name(config)
         self._writing: asyncio.Task[None] | None = None
+        self.has_log = False
+        """Whether the database's log of blocks proves which records are there."""
+        self.needs_quiet = False
+        """Whether the only proof of the records is that nothing has disturbed their load (``load_proof``)."""
+        self._proven_until: int | None = None
+        self._is_exact = False
+        """Whether the load has ended, and has written no record from ``_next`` on."""
+
+    @property
+    def is_in_doubt(self) -> bool:
+        """Whether a load that ``needs_quiet`` was disturbed after the database had acknowledged a record."""
+        disturbances = self.disturbances
+        if not self.needs_quiet or not (disturbances.servers_lost or disturbances.has_lost_notes):
+            return False
+        return bool(self.earlier) or any(place.stop > self.part.first + 1 for place in disturbances.suspects.places)
 
     async def begin(self, seed: int, say: Callable[[str], None], warn: Callable[[str], None]) -> None:
         """Describe the table, and note that the load begins."""
@@ -111,6 +126,8 @@ class ProgressKeeper(Silent):
         else:
             outdated += [name for name, each in parts.items() if each is None or DROPPING in outdated]
             parts = {name: each for name, each in parts.items() if name not in outdated}
+        if self.needs_quiet and not self.earlier:  # this load repeats the records that they doubt
+            outdated += [name for name in parts if name != self._name and stored_suspects(table, [name]).places]
         if new.is_scenario and await self._is_shared(old, new):
             new = replace(new, is_shared=True)
             warn(f"{table} has keys that this scenario is not known to have written; it may overwrite them")
@@ -124,7 +141,7 @@ class ProgressKeeper(Silent):
         self._first = min([part.first, *firsts])
         if not self.earlier:
             self.disturbances.suspects += stored_suspects(table, parts.keys() & {self._name}).before(part.first)
-        elif table.load is not None:  # which means that the holes will be searched
+        elif table.load is not None and not new.is_scenario:  # which means that the holes will be searched
             self.disturbances.suspects += suspects_of_resume(table, config, part.first)
         await self._write()
         if new.all_records > (loaded := config.integer("recordcount")):
@@ -155,6 +172,13 @@ class ProgressKeeper(Silent):
         self._advance()
         if summary.accounting.ok == summary.accounting.planned:
             self._next = self.part.end
+        ended = summary.accounting
+        self._is_exact = ended.done == ended.ok and ended.ok * self.part.batch == self._workload.loaded_operations()
+        await self._write_soon()
+
+    async def take_back(self, record: int) -> None:
+        """Store that the records from this one on may be missing, whatever this or an earlier command has noted."""
+        self._proven_until = record
         await self._write_soon()
 
     async def replace_suspects(self, holes: list[range]) -> None:
@@ -177,8 +201,21 @@ class ProgressKeeper(Silent):
 
     async def _write(self) -> None:
         part = self.part._replace(first=self._first, next=self._next)
+        if (end := self._first if self.is_in_doubt else self._proven_until) is not None:
+            part = part._replace(next=min(part.next, end))
+            await self._forget_progress_beyond(end)
         suspects = self.disturbances.suspects.before(part.next)  # --resume writes the later records anyway
-        await self._table.write(self._name, json.dumps({**FORMAT.marker, **part._asdict(), **suspects.for_note()}))
+        note = {**FORMAT.marker, **part._asdict(), **suspects.for_note()}
+        if self.needs_quiet and self._is_exact and end is None:
+            note["exact"] = True
+        await self._table.write(self._name, json.dumps(note))
+
+    async def _forget_progress_beyond(self, record: int) -> None:
+        """Delete the notes of other shards, and of earlier commands, that count later records of this load."""
+        others = {name: part for name, part in stored_parts(self._table, self._config).items() if name != self._name}
+        await self._table.delete(
+            *(name for name, part in others.items() if part and part.end == self.part.end and part.next > record)
+        )
 
 
 def _first_written(parts: list[Part], end: int) -> int:

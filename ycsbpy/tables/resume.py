@@ -12,11 +12,14 @@ from ycsbpy.config.settings import RunSettings
 from ycsbpy.config.shard import Shard
 from ycsbpy.config.values import printable
 from ycsbpy.errors import ClusterError, UsageError
+from ycsbpy.scenario.config import ScenarioConfig
+from ycsbpy.scenario.repeating import REPEATS
 from ycsbpy.tables.description import Description, is_explicit
 from ycsbpy.tables.holes import Acknowledged, HoleSearch, numbers_its_records, stretch_of
 from ycsbpy.tables.insert_position import missing_share
 from ycsbpy.tables.load_parts import Part, first_missing
 from ycsbpy.tables.load_progress import RESUME, stored_parts, stored_suspects, suspects_of_resume
+from ycsbpy.tables.load_proof import rest_of_scenario
 from ycsbpy.tables.refill import can_find_holes, kept_records
 from ycsbpy.tables.users import check_not_dropped
 from ycsbpy.workload.registry import make_workload
@@ -30,6 +33,7 @@ __all__ = ["rest_of_load"]
 
 _ADVICE_TO_LOAD_ANEW = "without --resume, a load writes over its records"
 _ADVICE_TO_KEEP = "leave it out to continue that load"
+_BEGINS_AGAIN = "--resume: the records that the load had written may be gone, so it begins again"
 
 
 async def rest_of_load(driver: Driver | SyncDriver, table: Table, config: Config) -> Config | None:
@@ -52,11 +56,26 @@ async def rest_of_load(driver: Driver | SyncDriver, table: Table, config: Config
     config = _with_range(config, same, parts)
     own = Part.of(config)
     start = min(own.end, _next_record(config, own, parts))
+    if isinstance(config, ScenarioConfig):
+        return await _rest_of_scenario(table, config, own, start)
     if start > own.first:
         if await _are_all_gone(driver, table, config, own._replace(next=start)):
-            return config.with_warning("--resume: the records that the load had written are gone, so it begins again")
+            return config.with_warning(_BEGINS_AGAIN)
         start = await _start_for_holes(driver, table, config, start)
     return None if start == own.end else _with_records(config, start, own.end)
+
+
+async def _rest_of_scenario(table: Table, config: ScenarioConfig, own: Part, start: int) -> Config | None:
+    rest = await rest_of_scenario(table, config, own, start)
+    if rest.start == own.end:
+        return None
+    first = rest.start if rest.start == start else _turn_of(own, rest.start)
+    continued = _with_records(config, first, own.end)
+    if rest.repeats and not config.boolean("force"):
+        if table.description is not None and table.description.seed not in (None, config.value("seed")):
+            raise _refusal(config, f"was loaded with the seed {table.description.seed}; {_ADVICE_TO_KEEP}")
+        continued = continued.with_value("insertcount", str(own.end - first), REPEATS)
+    return continued.with_warning(_BEGINS_AGAIN) if own.first == first < start else continued
 
 
 def _with_description(config: Config, description: Description) -> Config:
@@ -127,9 +146,6 @@ async def _start_for_holes(driver: Driver | SyncDriver, table: Table, config: Co
     """
     own, workload = Part.of(config), make_workload(config, 0)
     stretch = stretch_of(RunSettings.from_config(config, "load"))
-    if (log := await table.load_log()) is not None:
-        missing = log.missing(range(own.first, start))
-        return _turn_of(own, missing[0].start) if missing else start
     if not numbers_its_records(workload):  # they cannot be looked up, so those before a lost connection are repeated
         places = stored_suspects(table, stored_parts(table, config)).before(start).places
         places = [place for place in places if place.stop > own.first]

@@ -93,41 +93,6 @@ def test_a_disturbed_load_that_cannot_be_read_is_no_success(server, table, losin
     assert is_whole(server, table)
 
 
-SCENARIO = """
-import os
-import ycsbpy
-
-items = ycsbpy.Scenario("TABLE", recordcount=400, tables=["TABLE/"])
-
-@items.load
-async def add(db, draw):
-    assert str(draw.number) != os.environ["FAILING_STEP"]
-    await db.command("SET", f"TABLE/user{draw.number}", 1)
-
-@items.operation
-async def view(db, draw):
-    await db.command("GET", "TABLE/user0")
-"""
-
-
-@on(Redis)
-@pytest.mark.parametrize(("failing_step", "kept"), [("none", 397), ("210", 396)])
-def test_resume_repeats_a_scenario_before_a_lost_connection(
-    server, table, losing, tmp_path, monkeypatch, failing_step, kept
-):
-    def keys():
-        return len(server.cli("keys", f"{table}/*").split())
-
-    monkeypatch.setenv("FAILING_STEP", failing_step)
-    (path := tmp_path / "items.py").write_text(SCENARIO.replace("TABLE", table))
-    assert "Load not checked: connections broke" in said(server, f"load -P {path}", 1, table=table)
-    assert keys() == kept
-    monkeypatch.setenv("FAILING_STEP", "none")
-    invoke(server, f"load -P {path} --resume", table=table)
-    assert keys() == 400
-    assert "the load is complete" in said(server, f"load -P {path} --resume", table=table)
-
-
 @on(TIKV)
 @pytest.mark.parametrize("integrity", ["true", "strict"])
 def test_resume_searches_before_a_note_that_has_outlived_its_records(server, table, integrity):

@@ -190,8 +190,8 @@ def test_the_inserts_of_a_block_are_merged_and_a_mistake_names_its_line(server, 
 
 def test_a_continued_load_writes_no_document_without_an_id(server, database, table):
     load(server, items(table, {3}, document=lambda number: {"n": number}))
-    summary = resume(server, items(table, (), document=lambda number: {"n": number}))
-    assert "without an _id" in summary.errors[0].example
+    with pytest.raises(UsageError, match="dropdata=true"):
+        resume(server, items(table, (), document=lambda number: {"n": number}))
     assert database[table].count_documents({}) == 17
 
 

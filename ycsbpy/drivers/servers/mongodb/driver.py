@@ -138,7 +138,8 @@ class MongoDriver(Driver):
 
     async def _check_writes(self, intent: Intent, database: str) -> None:
         ask, copies = self._catalog.command_if_allowed, self._client.write_concern.document.get("w")
-        checks.check_writable(await ask(ADMIN, {"isMaster": 1}), copies, await self._catalog.listed(intent.table))
+        collections = [] if intent.is_scenario else await self._catalog.listed(intent.table)  # its kinds are the user's
+        checks.check_writable(await ask(ADMIN, {"isMaster": 1}), copies, collections)
         if checks.waits_for_others(copies):
             checks.check_write_concern(copies, await ask(database, checks.empty_write(intent.table, copies)))
         checks.check_room(intent, await self._catalog.layout(intent.table))

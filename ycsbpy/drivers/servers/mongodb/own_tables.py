@@ -5,7 +5,7 @@ from __future__ import annotations
 import hashlib
 import json
 from functools import partial
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from pymongo.errors import InvalidName
 
@@ -14,6 +14,8 @@ from ycsbpy.drivers.own_tables import OwnTables
 from ycsbpy.drivers.servers.connections import one_line
 from ycsbpy.drivers.servers.mongodb.catalog import WHOLE_TABLE_S
 from ycsbpy.drivers.servers.mongodb.databases import NOTES, documents_of
+from ycsbpy.drivers.servers.mongodb.repeatable import can_repeat
+from ycsbpy.drivers.servers.mongodb.write_concern import is_router
 from ycsbpy.errors import UsageError
 
 if TYPE_CHECKING:
@@ -69,6 +71,19 @@ class MongoTables(OwnTables):
     async def _listed(self, name: str) -> Document | None:
         listing = {"listCollections": 1, "filter": {"name": name}}
         return next(iter(documents_of(await self._catalog.ask(partial(self._database.command, listing)))), None)
+
+    async def is_spread(self) -> bool:
+        return is_router(await self._catalog.ask(partial(self._database.command, {"hello": 1})))
+
+    async def repeatable_calls(self) -> Callable[[Any], bool]:
+        listing = {
+            "listCollections": 1,
+            "filter": {"type": "timeseries"},
+            "nameOnly": True,
+            "authorizedCollections": True,
+        }
+        time_series = documents_of(await self._catalog.ask(partial(self._database.command, listing)))
+        return partial(can_repeat, [found["name"] for found in time_series])
 
     def _collection(self, name: str) -> AsyncCollection[Document]:
         if name == NOTES or name.startswith("system."):

@@ -39,6 +39,7 @@ class RedisCatalog(Catalog):
     def __init__(self, router: Router, keyprefix: str) -> None:
         self._router = router
         self._keyprefix = keyprefix
+        self.is_cluster = router.is_cluster
         self._say: Callable[[str], None] = lambda _: None
 
     def report_waits_to(self, say: Callable[[str], None]) -> None:

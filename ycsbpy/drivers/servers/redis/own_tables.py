@@ -6,12 +6,13 @@ import json
 import re
 from contextlib import aclosing
 from time import monotonic
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.own_tables import OwnTables
 from ycsbpy.drivers.servers.redis.catalog import PROGRESS_S
 from ycsbpy.drivers.servers.redis.layouts import notes_key
+from ycsbpy.drivers.servers.redis.repeatable import can_repeat
 from ycsbpy.errors import UsageError
 from ycsbpy.wording import counted
 
@@ -54,6 +55,12 @@ class RedisPrefixes(OwnTables):
     async def drop_statement(self, names: Sequence[str]) -> str:
         patterns = (json.dumps(re.sub(r"([][*?\\])", r"\\\1", name) + "*", ensure_ascii=False) for name in names)
         return f'(on each master) EVAL "{_UNLINK_ALL}" 0 {" ".join(patterns)}'
+
+    async def is_spread(self) -> bool:
+        return self._catalog.is_cluster
+
+    async def repeatable_calls(self) -> Callable[[Any], bool]:
+        return can_repeat
 
     async def _pages(self, name: str) -> AsyncGenerator[list[bytes]]:
         """The keys with a prefix. A short one such as ``y`` does not get the notes of ycsbpy."""

@@ -30,6 +30,10 @@ __all__ = ["MysqlTables", "PostgresTables"]
 
 _PART = r'[^\W0-9][\w$]*|"[^"\0]+"|`[^`\0]+`'
 _NAME = re.compile(rf"(?:(?P<schema>{_PART})\.)?(?P<table>{_PART})")
+_INSERT_IF_ABSENT = re.compile(
+    r"\s*insert\b.*\bon\s+conflict\s*\([^;]*\)\s*do\s+nothing[\s;]*", re.IGNORECASE | re.DOTALL
+)
+"""The server refuses this statement unless the table has the key that it names. ``INSERT IGNORE`` proves no key."""
 
 
 class _SqlTables(OwnTables):
@@ -84,14 +88,24 @@ class _SqlTables(OwnTables):
     async def load_log(self, table: str) -> LoadLog:
         notes, about = await self._place_of_log(table)
         rows = await self._rows(f"SELECT name, note FROM {notes} WHERE about = {self._dialect.mark(1)}", about)
+        blocks = [range(first, end) for first, end in sorted((int(name), int(note)) for name, note in rows)]
         loaded: list[range] = []
-        for first, end in sorted((int(name), int(note)) for name, note in rows):
-            if loaded and first <= loaded[-1].stop:
-                loaded[-1] = range(loaded[-1].start, max(end, loaded[-1].stop))
+        for block in filter(None, blocks):
+            if loaded and block.start <= loaded[-1].stop:
+                loaded[-1] = range(loaded[-1].start, max(block.stop, loaded[-1].stop))
             else:
-                loaded.append(range(first, end))
+                loaded.append(block)
         insert = f"INSERT INTO {notes} (about, name, note) VALUES ($1, $2, $3)"
-        return LoadLog(loaded, lambda block: (insert, (about, str(block.start), str(block.stop))))
+        update = f"UPDATE {notes} SET note = $3 WHERE about = $1 AND name = $2"
+        return LoadLog(
+            loaded,
+            is_torn=not all(blocks),
+            begin_entry=lambda first: (insert, (about, str(first), str(first))),
+            finish_entry=lambda block: (update, (about, str(block.start), str(block.stop))),
+        )
+
+    async def repeatable_calls(self) -> Callable[[Any], bool]:
+        return lambda text: isinstance(text, str) and _INSERT_IF_ABSENT.fullmatch(text) is not None
 
     async def clear_load_log(self, table: str) -> None:
         notes, about = await self._place_of_log(table)
@@ -118,6 +132,14 @@ class _SqlTables(OwnTables):
 
 
 class PostgresTables(_SqlTables):
+    async def why_not_durable(self, name: str) -> str:
+        sql = """WITH RECURSIVE parts (oid) AS (SELECT to_regclass($1::text)::oid
+            UNION ALL SELECT inhrelid FROM pg_inherits JOIN parts ON inhparent = parts.oid)
+            SELECT relname::text FROM pg_class JOIN parts USING (oid) WHERE relpersistence = 'u' OR relkind = 'f'"""
+        for (part,) in await self._rows(sql, self._quoted_name(name)):
+            return f"the table {printable(part.decode(errors='replace'))} is unlogged or foreign"
+        return ""
+
     async def identity(self, name: str) -> str | None:
         number = await self._column_of_class("oid", name)
         return None if number is None else number.decode()
@@ -152,6 +174,16 @@ class MysqlTables(_SqlTables):
         if len(names) == 1:
             return statement
         return f"SET foreign_key_checks = 0; {statement}; SET foreign_key_checks = 1"
+
+    async def why_not_durable(self, name: str) -> str:
+        *schema, table = (part.strip('"`') for part in _parts(name))
+        sql = (
+            "SELECT engine FROM information_schema.tables JOIN information_schema.engines USING (engine) "
+            f"WHERE table_schema = {'?' if schema else 'DATABASE()'} AND table_name = ? AND transactions <> 'YES'"
+        )
+        for (engine,) in await self._rows(sql, *schema, table):
+            return f"the table {printable(name)} has the engine {engine.decode()}, which has no transactions"
+        return ""
 
     async def _kind_of(self, name: str) -> str | None:
         return await self._identities.kind_of(_parts(name))

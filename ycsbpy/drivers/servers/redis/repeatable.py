@@ -1,0 +1,30 @@
+"""Which commands of a scenario's load change nothing when ``--resume`` sends them a second time."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from ycsbpy._native.channels import command_word
+from ycsbpy.drivers.servers.redis.own_commands import CommandTable, Words, check_words
+
+__all__ = ["can_repeat"]
+
+_SETTING = frozenset(
+    """SET SETEX PSETEX SETNX MSET MSETNX SETBIT SETRANGE HSET HMSET HSETNX SADD ZADD GEOADD PFADD JSON.SET BF.ADD
+    DEL UNLINK HDEL SREM ZREM EXPIRE PEXPIRE EXPIREAT PEXPIREAT HEXPIRE PERSIST MULTI EXEC""".split()  # noqa: SIM905  shorter
+)
+_COMMANDS = CommandTable()
+
+
+def can_repeat(arguments: Any) -> bool:
+    """Judge the arguments of ``db.command``: one command, or a list of them."""
+    pipeline = arguments[0] if len(arguments) == 1 and isinstance(arguments[0], list) else [arguments]
+    return all(map(_can_repeat_command, pipeline))
+
+
+def _can_repeat_command(words: Words) -> bool:
+    check_words(words)
+    info = _COMMANDS.find(words)
+    if info.name == "ZADD":
+        return all(command_word(word).upper() != b"INCR" for word in words[2:-2])
+    return info.only_reads or info.name in _SETTING

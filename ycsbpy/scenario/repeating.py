@@ -1,0 +1,100 @@
+"""The ``db`` of a continued load, whose records may be in the database already.
+
+Such a load may send only calls that change nothing when they are sent twice. Each call is judged before it is sent,
+because no sample of the records could show what a rare one does.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, fields
+from typing import TYPE_CHECKING, Any, NoReturn
+
+from ycsbpy.drivers.sessions import StatementError
+from ycsbpy.ops import Outcome
+from ycsbpy.scenario.db import Db, Table
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Coroutine, Iterable, Mapping
+
+    from ycsbpy._native.channels import Rows
+
+__all__ = ["CHANGES_KEY", "NOT_REPEATABLE", "REPEATS", "RepeatingDb", "RepeatingTable"]
+
+REPEATS = "--resume, which repeats records"
+"""The origin of ``insertcount`` in a load that needs this ``db``."""
+NOT_REPEATABLE, CHANGES_KEY = "not_repeatable", "changes_what_it_read"
+"""The errors of a refused statement or command, and of a refused call on keys."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class RepeatingTable(Table):
+    """The table of a load that writes records again."""
+
+    can_repeat: Callable[[object], bool]
+    """Whether a statement or a command is safe to send twice."""
+
+    @classmethod
+    def of(cls, table: Table, can_repeat: Callable[[object], bool]) -> RepeatingTable:
+        return cls(**{each.name: getattr(table, each.name) for each in fields(Table)}, can_repeat=can_repeat)
+
+
+class RepeatingDb(Db):
+    """Refuses statements and commands that the table's ``can_repeat`` does not accept, and a write that changes a
+    value which the record has read, as a counter does."""
+
+    _table: RepeatingTable
+
+    def __init__(self, table: object, calls: object) -> None:
+        """The native base class has taken the arguments already."""
+        self._values_read: dict[bytes, bytes] = {}
+
+    async def get(self, key: bytes, *, lock: bool = True) -> bytes | None:
+        value = await super().get(key, lock=lock)
+        if value is not None:
+            self._values_read[key] = value
+        return value
+
+    async def get_many(self, keys: Iterable[bytes], *, lock: bool = True) -> dict[bytes, bytes]:
+        found = await super().get_many(keys, lock=lock)
+        self._values_read |= found
+        return found
+
+    def put(self, key: bytes, value: bytes, *, ttl: int | None = None) -> Coroutine[Any, Any, None]:
+        self._check_unchanged(self._values_read.get(key), value)
+        return super().put(key, value, ttl=ttl)
+
+    def put_many(self, pairs: Mapping[bytes, bytes], *, ttl: int | None = None) -> Coroutine[Any, Any, None]:
+        for key, value in pairs.items():
+            self._check_unchanged(self._values_read.get(key), value)
+        return super().put_many(pairs, ttl=ttl)
+
+    def compare_and_swap(
+        self, key: bytes, expected: bytes | None, value: bytes, *, ttl: int | None = None
+    ) -> Coroutine[Any, Any, bool]:
+        self._check_unchanged(expected, value)
+        return super().compare_and_swap(key, expected, value, ttl=ttl)
+
+    def sql(self, text: str, /, *values: object) -> Coroutine[Any, Any, Rows]:
+        if hasattr(self._calls, "sql"):
+            self._check_repeatable(text, "statement")
+        return super().sql(text, *values)
+
+    def command(self, *words: object) -> Coroutine[Any, Any, Any]:
+        if not hasattr(self._calls, "command"):
+            return super().command(*words)
+        self._check_repeatable(words, "command")
+        return self._with_reply(self._calls.command(words))  # MongoDB's session notes the line of our caller
+
+    def _check_repeatable(self, call: object, noun: str) -> None:
+        if not self._table.can_repeat(call):
+            self._refuse(NOT_REPEATABLE, f"this {noun} may not be safe to send twice")
+
+    def _check_unchanged(self, value_read: bytes | None, value: bytes) -> None:
+        if value_read is not None and value_read != value:
+            self._refuse(CHANGES_KEY, "this call changes a value that it has read, which is not safe to do twice")
+
+    def _refuse(self, error: str, reason: str) -> NoReturn:
+        """The record fails even if the step catches the exception."""
+        refusal = StatementError(Outcome.FAILED, error, reason, is_mistake=True)
+        self._failure = self._failure or refusal
+        raise refusal

@@ -1,0 +1,130 @@
+"""When the load of a scenario counts as complete, and how ``--resume`` continues one that does not.
+
+A scenario's records cannot be looked up. So only two things prove that they are there: a load that nothing has
+disturbed, or a log of blocks that the database commits together with the records. A disturbed load without such a log
+takes all of its progress back (``load_progress``).
+
+Without the log, ``--resume`` has to write records again that may be there. It then refuses each call that is not safe
+to send twice (``scenario/repeating.py``).
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, NamedTuple
+
+from ycsbpy.errors import UsageError
+from ycsbpy.measure.progress import Silent
+from ycsbpy.runner.stop import REFUSED_CALL
+from ycsbpy.scenario.repeating import CHANGES_KEY, NOT_REPEATABLE
+from ycsbpy.tables.load_progress import FORMAT, stored_parts, stored_suspects
+from ycsbpy.tables.scenario_tables import ScenarioTables
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from ycsbpy.drivers.own_tables import LoadLog
+    from ycsbpy.measure.progress import Progress
+    from ycsbpy.measure.summary import ErrorCount, Summary
+    from ycsbpy.runner.stop import StopSignal
+    from ycsbpy.scenario.config import ScenarioConfig
+    from ycsbpy.tables.load_parts import Part
+    from ycsbpy.tables.table import Table
+
+__all__ = ["RefusedCalls", "Rest", "how_to_start_anew", "rest_of_scenario", "why_log_proves_nothing"]
+
+
+class Rest(NamedTuple):
+    """Where a continued load begins, and whether it may meet records that it has to write again."""
+
+    start: int
+    repeats: bool = False
+
+
+def how_to_start_anew(table: Table | None, *, has_only_keys: bool = False) -> str:
+    """Advice for a load that cannot be continued. ``dropdata`` knows only named tables, and calls on keys."""
+    if has_only_keys or (table is not None and isinstance(table.catalog, ScenarioTables) and table.catalog.names):
+        return "start anew with -p dropdata=true instead of --resume"
+    return "to start anew, remove what the load has written, and load without --resume"
+
+
+async def why_log_proves_nothing(table: Table) -> str:
+    """Why the log of a table's load can differ from the tables after a crash; empty if it cannot."""
+    assert isinstance(table.catalog, ScenarioTables)
+    for name in table.catalog.names:
+        if reason := await table.catalog.own.why_not_durable(name):
+            return reason
+    return ""
+
+
+async def rest_of_scenario(table: Table, config: ScenarioConfig, own: Part, start: int) -> Rest:
+    """What is left of the part ``own``, whose stored progress ends at the record ``start``. Raises ``UsageError`` if
+    the load cannot be continued."""
+    parts = {name: part for name, part in stored_parts(table, config).items() if part is not None}
+    log = await table.load_log()
+    was_disturbed = any(place.stop > own.first + 1 for place in stored_suspects(table, parts).places)
+    if was_disturbed and (log is None or await why_log_proves_nothing(table)):
+        start = own.first  # version 0.4.0 kept the progress of such a load
+    if log is not None:
+        return Rest(await _start_by_log(table, config, log, own, start))
+    if await table.is_empty():
+        return Rest(own.first)
+    if start == own.end:
+        return Rest(start)
+    if isinstance(table.catalog, ScenarioTables) and await table.catalog.own.is_spread():
+        return Rest(own.first, repeats=True)  # one server can go back in time while that with the notes does not
+    return Rest(start, repeats=not _has_ended_exactly(table, parts, own, start))
+
+
+async def _start_by_log(table: Table, config: ScenarioConfig, log: LoadLog, own: Part, start: int) -> int:
+    assert isinstance(table.catalog, ScenarioTables)
+    if all([await table.catalog.own.identity(name) is None for name in table.catalog.names]):
+        return own.first  # the load creates the tables again, and empties the log
+    if missing := log.missing(range(own.first, start)):
+        start = missing[0].start
+    reason = ""
+    if log.is_torn:
+        reason = "a statement of the load has committed a part of a block"
+    elif await table.is_empty():
+        if log.loaded and config.scenario._loads_records:  # noqa: SLF001  hidden from users
+            reason = "the tables are empty, although the load has written to them"
+    elif start < own.end:
+        reason = await why_log_proves_nothing(table)
+    if reason:
+        raise UsageError(f"--resume cannot tell which records are there: {reason}; {how_to_start_anew(table)}")
+    return start
+
+
+def _has_ended_exactly(table: Table, parts: dict[str, Part], own: Part, start: int) -> bool:
+    """Whether the earlier loads are known to have written no record from ``start`` on, as after Ctrl-C."""
+    if own.shards > 1:
+        parts = {name: part for name, part in parts.items() if part.shards != own.shards or part.shard == own.shard}
+    furthest = {name: part for name, part in parts.items() if part.next >= start}
+    for name, part in furthest.items():
+        is_exact = part.next == part.end or (table.note(name, FORMAT) or {}).get("exact")
+        if part.next > start or not is_exact:
+            return False
+    return bool(furthest)
+
+
+class RefusedCalls(Silent):
+    """Ends a continued load whose step has made a call that is not safe to send twice."""
+
+    def __init__(self, table: Table | None, stop: StopSignal) -> None:
+        self._table, self._stop = table, stop
+
+    def progress(self, progress: Progress) -> None:
+        if _find_refusal(progress.error_counts) is not None and not self._stop.reason:
+            self._stop.request(REFUSED_CALL)
+
+    def check(self, summary: Summary) -> None:
+        """Raise ``UsageError`` if the phase has met such a call."""
+        if (refusal := _find_refusal(summary.errors)) is not None:
+            advice = how_to_start_anew(self._table, has_only_keys=refusal.error == CHANGES_KEY)
+            raise UsageError(
+                f"--resume would repeat records that may be there: {refusal.example}; {advice} (--force continues, if "
+                "you know that a repeated record changes nothing)"
+            )
+
+
+def _find_refusal(errors: Iterable[ErrorCount]) -> ErrorCount | None:
+    return next((one for one in errors if one.error in (NOT_REPEATABLE, CHANGES_KEY)), None)
