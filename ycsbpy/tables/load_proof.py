@@ -41,8 +41,10 @@ class Rest(NamedTuple):
 
 
 def how_to_start_anew(table: Table | None, *, has_only_keys: bool = False) -> str:
-    """Advice for a load that cannot be continued. ``dropdata`` knows only named tables, and calls on keys."""
-    if has_only_keys or (table is not None and isinstance(table.catalog, ScenarioTables) and table.catalog.names):
+    """Advice for a load that cannot be continued. ycsbpy can delete only named tables, and what calls on keys write."""
+    if has_only_keys:
+        return "to start anew, delete its keys with ycsbpy drop, and load without --resume"
+    if table is not None and isinstance(table.catalog, ScenarioTables) and table.catalog.names:
         return "start anew with -p dropdata=true instead of --resume"
     return "to start anew, remove what the load has written, and load without --resume"
 

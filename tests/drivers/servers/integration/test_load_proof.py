@@ -127,10 +127,14 @@ def harmful_load(server, table):
 def test_resume_refuses_what_would_be_done_twice_and_its_advice_works(server, table, fault):
     harmful, count = harmful_load(server, table)
     harmful.with_fault(fault)
-    with pytest.raises(UsageError, match="dropdata=true"):
+    with pytest.raises(UsageError, match="dropdata=true" if harmful.scenario.tables else "ycsbpy drop"):
         harmful.command(resume=True)
     assert count() == RECORDS
-    assert not has_failed(harmful.command(dropdata=True))
+    if harmful.scenario.tables:
+        assert not has_failed(harmful.command(dropdata=True))
+    else:
+        harmful.command(ycsbpy.drop)
+        assert not has_failed(harmful.command())
     assert count() == RECORDS
     assert harmful.is_complete()
 
