@@ -117,17 +117,20 @@ cdef class ClientLoop:
         cdef _Direct direct = _Direct()
         cdef uint64_t begun
         cdef bint is_cancelled = False
+        cdef bint draws_late = self._shared.workload._ycsbpy_draws_late
         phase, workload, clock = self._shared.plan.phase, self._shared.workload, self._shared.clock
         draw, checks, now_ns, record = workload.draw, workload.checks, clock.now_ns, self._shared.recorder.record
         task, result_type, intended = current_task(), type(self._not_started), 0
         while not is_cancelled and (number := turns.take()) is not None:
-            operation = draw(phase, number)
+            operation = None if draws_late else draw(phase, number)
             if place is not None:
                 place.take(operation)
             if turns.schedule is not None:
                 intended, start = turns.schedule.due_ns(number), now_ns()
                 begins = turns.start_ns(number, intended, start)
                 if begins is None:
+                    if draws_late:
+                        operation = draw(phase, number)
                     self._shared.give_up(operation, intended)
                     self.complete(phase, operation, self._not_started)
                     await sleep(0)
@@ -147,6 +150,9 @@ cdef class ClientLoop:
             if not turns.begin(start):
                 self.complete(phase, operation, self._not_started)
                 return
+            if draws_late:
+                operation = draw(phase, number)
+                start = now_ns()
             begun, kind = turns.begun, kind_of(operation)
             try:
                 result = await direct.of(self._methods[kind](operation))
@@ -168,6 +174,6 @@ cdef class ClientLoop:
                     self._yielded_ns = now_ns()
 
     cdef int complete(self, phase, operation, result) except -1:
-        if self._completed is not None:
+        if self._completed is not None and operation is not None:
             self._completed(phase, operation, result)
         return 0

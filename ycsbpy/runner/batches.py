@@ -63,6 +63,7 @@ class BatchedWorkload(Workload):
         self.table = workload.table
         self.checks = workload.checks
         self.blind_updates = workload.blind_updates
+        self._ycsbpy_draws_late = workload._ycsbpy_draws_late  # noqa: SLF001
 
     def draw(self, phase: Phase, number: int) -> Operation:
         rows = self._rows[number] = draw_batch(self._workload, phase, number, self._size, self._count)

@@ -5,6 +5,10 @@ engine never waits for that thread, so a slow ``draw`` delays the beginning of o
 
 The queue ends before an operation that only the database's Python driver can judge, such as one with a value that is
 no ``bytes``. The engine sends all earlier ones, and clients in Python do the rest of the phase (``rest_in_python``).
+
+A workload may number its inserts in the order of the calls. It would then count inserts that a time limit keeps from
+being sent, and later phases would look for their records. So in a phase with a time limit, the first insert is drawn
+twice. If the two differ, the queue ends there too, and the clients in Python draw nothing ahead.
 """
 
 from __future__ import annotations
@@ -19,7 +23,7 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy._native.engine import OperationQueue
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.drivers.capabilities import capabilities_of
-from ycsbpy.ops import Operation
+from ycsbpy.ops import Operation, OpKind
 from ycsbpy.runner.batches import draw_batch
 from ycsbpy.runner.pacing import due_times
 from ycsbpy.runner.python_delays import DrawingWatch
@@ -30,7 +34,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.drivers.native_path import NativePath
-    from ycsbpy.ops import OpKind, Phase, Result
+    from ycsbpy.ops import Phase, Result
     from ycsbpy.runner.engine import EngineResult
     from ycsbpy.runner.phase_state import PhaseState
     from ycsbpy.runner.plan import PhasePlan
@@ -44,6 +48,10 @@ _TRIAL = 1000
 _HEAD_START_S = 0.2
 """The most time for the trial, and again for filling the queue before the phase starts."""
 _ENDLESS = 2**62
+
+
+class _NumberedInsertsError(Exception):
+    """Ends a block at the first insert of a workload that numbers its inserts in the order of the calls."""
 
 
 class LookAhead:
@@ -62,7 +70,13 @@ class LookAhead:
             due_ns=None if plan.recorded is None else plan.recorded.due_ns,
         )
         self._count = self._needed_count()
-        self._draw: Callable[[Phase, int], Any] = workload.draw if plan.batch == 1 else self._draw_batch
+        self._draw_once: Callable[[Phase, int], Any] = workload.draw if plan.batch == 1 else self._draw_batch
+        self._draw = self._draw_once
+        is_trace = workload.key_order is not None  # a trace is read only once, and its keys are given
+        if plan.seconds is not None and plan.engine != "native" and not is_trace:
+            self._draw = self._draw_until_first_insert
+        self._numbered_inserts: list[Any] = []
+        """Both draws of the first insert, if they differ."""
         self._is_over = False
         self._error: Exception | None = None
         self._not_sent: list[Any] = []
@@ -81,6 +95,19 @@ class LookAhead:
         return draw_batch(self._workload, phase, number, self._plan.batch, self._plan.count)
 
     # -- drawing
+
+    def _draw_until_first_insert(self, phase: Phase, number: int) -> Any:
+        """Draw, and find out at the first insert whether a second call gives another one."""
+        drawn = self._draw_once(phase, number)
+        if self._draw is self._draw_once or not (keys := _inserted_keys(drawn)):
+            return drawn
+        self._draw = self._draw_once
+        first = _snapshot(drawn)
+        second = self._draw_once(phase, number)
+        if _inserted_keys(second) == keys:
+            return first
+        self._numbered_inserts = [first, second]
+        raise _NumberedInsertsError
 
     def draw_trial(self) -> str:
         """Draw the first operations, and keep them in case the phase runs in Python after all. Return why it must, or
@@ -140,9 +167,11 @@ class LookAhead:
         plan, queue = self._plan, self.queue
         try:
             queue.draw_block(draw, plan.phase, plan.shard.numbers(queue.count, count - queue.count), plan.batch > 1)
+        except _NumberedInsertsError:
+            pass  # ``_obstacle`` tells it
         except Exception as error:  # noqa: BLE001  ``reason_for_python`` raises it, if the phase gets that far
             self._error = error
-        self._is_over = self._error is not None or bool(queue.obstacle) or queue.count == self._count
+        self._is_over = self._error is not None or bool(self._obstacle()) or queue.count == self._count
         return queue.put_block()
 
     def _count_delay(self, state: PhaseState, place: int, waiting_since_ns: int) -> None:
@@ -173,11 +202,14 @@ class LookAhead:
         drawn = self._not_sent
         if not drawn and self.queue.obstacle:
             drawn = [self.queue.refused]
+        drawn = [*drawn, *self._numbered_inserts]
         if self._plan.batch > 1:
             drawn = [operation for batch in drawn for operation in batch]
-        return _ContinuedWorkload(self._workload, drawn)
+        return _ContinuedWorkload(self._workload, drawn, draws_late=bool(self._numbered_inserts))
 
     def _obstacle(self) -> str:
+        if self._numbered_inserts:
+            return "the workload's inserts depend on the order of its draws, and a time limit must leave none unsent"
         if not self.queue.obstacle:
             return ""
         return f"operation {self._number_at(self.queue.count):,} {self.queue.obstacle}"
@@ -186,10 +218,11 @@ class LookAhead:
 class _ContinuedWorkload(Workload):
     """A workload whose next operations have been drawn already."""
 
-    def __init__(self, workload: Workload, drawn: Iterable[Operation]) -> None:
+    def __init__(self, workload: Workload, drawn: Iterable[Operation], *, draws_late: bool) -> None:
         self._workload, self._drawn = workload, deque(drawn)
         self.table, self.kind_names, self.key_order = workload.table, workload.kind_names, workload.key_order
         self.batches, self.blind_updates = workload.batches, workload.blind_updates
+        self._ycsbpy_draws_late = draws_late
 
     def draw(self, phase: Phase, number: int) -> Operation:
         return self._drawn.popleft() if self._drawn else self._workload.draw(phase, number)
@@ -204,6 +237,12 @@ class _ContinuedWorkload(Workload):
 def _has_ended(state: PhaseState) -> bool:
     deadline_ns = state.dispenser.deadline_ns
     return bool(state.stop.reason) or (deadline_ns is not None and state.clock.now_ns() >= deadline_ns)
+
+
+def _inserted_keys(drawn: Any) -> list[bytes]:
+    """The keys that an operation or a batch inserts."""
+    rows = drawn if type(drawn) is list else [drawn]
+    return [row.key for row in rows if isinstance(row, Operation) and row.kind == OpKind.INSERT]
 
 
 def _snapshot(drawn: Any) -> Any:

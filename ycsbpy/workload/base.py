@@ -66,6 +66,9 @@ class Workload(ABC):
     """If set, the native engine may draw from this, and call no method of the workload."""
     strict_data: StrictData | None = None
     """Stamps, logs and checks what the native engine writes and reads, with ``dataintegrity=strict``."""
+    _ycsbpy_draws_late: bool = False
+    """Whether clients in Python draw an operation only when it begins, instead of before they wait for its time.
+    This cannot be combined with ``key_order``."""
 
     @classmethod
     def from_config(cls, config: Config, seed: int) -> Self:

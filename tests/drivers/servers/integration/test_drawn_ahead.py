@@ -294,3 +294,48 @@ def test_a_warm_up_leaves_no_gap_among_numbered_inserts(server, table):
     stored = len(server.cli("KEYS", f"{table}/*").split())
     assert summary.engine == "native"
     assert len(workload.numbers) - stored <= 1  # the client has drawn one when the warm-up ends
+
+
+def counting(table, *, first_insert=0):
+    """A workload that numbers its inserts in the order of the calls, and the keys that it has given out."""
+    keys = []
+
+    def operation(number, kind=None):
+        if kind != OpKind.INSERT and number < first_insert:
+            return Operation(number, OpKind.READ, b"absent")
+        keys.append(b"key%d" % len(keys))
+        return Operation(number, OpKind.INSERT, keys[-1], values={"field0": b"x"})
+
+    return Drawing(table, operation), keys
+
+
+@pytest.mark.parametrize(
+    "limits",
+    [
+        {"warmuptime": 0.2, "operationcount": 50},
+        {"warmuptime": 0.2, "operationcount": 50, "target": 200, "threadcount": 16},
+        {"maxexecutiontime": 0.2, "operationcount": 10**9, "threadcount": 4},
+        {"maxexecutiontime": 0.2, "operationcount": 10**9, "batch.size": 3},
+    ],
+    ids=["warm-up", "paced warm-up", "time limit", "batches"],
+)
+@on(Redis)
+def test_a_time_limit_leaves_no_counted_insert_unsent(server, table, limits):
+    workload, keys = counting(table)
+    summary = work(ycsbpy.run, server, workload, **limits)
+    assert sorted(server.cli("KEYS", f"{table}/*").split()) == sorted(f"{table}/{key.decode()}" for key in keys)
+    assert summary.engine == ("native" if "warmuptime" in limits else "python")
+
+
+@on(Redis)
+def test_python_takes_over_at_a_late_counted_insert(server, table):
+    workload, keys = counting(table, first_insert=30)
+    summary = work(ycsbpy.run, server, workload, maxexecutiontime=600, operationcount=50)
+    assert (summary.engine, summary.accounting.done) == ("mixed", 50)
+    assert len(server.cli("KEYS", f"{table}/*").split()) == len(keys) == 20
+
+
+@on(Redis)
+def test_inserts_that_depend_only_on_their_number_stay_in_the_engine(server, table):
+    summary = work(ycsbpy.run, server, Drawing(table, insert), maxexecutiontime=600, operationcount=50)
+    assert (summary.engine, summary.accounting.ok) == ("native", 50)
