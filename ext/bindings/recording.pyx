@@ -17,7 +17,7 @@ from cpython.buffer cimport (
 from cpython.pycapsule cimport PyCapsule_New
 from cython.operator cimport dereference
 from libc.stdint cimport int64_t, uint64_t
-from libc.string cimport strpbrk
+from libc.string cimport memcpy, strpbrk
 from libcpp cimport bool as cbool
 from libcpp.memory cimport make_unique, unique_ptr
 from libcpp.string cimport string
@@ -47,6 +47,7 @@ SIGNIFICANT_DIGITS = kSignificantDigits
 COUNTS_LEN = kCounts
 
 cdef char* COUNTER_FORMAT = b"Q"
+cdef int INDEX_BITS = 16  # of an entry of `LatencyCounts.sparse`; the other bits are the count
 
 
 cdef uint64_t not_negative(int64_t value_ns) except? 0xFFFFFFFFFFFFFFFF:
@@ -185,6 +186,15 @@ cdef class LatencyCounts:
         finally:
             PyBuffer_Release(&buffer)
 
+    def sparse(self):
+        cdef const uint64_t* counts = dereference(self._counts).counts()
+        cdef vector[uint64_t] used
+        cdef size_t index
+        for index in range(kCounts):
+            if counts[index]:
+                used.push_back(counts[index] << INDEX_BITS | index)
+        return (<const char*> used.data())[:used.size() * sizeof(uint64_t)] if used.size() else b""
+
     def coarse(self):
         cdef CxxCoarseCounts joined
         joined.add(dereference(self._counts))
@@ -237,6 +247,20 @@ cdef class LatencyCounts:
             buffer.shape = self._shape
         if (flags & PyBUF_STRIDES) == PyBUF_STRIDES:
             buffer.strides = self._strides
+
+
+def add_sparse(bytearray counters not None, bytes sparse not None):
+    cdef uint64_t* counts = <uint64_t*> <char*> counters
+    cdef const char* entries = sparse
+    cdef size_t length = len(counters) // sizeof(uint64_t)
+    cdef size_t place, index
+    cdef uint64_t entry = 0
+    for place in range(<size_t> len(sparse) // sizeof(uint64_t)):
+        memcpy(&entry, entries + place * sizeof(uint64_t), sizeof(uint64_t))
+        index = entry & ((1 << INDEX_BITS) - 1)
+        if index >= length:
+            raise ValueError(f"sparse: there is no counter {index}")
+        counts[index] += entry >> INDEX_BITS
 
 
 @cython.final

@@ -37,6 +37,9 @@ class LatencyCounts:
         ``ValueError`` and changes nothing if `min_ns` and `max_ns` are not in the first and the last non-empty
         bucket."""
 
+    def sparse(self) -> bytes:
+        """Return the counters that are not 0, for ``add_sparse`` on a machine with the same byte order."""
+
     def coarse(self) -> CoarseCounts:
         """Return the same latencies with fewer counters."""
 
@@ -59,6 +62,10 @@ class LatencyCounts:
     def max_ns(self) -> int: ...
     @property
     def saturated(self) -> int: ...
+
+def add_sparse(counters: bytearray, sparse: bytes) -> None:
+    """Add a result of ``LatencyCounts.sparse`` to ``COUNTS_LEN`` unsigned 64-bit counters. The time depends only on the
+    number of counters that are not 0."""
 
 @final
 class CoarseCounts:
