@@ -131,19 +131,10 @@ def test_few_open_files_are_a_warning(monkeypatch: pytest.MonkeyPatch) -> None:
         assert checkup.open_files().state is State.OK
 
 
-@pytest.mark.parametrize(
-    ("text", "quota", "warns"),
-    [
-        ("max 100000\n", None, False),
-        ("50000 100000\n", 0.5, True),
-        ("", None, False),
-        ("9900000 100000\n", 99.0, False),
-    ],
-)
-def test_a_quota_of_cores_is_a_warning(text: str, quota: float | None, warns: bool, tmp_path: Path) -> None:
-    file = tmp_path / "cpu.max"
-    file.write_text(text)
-    check = checkup.cores(file)
+@pytest.mark.parametrize(("quota", "warns"), [(None, False), (0.5, True), (99.0, False)])
+def test_a_quota_of_cores_is_a_warning(quota: float | None, warns: bool, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(checkup, "cpu_quota", lambda: quota)
+    check = checkup.cores()
     assert check.facts["quota"] == quota
     assert (check.state is State.WARN) == (warns or check.facts["usable"] == 1)
 

@@ -25,7 +25,7 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.cli.system_info import native_modules
 from ycsbpy.config import TikvSettings, load_config
 from ycsbpy.errors import ClusterError, UsageError, YcsbpyError, did_you_mean
-from ycsbpy.processes.cpus import usable_cpus
+from ycsbpy.processes.cpus import cpu_quota, usable_cpus
 from ycsbpy.version import __version__
 
 if TYPE_CHECKING:
@@ -196,15 +196,10 @@ def open_files() -> Check:
     return Check("open files", State.OK, "no limit" if hard == resource.RLIM_INFINITY else f"up to {hard}", facts)
 
 
-def cores(quota: Path = Path("/sys/fs/cgroup/cpu.max")) -> Check:
+def cores() -> Check:
     """Check how many CPU cores this process may use."""
     usable = usable_cpus()
-    facts: dict[str, Any] = {"usable": usable, "present": os.cpu_count()}
-    try:
-        allowed, period = quota.read_text().split()[:2]
-        facts["quota"] = None if allowed == "max" else int(allowed) / int(period)
-    except (OSError, ValueError):
-        facts["quota"] = None
+    facts: dict[str, Any] = {"usable": usable, "present": os.cpu_count(), "quota": cpu_quota()}
     text = f"{usable} of {facts['present']}"
     if facts["quota"] is not None and facts["quota"] < usable:
         return Check("cores", State.WARN, f"{text}, and a quota of {facts['quota']:g}: threads are throttled", facts)

@@ -3,14 +3,42 @@
 from __future__ import annotations
 
 import os
+from contextlib import suppress
 from pathlib import Path
 
-__all__ = ["machine_ticks", "usable_cpus"]
+__all__ = ["cpu_quota", "machine_ticks", "usable_cores", "usable_cpus"]
 
 
 def usable_cpus() -> int:
     """The CPUs that this process may run on. Where the system does not tell (macOS), all CPUs of the machine."""
     return len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
+
+
+def usable_cores() -> int:
+    """The CPUs that this process and its children can keep busy, also within the quota of a container."""
+    quota = cpu_quota()
+    return usable_cpus() if quota is None else max(1, min(usable_cpus(), int(quota + 0.5)))
+
+
+def cpu_quota(cgroups: Path = Path("/sys/fs/cgroup"), own: Path = Path("/proc/self/cgroup")) -> float | None:
+    """How many CPUs' time the control group of this process and those above it allow; ``None`` without a limit."""
+    try:
+        lines = own.read_text(errors="replace").splitlines()
+    except OSError:
+        return None
+    quotas = []
+    for _, controllers, path in (line.split(":", 2) for line in lines if line.count(":") >= 2):
+        if controllers and "cpu" not in controllers.split(","):
+            continue
+        # Version 2 names no controllers. A container may see its own group as the root, and not under its path.
+        root, group = cgroups / ("cpu" if controllers else ""), Path(path.lstrip("/"))
+        files = ("cpu.cfs_quota_us", "cpu.cfs_period_us") if controllers else ("cpu.max",)
+        for folder in (group, *group.parents):
+            with suppress(OSError, ValueError):  # no limit is "max" or -1
+                allowed, period = (int(word) for file in files for word in (root / folder / file).read_text().split())
+                if allowed > 0 and period > 0:
+                    quotas.append(allowed / period)
+    return min(quotas, default=None)
 
 
 def machine_ticks() -> dict[str, float]:
