@@ -1,114 +1,166 @@
-"""Measures what it costs to share a run: through Dask, and in the drawing of inserts.
+"""Measures what it costs to share a run among processes.
 
-    python bench/bench_workers.py                # about two minutes
-    python bench/bench_workers.py --rounds 1
+    python bench/bench_workers.py                # about four minutes
+    python bench/bench_workers.py --rounds 1 --only tiny parent
 
 Requirements (exit code 1 if one is not met):
 
-1. ``--workers 1`` reaches at least 97 % of the rate of the plain command.
-2. Four workers begin within 10 ms.
-3. A shard of a workload that inserts needs at most 20 ns for each operation of another shard.
+1. rate: with 2 workers, a scenario that Python limits has at least 1.8 times the rate of one process.
+2. cpu: with 8 workers and 64 clients each, an operation needs at most 1.15 times the CPU time of one process.
+3. tiny: a tiny run with 2 workers needs at most 3 times the CPU time of one process.
+4. parent: the parent of 64 workers needs less than a tenth of a core while they run.
+5. inserts: a shard of a workload that inserts needs at most 20 ns for each operation of another shard.
 
-The runs are workload A without a target, against null stores, each in a new process. Both kinds take turns, and the
-ratio is that of the two runs of a round. The first round is not counted.
+Each run is a new command on TiKV's null stores. The commands of a ratio take turns, and the result is the median of
+the rounds. The first requirement needs two idle cores.
 """
 
 from __future__ import annotations
 
 import argparse
 import json
+import resource
 import statistics
 import subprocess
 import sys
-from time import thread_time_ns
-from typing import TYPE_CHECKING, Any
-from unittest.mock import patch
+import tempfile
+import time
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, NamedTuple
 
+import psutil
 from harness import machine
 
-import ycsbpy
 from ycsbpy._native.workload import DOMAIN_RUN
 from ycsbpy.config import make_config
-from ycsbpy.fleet import workers
 from ycsbpy.minicluster import NullCluster
 from ycsbpy.workload.core import CoreWorkload
 
 if TYPE_CHECKING:
-    from ycsbpy.fleet.member import Member
-    from ycsbpy.report.document import Document
+    from collections.abc import Callable
 
 SECONDS = 5
-LEAST_RATE = 0.97
-MOST_NS = 20.0
-MOST_APART_MS = 10.0
 DRAWN = 1_000_000
 SHARDS = 8
 
-RUN = """
-import json, sys, ycsbpy
-if __name__ == "__main__":
-    pd, workers, seconds = json.loads(sys.argv[1])
-    summary = ycsbpy.run("workloada", properties={"tikv.pd": pd}, recordcount=1000, operationcount=0,
-                         maxexecutiontime=seconds, threadcount=256, workers=workers)
-    print(json.dumps([summary.throughput, summary.cpu_ns / summary.accounting.done / 1000]))
+SCENARIO = """
+import ycsbpy
+
+shop = ycsbpy.Scenario("shop")
+shop.parameter("work", 0, "The length of a loop in each operation.")
+
+async def visit(db, draw, work):
+    for _ in range(work):
+        pass
+    await db.get(b"item%d" % draw.uniform(1000))
+
+for number in range(7):
+    shop.operation(name=f"visit{number}")(visit)
 """
+"""Each operation has its own histograms, so their number matters for the parent. ``filesystem`` has seven too."""
 
 
-def run(pd: str, workers: int | None) -> tuple[float, float]:
-    """The rate of a run, and its CPU time per operation in microseconds."""
-    arguments = json.dumps([pd, workers, SECONDS])
-    done = subprocess.run([sys.executable, "-c", RUN, arguments], capture_output=True, text=True, check=True)
-    rate, cpu_us = json.loads(done.stdout.splitlines()[-1])
-    return rate, cpu_us
+class Commands:
+    """Runs the scenario on null stores."""
+
+    def __init__(self, pd: str, folder: Path) -> None:
+        (folder / "shop.py").write_text(SCENARIO)
+        self._report = folder / "report.json"
+        self._start = [sys.executable, "-m", "ycsbpy", "run", "-P", str(folder / "shop.py"), "--pd", pd]
+
+    def start(self, flags: str) -> subprocess.Popen[str]:
+        command = [*self._start, "--json", str(self._report), *flags.split()]
+        return subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True)
+
+    def run(self, flags: str) -> dict[str, Any]:
+        """The measured phase of a command, as in its report."""
+        with self.start(flags) as process:
+            _, errors = process.communicate()
+        if process.returncode:
+            raise RuntimeError(errors)
+        phase: dict[str, Any] = json.loads(self._report.read_text())["phases"][-1]
+        return phase
 
 
-def spread_ms(pd: str) -> float:
-    """How far apart four workers begin, by the wall clock of this machine."""
-    begun = []
-    merged = workers._Run._document  # noqa: SLF001
-
-    def noted(self: Any, member: Member) -> Document:
-        assert member.document is not None
-        begun.append(member.document.phases[0].started_wall_ns)
-        return merged(self, member)
-
-    with patch.object(workers._Run, "_document", noted):  # noqa: SLF001
-        ycsbpy.run("workloada", properties={"tikv.pd": pd}, recordcount=1000, operationcount=1000, workers=4)
-    return (max(begun) - min(begun)) / 1e6
+def rate_ratio(commands: Commands) -> float:
+    """The loop makes the stores' share of the machine small."""
+    one, two = (commands.run(f"--duration {SECONDS} --threads 64 -p work=5000 --workers {count}") for count in (1, 2))
+    return float(two["accounting"]["ok"] / two["elapsed_ns"] / (one["accounting"]["ok"] / one["elapsed_ns"]))
 
 
-def drawing_ns(shards: int) -> float:
-    """The CPU time to draw all operations of workload D as one of ``shards``, in nanoseconds per operation."""
-    properties = {"recordcount": 1000, "operationcount": DRAWN * shards, "seed": 1, "shard": f"0/{shards}"}
-    mix = {"readproportion": 0.95, "updateproportion": 0, "insertproportion": 0.05, "requestdistribution": "latest"}
-    source = CoreWorkload.from_config(make_config({**properties, **mix}), 1).source
-    start = thread_time_ns()
-    source.digest(DOMAIN_RUN, 0, DRAWN)
-    return (thread_time_ns() - start) / DRAWN
+def cpu_ratio(commands: Commands) -> float:
+    """Of the measured phase."""
+    one, eight = (commands.run(f"--duration {SECONDS} --threads {64 * count} --workers {count}") for count in (1, 8))
+    return float(eight["cpu_ns"] / eight["accounting"]["ok"] / (one["cpu_ns"] / one["accounting"]["ok"]))
+
+
+def tiny_ratio(commands: Commands) -> float:
+    """Of the whole command, with all its processes."""
+
+    def cpu_s(count: int) -> float:
+        before = sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
+        commands.run(f"-p operationcount=100 --threads 2 --workers {count}")
+        return float(sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2]) - before)
+
+    return cpu_s(2) / cpu_s(1)
+
+
+def parent_cores(commands: Commands) -> float:
+    """From the second to the seventh line of figures. With a target, each operation has two latencies."""
+    with commands.start(f"--duration {SECONDS + 3} --threads 256 --target 6400 --interval 1 --workers 64") as process:
+        assert process.stderr is not None
+        parent = psutil.Process(process.pid)
+        looks = [(time.monotonic(), sum(parent.cpu_times()[:2])) for line in process.stderr if " ops/s " in line]
+    (began_s, cpu_before_s), (ended_s, cpu_after_s) = looks[1], looks[-2]
+    return float((cpu_after_s - cpu_before_s) / (ended_s - began_s))
+
+
+def insert_ns(_commands: Commands) -> float:
+    """The CPU time to draw workload D as one of several shards, beyond that of the whole."""
+
+    def drawing_ns(shards: int) -> float:
+        properties = {"recordcount": 1000, "operationcount": DRAWN * shards, "seed": 1, "shard": f"0/{shards}"}
+        mix = {"readproportion": 0.95, "updateproportion": 0, "insertproportion": 0.05, "requestdistribution": "latest"}
+        source = CoreWorkload.from_config(make_config({**properties, **mix}), 1).source
+        start = time.thread_time_ns()
+        source.digest(DOMAIN_RUN, 0, DRAWN)
+        return (time.thread_time_ns() - start) / DRAWN
+
+    return (drawing_ns(SHARDS) - drawing_ns(1)) / SHARDS
+
+
+class Figure(NamedTuple):
+    meaning: str
+    measure: Callable[[Commands], float]
+    limit: float
+    is_least: bool = False
+
+
+FIGURES = {
+    "rate": Figure("rate with 2 workers, as a multiple of one process's", rate_ratio, 1.8, is_least=True),
+    "cpu": Figure("CPU for an operation with 8 workers, as a multiple of one process's", cpu_ratio, 1.15),
+    "tiny": Figure("CPU of a tiny run with 2 workers, as a multiple of one process's", tiny_ratio, 3),
+    "parent": Figure("cores of the parent of 64 workers", parent_cores, 0.1),
+    "inserts": Figure("ns of a shard for each operation of another one, in a run that inserts", insert_ns, 20),
+}
 
 
 def main() -> int:
     """Run all rounds and print the result."""
     parser = argparse.ArgumentParser()
-    parser.add_argument("--rounds", type=int, default=7)
-    rounds = parser.parse_args().rounds
-    print("\n".join(machine("distributed")), end="\n\n")
-    with NullCluster() as cluster:
-        pairs = [(run(cluster.endpoint, None), run(cluster.endpoint, 1)) for _ in range(rounds + 1)][1:]
-        spreads = [spread_ms(cluster.endpoint) for _ in range(rounds)]
-    print("| run | operations/s | CPU us each |\n| --- | --: | --: |")
-    for name, results in zip(("plain", "--workers 1"), zip(*pairs, strict=True), strict=True):
-        rate, cpu_us = (statistics.median(figures) for figures in zip(*results, strict=True))
-        print(f"| {name} | {rate:,.0f} | {cpu_us:.2f} |")
-    rates = [shared[0] / plain[0] for plain, shared in pairs]
-    cpu = statistics.median(shared[1] / plain[1] for plain, shared in pairs)
-    rate = statistics.median(rates)
-    print(f"\nrate: {rate:.3f} of the plain command ({min(rates):.3f} to {max(rates):.3f}); CPU: {cpu:.3f}")
-    print(f"four workers begin within {max(spreads):.1f} ms (median {statistics.median(spreads):.1f} ms)")
-    extra = [(drawing_ns(SHARDS) - drawing_ns(1)) / SHARDS for _ in range(rounds)]
-    ns = statistics.median(extra)
-    print(f"drawing inserts: {ns:.1f} ns for each operation of another shard ({min(extra):.1f} to {max(extra):.1f})")
-    return int(rate < LEAST_RATE or ns > MOST_NS or max(spreads) > MOST_APART_MS)
+    parser.add_argument("--rounds", type=int, default=5)
+    parser.add_argument("--only", nargs="+", choices=FIGURES, default=[*FIGURES])
+    arguments = parser.parse_args()
+    print("\n".join(machine()), "\n\n| figure | median | rounds | required |\n| --- | --: | --: | --: |")
+    are_met = True
+    with NullCluster() as cluster, tempfile.TemporaryDirectory() as folder:
+        commands = Commands(cluster.endpoint, Path(folder))
+        for figure in (FIGURES[name] for name in arguments.only):
+            values = [figure.measure(commands) for _ in range(arguments.rounds)]
+            median = statistics.median(values)
+            are_met &= median >= figure.limit if figure.is_least else median <= figure.limit
+            print(f"| {figure.meaning} | {median:.3g} | {min(values):.3g} to {max(values):.3g} | {figure.limit:g} |")
+    return int(not are_met)
 
 
 if __name__ == "__main__":

@@ -34,14 +34,15 @@ from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.database_names import split_database
 from ycsbpy.drivers.registry import DATABASE_TIKV, driver_properties, own_properties
 from ycsbpy.errors import Interrupted, UsageError
-from ycsbpy.jobs.bench import perform, perform_async
+from ycsbpy.fleet.workers import on_workers
+from ycsbpy.jobs.bench import perform
 from ycsbpy.jobs.conclusion import baseline_of, concluded, with_reports
 from ycsbpy.jobs.described_job import LoadComplete, job_for, resumed_job
 from ycsbpy.jobs.event_loop import run_blocking
 from ycsbpy.measure.problems import Problem
 from ycsbpy.measure.summary import Accounting, Summary
 from ycsbpy.runner.stop import StopSignal
-from ycsbpy.scenario.config import configured
+from ycsbpy.scenario.config import AUTO, configured
 from ycsbpy.scenario.definition import Scenario
 from ycsbpy.workload.base import Workload
 from ycsbpy.workload.given_table import borrowed_workload
@@ -79,8 +80,8 @@ def load(
 
     ``files`` are property files or names of shipped workloads; later ones override earlier ones. ``driver`` is an open
     driver, which stays open; if you had to open it on an event loop, use ``load_async`` there. Without it, ``database``
-    is a name or a connection URL. ``workload`` replaces the property of that name. ``workers`` is the address
-    of a Dask scheduler, whose workers all take part, or a number of local processes to start. ``save`` is a file for
+    is a name or a connection URL. ``workload`` replaces the property of that name. ``workers`` is a number of
+    processes on this machine, ``"auto"``, or the address of a Dask scheduler. ``save`` is a file for
     the complete result: a web page if its name ends with ``.html``, otherwise a JSON document, for ``ycsbpy compare``,
     ``ycsbpy report`` and ``read_document``. Raises ``UsageError``, ``DriverError`` or ``ClusterError`` if the load
     cannot start.
@@ -250,7 +251,9 @@ def verify_data(
     if driver is not None and not driver.needs_tikv:
         _check_loop(driver, "name the database instead")
     names = [str(log) for log in ((logs,) if isinstance(logs, str | Path) else logs)]
-    result = verified(call.name, call.config(), call.do, logs=names, driver=driver, on_workers=workers is not None)
+    result = verified(
+        call.name, call.config(), call.do, logs=names, driver=driver, on_workers=workers not in (None, 1, AUTO)
+    )
     if result.error is not None:
         raise result.error
     return result
@@ -343,11 +346,7 @@ class _Call:
         return resumed_job(self.name, self.config(), driver=self.driver)
 
     def how(self) -> Perform:
-        if self.workers is None:
-            return perform_async
-        from ycsbpy.fleet.workers import on_workers
-
-        return on_workers(str(self.workers))
+        return on_workers(None if self.workers is None else str(self.workers))
 
     def do(
         self, job: Job, baseline: Baseline | None = None, junit: str | Path | None = None, how: Perform | None = None

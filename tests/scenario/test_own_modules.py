@@ -56,11 +56,10 @@ def test_a_sweep_runs_each_scenario_with_its_own_modules(tmp_path, design):
 
 @pytest.mark.long
 def test_a_worker_runs_each_scenario_with_its_own_modules(tmp_path):
-    pytest.importorskip("distributed")
     design = {"top": f"{IN_LIB}; from helpers import SIZE", "helper": "lib/helpers.py"}
-    files = [write(tmp_path / "v1", 1), write(tmp_path / "v2", 2, **design), write(tmp_path / "v3", 3, **design)]
-    result = ycsbpy.sweep(vary={"workload": files}, workers=1, quiet=True, **SMALL)
-    assert (result.exit_code, (tmp_path / "seen").read_text()) == (0, "123")
+    files = [write(tmp_path / "v1", 1), write(tmp_path / "v2", 2, **design)]
+    result = ycsbpy.sweep(vary={"workload": files}, workers=2, quiet=True, **SMALL | {"operationcount": 2})
+    assert (result.exit_code, (tmp_path / "seen").read_text()) == (0, "1122")
 
 
 def test_a_scenario_leaves_the_path_of_the_program_as_it_was(tmp_path):

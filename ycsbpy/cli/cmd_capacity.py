@@ -10,11 +10,11 @@ from ycsbpy.cli.cmd_load_run import gate_options, report
 from ycsbpy.cli.options import bench_options, set_help, without_options, workers_option
 from ycsbpy.cli.time_flags import TimeRange
 from ycsbpy.commands.find_capacity import capacity_job, capacity_search
+from ycsbpy.fleet.workers import on_workers
 
 if TYPE_CHECKING:
     from ycsbpy.cli.options import BenchArguments
     from ycsbpy.jobs.baseline import Baseline
-    from ycsbpy.jobs.job import Perform
 
 _ONLY_FOR_RUNS = {"target", "stages", "catchup", "interval", "slo_abort", "shard", "start_at", "exporter", "hlog",
                   "hgrm"}  # fmt: skip
@@ -32,7 +32,7 @@ def capacity(
     arguments: BenchArguments,
     minutes: float,
     max_rate: float | None,
-    how: Perform | None,
+    workers: str | None,
     baseline: Baseline | None,
     junit_file: str,
 ) -> None:
@@ -44,7 +44,7 @@ def capacity(
     ycsbpy capacity -P workloada --slo 'READ.p99 < 5ms'
     ycsbpy capacity -P workloadb --slo 'p99.9 < 20ms' --slo 'errors < 0.1%'
     """
-    search = capacity_search(minutes, how, max_rate)
+    search = capacity_search(minutes, on_workers(workers), max_rate)
     job = capacity_job(arguments.database, arguments.config(), minutes)
     report(job, arguments, search, baseline, junit_file=junit_file)
 

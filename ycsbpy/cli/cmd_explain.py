@@ -22,6 +22,7 @@ from ycsbpy.config.stages import mean_rate
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.registry import DATABASE_TIKV, driver_class
 from ycsbpy.errors import NotSupportedError, UsageError
+from ycsbpy.fleet.workers import workers_for
 from ycsbpy.jobs.conclusion import with_reports
 from ycsbpy.jobs.described_job import resumed_job
 from ycsbpy.jobs.job import Job
@@ -71,7 +72,7 @@ def dry_run(
     *,
     baseline: Baseline | None = None,
     junit_file: str = "",
-    on_workers: bool = False,
+    workers: str | None = None,
     resume: bool = False,
 ) -> None:
     """Do the first step of a command's job, and show what it would do with which driver."""
@@ -83,11 +84,8 @@ def dry_run(
     with_reports(job, arguments.json_file, arguments.html_file, baseline, junit_file)
     if baseline is not None:  # --json writes the explanation here, not a report
         check_distinct(baseline.files, report_files(arguments.json_file))
-    if on_workers:
-        from ycsbpy.fleet.workers import check_for_workers
-
-        check_for_workers(job)
-    database = check_job(job, lambda line: echo.say(f"warning: {line}"), is_local=not on_workers, is_dry_run=True)
+    is_local = not workers_for(job, workers).are_remote
+    database = check_job(job, lambda line: echo.say(f"warning: {line}"), is_local=is_local, is_dry_run=True)
     show({command: job}, arguments)
     driver = ", ".join(filter(None, (database.choice.name, database.address())))
     echo.show(f"driver   {driver}\nNothing was sent: this is a dry run.")

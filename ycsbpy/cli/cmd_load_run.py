@@ -24,6 +24,7 @@ from ycsbpy.cli.output import output_may_be_lost
 from ycsbpy.cli.printers import printer_for
 from ycsbpy.cli.signals import end_at_once, saving_first, stopped_by_sigterm
 from ycsbpy.errors import ClusterError
+from ycsbpy.fleet.workers import on_workers
 from ycsbpy.jobs.bench import perform, verdict
 from ycsbpy.jobs.conclusion import baseline_of, concluded, with_reports
 from ycsbpy.jobs.described_job import LoadComplete, job_for, resumed_job
@@ -73,7 +74,7 @@ def gate_options(command: Callable[..., None]) -> Callable[..., None]:
 @click.option("--resume", is_flag=True, help="Continue an interrupted load with the properties that it has stored.")
 @workers_option
 @dry_run_option
-def load(arguments: BenchArguments, dry_run: bool, how: Perform | None, resume: bool) -> None:
+def load(arguments: BenchArguments, dry_run: bool, workers: str | None, resume: bool) -> None:
     """Load the records of a workload into the database DB (default: tikv).
 
     \b
@@ -83,13 +84,13 @@ def load(arguments: BenchArguments, dry_run: bool, how: Perform | None, resume: 
     ycsbpy load mysql -P workloada -p mysql.port=4000
     """
     if dry_run:
-        _dry_run("load", arguments, how, resume=resume)
+        _dry_run("load", arguments, workers=workers, resume=resume)
     elif not resume:
-        report(job_for("load", arguments.database, arguments.config()), arguments, how)
+        report(job_for("load", arguments.database, arguments.config()), arguments, on_workers(workers))
     else:
         try:
             job = resumed_job(arguments.database, arguments.config())
-            report(job, arguments, how, first_line=_resume_line)
+            report(job, arguments, on_workers(workers), first_line=_resume_line)
         except LoadComplete:
             click.echo("the load is complete; nothing was written")
 
@@ -106,7 +107,7 @@ def _resume_line(job: Job) -> str:
 @gate_options
 @dry_run_option
 def run(
-    arguments: BenchArguments, dry_run: bool, how: Perform | None, baseline: Baseline | None, junit_file: str
+    arguments: BenchArguments, dry_run: bool, workers: str | None, baseline: Baseline | None, junit_file: str
 ) -> None:
     """Run the operations of a workload on the database DB (default: tikv) and measure them.
 
@@ -117,16 +118,16 @@ def run(
     ycsbpy run mysql -P workloadc -p mysql.port=4000 --report report.html
     """
     if dry_run:
-        _dry_run("run", arguments, how, baseline=baseline, junit_file=junit_file)
+        _dry_run("run", arguments, workers=workers, baseline=baseline, junit_file=junit_file)
     else:
         job = job_for("run", arguments.database, arguments.config())
-        report(job, arguments, how, baseline, junit_file=junit_file)
+        report(job, arguments, on_workers(workers), baseline, junit_file=junit_file)
 
 
-def _dry_run(command: Command, arguments: BenchArguments, how: Perform | None, **options: Any) -> None:
+def _dry_run(command: Command, arguments: BenchArguments, **options: Any) -> None:
     from ycsbpy.cli import cmd_explain
 
-    cmd_explain.dry_run(command, arguments, on_workers=how is not None, **options)
+    cmd_explain.dry_run(command, arguments, **options)
 
 
 @contextmanager

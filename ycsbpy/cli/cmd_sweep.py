@@ -10,10 +10,9 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from ycsbpy.cli import echo
-from ycsbpy.cli.options import FILE, bench_options, pre_split_option, warmup_option, without_options
+from ycsbpy.cli.options import FILE, bench_options, pre_split_option, warmup_option, without_options, workers_option
 from ycsbpy.cli.signals import end_at_once
 from ycsbpy.cli.time_flags import TimeRange
-from ycsbpy.cli.variables import SharedOption
 from ycsbpy.config.masking import safe_text
 from ycsbpy.experiment.folder import Folder
 from ycsbpy.experiment.plan import RELOADS, Options, Plan, parse_vary
@@ -102,12 +101,7 @@ class _Printer(Silent):
     help="How long each search may take. [default: 3]",
 )
 @click.option("--max-rate", type=float, metavar="OPS", help="Searches try no higher rate. [default: no limit]")
-@click.option(
-    "--workers",
-    cls=SharedOption,
-    metavar="ADDRESS|N",
-    help="Use all workers of a Dask scheduler, or N local processes.",
-)
+@workers_option
 @bench_options
 @warmup_option
 @pre_split_option

@@ -37,7 +37,7 @@ if TYPE_CHECKING:
     from ycsbpy.commands.verify_data import Verification
     from ycsbpy.config import Config
     from ycsbpy.config.tls import TlsFiles
-    from ycsbpy.jobs.job import Job, Perform
+    from ycsbpy.jobs.job import Job
     from ycsbpy.observe.health import Verdict
     from ycsbpy.observe.pd_http import PdHttp
     from ycsbpy.observe.snapshot import Snapshot
@@ -156,7 +156,7 @@ def balance(
     type=FILE,
     help="Prove that no write in this log of load or run was lost. Can be repeated.",
 )
-def data(arguments: BenchArguments, how: Perform | None, logs: tuple[str, ...]) -> None:
+def data(arguments: BenchArguments, workers: str | None, logs: tuple[str, ...]) -> None:
     """Read every record that a load with the same properties has written. With dataintegrity, check its values.
 
     \b
@@ -167,7 +167,7 @@ def data(arguments: BenchArguments, how: Perform | None, logs: tuple[str, ...]) 
     For a scenario, its own checks run instead. The exit code is 3 if a record is missing or wrong, and 4 if no cluster
     is found. This command never starts a cluster.
     """
-    echo.show(f"data: {_verified(arguments.config(), arguments, logs, how)}")
+    echo.show(f"data: {_verified(arguments.config(), arguments, logs, workers)}")
 
 
 without_options(data, "summary", "html_file", "slo", "slo_abort", "stages", "catchup", "allow_errors", "exporter")
@@ -181,8 +181,9 @@ def check_logs(config: Config, arguments: BenchArguments, logs: Sequence[str]) -
     return _verified(config, arguments, logs)
 
 
-def _verified(config: Config, arguments: BenchArguments, logs: Sequence[str], how: Perform | None = None) -> str:
+def _verified(config: Config, arguments: BenchArguments, logs: Sequence[str], workers: str | None = None) -> str:
     from ycsbpy.commands.verify_data import verify_data
+    from ycsbpy.fleet.workers import on_workers
     from ycsbpy.jobs.bench import perform
     from ycsbpy.jobs.conclusion import concluded, with_reports
 
@@ -191,10 +192,12 @@ def _verified(config: Config, arguments: BenchArguments, logs: Sequence[str], ho
     def do(job: Job) -> Document:
         job = with_reports(job, arguments.json_file)
         with loading() as observer:
-            document = perform(job, observer=observer, say=say, how=how)
+            document = perform(job, observer=observer, say=say, how=on_workers(workers))
         return concluded(job, document)[0]
 
-    result = verify_data(arguments.database, config, do, logs=logs, on_workers=how is not None, say=say)
+    result = verify_data(
+        arguments.database, config, do, logs=logs, on_workers=workers not in (None, "1", "auto"), say=say
+    )
     _show_strict(result, verbose=arguments.verbose)
     if result.error is not None:
         if result.text:

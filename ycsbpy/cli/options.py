@@ -426,24 +426,13 @@ def log_option(command: Callable[..., None]) -> Callable[..., None]:
 
 
 def workers_option(command: Callable[..., None]) -> Callable[..., None]:
-    """Add the flag ``--workers``. The command is called with ``how``, for ``jobs.bench.perform``."""
-
-    @click.option(
+    """Add the flag ``--workers``, for ``fleet.workers.on_workers``."""
+    return click.option(
         "--workers",
         cls=SharedOption,
-        metavar="ADDRESS|N",
-        help="Use all workers of a Dask scheduler, for example at tcp://10.0.0.1:8786, or N local processes.",
-    )
-    @wraps(command)
-    def wrapped(*arguments: Any, workers: str | None, **rest: Any) -> None:
-        how = None
-        if workers is not None:
-            from ycsbpy.fleet.workers import on_workers
-
-            how = on_workers(workers)
-        command(*arguments, how=how, **rest)
-
-    return wrapped
+        metavar="N|auto|ADDRESS",
+        help="Use N processes, as many as help (auto), or all workers of a Dask scheduler like tcp://10.0.0.1:8786.",
+    )(command)
 
 
 def fail_on_option(command: Callable[..., None]) -> Callable[..., None]:

@@ -22,6 +22,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.drivers.database_names import split_database
 from ycsbpy.drivers.registry import driver_properties
 from ycsbpy.errors import UsageError
+from ycsbpy.fleet.workers import workers_for
 from ycsbpy.jobs.database import database_of
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.job_checks import check_job
@@ -311,16 +312,13 @@ def _checked(database: str, config: Config, options: Options) -> Job:
     if not config.integer("recordcount"):  # the description of the table may have it
         config = config.with_value("recordcount", "1000", "the sweep")
     job = options.job(database, config)
-    checked = check_job(job, lambda _: None, is_local=options.workers is None)  # each run warns
+    is_local = not workers_for(job, options.workers).are_remote
+    checked = check_job(job, lambda _: None, is_local=is_local)  # each run warns
     if checked.capabilities.has_catalog and job.settings.pre_split != 1:
         checked.check_job(replace(job, command="load"), lambda _: None)
     plan = phase_plans(job, load_first=False)[-1]
     if plan.count is None and not plan.seconds:
         raise UsageError("this run would never end; write for example --duration 1m")
-    if options.workers is not None:
-        from ycsbpy.fleet.workers import check_for_workers
-
-        check_for_workers(job)
     return job
 
 

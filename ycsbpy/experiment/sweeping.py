@@ -13,11 +13,12 @@ from typing import TYPE_CHECKING
 from ycsbpy.commands.find_capacity import capacity_search
 from ycsbpy.commands.make_page import write_result
 from ycsbpy.config.masking import masked_arguments
-from ycsbpy.errors import ClusterError, ObjectiveMissed, RunError, UsageError, YcsbpyError
+from ycsbpy.errors import ClusterError, RunError, UsageError, YcsbpyError
 from ycsbpy.experiment.before import run_before
 from ycsbpy.experiment.clusters import Clusters
 from ycsbpy.experiment.folder import Folder, locked
 from ycsbpy.experiment.tables import Tables
+from ycsbpy.fleet.workers import check_scheduler, on_workers
 from ycsbpy.jobs.bench import perform_async
 from ycsbpy.measure.problems import Problem
 from ycsbpy.report.capacity_curve import answer
@@ -69,8 +70,6 @@ class _Sweep:
         self._stop, self._say, self._observer = stop, say, observer
         self._clusters = Clusters(stack, say)
         self._tables = Tables(plan, folder, self._job, self._detail)
-        self._fleet = stack.push_async_exit(AsyncExitStack())
-        self._on_workers: Perform | None = None
 
     async def perform(self, *, is_temporary: bool) -> None:
         await self._stop.unless_requested(self._begin())
@@ -89,7 +88,7 @@ class _Sweep:
                 await self._drop(case)
 
     async def _begin(self) -> None:
-        await self._how()
+        await check_scheduler(self._options.workers)
         await self._clusters.check(self._plan.cases, may_be_down=bool(self._options.before))
         for case in self._tables.users.values():
             if case.has_tables and not self._options.before:
@@ -114,9 +113,6 @@ class _Sweep:
             document = replace(document, environment={**document.environment, "arguments": _command(self._plan)})
             write_somewhere(str(self._folder.path / run.file), lambda path: write_document(document, path))
             self._detail(_outcome(document))
-        if document is None or document.exit_code not in (0, ObjectiveMissed.exit_code):
-            self._on_workers = None  # one of them may be lost
-            await self._fleet.aclose()
 
     async def _measured(self, run: Run) -> Document | None:
         options, case, config = self._options, run.case, self._clusters.config(run.case)
@@ -129,7 +125,7 @@ class _Sweep:
             return None
         if case.shown and not config.was_set("label"):
             config = config.with_value("label", case.name, "the sweep")
-        how = await self._how()
+        how = on_workers(options.workers)
         how = capacity_search(options.minutes, how, options.max_rate) if options.capacity else how
         return await self._job(options.job(case.database, config), how)
 
@@ -137,14 +133,6 @@ class _Sweep:
         stop = StopSignal()  # a job also stops itself, which must not end the sweep
         with self._stop.listening(stop.request):
             return await how(job, observer=self._observer, say=self._detail, stop=stop)
-
-    async def _how(self) -> Perform:
-        """Workers take seconds to start, so they stay."""
-        if self._options.workers is not None and self._on_workers is None:
-            from ycsbpy.fleet.workers import open_fleet
-
-            self._on_workers = (await self._fleet.enter_async_context(open_fleet(self._options.workers))).perform
-        return self._on_workers or perform_async
 
     async def _drop(self, case: Case) -> None:
         if self._clusters.ends_with_sweep(case):

@@ -3,27 +3,27 @@
 from __future__ import annotations
 
 import asyncio
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.fleet.member import with_total
+from ycsbpy.fleet.counts import SeriesSum, with_total
 from ycsbpy.measure.collector import window_of
-from ycsbpy.measure.progress import Progress
-from ycsbpy.measure.sinks import Sinks
-from ycsbpy.measure.summary import Interval
-from ycsbpy.measure.windows import added
-from ycsbpy.ops import Phase
+from ycsbpy.measure.stage_figures import mean_target
+from ycsbpy.measure.summary import Interval, merge_errors
+from ycsbpy.measure.windows import Window, added
 from ycsbpy.runner.live_objectives import LiveObjectives
-from ycsbpy.runner.plan import PhasePlan
-from ycsbpy.runner.stop import StopSignal
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from ycsbpy.fleet.member import Member
+    from ycsbpy.fleet.messages import Tick
     from ycsbpy.measure.problems import Problem
-    from ycsbpy.measure.progress import Observer
+    from ycsbpy.measure.progress import Progress
     from ycsbpy.measure.summary import Series
+    from ycsbpy.measure.windows import StoreWindow
+    from ycsbpy.runner.phase_runner import PhaseOrder
 
 __all__ = ["Live"]
 
@@ -31,113 +31,116 @@ _LOOK_S = 0.1
 
 
 class Live:
-    """Adds up the windows of all workers, and reports them to an observer once a second."""
+    """Adds up the ticks of all workers, and reports them once a second to those who follow a phase. The objectives are
+    judged for all workers together."""
 
-    def __init__(
-        self,
-        observer: Observer,
-        sinks: Sinks | None = None,
-        interval_s: float = 0.0,
-        plan: PhasePlan | None = None,
-        stop: StopSignal | None = None,
-    ) -> None:
-        """``sinks`` receive the windows of the measured phase. The observer gets an interval every ``interval_s``
-        seconds. The objectives of ``plan`` are judged for all workers together. If they are missed for too long,
-        ``stop`` is requested."""
-        self._plan = plan or PhasePlan(Phase.RUN, None)
-        self.objectives = LiveObjectives(self._plan, stop or StopSignal(), lambda _: self._target)
+    def __init__(self, order: PhaseOrder, members: Sequence[Member]) -> None:
+        self.objectives = LiveObjectives(order.plan, order.stop, lambda _: self._target)
+        self._order = order
+        self._members = members
         self._target: float | None = None
-        self._observer = observer
-        self._sinks = sinks or Sinks()
-        self._interval_ns = round(interval_s * NS_PER_SECOND)
         self._told: set[str] = set()
-        self._window: dict[str, Series] = {}
-        self._window_inner: dict[str, Series] = {}
-        self._interval: dict[str, Series] = {}
-        self._interval_inner: dict[str, Series] = {}
+        self._unmeasured: dict[Member, Progress] = {}
+        self._window, self._window_inner = SeriesSum(), SeriesSum()
+        self._stores: list[dict[int, StoreWindow]] = []
         self._shown_ns = 0
-        self._interval_start_ns = 0
+        self._interval = Interval(0, 0, {}, {})
 
     def problem(self, problem: Problem) -> None:
         """Report a problem of one worker, unless another one had it before."""
         if str(problem) not in self._told:
             self._told.add(str(problem))
-            self._observer.problem(problem)
+            self._order.observer.problem(problem)
 
-    def add(self, series: dict[str, Series], inner: dict[str, Series]) -> None:
-        """Add a window of one worker."""
-        self._window = added((self._window, series))
-        self._window_inner = added((self._window_inner, inner))
+    def add(self, member: Member, tick: Tick) -> None:
+        """Add a second of one worker."""
+        if tick.exact is None:
+            self._add_unmeasured(member, tick.progress)
+            return
+        member.figures.add(tick.progress, tick.exact)
+        self._window.add(tick.exact.series)
+        self._window_inner.add(tick.exact.inner)
+        if tick.progress.window is not None:
+            self._stores.append(dict(tick.progress.window.stores))
+
+    def _add_unmeasured(self, member: Member, progress: Progress) -> None:
+        """Show a warm-up or a load before the measured phase, as soon as each worker has sent a second of it."""
+        is_ahead = member in self._unmeasured  # of another worker, which may have no such phase
+        self._unmeasured[member] = progress
+        if is_ahead or len(self._unmeasured) >= sum(one.is_busy for one in self._members):
+            parts, self._unmeasured = [one for one in self._unmeasured.values() if one.phase == progress.phase], {}
+            windows = [part.window for part in parts if part.window is not None]
+            series, stores = added(one.series for one in windows), added(one.stores for one in windows)
+            window = Window(windows[-1].start_ns, windows[-1].end_ns, series, stores) if windows else None
+            self._order.observer.progress(replace(_sum_of(parts), window=window))
 
     def begin(self, started_wall_ns: int) -> None:
         """The measured phase begins."""
-        for sink in self._sinks.windows:
+        for sink in self._order.sinks.windows:
             sink.begin(started_wall_ns)
 
-    async def run(self, members: Sequence[Member]) -> None:
+    async def run(self) -> None:
         """Report each second of the phase when all workers have sent it, or a second later. Until cancelled."""
         waited = 0.0
         while True:
             await asyncio.sleep(_LOOK_S)
-            running = [
-                member for member in members if member.progress and not (member.has_sent_all or member.has_ended)
-            ]
-            ends = [member.end_ns for member in running]
+            ends = [one.figures.end_ns for one in self._members if one.is_busy and not one.figures.are_complete]
             # The worker with the latest window may have ended since, so the others may be behind what was shown.
             is_new = bool(ends) and max(ends) > self._shown_ns
             waited = waited + _LOOK_S if is_new else 0.0
             if is_new and (max(ends) - min(ends) < NS_PER_SECOND // 2 or waited >= 1.0):
-                self._show(members, max(ends))
+                self._show(max(ends))
                 waited = 0.0
 
-    def end(self, members: Sequence[Member]) -> None:
+    def end(self) -> None:
         """Report what came after the last full second."""
-        if any(member.has_sent_all for member in members):
-            self._show(members, max(member.end_ns for member in members))
+        if self._stores:
+            self._show(max(self._shown_ns + 1, *(member.figures.end_ns for member in self._members)))
 
-    def _show(self, members: Sequence[Member], end_ns: int) -> None:
-        if end_ns <= self._shown_ns:
-            return
-        window, inner = self._window, self._window_inner
-        self._window, self._window_inner = {}, {}
-        self._interval, self._interval_inner = added((self._interval, window)), added((self._interval_inner, inner))
-        messages = [member.progress for member in members if member.progress]
-        targets = [message["target"] for message in messages]
-        self._target = None if None in targets else sum(targets)
-        for sink in (*self._sinks.windows, self.objectives):
-            sink.window(self._shown_ns, end_ns, with_total(window), inner)
-        combined = window_of(self._shown_ns, end_ns, window)
-        self._shown_ns = end_ns
-        planned = [message["planned"] for message in messages]
-        self._observer.progress(
-            Progress(
-                self._plan.phase,  # some workers may still warm up
-                sum(message["ended"] for message in messages),
-                None if None in planned else sum(planned),
-                end_ns,
-                messages[0]["seconds"],
-                sum(message["errors"] for message in messages),
-                combined,
-                sum(message["begun"] for message in messages),
-                self._target,
-                self.objectives.verdicts,
-                batch=self._plan.batch,
-                calls=added(member.calls for member in members if member.progress.get("phase") == self._plan.phase),
-            )
+    def _show(self, end_ns: int) -> None:
+        start_ns, self._shown_ns = self._shown_ns, end_ns
+        series, inner, stores = self._window.series(), self._window_inner.series(), added(self._stores)
+        self._window, self._window_inner, self._stores = SeriesSum(), SeriesSum(), []
+        progress = _sum_of([one.figures.progress for one in self._members if one.figures.progress is not None])
+        self._target = progress.target
+        with_sum = with_total(series)
+        for sink in (*self._order.sinks.windows, self.objectives):
+            sink.window(start_ns, end_ns, with_sum, inner)
+        window, verdicts = window_of(start_ns, end_ns, series, stores), self.objectives.verdicts
+        self._order.observer.progress(
+            replace(progress, elapsed_ns=end_ns, window=window, objectives=verdicts, batch=self._order.plan.batch)
         )
-        if self._interval_ns and end_ns - self._interval_start_ns >= self._interval_ns * 0.95:
-            self._end_interval(members, end_ns)
+        if self._order.plan.interval:
+            self._add_to_interval(end_ns, with_sum, inner)
 
-    def _end_interval(self, members: Sequence[Member], end_ns: int) -> None:
-        self._observer.interval(
-            Interval(
-                self._interval_start_ns,
-                end_ns,
-                with_total(self._interval),
-                with_total(added(member.total for member in members)),
-                added(member.inner for member in members),
-                self._interval_inner,
-            )
+    def _add_to_interval(self, end_ns: int, series: dict[str, Series], inner: dict[str, Series]) -> None:
+        plan, last = self._order.plan, self._interval
+        self._interval = interval = Interval(
+            last.start_ns,
+            end_ns,
+            window=added((last.window, series)),
+            total=added((last.total, series)),
+            total_inner=added((last.total_inner, inner)),
+            window_inner=added((last.window_inner, inner)),
+            target=mean_target(plan.target_points, last.start_ns, end_ns),
         )
-        self._interval, self._interval_inner = {}, {}
-        self._interval_start_ns = end_ns
+        if interval.seconds >= plan.interval * 0.95:
+            self._order.observer.interval(interval)
+            self._interval = replace(interval, start_ns=end_ns, window={}, window_inner={})
+
+
+def _sum_of(parts: Sequence[Progress]) -> Progress:
+    """The progress of several workers together. Only the first worker follows the events of the cluster."""
+    planned = [part.planned for part in parts if part.planned is not None]
+    targets = [part.target for part in parts if part.target is not None]
+    return replace(
+        parts[0],
+        ended=sum(part.ended for part in parts),
+        planned=sum(planned) if planned else None,
+        errors=sum(part.errors for part in parts),
+        begun=sum(part.begun for part in parts),
+        target=sum(targets) if targets else None,
+        lost_stores=tuple({store.store_id: store for part in parts for store in part.lost_stores}.values()),
+        error_counts=merge_errors(*(part.error_counts for part in parts)),
+        calls=added(part.calls for part in parts),
+    )

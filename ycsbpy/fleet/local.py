@@ -1,178 +1,144 @@
-"""The Dask cluster of ``--workers N``: a scheduler in this process, and a process for each worker.
+"""Starts the workers of ``--workers N``: child processes, each with one end of a socket pair.
 
-It opens no port. Dask's ``LocalCluster`` would open several for each worker, and HTTP servers that no option turns off.
+Such sockets have neither a port nor a path, so nobody else can connect to them.
 """
 
 from __future__ import annotations
 
 import asyncio
-import logging
-import multiprocessing
+import json
 import os
+import platform
 import signal
-import tempfile
-import time
-from contextlib import AsyncExitStack, asynccontextmanager, suppress
-from importlib.metadata import version
-from multiprocessing import resource_tracker
-from pathlib import Path
-from typing import TYPE_CHECKING, Any
-
-import dask
-import psutil
-from distributed import Scheduler, Security, Worker
+import socket
+import subprocess
+import sys
+from contextlib import AsyncExitStack, ExitStack, asynccontextmanager, suppress
+from typing import TYPE_CHECKING, cast
 
 from ycsbpy.errors import ClusterError
-from ycsbpy.fleet.unix_sockets import SCHEME, sockets_in
-from ycsbpy.processes.child import ProcessSupervisor
+from ycsbpy.fleet.member import Link
+from ycsbpy.fleet.worker_process import NUMBER
+from ycsbpy.processes.open_files import raise_file_limit
 from ycsbpy.scenario.own_modules import OwnModules
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator
-    from multiprocessing.process import BaseProcess
+    from collections.abc import AsyncIterator, Sequence
 
-__all__ = ["local_workers", "no_tls"]
+__all__ = ["local_workers"]
 
-_START_S = 120
-"""The longest wait for the next worker."""
-_END_S = 5
-_LOOK_S = 0.05
-_SCHEDULER = 1  # the number of its socket; those of the workers follow
-_LONGEST_FOLDER = 60
-"""The path of a socket can have about 100 bytes."""
-_SETTINGS = {
-    "distributed.worker.profile.enabled": False,  # it costs CPU time
-    "distributed.scheduler.worker-ttl": None,  # Ctrl-Z pauses all workers; the client notices silent ones itself
-}
-
-
-class _WithoutHttp:
-    def start_http_server(self, *_: object, **__: object) -> None:
-        """There is no dashboard."""
-
-
-class _Scheduler(_WithoutHttp, Scheduler):  # type: ignore[misc]
-    pass
-
-
-class _Worker(_WithoutHttp, Worker):  # type: ignore[misc]
-    pass
-
-
-def no_tls() -> Any:
-    """Dask's configuration can demand TLS. That is meant for schedulers in a network."""
-    return Security(require_encryption=False)
+_END_S = 5.0
+_PROGRAM = """\
+import gc, json, sys; gc.disable(); sys.path[:], sys.argv[:], *start = json.load(sys.stdin); \
+from ycsbpy.fleet.worker_process import main; main(*start)"""
+_FOR_PHASES = ("ycsbpy.runner.engine", "ycsbpy.diagnosis.phases")
+"""Modules that a job imports only when it runs a phase."""
+_ONLY_FOR_PARENTS = ("ycsbpy.cli", "ycsbpy.api", "ycsbpy.experiment", "ycsbpy.commands", "ycsbpy.report")
 
 
 @asynccontextmanager
-async def local_workers(count: int) -> AsyncIterator[str]:
-    """Start workers, and give the address of their scheduler. Raises ``ClusterError`` if one does not start. They end
-    with this process, also if it is killed."""
+async def local_workers(count: int) -> AsyncIterator[Sequence[Link]]:
+    """Start workers, and end them after the block. Raises ``ClusterError`` if they cannot be started."""
+    raise_file_limit()
+    links: list[_SocketLink] = []
     async with AsyncExitStack() as stack:
-        supervisor = stack.enter_context(ProcessSupervisor())
-        processes: list[BaseProcess] = []
-        stack.push_async_callback(asyncio.to_thread, _end, processes)
         try:
-            folder = _private_folder()
-            supervisor.remove_on_exit(folder)
-            host = stack.enter_context(sockets_in(folder))
-            ports_of_program = _open_ports(os.getpid())
-            with dask.config.set(_SETTINGS):
-                scheduler = await _Scheduler(dashboard=False, **_place(folder, host, _SCHEDULER))
-            stack.push_async_callback(_close, scheduler)
-            _check_closed(count, _open_ports(os.getpid()) - ports_of_program)
-            for number in range(count):
-                processes.append(_start(folder, _SCHEDULER + 1 + number))
-                supervisor.watch(processes[-1].pid or 0)
-        except (OSError, RuntimeError, psutil.Error) as error:  # Dask wraps the reason
-            raise ClusterError(f"--workers {count}: they cannot be started: {error.__cause__ or error}") from error
-        await _wait_for_all(scheduler, processes)
-        for process in processes:
-            with suppress(psutil.NoSuchProcess):  # the run reports it as lost
-                _check_closed(count, _open_ports(process.pid or 0))
-        yield scheduler.address
+            with ExitStack() as theirs:
+                pairs = [
+                    (stack.enter_context(ours), theirs.enter_context(other))
+                    for ours, other in (socket.socketpair() for _ in range(count))
+                ]
+                first = _start([other.fileno() for _, other in pairs])
+        except OSError as error:
+            raise ClusterError(f"--workers {count}: they cannot be started: {error}") from error
+        stack.push_async_callback(_end, first, links)
+        for number, (ours, _) in enumerate(pairs):
+            links.append(link := _SocketLink(f"worker {number}"))
+            await asyncio.get_running_loop().create_unix_connection(lambda link=link: link, sock=ours)  # type: ignore[misc]
+        yield links
 
 
-def _open_ports(pid: int) -> set[int]:
-    return {one.laddr.port for one in psutil.Process(pid).net_connections("tcp") if one.status == psutil.CONN_LISTEN}
-
-
-def _check_closed(count: int, ports: set[int]) -> None:
-    """Dask opens no port only as long as it calls ``_WithoutHttp.start_http_server``."""
-    if ports:
-        raise ClusterError(
-            f"--workers {count}: stopped, because the port {min(ports)} was opened, which other users could reach; "
-            f"distributed {version('distributed')} may be too new for this ycsbpy"
-        )
-
-
-def _work(folder: Path, number: int) -> None:
-    """Be a worker until the scheduler ends."""
-
-    async def serve() -> None:
-        with sockets_in(folder) as host:
-            scheduler = f"{SCHEME}://{host}:{_SCHEDULER}"
-            options = {"nthreads": 1, "memory_limit": 0, "death_timeout": _START_S, "dashboard": False}
-            async with _Worker(scheduler, **options, **_place(folder, host, number)) as worker:
-                await worker.finished()
-
-    signal.signal(signal.SIGINT, signal.SIG_IGN)
-    logging.getLogger("distributed").setLevel(logging.CRITICAL)  # what happens to workers is in the report
-    with dask.config.set(_SETTINGS):
-        asyncio.run(serve())
-
-
-def _place(folder: Path, host: str, number: int) -> dict[str, Any]:
-    """Dask imports modules from its ``local_directory``, which by default is in a folder that all users share."""
-    return {"protocol": SCHEME, "host": host, "port": number, "security": no_tls(), "local_directory": str(folder)}
-
-
-def _private_folder() -> Path:
-    parent = tempfile.gettempdir()
-    if len(os.fsencode(parent)) > _LONGEST_FOLDER:
-        parent = "/tmp"  # noqa: S108  mkdtemp is safe there
-    return Path(tempfile.mkdtemp(prefix="ycsbpy-", dir=parent))
-
-
-def _start(folder: Path, number: int) -> BaseProcess:
-    """The worker stays in our process group, so that Ctrl-Z also pauses the load. It inherits the blocked Ctrl-C,
-    which only the client handles."""
-    process = multiprocessing.get_context("spawn").Process(target=_work, args=(folder, number), daemon=True)
-    resource_tracker.ensure_running()  # its start would unblock the signal
+def _start(sockets: Sequence[int]) -> subprocess.Popen[bytes]:
+    """Start the first worker. It stays in our process group, so that Ctrl-Z also pauses the load. It inherits the
+    blocked Ctrl-C, which only this process handles."""
+    ours = [name for name in list(sys.modules) if name.startswith("ycsbpy.") and not name.startswith(_ONLY_FOR_PARENTS)]
+    with OwnModules.set_aside():
+        start = [[str(entry) for entry in sys.path], sys.argv, sockets, [*ours, *_FOR_PHASES]]
     blocked = signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGINT])
     try:
-        with OwnModules.set_aside():
-            process.start()
+        process = subprocess.Popen([sys.executable, "-P", "-c", _PROGRAM], stdin=subprocess.PIPE, pass_fds=sockets)
     finally:
         signal.pthread_sigmask(signal.SIG_SETMASK, blocked)
+    assert process.stdin is not None
+    with suppress(BrokenPipeError), process.stdin:  # its sockets tell that it has ended
+        process.stdin.write(json.dumps(start).encode())
     return process
 
 
-async def _wait_for_all(scheduler: Any, processes: list[BaseProcess]) -> None:
-    ready, deadline = 0, time.monotonic() + _START_S
+async def _end(first: subprocess.Popen[bytes], links: Sequence[_SocketLink]) -> None:
+    """Let the workers exit, and kill those that do not."""
     try:
-        while len(scheduler.workers) < len(processes):
-            if len(scheduler.workers) > ready:
-                ready, deadline = len(scheduler.workers), time.monotonic() + _START_S
-            if ended := [process.exitcode for process in processes if process.exitcode is not None]:
-                raise ClusterError(f"--workers {len(processes)}: one has ended at its start, with status {ended[0]}")
-            if time.monotonic() > deadline:
-                raise ClusterError(f"--workers {len(processes)}: only {ready} have started within {_START_S} s")
-            await asyncio.sleep(_LOOK_S)
-    except BaseException:
-        for process in processes:
-            process.kill()
-        raise
+        for link in links:
+            link.hang_up()
+        with suppress(TimeoutError, subprocess.TimeoutExpired):
+            async with asyncio.timeout(_END_S):
+                for link in links:
+                    await link.is_closed.wait()
+            await asyncio.to_thread(first.wait, _END_S)  # which waits for the others
+    finally:
+        for link in links:
+            link.give_up()
+        first.kill()
+        first.wait()
 
 
-async def _close(scheduler: Any) -> None:
-    with suppress(TimeoutError, OSError):
-        await asyncio.wait_for(scheduler.close(), _END_S)
+class _SocketLink(Link, asyncio.Protocol):
+    """Our end of the socket of one worker."""
 
+    lead_ns = 100_000_000
 
-def _end(processes: list[BaseProcess]) -> None:
-    deadline = time.monotonic() + _END_S
-    for process in processes:
-        process.join(max(0.0, deadline - time.monotonic()))
-        process.kill()
-        process.join()
+    def __init__(self, name: str) -> None:
+        super().__init__(name, platform.node())
+        self.is_closed = asyncio.Event()
+        self._transport: asyncio.Transport | None = None
+        self._received = bytearray()
+        self._pid = 0
+
+    def send(self, data: bytes) -> None:
+        if self._transport is not None and not self._transport.is_closing():
+            self._transport.write(NUMBER.pack(len(data)) + data)
+
+    def hang_up(self) -> None:
+        """Tell the worker that no more messages follow."""
+        if self._transport is not None and not self._transport.is_closing():
+            with suppress(OSError):
+                self._transport.write_eof()
+
+    def give_up(self) -> None:
+        if self._pid and not self.is_closed.is_set():  # it holds its socket, so the id is still its own
+            with suppress(ProcessLookupError):
+                os.kill(self._pid, signal.SIGKILL)
+        if self._transport is not None:
+            self._transport.abort()
+
+    def connection_made(self, transport: asyncio.BaseTransport) -> None:
+        self._transport = cast("asyncio.Transport", transport)
+
+    def connection_lost(self, _error: Exception | None) -> None:
+        self.is_closed.set()
+        self.lost("its process has ended")
+
+    def data_received(self, data: bytes) -> None:
+        received = self._received
+        received += data
+        while len(received) >= NUMBER.size:
+            (number,) = NUMBER.unpack_from(received)
+            if not self._pid:
+                self._pid = number
+                del received[: NUMBER.size]
+            elif len(received) >= NUMBER.size + number:
+                message = bytes(received[NUMBER.size : NUMBER.size + number])
+                del received[: NUMBER.size + number]
+                self.heard(message)
+            else:
+                return

@@ -1,29 +1,87 @@
-"""What the client knows about one worker and its shard."""
+"""What the parent knows about one worker, and how it reaches that worker."""
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any
+from abc import ABC, abstractmethod
+from dataclasses import dataclass, field, replace
+from typing import TYPE_CHECKING
 
 from ycsbpy.errors import RunError
-from ycsbpy.fleet.task import unpacked
-from ycsbpy.measure.call_counts import CallCounts
-from ycsbpy.measure.collector import window_of
-from ycsbpy.measure.problems import Problem
-from ycsbpy.measure.series_names import is_successful
-from ycsbpy.measure.summary import TOTAL, Accounting, LoadGenerator, Series, Summary
+from ycsbpy.fleet.counts import SeriesSum, with_total
+from ycsbpy.measure.problems import Kind, Problem, make_problem
+from ycsbpy.measure.summary import Accounting, LoadGenerator, Summary
 from ycsbpy.measure.totals import accounting_of
-from ycsbpy.measure.windows import WindowLog, added
-from ycsbpy.ops import Phase
+from ycsbpy.measure.windows import WindowLog
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Callable
 
     from ycsbpy.config.shard import Shard
     from ycsbpy.errors import YcsbpyError
+    from ycsbpy.fleet.messages import ExactWindow, Ready, Waiting
+    from ycsbpy.measure.progress import Progress
     from ycsbpy.report.document import Document
+    from ycsbpy.runner.plan import PhasePlan
 
-__all__ = ["Member", "with_total"]
+__all__ = ["ANSWER_S", "SILENT_S", "Figures", "Link", "Member"]
+
+ANSWER_S = 60
+"""How long a worker may take for its first answer. It has to import ycsbpy and the workload."""
+SILENT_S = 15.0
+"""A worker that has sent nothing for this time is lost."""
+_SILENT_AT_END_S = 600.0
+"""The same for a worker that has sent all figures. It builds its report, and sends nothing meanwhile. After a run of a
+day on 50 stores, this takes more than a minute of CPU."""
+
+
+class Link(ABC):
+    """The way to one worker. It calls ``heard`` with each message, and ``lost`` with a reason if the worker is gone."""
+
+    lead_ns: int
+    """How long before the start of a phase the worker must be told its time."""
+
+    def __init__(self, name: str, host: str) -> None:
+        self.name = name
+        self.host = host
+        self.clock_offset_ns = 0
+        """How far the worker's monotonic clock is ahead of ours."""
+        self.heard: Callable[[bytes], None] = lambda _: None
+        self.lost: Callable[[str], None] = lambda _: None
+
+    async def open(self) -> None:  # noqa: B027  optional
+        """Prepare for the first message."""
+
+    @abstractmethod
+    def send(self, data: bytes) -> None:
+        """Send a message without waiting. Messages keep their order."""
+
+    @abstractmethod
+    def give_up(self) -> None:
+        """End the worker's work."""
+
+
+@dataclass(slots=True)
+class Figures:
+    """What a worker has sent of the measured phase."""
+
+    progress: Progress | None = None
+    windows: WindowLog = field(default_factory=WindowLog)
+    series: SeriesSum = field(default_factory=SeriesSum)
+    inner: SeriesSum = field(default_factory=SeriesSum)
+    late_ns: int = 0
+    """How long after the common start it began to measure."""
+    end_ns: int = 0
+    """When its last window ended, counted from the common start."""
+    are_complete: bool = False
+    """Whether that was the last window of the phase."""
+
+    def add(self, progress: Progress, exact: ExactWindow) -> None:
+        self.series.add(exact.series)
+        self.inner.add(exact.inner)
+        if progress.window is not None:
+            self.windows.append(replace(progress.window, start_ns=self.end_ns, end_ns=exact.end_ns))
+        self.progress, self.end_ns = progress, exact.end_ns
+        self.late_ns, self.are_complete = exact.late_ns, exact.is_last
 
 
 @dataclass(eq=False, slots=True)
@@ -31,88 +89,70 @@ class Member:
     """One worker. ``heard_s`` is when its last message came, and ``lost`` says why it ended without a result."""
 
     shard: Shard
-    address: str
-    host: str
-    key: str
+    link: Link
     heard_s: float
-    future: Any = None
-    has_begun: bool = False
-    is_prepared: bool = False
-    is_ready: bool = False
+    is_checked: bool = False
+    """Whether it has made and checked its job."""
+    question: Waiting | Ready | None = None
+    """What it waits for."""
+    figures: Figures = field(default_factory=Figures)
     document: Document | None = None
+    """The result of its job, or of the present step."""
     error: YcsbpyError | None = None
     lost: str = ""
-    progress: dict[str, Any] = field(default_factory=dict)
-    """The last message about its progress."""
-    windows: WindowLog = field(default_factory=WindowLog)
-    total: dict[str, Series] = field(default_factory=dict)
-    inner: dict[str, Series] = field(default_factory=dict)
-    late_ns: int = 0
-    """How long after the common start it began to measure."""
-    end_ns: int = 0
-    """When its last window ended, counted from the common start."""
-    has_sent_all: bool = False
-    """Whether that was the last window of the measured phase."""
+    has_ended: bool = False
 
     @property
-    def has_ended(self) -> bool:
-        return self.document is not None or self.error is not None or bool(self.lost)
+    def is_busy(self) -> bool:
+        """Whether a result is still to come."""
+        return not self.has_ended and self.document is None and self.error is None
 
-    def add_window(self, message: Mapping[str, Any]) -> tuple[dict[str, Series], dict[str, Series]]:
-        """Add a window to the figures of the phase, and return its series."""
-        series, inner = unpacked(message["series"]), unpacked(message["inner"])
-        self.total, self.inner = added((self.total, series)), added((self.inner, inner))
-        self.late_ns, self.has_sent_all = message["late_ns"], message["last"]
-        end_ns = self.late_ns + message["end_ns"]
-        self.windows.append(window_of(self.end_ns, end_ns, series))
-        self.end_ns = end_ns
-        return series, inner
+    def longest_silence_s(self, *, is_forced: bool) -> float:
+        """After which time without a message it is lost. ``is_forced`` if the user does not want to wait."""
+        if is_forced:
+            return SILENT_S
+        if not self.is_checked:
+            return ANSWER_S
+        return _SILENT_AT_END_S if self.figures.are_complete else SILENT_S
 
-    def new_phase(self, progress: dict[str, Any]) -> None:
-        """Take over a progress message. Figures of an earlier phase are dropped."""
-        if self.progress.get("phase") != progress["phase"]:
-            self.windows, self.total, self.inner, self.end_ns = WindowLog(), {}, {}, 0
-        self.progress = progress
+    def problem_of_loss(self, details: str = "") -> Problem:
+        text = f"{self.link.name}: {self.error or self.lost}{details}"
+        return make_problem(Kind.WORKER_LOST, text, RunError.exit_code)
 
-    @property
-    def calls(self) -> dict[str, CallCounts]:
-        """What the calls of a scenario had done at the last message."""
-        calls = self.progress.get("calls", {})  # the statements are shown only in the result
-        return {name: CallCounts(**{**counts, "statements": {}, "key_calls": {}}) for name, counts in calls.items()}
-
-    def summary_of_lost(self, *, started_wall_ns: int, clients: int, target: float | None, due: int = 0) -> Summary:
+    def summary_of_lost(self, plan: PhasePlan, *, started_wall_ns: int, due: int) -> Summary:
         """The result of a worker that was lost while it measured. Its operations in flight are of unknown outcome.
         ``due`` of its operations were due until the others ended; those that it did not report count as dropped."""
-        by_kind = accounting_of(self.total)
+        figures, progress, series = self.figures, self.figures.progress, self.figures.series.series()
+        by_kind = accounting_of(series)
         done = sum(by_kind.values(), Accounting())
-        begun = max(done.done, self.progress.get("begun", 0))
-        planned = max(begun, self.progress.get("planned") or due)
+        begun = max(done.done, progress.begun if progress else 0)
+        planned = max(begun, plan.operations or due)
         dropped = max(0, min(due, planned) - begun)
         unknown = done.unknown + begun - done.done
         accounting = Accounting(
             planned, done.ok, done.not_found, done.failed, unknown, dropped, planned - begun - dropped
         )
-        rate = done.ok * 1e9 / self.end_ns if self.end_ns else 0.0
-        why = f"{self.address}: {self.lost}; its operations in flight are of unknown outcome"
-        why += f", and {dropped:,} that were due later count as dropped" if dropped else ""
+        rate = done.ok * plan.batch * 1e9 / figures.end_ns if figures.end_ns else 0.0
+        details = ""
+        if not figures.are_complete:
+            details += "; its operations in flight are of unknown outcome, and those of its last second are missing"
+        if dropped:
+            details += f"; {dropped:,} that were due later count as dropped"
         return Summary(
-            phase=Phase(self.progress.get("phase", Phase.RUN)).name.lower(),
+            phase=plan.phase.name.lower(),
             started_wall_ns=started_wall_ns,
-            elapsed_ns=self.end_ns,
+            elapsed_ns=figures.end_ns,
             cpu_ns=0,
-            clients=clients,
-            target=target,
+            clients=plan.clients,
+            target=plan.own_target,
             accounting=accounting,
             by_kind=by_kind,
-            series=with_total(self.total),
-            inner=self.inner,
-            windows=self.windows,
-            calls=self.calls,
-            load_generators=(LoadGenerator(f"{self.shard} (lost)", self.host, rate, 0.0),),
-            problems=(Problem("Worker lost", why, RunError.exit_code),),
+            series=with_total(series),
+            inner=figures.inner.series(),
+            errors=progress.error_counts if progress else (),
+            batch=plan.batch,
+            windows=figures.windows,
+            calls=progress.calls if progress else {},
+            load_generators=(LoadGenerator(f"{self.shard} (lost)", self.link.host, rate, 0.0),),
+            problems=(self.problem_of_loss(details),),
         )
-
-
-def with_total(series: Mapping[str, Series]) -> dict[str, Series]:
-    """The series with that of all successful operations."""
-    return {**series, **added({TOTAL: one} for name, one in series.items() if is_successful(name))}

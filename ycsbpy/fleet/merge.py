@@ -93,12 +93,12 @@ def _difference(document: Document, first: Document) -> str:
     """Say in what two documents differ that must be equal for all shards; empty if they belong together."""
     pairs = {"command": (document.command, first.command), "database": (document.database, first.database)}
     pairs |= {"profile": (document.profile, first.profile), "seed": (str(document.seed), str(first.seed))}
+    shards = [Shard.parse(one.config.get("shard", str(WHOLE))).count for one in (document, first)]
+    pairs["number of shards"] = (str(shards[0]), str(shards[1]))
     for name in sorted({*document.everything, *first.everything} - _OWN - {"seed"}):
         entry = find_property(name)
         if entry is None or entry.section in (Section.RECORDS, Section.OPERATIONS, Section.RUN):
             pairs[name] = (document.everything.get(name, ""), first.everything.get(name, ""))
-    shards = [Shard.parse(one.config.get("shard", str(WHOLE))).count for one in (document, first)]
-    pairs["number of shards"] = (str(shards[0]), str(shards[1]))
     for name, (ours, theirs) in pairs.items():
         if ours != theirs:
             return f"{name} is {ours or 'unset'} instead of {theirs or 'unset'}"

@@ -2,12 +2,13 @@
 
 The first step needs no server (``job_checks``). The second opens the driver, and only reads (``server_checks``). The
 third writes (``prepare_table``, ``job_phases``). So nothing is dropped, created or noted before the last refusal.
+If workers run the phases, each of them takes these steps too (``on_workers``).
 """
 
 from __future__ import annotations
 
 import time
-from contextlib import AsyncExitStack, nullcontext
+from contextlib import AsyncExitStack, contextmanager, nullcontext
 from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.connection_log import ConnectionLog, logging_to
@@ -16,17 +17,20 @@ from ycsbpy.jobs.event_loop import JobLoop, run_and_close, stopped_by_signals
 from ycsbpy.jobs.job_checks import check_job
 from ycsbpy.jobs.job_phases import run_phases
 from ycsbpy.jobs.memory_check import check_memory
+from ycsbpy.jobs.on_workers import Workers, connect_if_possible, prepare_for_workers, run_on_workers
 from ycsbpy.jobs.prepare_table import prepared_table
 from ycsbpy.jobs.running_job import RunningJob
 from ycsbpy.jobs.server_checks import Ready, check_server, connect, found
 from ycsbpy.jobs.watchers import with_metrics, with_watcher
 from ycsbpy.measure.progress import Observer, Observers, Silent
 from ycsbpy.processes.memory_limit import memory_errors_in_one_line
-from ycsbpy.report.recording import recording
+from ycsbpy.report.recording import Recording, recording
 from ycsbpy.runner.common_start import CommonStart, start_text
 from ycsbpy.runner.stop import StopSignal
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator
+
     from ycsbpy.errors import (
         YcsbpyError,
     )
@@ -65,47 +69,72 @@ async def perform_async(
     say: Say = lambda _: None,
     stop: StopSignal | None = None,
     start: CommonStart | None = None,
+    workers: Workers | None = None,
 ) -> Document:
     """Do a job on the running event loop. Signals are not handled here: stop the job by ``stop`` or by cancelling it.
-    With ``start``, its phases begin together with those of other load generators, and their client shows the
-    progress."""
+    With ``workers``, these may run its phases. With ``start``, the job is itself the shard of a worker."""
     observers = Observers(observer or Silent(), job.journal)
     running = RunningJob(
         job, observers, say, stop or StopSignal(), start or _own_start(job), is_worker=start is not None
     )
     reads = reading_the_leader() if job.existing_data else nullcontext()  # a verification must see every write
     with memory_errors_in_one_line(), logging_to(ConnectionLog()), reads:
-        return await _perform_steps(running)
+        async with AsyncExitStack() as stack:
+            await _perform_steps(running, workers, stack)
+    return running.document()
 
 
-async def _perform_steps(running: RunningJob) -> Document:
+async def _perform_steps(running: RunningJob, workers: Workers | None, stack: AsyncExitStack) -> None:
     job, stop = running.job, running.stop
-    database = check_job(job, running.warn_once, has_client=running.is_worker)
-    async with AsyncExitStack() as stack:
-        running.observer = await stack.enter_async_context(with_metrics(running.observer, job, running.say))
+    is_remote = workers is not None and workers.are_remote
+    database = check_job(job, running.warn_once, is_local=not is_remote, has_client=running.is_worker)
+    running.observer = await stack.enter_async_context(with_metrics(running.observer, job, running.say))
+    needs_database = not (is_remote and database.is_named)
+    if needs_database:
         await stack.enter_async_context(found(job, database, running.say))
         running.cluster = database.facts
-        if database.choice.reason:
-            running.say(f"driver {database.choice.name}: {database.choice.reason}")
-        ready = await stop.unless_requested(connect(running, database, stack))
-        if ready is not None and not stop.reason:
-            if job.completion is not None:
-                check_memory(running.job, None)  # the table may have larger records
-            ready = await stop.unless_requested(check_server(running, database, ready, stack))
-        if ready is not None and not stop.reason:
-            await _write(running, database, ready)
-    return running.document()
+    if database.choice.reason:
+        running.say(f"driver {database.choice.name}: {database.choice.reason}")
+    connection = await stack.enter_async_context(AsyncExitStack())
+    connecting = connect if needs_database else connect_if_possible
+    ready = await stop.unless_requested(connecting(running, database, connection))
+    if stop.reason:
+        return
+    if job.completion is not None and not is_remote:
+        check_memory(running.job, None)  # the table may have larger records
+    started = None if workers is None else await stop.unless_requested(workers.start(running, database, stack))
+    if ready is not None and not stop.reason:
+        if started is None:
+            ready = await stop.unless_requested(check_server(running, database, ready, connection))
+        else:
+            await stop.unless_requested(prepare_for_workers(running, database, ready, connection))
+    if stop.reason:
+        return
+    if started is not None:
+        await connection.aclose()
+        with _outputs(running, database) as files:
+            await run_on_workers(running, started, files)
+    elif ready is not None:
+        await _write(running, database, ready)
 
 
 async def _write(running: RunningJob, database: Database, ready: Ready) -> None:
     """The third step: prepare the table and run the phases."""
-    job = running.job = with_watcher(running.job, database, ready.driver)
+    running.job = with_watcher(running.job, database, ready.driver)
+    with _outputs(running, database) as files:
+        async with database.watched(running), prepared_table(running, database, ready):
+            await run_phases(running, ready.workload, ready.driver, ready.table, files, is_new=ready.is_new)
+
+
+@contextmanager
+def _outputs(running: RunningJob, database: Database) -> Iterator[Recording]:
+    """Open the files of the measured phase, and the database's own display of it."""
+    job = running.job
     with (
         recording(job.outputs, job.settings.shown_latency, job.workload.kind_names) as files,
         nullcontext(running.observer) if running.is_worker else database.shown(running.observer) as running.observer,
     ):
-        async with database.watched(running), prepared_table(running, database, ready):
-            await run_phases(running, ready.workload, ready.driver, ready.table, files, is_new=ready.is_new)
+        yield files
 
 
 def _own_start(job: Job) -> CommonStart | None:

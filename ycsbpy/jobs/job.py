@@ -131,6 +131,9 @@ class Job:
         if command == "run" and not config.was_set("allowerrors") and any(one.name == "errors" for one in objectives):
             config = config.with_value("allowerrors", "100%", "the objective for errors")  # which sets the limit
         settings = RunSettings.from_config(config, command, paced=paced)
+        if settings.threadcount < settings.shard.count:
+            config = _with_client_for_each_shard(config, settings.shard.count)
+            settings = replace(settings, threadcount=settings.shard.count)
         seed = secrets.randbits(_SEED_BITS) if settings.seed is None else settings.seed
         is_own = workload is not None
         workload = make_workload(config, seed) if workload is None else without_namesakes(workload)
@@ -260,3 +263,11 @@ class Job:
             environment=around,
             written_at=datetime.now(UTC).isoformat(timespec="seconds"),
         )
+
+
+def _with_client_for_each_shard(config: Config, shards: int) -> Config:
+    """A shard without a client would leave its operations undone."""
+    if config.was_set("threadcount"):
+        reason = f"each of the {shards} shards needs a client, so there are {shards}"
+        config = config.with_warning(str(config.error("threadcount", reason)))
+    return config.with_value("threadcount", str(shards), "--shard")

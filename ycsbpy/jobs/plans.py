@@ -24,7 +24,8 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
     measured = PhasePlan(
         phase=Phase.LOAD if job.command == "load" else Phase.RUN,
         count=settings.operations,
-        clients=max(1, shard.share(settings.threadcount)),
+        clients=shard.share(settings.threadcount),
+        all_clients=0 if shard.is_whole else settings.threadcount,
         target=settings.target,
         seconds=settings.max_seconds,
         interval=settings.interval_seconds,

@@ -81,7 +81,7 @@ class RunningJob:
     def document(self) -> Document:
         """The document with the results so far."""
         measured = {problem.kind for phase in self.phases for problem in phase.problems}  # better than a sample
-        problems = [problem for problem in self.problems if problem.kind not in measured]
+        problems = [problem for problem in dict.fromkeys(self.problems) if problem.kind not in measured]
         if (
             self.stop.reason not in ("", LOW_DISK, TABLE_LOST)
             and not self.ran
@@ -93,11 +93,12 @@ class RunningJob:
         driver = dict(self.driver)
         if "server" in driver and any(phase.engine == "native" for phase in phases):
             driver["client"] = f"ycsbpy {__version__}, native engine"
+        warnings = (*self.job.warnings, *self.warnings, *(str(one) for one in found if not one.exit_code))
         return self.job.document(
             phases,
             cluster=self.cluster,
             driver=driver,
-            warnings=(*self.job.warnings, *self.warnings, *(str(one) for one in found if not one.exit_code)),
+            warnings=dict.fromkeys(warnings),
             problems=problems,
             events=self.events,
         )

@@ -25,15 +25,12 @@ again."""
 class CommonStart:
     """When the phases of a job begin. The first one begins at a given time, the next ones after the warm-up."""
 
-    def __init__(
-        self, first: Callable[[Clock], Awaitable[int]], prepared: Callable[[], Awaitable[object]] | None = None
-    ) -> None:
+    def __init__(self, first: Callable[[Clock], Awaitable[int]]) -> None:
         """``first`` is called once, when the first phase is ready to begin. It returns the start in nanoseconds of the
-        monotonic clock. Before that, ``prepared`` waits until all load generators have checked their table."""
+        monotonic clock."""
         self.late_ns = 0
         """By how much the last phase missed its start."""
         self._first = first
-        self._prepared = prepared
         self._next_ns: int | None = None
 
     @classmethod
@@ -51,9 +48,9 @@ class CommonStart:
         return is_ok
 
     async def wait_to_connect(self) -> None:
-        """If no other connection comes between those of the clients, a balancer spreads them evenly."""
-        if self._prepared is not None and self._next_ns is None:
-            await self._prepared()
+        """Wait until all workers have prepared their table. If no other connection comes between those of the clients,
+        a balancer spreads them evenly."""
+        await self.agree(is_ok=True)
 
     async def wait(self, plan: PhasePlan, clock: Clock) -> int:
         """Wait until the phase may begin, and return when it should have begun."""

@@ -72,6 +72,8 @@ class PhasePlan:
     """Where the clients must run: ``native`` or ``python``."""
     threads: int = 0
     """Of the native engine; with 0, it chooses."""
+    all_clients: int = 0
+    """The clients of all shards together; 0 if there are no other shards."""
 
     @property
     def target_points(self) -> tuple[tuple[float, float], ...]:

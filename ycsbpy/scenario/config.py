@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config.config import Config, Rank, Setting, load_config, make_config
 from ycsbpy.config.property_class import Property, Section
-from ycsbpy.config.values import Kind, shown
+from ycsbpy.config.values import Kind, printable, shown
 from ycsbpy.errors import PropertyError, UsageError
 from ycsbpy.scenario.definition import RETRIES
 from ycsbpy.scenario.script import Script, is_script, scenario_in
@@ -20,8 +20,13 @@ if TYPE_CHECKING:
     from ycsbpy.scenario.definition import Scenario, Step
     from ycsbpy.scenario.workload import ScenarioWorkload
 
-__all__ = ["ScenarioConfig", "configured"]
+__all__ = ["AUTO", "WORKERS", "ScenarioConfig", "configured", "workers_of"]
 
+AUTO = "auto"
+WORKERS = Property(
+    "workers", Kind.TEXT, "1", "The processes that run the scenario without --workers: a number or auto."
+)
+"""A property of each scenario, unless the scenario has a parameter of this name."""
 _SCENARIO_ORIGIN = "the scenario"
 """The origin of the values that a scenario sets."""
 _REFUSED_PROPERTIES = {
@@ -97,6 +102,11 @@ def configured(files: Sequence[str | Scenario], *more: Any, extra: Sequence[Prop
     return ScenarioConfig(**{each.name: getattr(config, each.name) for each in fields(Config)}, source=source)
 
 
+def workers_of(config: Config) -> str:
+    """The processes that a configuration asks for: a number or ``auto``."""
+    return config.text(WORKERS.name) if config.properties.get(WORKERS.name) == WORKERS else "1"
+
+
 def _properties(scenario: Scenario, checksum: str | None) -> list[Property]:
     timestamps = shown(bool(scenario.read_timestamps))
     return [
@@ -107,6 +117,7 @@ def _properties(scenario: Scenario, checksum: str | None) -> list[Property]:
         ),
         Property("scenario.readtimestamps", Kind.BOOL, timestamps, "Whether a lone get asks PD for a timestamp."),
         Property("scenario.checksum", Kind.TEXT, checksum, "Shows whether two results are of the same file."),
+        *([] if WORKERS.name in scenario.parameters else [WORKERS]),
     ]
 
 
@@ -136,6 +147,8 @@ def _check(config: Config, scenario: Scenario) -> None:
     for name, reason in _REFUSED_PROPERTIES.items():
         if not config.is_default(name) and not (name == "batch.size" and scenario.loads_in_blocks):
             raise config.error(name, reason)
+    if (workers := workers_of(config)) != AUTO and not workers.isdecimal():  # a file must not name a scheduler
+        raise config.error(WORKERS.name, f'"{printable(workers)}" is neither a number nor auto')
     if scenario.atomic and config.text("tikv.type") != "raw":
         raise config.error("tikv.type", "is txn, but atomic=True and compare-and-swap are only for raw data")
     for step in scenario.steps:

@@ -74,6 +74,13 @@ class InsertResults:
             self.end = max(self.end, self.record_of(after_last_success - 1) + 1)
         self.settled, self._covered = settled, range(self.numbering.firstinsert, self.record_of(settled - 1) + 1)
 
+    def give_up_before(self, end: int) -> None:
+        """Note that the present source inserts nothing more, although other shards have come up to ``end``."""
+        self.update()
+        first = self.source.inserted
+        unsent = self.source.records_of_inserts(first, first + max(0, end - self.record_of(first)))
+        self._failed = (self._failed | Gaps.of(map(Gap.of, unsent)).within(range(end))).at_most(MOST_GAPS)
+
     def record_of(self, insert: int) -> int:
         """The record of an insert of the present source."""
         return self.source.records_of_inserts(insert, insert + 1)[0].start

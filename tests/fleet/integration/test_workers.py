@@ -3,26 +3,20 @@
 from __future__ import annotations
 
 import json
-import os
-import signal
 import subprocess
 import sys
 import threading
 import time
-from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
-import psutil
 import pytest
 from hdrh.histogram import HdrHistogram
-from processes import until
 
 from ycsbpy.config import make_config
 from ycsbpy.jobs.bench import perform
 from ycsbpy.jobs.job import Job
 from ycsbpy.measure.progress import Silent
 from ycsbpy.minicluster import NullCluster
-from ycsbpy.processes import reaper
 
 pytestmark = pytest.mark.long
 
@@ -154,27 +148,3 @@ def test_what_was_measured_is_reported_if_the_scheduler_dies(stores: NullCluster
     assert document.exit_code == 1
     for worker in dask.workers:
         worker.wait(WITHIN_S)
-
-
-def test_ctrl_c_ends_local_workers_and_gives_a_report(stores: NullCluster, tmp_path: Path) -> None:
-    report = tmp_path / "report.json"
-    command = [sys.executable, "-m", "ycsbpy", "run", "-P", "workloada", "-p", f"tikv.pd={stores.endpoint}"]
-    command += ["-p", "operationcount=0", "-p", "maxexecutiontime=600", "--threads", "4", "--target", "1000"]
-    command += ["--interval", "1", "--workers", "2", "--json", str(report)]
-    pipes: dict[str, Any] = {"stderr": subprocess.PIPE, "stdout": subprocess.DEVNULL, "text": True}
-    process = subprocess.Popen(command, start_new_session=True, **pipes)
-    children: dict[int, str] = {}
-    try:
-        assert process.stderr is not None
-        seen = next(line for line in process.stderr if "ops/s" in line)
-        found = psutil.Process(process.pid).children(recursive=True)
-        children = {one.pid: start for one in found if (start := reaper.start_time(one.pid))}
-        os.killpg(process.pid, signal.SIGINT)  # as a terminal does
-        _, errors = process.communicate(timeout=WITHIN_S)
-    finally:
-        with suppress(ProcessLookupError):
-            os.killpg(process.pid, signal.SIGKILL)
-    assert process.returncode == 130, seen + errors
-    assert json.loads(report.read_text())["phases"][0]["accounting"]["ok"] > 0
-    assert len(children) >= 2
-    assert until(lambda: not any(reaper.start_time(pid) == start for pid, start in children.items()), WITHIN_S)

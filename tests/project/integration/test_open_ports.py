@@ -36,7 +36,7 @@ LINES = [
             f"load {SMALL}",
             f"capacity {SMALL} --slo p99<1s --minutes 0.5 --max-rate 100",
             f"sweep {RUN} --vary threads=1",
-            f"sweep memory {RUN} --vary threads=1 --workers 1",
+            f"sweep memory {RUN} --vary threads=2 --workers 2",
             "replay trace.csv",
             "shell -c 'read k'",
             f"walk {EMBEDDED} --records 100 --more-records 100 --add 1",
@@ -99,8 +99,7 @@ def kind_of(process, address, metrics_port):
     if role := re.search(r"ycsbpy\.minicluster\S* (pd|store)", program):
         return {"pd": "PD", "store": "stores"}[role[1]]
     if isinstance(address, str):
-        name = Path(address).name
-        return {"control.sock": "commands", "1": "scheduler"}.get(name, "workers" if name.isdigit() else address)
+        return "commands" if Path(address).name == "control.sock" else address
     offset = int(os.environ["YCSBPY_PORT_OFFSET"])
     return {metrics_port: "metrics", 9528 + offset: "dashboard"}.get(address.port, f"port {address.port} of {program}")
 

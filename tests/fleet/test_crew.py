@@ -1,0 +1,288 @@
+"""Whole jobs on workers. These are tasks on the parent's event loop, and share one database in memory."""
+
+import asyncio
+from collections import Counter
+from contextlib import asynccontextmanager
+from dataclasses import replace
+
+import pytest
+from phasekit import Numbered
+
+import ycsbpy
+from ycsbpy.drivers.memory import MemoryDriver, MemoryTables
+from ycsbpy.errors import ClusterError, RunError, UsageError
+from ycsbpy.fleet import auto, local, worker
+from ycsbpy.fleet.member import Link
+from ycsbpy.fleet.workers import on_workers
+from ycsbpy.jobs.bench import perform, perform_async
+from ycsbpy.jobs.database import database_of
+from ycsbpy.jobs.job import Job
+from ycsbpy.jobs.prepare_table import prepared_table
+from ycsbpy.measure.problems import Kind
+from ycsbpy.runner.stop import StopSignal
+from ycsbpy.scenario.config import configured
+
+SMALL = {"recordcount": 20, "operationcount": 60}
+seen = Counter()
+
+
+class TaskLink(Link):
+    lead_ns = 0
+
+    def __init__(self):
+        super().__init__("a worker", "host")
+        self.loop = asyncio.get_running_loop()
+        self.worker = worker.Worker(lambda data: self.loop.call_soon(lambda: self.heard(data)))
+        self.task = asyncio.create_task(self.worker.serve())
+
+    def send(self, data):
+        self.loop.call_soon(self.worker.receive, data)
+
+    def give_up(self):
+        self.task.cancel()
+
+
+@pytest.fixture(autouse=True)
+def links(monkeypatch):
+    made = []
+
+    @asynccontextmanager
+    async def tasks(count):
+        made.extend(TaskLink() for _ in range(count))
+        yield made[-count:]
+
+    monkeypatch.setattr(local, "local_workers", tasks)
+    seen.clear()
+    return made
+
+
+def run(files="workloada", **properties):
+    return ycsbpy.run(files, database="memory", **{**SMALL, **properties})
+
+
+def job_of(files="workloada", command="run", database="memory", **properties):
+    return Job.of(command, database, configured([files], arguments={**SMALL, **properties}))
+
+
+async def look_up(db):
+    seen["before_run"] += 1
+
+
+async def visit(db, draw):
+    await db.get(b"key")
+
+
+def scenario(*lookups, **properties):
+    made = ycsbpy.Scenario("shop", properties=properties)
+    made.operation(visit)
+    for lookup in lookups:
+        made.before_run(lookup)
+    return made
+
+
+@pytest.mark.parametrize(
+    ("properties", "processes", "clients", "warns"),
+    [
+        ({"threadcount": 7}, 3, 7, False),
+        ({"threadcount": 2}, 2, 2, True),
+        ({"threadcount": 1}, 1, 1, True),
+        ({}, 3, 3, False),
+        ({"threadcount": 7, "operationcount": 2}, 2, 7, True),
+        ({"threadcount": 7, "operationcount": 20, "batch.size": 10}, 2, 7, True),
+    ],
+)
+def test_each_worker_has_a_client_and_an_operation(properties, processes, clients, warns):
+    document = perform(job_of(**properties), how=on_workers("3"))
+    phase = document.phases[-1]
+    assert (len(phase.load_generators) or 1, phase.clients) == (processes, clients)
+    assert phase.records == properties.get("operationcount", 60)
+    assert any(line.startswith("--workers 3") for line in document.warnings) == warns
+
+
+def test_a_load_of_one_record_has_one_process(links):
+    assert ycsbpy.load("workloada", database="memory", recordcount=1, threadcount=4, workers=4).records == 1
+    assert not links
+
+
+def test_a_shard_without_a_client_is_named():
+    job = job_of(threadcount=1, shard="1/2", seed=1)
+    assert (job.settings.threadcount, job.config.integer("threadcount"), len(job.warnings)) == (2, 2, 1)
+
+
+def test_the_workload_may_be_an_object():
+    assert len(run(workload=Numbered(), workers=2).load_generators) == 2
+
+
+@pytest.mark.parametrize(
+    "properties", [{"shard": "0/2", "seed": 1}, {"deleteproportion": 0.5}, {"measurementtype": "raw"}]
+)
+def test_what_workers_cannot_do_is_rejected(properties):
+    with pytest.raises(UsageError, match="--workers"):
+        run(workers=2, **properties)
+
+
+@pytest.mark.parametrize("where", ["0", "1001", "many", "-1", "²"])
+def test_a_wrong_number_is_rejected(where):
+    with pytest.raises(UsageError, match="--workers"):
+        run(workers=where)
+
+
+async def fail(db):
+    raise ValueError("no")
+
+
+def test_an_error_of_a_worker_keeps_its_class(links):
+    with pytest.raises(RunError, match="fail has failed"):
+        run(scenario(fail), workers=2)
+    assert all(link.task.done() for link in links)
+
+
+def test_workers_agree(monkeypatch):
+    answers = []
+
+    @asynccontextmanager
+    async def asking(running, *arguments):
+        index = running.job.settings.shard.index
+        answers.append((await running.agree(is_ok=True), await running.agree(is_ok=index != 1)))
+        async with prepared_table(running, *arguments):
+            yield
+        if index:
+            answers.append(await running.agree(is_ok=True))  # the first worker ends instead
+
+    monkeypatch.setattr("ycsbpy.jobs.bench.prepared_table", asking)
+    run(workers=3)
+    assert answers == [(True, False)] * 3 + [False] * 2
+
+
+@pytest.mark.parametrize("line", ["loading", "never"])
+def test_a_stop_before_the_start_is_an_interruption(line):
+    stop = StopSignal()
+    if line == "never":
+        stop.request()
+    document = perform(job_of(), say=lambda text: line in text and stop.request(), stop=stop, how=on_workers("2"))
+    assert document.exit_code == 130
+
+
+def steps(*clients, results):
+    """A search with a short step for each number of clients."""
+
+    async def search(run, order):
+        for number, count in enumerate(clients):
+            plan = replace(order.plan, clients=count, count=40 + number)
+            try:
+                results.append(await run(replace(order, plan=plan, workload=order.workload.with_seed(number))))
+            except ClusterError as error:
+                results.append(error)
+        return results[-1]
+
+    return search
+
+
+def test_workers_stay_for_all_steps_of_a_search(links):
+    results = []
+    job = replace(job_of(scenario(look_up)), search=steps(2, 9, 5, results=results))
+    document = perform(job, how=on_workers("2"))
+    assert [(step.clients, step.accounting.ok) for step in results] == [(2, 40), (9, 41), (5, 42)]
+    assert (seen["before_run"], len(links), document.exit_code, document.driver["name"]) == (2, 2, 0, "memory")
+
+
+def test_a_search_goes_on_if_one_worker_is_refused(monkeypatch):
+    async def run_here(order, run=worker.run_here):
+        if order.plan.clients > 4:
+            raise ClusterError("too many clients")
+        return await run(order)
+
+    monkeypatch.setattr(worker, "run_here", run_here)
+    results = []
+    perform(replace(job_of(), search=steps(9, 4, results=results)), how=on_workers("2"))
+    assert (str(results[0]), results[1].accounting.ok) == ("too many clients", 41)
+
+
+def test_a_worker_that_is_lost_between_steps_is_in_the_result(links):
+    async def search(run, order):
+        await run(order)
+        links[1].lost("it has ended")
+        return await run(order)
+
+    document = perform(replace(job_of(), search=search), how=on_workers("2"))
+    ended = document.phases[-1].accounting
+    assert (document.headlines[0].kind, ended.ok, ended.not_started) == (Kind.WORKER_LOST, 30, 30)
+
+
+def test_the_steps_of_a_search_insert_different_records(monkeypatch):
+    driver, results = MemoryDriver(MemoryTables()), []
+    ycsbpy.load("workloadd", driver=driver, recordcount=20)
+    monkeypatch.setattr(worker, "perform_async", lambda job, **more: perform_async(replace(job, driver=driver), **more))
+    job = job_of("workloadd", insertproportion=0.5)
+    perform(replace(job, search=steps(3, 3, 3, results=results)), how=on_workers("3"))
+    assert len(driver.tables._table("usertable").rows) == 20 + sum(step.by_kind["INSERT"].ok for step in results)
+
+
+# ---- --workers auto
+
+LONG = {"threadcount": 64, "operationcount": 10**6}
+TIMED = {"threadcount": 64, "operationcount": 0, "maxexecutiontime": 60}
+
+
+@pytest.mark.parametrize(
+    ("files", "properties", "processes"),
+    [
+        ("economy", LONG, 8),
+        ("economy", TIMED, 8),
+        ("economy", {**LONG, "threadcount": 7}, 3),
+        ("economy", {**LONG, "threadcount": 1}, 1),
+        ("economy", {**LONG, "operationcount": 30_000}, 3),
+        ("economy", {**LONG, "operationcount": 1000}, 1),
+        ("economy", {**TIMED, "maxexecutiontime": 1}, 1),
+        ("economy", {**TIMED, "target": 500}, 1),
+        ("economy", {**TIMED, "target": 2500}, 3),
+        ("economy", {**TIMED, "stages": "10s:100,10s:3500"}, 4),
+        ("economy", {**LONG, "database": "memory"}, 1),
+        ("economy", {**LONG, "command": "load", "recordcount": 50_000}, 5),
+        ("workloada", LONG, 1),
+        ("workloada", {**LONG, "engine": "python"}, 8),
+    ],
+)
+def test_auto_takes_the_processes_that_help(files, properties, processes, monkeypatch):
+    monkeypatch.setattr(auto, "usable_cores", lambda: 8)
+    monkeypatch.setattr(auto, "memory_limit", lambda: 2**40)
+    job = job_of(files, **{"database": "tikv", "tikv.pd": "127.0.0.1:1", **properties})
+    assert auto.useful_processes(job, database_of(job.database, job.config)) == processes
+
+
+@pytest.mark.parametrize(
+    ("properties", "arguments", "processes"),
+    [
+        ({}, {}, 1),
+        ({}, {"workers": "auto"}, 3),
+        ({"workers": "auto"}, {}, 3),
+        ({"workers": 2}, {}, 2),
+        ({"workers": "auto"}, {"workers": 1}, 1),
+        ({"workers": "auto"}, {"properties": {"workers": 2}}, 2),
+        ({"workers": "auto"}, {"shard": "0/2", "seed": 1}, 1),
+        ({"workers": "auto"}, {"driver": MemoryDriver(MemoryTables())}, 1),
+    ],
+)
+def test_a_scenario_opts_in(properties, arguments, processes, monkeypatch):
+    monkeypatch.setattr(auto, "useful_processes", lambda *_: 3)
+    assert (len(run(scenario(**properties), **arguments).load_generators) or 1) == processes
+
+
+def test_a_scenario_that_cannot_be_sent_has_one_process_or_an_error(monkeypatch):
+    monkeypatch.setattr(auto, "useful_processes", lambda *_: 3)
+    shop = scenario(workers="auto")
+    shop.numbers = (number for number in range(3))
+    assert not run(shop).load_generators
+    with pytest.raises(UsageError, match="cannot be sent"):
+        run(shop, workers=2)
+
+
+def test_a_parameter_may_be_called_workers():
+    shop = scenario()
+    shop.parameter("workers", 5)
+    assert not run(shop, properties={"workers": 7}).load_generators
+
+
+def test_a_property_cannot_name_a_scheduler():
+    with pytest.raises(UsageError, match="neither a number nor auto"):
+        run(scenario(workers="tcp://127.0.0.1:1"))

@@ -1,0 +1,84 @@
+"""Sends exact histograms, and adds those of many workers.
+
+A histogram has 33,792 counters, of which one second uses few. Only those travel, and only those are added.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from typing import TYPE_CHECKING, NamedTuple, TypeAlias
+
+from ycsbpy._native.recording import COUNTS_LEN, LatencyCounts, add_sparse
+from ycsbpy.measure.series_names import is_successful
+from ycsbpy.measure.summary import TOTAL, Series
+from ycsbpy.measure.windows import added
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+__all__ = ["PackedSeries", "SeriesSum", "pack_series", "with_total"]
+
+
+class _PackedCounts(NamedTuple):
+    sparse: bytes
+    sum_ns: int
+    min_ns: int
+    max_ns: int
+
+
+PackedSeries: TypeAlias = dict[str, list[_PackedCounts]]
+"""The service times of each series. If the phase has a target, the response times follow."""
+
+
+def pack_series(series: Mapping[str, Series]) -> PackedSeries:
+    """Pack all series but the total, which is a sum."""
+    return {
+        name: [
+            _PackedCounts(counts.sparse(), counts.sum_ns, counts.min_ns, counts.max_ns)
+            for counts in (part.service, part.response)
+            if counts is not None
+        ]
+        for name, part in series.items()
+        if name != TOTAL
+    }
+
+
+def with_total(series: Mapping[str, Series]) -> dict[str, Series]:
+    """The series with that of all successful operations."""
+    return {**series, **added({TOTAL: one} for name, one in series.items() if is_successful(name))}
+
+
+class SeriesSum:
+    """The sum of packed series."""
+
+    def __init__(self) -> None:
+        self._sums: dict[str, dict[int, _CountsSum]] = defaultdict(lambda: defaultdict(_CountsSum))
+
+    def add(self, series: PackedSeries) -> None:
+        for name, parts in series.items():
+            for place, counts in enumerate(parts):
+                self._sums[name][place].add(counts)
+
+    def series(self) -> dict[str, Series]:
+        return {name: Series(*(one.counts() for one in sums.values())) for name, sums in self._sums.items()}
+
+
+class _CountsSum:
+    def __init__(self) -> None:
+        self._counters = bytearray(COUNTS_LEN * 8)
+        self._sum_ns = self._max_ns = 0
+        self._min_ns: int | None = None
+
+    def add(self, packed: _PackedCounts) -> None:
+        if packed.sparse:
+            add_sparse(self._counters, packed.sparse)
+            self._sum_ns += packed.sum_ns
+            self._max_ns = max(self._max_ns, packed.max_ns)
+            if self._min_ns is None or packed.min_ns < self._min_ns:
+                self._min_ns = packed.min_ns
+
+    def counts(self) -> LatencyCounts:
+        counts = LatencyCounts()
+        if self._min_ns is not None:
+            counts.add_counts(memoryview(self._counters).cast("Q"), self._sum_ns, self._min_ns, self._max_ns)
+        return counts

@@ -1,0 +1,306 @@
+"""The parent's side of the talk with the workers of one job (``messages``).
+
+A worker that dies does not stop the others. What it has sent until then counts.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from contextlib import ExitStack, suppress
+from dataclasses import replace
+from functools import partial
+from typing import TYPE_CHECKING
+
+from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.config.shard import Shard
+from ycsbpy.errors import ClusterError, DriverError, Interrupted
+from ycsbpy.fleet import messages
+from ycsbpy.fleet.live import Live
+from ycsbpy.fleet.member import Figures, Member
+from ycsbpy.fleet.merge import merge_shards
+from ycsbpy.ops import Phase
+from ycsbpy.runner.pacing import due_times
+from ycsbpy.runner.stop import INTERRUPT
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Sequence
+    from contextlib import AbstractContextManager
+
+    from ycsbpy.errors import YcsbpyError
+    from ycsbpy.fleet.member import Link
+    from ycsbpy.jobs.job import Say
+    from ycsbpy.jobs.running_job import RunningJob
+    from ycsbpy.measure.summary import Summary
+    from ycsbpy.report.document import Document
+    from ycsbpy.runner.phase_runner import PhaseOrder
+    from ycsbpy.runner.plan import PhasePlan
+    from ycsbpy.runner.stop import StopSignal
+
+__all__ = ["Crew"]
+
+_LEAD_PER_WORKER_NS = 5_000_000
+_GIVE_UP_S = 10.0
+"""How long workers get to end their job when they must give up their operations in flight."""
+
+
+class Crew:
+    """The workers of one job. Each runs a shard of it. ``say`` gets the lines of all workers."""
+
+    def __init__(
+        self, links: Sequence[Link], running: RunningJob, say: Say, now_s: Callable[[], float] = time.monotonic
+    ) -> None:
+        self._running = running
+        self._say = say
+        self._now_s = now_s
+        self._members = [Member(Shard(index, len(links)), link, now_s()) for index, link in enumerate(links)]
+        self._news = asyncio.Event()
+        self._live: Live | None = None
+        """It is there from the first phase on. Until then the workers wait, and touch no table."""
+        self._has_started = self._is_measuring = False
+        self._started_wall_ns = 0
+        self._forced_s: float | None = None
+        self._result: Document | None = None
+        for member in self._members:
+            member.link.heard = partial(self._hear, member)
+            member.link.lost = partial(self._lose, member)
+
+    async def begin(self, job: bytes) -> None:
+        """Give the workers their packed ``JobFacts``, and wait until they have checked them. Raises their errors."""
+        for member in self._members:
+            await member.link.open()  # together, they would measure their clocks less exactly
+            member.heard_s = self._now_s()
+            _send(member, messages.Order(job, member.shard))
+        await self._wait_until(lambda: all(member.is_checked for member in self._members) or bool(self._failure()))
+        if failure := self._failure():
+            raise failure
+
+    async def run_phase(self, order: PhaseOrder) -> Summary:
+        """The ``PhaseRunner`` of the workers. Raises the error of a worker that cannot begin, and ``Interrupted`` if a
+        stop has come before any phase."""
+        is_step = self._running.job.search is not None
+        self._is_measuring, self._live = False, Live(order, self._members)
+        if is_step:
+            self._order_step(order)
+        await self._follow(order, self._live)
+        document = merge_shards({member.shard: self._document_of(member, order.plan) for member in self._members})
+        if not is_step:
+            self._result = document
+        if not document.phases:
+            raise Interrupted("interrupted before the first operation")
+        if (missed := self._live.objectives.problem) is not None:
+            self._running.problems.append(missed)
+        return document.phases[-1]
+
+    async def finish(self) -> Document:
+        """Let the workers end their job. Return their merged documents; the phases in it are not the result."""
+        if self._result is not None:
+            return self._result
+        for member in self._members:
+            member.figures.are_complete = True
+            _send(member, messages.Finish())
+        with self._passing_on(self._running.stop):
+            await self._wait_until(lambda: all(member.has_ended for member in self._members))
+        for member in self._members:
+            if member.error is not None and not isinstance(member.error, Interrupted):
+                self._running.problems.append(member.problem_of_loss())
+        empty = self._running.job.document(())
+        return merge_shards({one.shard: replace(one.document or empty, phases=()) for one in self._members})
+
+    async def close(self) -> None:
+        """End the workers' job if it still runs, for example after an error."""
+        self._forced_s = self._forced_s or self._now_s()
+        for member in self._members:
+            _send(member, messages.Stop(INTERRUPT, is_forced=True))
+            _send(member, messages.Finish())
+        await self._wait_until(lambda: all(member.has_ended for member in self._members))
+
+    # ---- the course of a phase
+
+    def _order_step(self, order: PhaseOrder) -> None:
+        for member in self._members:
+            member.figures = Figures()
+            if member.lost:
+                member.document = None
+            elif not member.has_ended:
+                member.document = member.error = None
+                _send(member, messages.RunStep(_share_of(order.plan, member.shard), order.workload.seed))
+
+    async def _follow(self, order: PhaseOrder, live: Live) -> None:
+        """Wait until each worker has a result."""
+
+        def have_results() -> bool:
+            return not any(member.is_busy for member in self._members)
+
+        def is_over() -> bool:
+            return have_results() or showing.done()
+
+        showing = asyncio.create_task(live.run())
+        with ExitStack() as stack:
+            stack.callback(showing.cancel)
+            stack.enter_context(self._passing_on(self._running.stop))
+            if order.stop is not self._running.stop:
+                stack.enter_context(self._passing_on(order.stop))
+            self._answer()
+            await self._wait_until(lambda: is_over() or bool(self._failure()))
+            if showing.done():
+                showing.result()  # an observer has raised an exception
+            if failure := self._failure():
+                if any(member.error is not None and not member.has_ended for member in self._members):
+                    for member in self._members:  # the search may go on with fewer clients
+                        _send(member, messages.Stop(INTERRUPT, is_forced=True, is_for_step=True))
+                    await self._wait_until(have_results)
+                raise failure
+        live.end()
+
+    def _passing_on(self, stop: StopSignal) -> AbstractContextManager[None]:
+        """Send each request to stop to the workers while the block runs."""
+
+        def pass_on() -> None:
+            is_for_step = stop is not self._running.stop
+            if stop.forced and not is_for_step:
+                self._forced_s = self._forced_s or self._now_s()
+            for member in self._members:
+                _send(member, messages.Stop(stop.reason, stop.forced, is_for_step))
+
+        return stop.listening(pass_on)
+
+    def _failure(self) -> YcsbpyError | None:
+        """Why the measured phase cannot begin."""
+        if self._is_measuring or self._running.stop.reason:
+            return None
+        for member in self._members:
+            if isinstance(member.error, DriverError):  # such as a library that only this worker lacks
+                return DriverError(f"{member.link.name} on {member.link.host}: {member.error}")
+            if member.error is not None:
+                return member.error
+            if member.lost and not self._has_started:
+                return ClusterError(f"{member.link.name}: could not begin: {member.lost}")
+        return None
+
+    def _answer(self) -> None:
+        """If all workers wait for each other, let them go on."""
+        busy = [member for member in self._members if member.is_busy]
+        if self._live is None or not busy or not all(member.question for member in busy) or self._failure():
+            return
+        values = tuple(
+            member.question.value if isinstance(member.question, messages.Waiting) else None for member in self._members
+        )
+        waiting = [member for member in busy if isinstance(member.question, messages.Waiting)]
+        for member in waiting:
+            member.question = None
+            _send(member, messages.Proceed(values))
+        if not waiting:
+            self._start(busy, self._live)
+
+    def _start(self, members: Sequence[Member], live: Live) -> None:
+        """Let workers that are ready begin at the same moment."""
+        lead_ns = members[0].link.lead_ns + _LEAD_PER_WORKER_NS * len(members)
+        if (start_at_ns := self._running.job.settings.start_at_ns) is not None:
+            lead_ns = max(lead_ns, start_at_ns - time.time_ns())
+        start_ns, self._has_started = time.monotonic_ns() + lead_ns, True
+        if not self._is_measuring:
+            self._started_wall_ns = time.time_ns() + lead_ns
+            self._is_measuring = members[0].question != messages.Ready(Phase.WARMUP)
+            if self._is_measuring:
+                live.begin(self._started_wall_ns)
+        for member in members:
+            member.question = None
+            _send(member, messages.StartAt(start_ns + member.link.clock_offset_ns))
+
+    async def _wait_until(self, condition: Callable[[], bool]) -> None:
+        """Wait for messages until the condition holds, and give up workers that are silent."""
+        while not condition():
+            self._news.clear()
+            began = self._now_s()
+            with suppress(TimeoutError):
+                await asyncio.wait_for(self._news.wait(), 1.0)
+            now_s = self._now_s()
+            stood_still = max(0.0, now_s - began - 1.0)  # this process was stopped, for example by Ctrl-Z
+            for member in self._members:
+                member.heard_s += stood_still
+                limit_s = member.longest_silence_s(is_forced=self._running.stop.forced)
+                if now_s - member.heard_s > limit_s:
+                    hint = "" if member.is_checked else "; perhaps it runs another task"
+                    self._lose(member, f"nothing heard for {limit_s:.0f} s{hint}")
+                elif self._forced_s and now_s - self._forced_s > _GIVE_UP_S and not member.figures.are_complete:
+                    self._lose(member, f"it has not stopped within {_GIVE_UP_S:.0f} s")
+
+    # ---- messages
+
+    def _hear(self, member: Member, data: bytes) -> None:
+        if member.has_ended:
+            return
+        member.heard_s = self._now_s()
+        running = self._running
+        match message := messages.unpack(data):
+            case messages.Line(text):
+                self._say(text)
+            case messages.Noticed(problem):
+                (self._live or running.observer).problem(problem)
+            case messages.Tick() if self._live is not None:
+                self._live.add(member, message)
+            case messages.Waiting() | messages.Ready():
+                member.question, member.is_checked = message, True
+                self._changed()
+            case messages.Result(document, is_of_step, stop_reason):
+                member.document, member.has_ended, member.question = document, not is_of_step, None
+                if stop_reason and not running.stop.reason:
+                    running.stop.request(stop_reason)
+                self._changed()
+            case messages.Failed(error, is_of_step):
+                member.error, member.has_ended, member.question = error, not is_of_step, None
+                self._changed()
+
+    def _lose(self, member: Member, why: str) -> None:
+        """Continue without a worker."""
+        if member.has_ended:
+            return
+        member.lost, member.has_ended, member.question = why, True, None
+        member.link.give_up()
+        if self._live is not None and self._has_started:
+            self._live.problem(member.problem_of_loss())
+        self._changed()
+
+    def _changed(self) -> None:
+        self._answer()
+        self._news.set()
+
+    # ---- the result
+
+    def _document_of(self, member: Member, plan: PhasePlan) -> Document:
+        """The result of a worker, with the properties by which the merged figures are judged. Its start is the common
+        one, or later if it was late, whatever the wall clock of its machine says."""
+        job = self._running.job
+        everything = job.config.everything()
+        if job.search is not None:
+            everything |= {"target": str(plan.target or 0), "allowerrors": str(plan.allowed_errors), "slo": ""}
+        started_wall_ns = self._started_wall_ns + member.figures.late_ns
+        document = member.document
+        if document is None:
+            return replace(job.document(self._phases_of_lost(member, plan)), everything=everything)
+        phases = document.phases
+        if self._started_wall_ns:
+            phases = tuple(replace(phase, started_wall_ns=started_wall_ns) for phase in phases)
+        return replace(document, phases=phases, everything=everything)
+
+    def _phases_of_lost(self, member: Member, plan: PhasePlan) -> list[Summary]:
+        if not self._is_measuring:  # a stop has come first
+            return []
+        phases = (phase for one in self._members if one.document for phase in one.document.phases)
+        ended_ns = max((phase.elapsed_ns for phase in phases), default=member.figures.end_ns)
+        if plan.seconds:
+            ended_ns = min(ended_ns, round(plan.seconds * NS_PER_SECOND))
+        times = due_times(plan)
+        due = 0 if times is None else member.shard.share(times.due_before(ended_ns))
+        return [member.summary_of_lost(_share_of(plan, member.shard), started_wall_ns=self._started_wall_ns, due=due)]
+
+
+def _send(member: Member, message: messages.ToWorker) -> None:
+    if not member.has_ended:
+        member.link.send(messages.pack(message))
+
+
+def _share_of(plan: PhasePlan, shard: Shard) -> PhasePlan:
+    """A worker's part of a phase. Only the parent judges objectives."""
+    return replace(plan, shard=shard, clients=shard.share(plan.clients), all_clients=plan.clients, objectives=())

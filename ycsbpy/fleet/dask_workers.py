@@ -1,0 +1,206 @@
+"""The workers of a Dask cluster. Each runs a ``Worker`` as one task.
+
+Messages to a task go through ``_deliver``, which Dask runs in the same process. Messages from a task are Dask events.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import platform
+import secrets
+import time
+from contextlib import AsyncExitStack, asynccontextmanager, suppress
+from functools import partial
+from typing import TYPE_CHECKING, Any
+
+from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.errors import ClusterError, DriverError
+from ycsbpy.fleet.member import ANSWER_S, SILENT_S, Link
+from ycsbpy.fleet.worker import Worker
+from ycsbpy.jobs.event_loop import JobLoop, run_and_close
+from ycsbpy.version import __version__
+
+if TYPE_CHECKING:
+    from collections.abc import AsyncIterator, Callable, Coroutine, Sequence
+
+__all__ = ["dask_workers"]
+
+_TOPIC = "ycsbpy"
+_CONNECT_S = 10
+_WATCH_S = 0.25
+_TRIPS = 20
+_GOOD_TRIP_NS = 5_000_000
+_LONGEST_NS = NS_PER_SECOND // 2
+"""The difference of the clocks is measured by this number of messages to each worker, and by more for at most this time
+if no message was fast. The fastest one counts; the result is wrong by at most half of its time."""
+
+
+@asynccontextmanager
+async def dask_workers(address: str) -> AsyncIterator[Sequence[Link]]:
+    """Connect to the workers of a scheduler. Raises ``DriverError`` without Dask, and ``ClusterError`` if there are no
+    usable workers."""
+    try:
+        from distributed import Client
+    except ImportError as error:
+        raise DriverError(f"--workers {address} needs Dask; run python -m pip install distributed ({error})") from error
+    logging.getLogger("distributed").setLevel(logging.CRITICAL)  # what happens to workers is in the report
+    try:
+        client = await Client(address, asynchronous=True, name="ycsbpy", set_as_default=False, timeout=_CONNECT_S)
+    except (OSError, ValueError, TypeError) as error:
+        raise ClusterError(f"--workers {address}: no scheduler answers: {error}") from error
+    async with AsyncExitStack() as stack:
+        stack.push_async_callback(_close, client)
+        links = [_DaskLink(client, worker, host) for worker, host in sorted((await _hosts(client, address)).items())]
+        for link in links:
+            stack.callback(link.give_up)
+        client.subscribe_topic(_TOPIC, partial(_heard, {link.key: link for link in links}))
+        client.subscribe_topic("all", partial(_changed, {link.address: link for link in links}))
+        yield links
+
+
+async def _close(client: Any) -> None:
+    with suppress(TimeoutError, OSError):
+        await asyncio.wait_for(client.close(), _CONNECT_S)
+
+
+async def _hosts(client: Any, where: str) -> dict[str, str]:
+    """The addresses of the workers and the names of their machines. Raises ``ClusterError`` if one cannot be used."""
+    addresses = list(await client.nthreads())
+    if not addresses:
+        raise ClusterError(f"--workers {where}: the scheduler has no workers")
+    answers = await asyncio.gather(*(_ask(client, address, _facts) for address in addresses))
+    about = dict(zip(addresses, answers, strict=True))
+    for address, answer in about.items():
+        if answer["version"] != __version__:
+            raise ClusterError(f"worker {address}: has ycsbpy {answer['version']}, and this is {__version__}")
+    return {address: answer["host"] for address, answer in about.items()}
+
+
+async def _ask(client: Any, address: str, question: Callable[[], Any]) -> Any:
+    """Return what a function returns on a worker. Raises ``ClusterError`` if the worker does not answer."""
+    try:
+        async with asyncio.timeout(ANSWER_S):
+            return (await client.run(question, workers=[address]))[address]
+    except TimeoutError as error:
+        raise ClusterError(f"worker {address}: no answer within {ANSWER_S} s; restart or remove it") from error
+    except Exception as error:  # Dask raises what the worker has raised, or that it is gone
+        advice = f"; it needs ycsbpy {__version__}" if isinstance(error, ImportError) else ""
+        raise ClusterError(f"worker {address}: cannot be used: {type(error).__name__}: {error}{advice}") from error
+
+
+async def _offset_ns(client: Any, address: str, clock: Callable[[], int] = time.monotonic_ns) -> int:
+    """How far the monotonic clock of a worker is ahead of ours."""
+    trips: list[tuple[int, int]] = []
+    began = clock()
+    while len(trips) < _TRIPS or (min(trips)[0] > _GOOD_TRIP_NS and clock() - began < _LONGEST_NS):
+        sent = clock()
+        theirs = await _ask(client, address, time.monotonic_ns)
+        trip = clock() - sent
+        trips.append((trip, theirs - (sent + trip // 2)))
+    return min(trips)[1]
+
+
+def _heard(links: dict[str, _DaskLink], event: tuple[float, dict[str, Any]]) -> None:
+    if (link := links.get(event[1]["key"])) is not None:
+        link.has_begun.set()
+        link.heard(event[1]["data"])
+
+
+def _changed(links: dict[str, _DaskLink], event: tuple[float, dict[str, Any]]) -> None:
+    if event[1].get("action") == "remove-worker" and event[1].get("worker") in links:
+        links[event[1]["worker"]].lost("the worker ended")
+
+
+class _DaskLink(Link):
+    """The task on one worker."""
+
+    lead_ns = 300_000_000
+
+    def __init__(self, client: Any, address: str, host: str) -> None:
+        super().__init__(f"worker {address}", host)
+        self.address = address
+        self.key = f"ycsbpy-{secrets.token_hex(8)}"
+        self.has_begun = asyncio.Event()
+        self._client = client
+        self._outbox: asyncio.Queue[bytes] = asyncio.Queue()
+        self._future: Any = None
+        self._tasks: list[asyncio.Task[None]] = []
+
+    async def open(self) -> None:
+        self.clock_offset_ns = await _offset_ns(self._client, self.address)
+        self._future = self._client.submit(
+            _serve, self.key, key=self.key, workers=[self.address], allow_other_workers=False, pure=False, retries=0
+        )
+        work: list[Coroutine[Any, Any, None]] = [self._send_in_order(), self._follow()]
+        self._tasks = [*map(asyncio.create_task, work)]
+
+    def send(self, data: bytes) -> None:
+        self._outbox.put_nowait(data)
+
+    def give_up(self) -> None:
+        """Release the task, or Dask would run it again."""
+        for task in self._tasks:
+            task.cancel()
+        if self._future is not None:
+            self._future.release()
+
+    async def _send_in_order(self) -> None:
+        await self.has_begun.wait()
+        while True:
+            data = await self._outbox.get()
+            try:
+                async with asyncio.timeout(SILENT_S):
+                    await self._client.run(_deliver, self.key, data, workers=[self.address])
+            except (OSError, TimeoutError, ValueError):  # the others would wait for it for ever
+                self.lost("a message has not reached it")
+
+    async def _follow(self) -> None:
+        try:
+            await self._future
+        except Exception as error:  # noqa: BLE001  Dask raises many kinds if a worker or the scheduler is lost
+            if type(error).__name__ == "FutureCancelledError":
+                self.lost("the connection to the scheduler was lost")
+            else:
+                self.lost(f"{type(error).__name__}: {error}")
+
+
+# ---- on a worker
+
+_RECEIVERS: dict[str, Callable[[bytes], object]] = {}
+"""Where the messages for the tasks of this process go, by the keys of the tasks."""
+
+
+def _facts() -> dict[str, str]:
+    return {"version": __version__, "host": platform.node()}
+
+
+def _deliver(key: str, data: bytes) -> None:
+    with suppress(KeyError, RuntimeError):  # the task has ended
+        _RECEIVERS[key](data)
+
+
+def _serve(key: str) -> None:
+    from distributed import get_worker
+
+    dask_worker, loop = get_worker(), JobLoop()
+    worker = Worker(lambda data: dask_worker.log_event(_TOPIC, {"key": key, "data": data}))
+
+    async def end_if_unwanted() -> None:
+        """Stop if the client or the scheduler is gone. Dask does not end the thread of a task."""
+        while _is_wanted(dask_worker, key):  # noqa: ASYNC110  nothing tells us
+            await asyncio.sleep(_WATCH_S)
+        worker.abandon()
+
+    _RECEIVERS[key] = partial(loop.call_soon_threadsafe, worker.receive)
+    watching = loop.create_task(end_if_unwanted())
+    try:
+        run_and_close(loop, worker.serve())
+    finally:
+        del _RECEIVERS[key], watching
+
+
+def _is_wanted(dask_worker: Any, key: str) -> bool:
+    """Whether the result of a running task is still needed. Dask has no documented function for this."""
+    task = dask_worker.state.tasks.get(key)
+    return task is not None and task.state == "executing" and dask_worker.status.name in ("running", "paused")

@@ -1,0 +1,262 @@
+"""A worker: does one shard of a job as any job is done, and tells its parent what happens (``messages``).
+
+It begins no phase until the parent sends a start time. So a task that Dask runs a second time does nothing.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import sys
+from contextvars import ContextVar
+from dataclasses import replace
+from functools import partial
+from typing import TYPE_CHECKING, Any
+
+from ycsbpy import errors
+from ycsbpy.config.masking import remember
+from ycsbpy.errors import RunError, UsageError, YcsbpyError
+from ycsbpy.fleet import messages
+from ycsbpy.fleet.counts import pack_series
+from ycsbpy.jobs.bench import perform_async
+from ycsbpy.jobs.job import Job
+from ycsbpy.jobs.job_checks import check_job
+from ycsbpy.measure.progress import Progress, Silent
+from ycsbpy.runner.common_start import CommonStart
+from ycsbpy.runner.phase_runner import run_here
+from ycsbpy.runner.stop import INTERRUPT, StopSignal
+from ycsbpy.tables.insert_position import first_free
+from ycsbpy.workload.core import CoreWorkload, insert_results
+from ycsbpy.workload.given_table import keep_given_table
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping
+
+    from ycsbpy.clock import Clock
+    from ycsbpy.measure.problems import Problem
+    from ycsbpy.measure.summary import Series, Summary
+    from ycsbpy.report.document import Document
+    from ycsbpy.runner.phase_runner import PhaseOrder, PhaseRunner
+    from ycsbpy.runner.plan import PhasePlan
+    from ycsbpy.workload.base import Workload
+
+__all__ = ["IS_WORKER", "Worker"]
+
+_ALIVE_S = 3.0
+
+IS_WORKER = ContextVar("is_worker", default=False)
+"""Whether this code runs in a worker. A module that starts workers when it is imported would do so again in each."""
+
+
+class Worker:
+    """Does the shard that its parent orders. ``send`` takes the messages to the parent. Call all methods on one event
+    loop."""
+
+    def __init__(self, send: Callable[[bytes], object]) -> None:
+        self.stop = StopSignal()
+        self._send = send
+        self._order: asyncio.Queue[messages.Order | None] = asyncio.Queue()
+        self._steps: asyncio.Queue[tuple[messages.RunStep, StopSignal] | None] = asyncio.Queue()
+        self._stop_of_step = StopSignal()
+        self._start = _StartByParent(self._tell)
+        self._reporter = _Reporter(self._tell, self._start)
+
+    def receive(self, data: bytes) -> None:
+        """Take a message of the parent."""
+        match message := messages.unpack(data):
+            case messages.Order():
+                self._order.put_nowait(message)
+            case messages.RunStep():
+                self._stop_of_step = StopSignal()
+                self._steps.put_nowait((message, self._stop_of_step))
+            case messages.Finish():
+                self._steps.put_nowait(None)
+                self._order.put_nowait(None)
+            case messages.Stop(reason, is_forced, is_for_step):
+                _request(self._stop_of_step if is_for_step else self.stop, reason, is_forced=is_forced)
+            case _:
+                self._start.answer(message)
+
+    def abandon(self) -> None:
+        """End as soon as possible, because the parent is gone."""
+        _request(self.stop, INTERRUPT, is_forced=True)
+        self.receive(messages.pack(messages.Finish()))
+
+    async def serve(self) -> None:
+        """Do the job, and send its result."""
+        IS_WORKER.set(True)
+        signs_of_life = asyncio.create_task(self._stay_alive())
+        try:
+            if (order := await self._order.get()) is not None:
+                self._tell(messages.Result(await self._perform(order)))
+        except Exception as error:  # noqa: BLE001  the parent reports it
+            self._tell(messages.Failed(_sendable(error)))
+        finally:
+            signs_of_life.cancel()
+
+    def _tell(self, message: messages.ToParent) -> None:
+        self._send(messages.pack(message))
+
+    def _say(self, line: str) -> None:
+        self._tell(messages.Line(line))
+
+    async def _stay_alive(self) -> None:
+        while True:
+            self._tell(messages.Alive())
+            await asyncio.sleep(_ALIVE_S)
+
+    async def _perform(self, order: messages.Order) -> Document:
+        facts = _unpack_job(order)
+        config = facts.config.with_value("shard", str(order.shard), "--workers")
+        job = Job.of(facts.command, facts.database, config, workload=facts.workload, paced=facts.is_search)
+        job = replace(job, settings=replace(job.settings, interval_seconds=0.0), phase_runner=self._reporter.run_phase)
+        job = replace(job, existing_data=facts.existing_data, left_out=facts.left_out)
+        if facts.is_search:
+            job = replace(job, search=partial(self._run_steps, job))
+        check_job(job, lambda _: None, has_client=True)  # before the parent drops the table
+        await self.stop.unless_requested(self._start.meet(0))
+        document = await perform_async(job, observer=self._reporter, say=self._say, stop=self.stop, start=self._start)
+        problems = set(map(str, document.headlines))  # the parent makes the warnings of the merged problems
+        return replace(document, warnings=tuple(line for line in document.warnings if line not in problems))
+
+    async def _run_steps(self, job: Job, run: PhaseRunner, order: PhaseOrder) -> Summary:
+        """Take the place of the search, which the parent does. The driver stays open from step to step."""
+        summary, workload = None, order.workload
+        while (received := await self._steps.get()) is not None:
+            step, stop = received
+            try:
+                with self.stop.listening(partial(_pass_on, self.stop, stop)):
+                    if summary is not None:
+                        workload = await stop.unless_requested(self._next_workload(order, workload, step)) or workload
+                    self._start.first_ns = None
+                    summary = await run(replace(order, plan=step.plan, workload=workload, stop=stop))
+            except YcsbpyError as error:
+                self._tell(messages.Failed(_sendable(error), is_of_step=True))
+            else:
+                self._tell(messages.Result(job.document((summary,)), is_of_step=True, stop_reason=self.stop.reason))
+        if summary is None:
+            raise errors.Interrupted("the search has ended before its first step")
+        return summary
+
+    async def _next_workload(self, order: PhaseOrder, last: Workload, step: messages.RunStep) -> Workload:
+        """The workload with the seed of a step. It inserts after the records of all workers."""
+        workload, free = order.workload, 0
+        if workload.appends_from:
+            assert order.driver is not None
+            own_free = await first_free(order.driver, last, workload.appends_from)
+            free = max(filter(None, await self._start.meet(own_free)))
+            if isinstance(last, CoreWorkload):
+                insert_results(last).give_up_before(free)
+        fresh = workload if step.seed is None else keep_given_table(workload, workload.with_seed(step.seed))
+        return keep_given_table(workload, fresh.with_inserts_from(free)) if free else fresh
+
+
+def _unpack_job(order: messages.Order) -> messages.JobFacts:
+    try:
+        facts: messages.JobFacts = messages.unpack(order.job)
+    except Exception as error:
+        raise UsageError(f"workers: they cannot import the workload: {_sendable(error)}") from error
+    vars(sys.modules["__main__"]).update(facts.classes_of_main)
+    config = facts.config
+    for name, entry in config.properties.items():
+        if isinstance(value := config.value(name), str) and config.was_set(name):
+            remember(name, value, secret=entry.secret)
+    return facts
+
+
+def _sendable(error: Exception) -> YcsbpyError:
+    """An error with the same text that the parent can unpack."""
+    if not isinstance(error, YcsbpyError):
+        return RunError(f"{type(error).__name__}: {error}")
+    kind = next(kind for kind in type(error).__mro__ if kind.__module__ == errors.__name__)
+    return error if kind is type(error) else errors.of_exit_code(error.exit_code, str(error), RunError)
+
+
+def _request(stop: StopSignal, reason: str, *, is_forced: bool) -> None:
+    """Request a stop. Unlike a second Ctrl-C, a repeated message forces nothing."""
+    if not stop.reason:
+        stop.request(reason)
+    if is_forced and not stop.forced:
+        stop.request(reason)
+
+
+def _pass_on(source: StopSignal, target: StopSignal) -> None:
+    _request(target, source.reason, is_forced=source.forced)
+
+
+class _StartByParent(CommonStart):
+    """Asks the parent before each phase."""
+
+    def __init__(self, tell: Callable[[messages.ToParent], None]) -> None:
+        self.late_ns = 0
+        self.start_ns = 0
+        """The common start of the latest phase."""
+        self.first_ns: int | None = None
+        """The common start of the first measured phase, from which the parent counts."""
+        self._tell = tell
+        self._answer: asyncio.Future[Any] | None = None
+
+    def answer(self, message: messages.Proceed | messages.StartAt) -> None:
+        """Take the parent's answer, unless a stop has ended the wait for it."""
+        if self._answer is not None and not self._answer.done():
+            self._answer.set_result(message)
+
+    async def _ask(self, question: messages.Waiting | messages.Ready) -> Any:
+        self._answer = asyncio.get_running_loop().create_future()
+        self._tell(question)
+        return await self._answer
+
+    async def meet(self, value: int) -> tuple[int | None, ...]:
+        """Wait for all other workers, and return the values of all."""
+        answer: messages.Proceed = await self._ask(messages.Waiting(value))
+        return answer.values
+
+    async def agree(self, is_ok: bool) -> bool:
+        return all(await self.meet(is_ok))
+
+    async def wait(self, plan: PhasePlan, clock: Clock) -> int:
+        answer: messages.StartAt = await self._ask(messages.Ready(plan.phase))
+        self.start_ns = answer.start_ns
+        await clock.sleep_until_ns(self.start_ns)
+        return self.start_ns
+
+
+class _Reporter(Silent):
+    """Sends a tick each second. It is the observer of the job, and a sink of its measured phases."""
+
+    def __init__(self, tell: Callable[[messages.ToParent], None], start: _StartByParent) -> None:
+        self._tell = tell
+        self._start = start
+        self._exact: messages.ExactWindow | None = None
+        self._offset_ns = self._late_ns = 0
+
+    async def run_phase(self, order: PhaseOrder) -> Summary:
+        """Run a measured phase. Then send what came after its last full second."""
+        plan = order.plan
+        summary = await run_here(replace(order, sinks=replace(order.sinks, windows=(*order.sinks.windows, self))))
+        assert self._exact is not None
+        self._exact = replace(self._exact, is_last=True)
+        done, failed = summary.accounting.done, sum(error.count for error in summary.errors)
+        window = summary.windows[-1] if summary.windows else None
+        ended = Progress(plan.phase, done, plan.operations, summary.elapsed_ns, plan.seconds, failed, window, done)
+        self.progress(replace(ended, target=summary.target, error_counts=summary.errors, calls=summary.calls))
+        return summary
+
+    def begin(self, started_wall_ns: int) -> None:
+        start = self._start
+        if start.first_ns is None:
+            start.first_ns, self._late_ns = start.start_ns, start.late_ns
+        self._offset_ns = start.start_ns - start.first_ns + start.late_ns
+
+    def window(self, _start_ns: int, end_ns: int, series: Mapping[str, Series], inner: Mapping[str, Series]) -> None:
+        end_ns += self._offset_ns
+        self._exact = messages.ExactWindow(
+            pack_series(series), pack_series(inner), end_ns, self._late_ns, is_last=False
+        )
+
+    def progress(self, progress: Progress) -> None:
+        calls = {name: replace(counts, statements={}, key_calls={}) for name, counts in progress.calls.items()}
+        exact, self._exact = self._exact, None
+        self._tell(messages.Tick(replace(progress, keys=(), calls=calls), exact))
+
+    def problem(self, problem: Problem) -> None:
+        self._tell(messages.Noticed(problem))

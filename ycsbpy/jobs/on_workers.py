@@ -1,0 +1,95 @@
+"""The steps of a job whose phases workers run. Each worker does the whole job for its shard. Their parent only does
+what must happen once: it completes the job by its table, drops that, writes the files, and adds up the results."""
+
+from __future__ import annotations
+
+from contextlib import closing, suppress
+from dataclasses import replace
+from typing import TYPE_CHECKING, Protocol
+
+from ycsbpy.clock import SystemClock
+from ycsbpy.errors import ClusterError, DriverError, Interrupted
+from ycsbpy.jobs.existing_table import unread
+from ycsbpy.jobs.job_phases import _finish_files
+from ycsbpy.jobs.plans import phase_plans
+from ycsbpy.jobs.prepare_table import drop_data
+from ycsbpy.jobs.server_checks import check_server, connect
+from ycsbpy.runner.phase_runner import PhaseOrder
+from ycsbpy.runner.phases import try_clients
+
+if TYPE_CHECKING:
+    from contextlib import AsyncExitStack
+
+    from ycsbpy.jobs.database import Database
+    from ycsbpy.jobs.running_job import RunningJob
+    from ycsbpy.jobs.server_checks import Ready
+    from ycsbpy.measure.summary import Summary
+    from ycsbpy.report.document import Document
+    from ycsbpy.report.recording import Recording
+
+__all__ = ["StartedWorkers", "Workers", "connect_if_possible", "prepare_for_workers", "run_on_workers"]
+
+
+class Workers(Protocol):
+    """The workers that a job may use."""
+
+    @property
+    def are_remote(self) -> bool:
+        """Whether they are on other machines. Then perhaps only they reach the database."""
+
+    async def start(self, running: RunningJob, database: Database, stack: AsyncExitStack) -> StartedWorkers | None:
+        """Start workers until ``stack`` closes, and let them check the completed job. Return ``None`` if this process
+        is to do the job alone."""
+
+
+class StartedWorkers(Protocol):
+    async def run_phase(self, order: PhaseOrder) -> Summary:
+        """Their ``PhaseRunner``. Raises ``Interrupted`` if a stop has come before any phase."""
+
+    async def finish(self) -> Document:
+        """Wait for the end of their job, and return what they have found beside the phases."""
+
+
+async def connect_if_possible(running: RunningJob, database: Database, stack: AsyncExitStack) -> Ready | None:
+    """Like ``connect``, for the parent of remote workers. A run can do without the description of its table."""
+    job = running.job
+    if job.completion is None and not job.drops:
+        return None
+    try:
+        await stack.enter_async_context(database.found(running.say, may_start=False))
+        return await connect(running, database, stack)
+    except (ClusterError, DriverError) as error:
+        if job.command == "load" or job.completion is None:
+            raise
+        running.job = job.completed(unread(job.completion.config, error))
+        return None
+
+
+async def prepare_for_workers(running: RunningJob, database: Database, ready: Ready, stack: AsyncExitStack) -> None:
+    """Before a load, drop the table if the user asks for that: each worker would also drop what the others have
+    loaded. No worker can try whether the server accepts all clients."""
+    job = running.job
+    if job.drops and ready.table is not None:
+        await check_server(running, database, ready, stack)
+        await drop_data(job, ready.table, running.say)
+    elif job.command == "load" and ready.table is not None and database.capabilities.has_server:
+        await try_clients(phase_plans(job, load_first=False)[-1], job.workload, ready.driver, running.stop)
+
+
+async def run_on_workers(running: RunningJob, workers: StartedWorkers, files: Recording) -> None:
+    """Like ``run_phases``."""
+    job = replace(running.job, phase_runner=workers.run_phase)
+    plan = phase_plans(job, load_first=False)[-1]
+    sinks = job.journal.following(files.sinks, plan, replace(running.document(), driver={}), running.say)
+    with closing(SystemClock()) as clock, suppress(Interrupted):
+        order = PhaseOrder(plan, job.workload, None, clock, running.stop, running.observer, sinks)
+        running.phases.append(await job.measure(order))
+        running.ran = True
+    shards = await workers.finish()
+    running.cluster = {**shards.cluster, **running.cluster}
+    running.driver = dict(shards.driver)
+    running.warnings += shards.warnings
+    running.problems += shards.problems
+    running.events += shards.events
+    if running.ran:
+        await _finish_files(running, files, running.phases[-1])
