@@ -6,7 +6,7 @@ import inspect
 import math
 import re
 from collections.abc import Callable, Coroutine
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any, Literal, TypeVar, overload
 
 from ycsbpy.config.masking import remember
@@ -16,6 +16,7 @@ from ycsbpy.config.values import Kind, shown
 from ycsbpy.drivers.access import ISOLATION_LEVELS
 from ycsbpy.errors import UsageError
 from ycsbpy.ops import TOTAL
+from ycsbpy.scenario.expected import checked_names
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -45,6 +46,7 @@ class Step:
     arguments: tuple[inspect.Parameter, ...]
     transaction: Mode = False
     weight: float = 1
+    expected: frozenset[str] = frozenset()
 
 
 async def _write_nothing(_db: object, _draw: object) -> None:
@@ -91,6 +93,7 @@ class Scenario:
         self.checks: dict[str, Step] = {}
         self.schema_steps: dict[str, Step] = {}
         self.lookups: dict[str, Step] = {}
+        self._connect_steps: dict[str, Step] = {}
         self._transactions = transactions
 
     def __repr__(self) -> str:
@@ -115,7 +118,7 @@ class Scenario:
     @property
     def steps(self) -> list[Step]:
         """All functions that were declared."""
-        named = (self.schema_steps, self.lookups, self.operations, self.checks)
+        named = (self.schema_steps, self.lookups, self._connect_steps, self.operations, self.checks)
         return [*filter(None, [self.load_step]), *(step for steps in named for step in steps.values())]
 
     def parameter(
@@ -149,10 +152,17 @@ class Scenario:
     def operation(self, function: Decorated, /) -> Decorated: ...
     @overload
     def operation(
-        self, /, *, weight: float = 1, transaction: Mode = False, name: str = ""
+        self, /, *, weight: float = 1, transaction: Mode = False, name: str = "", expect: Sequence[str] = ()
     ) -> Callable[[Decorated], Decorated]: ...
     def operation(
-        self, function: Function | None = None, /, *, weight: float = 1, transaction: Mode = False, name: str = ""
+        self,
+        function: Function | None = None,
+        /,
+        *,
+        weight: float = 1,
+        transaction: Mode = False,
+        name: str = "",
+        expect: Sequence[str] = (),
     ) -> Callable[..., Any]:
         """Decorate ``async def NAME(db, draw)``. A run chooses its operations by their ``weight``, which
         ``-p weight.NAME=N`` changes.
@@ -160,11 +170,15 @@ class Scenario:
         With ``transaction``, the function is one transaction, and is called again with the same draws after a conflict.
         Write ``"optimistic"``, ``"pessimistic"``, or ``True`` to let ``tikv.pessimistic`` decide. With ``db.sql``,
         write an isolation level such as ``"serializable"``, or ``True`` for the server's default.
+
+        ``expect`` names refusals of the server that are no failures, such as ``"duplicate_key"``. They are counted. One
+        that the function does not catch ends the operation, and rolls its transaction back.
         """
 
         def add(function: Function) -> Function:
             step = _make_step(function, ("db", "draw"), name, transaction, weight)
             _check_name(step.name, "an operation")
+            step = replace(step, expected=checked_names(expect, step.name))
             if step.name.upper() == TOTAL:
                 raise UsageError(f"{step.name}: results use this name for all operations together; choose another")
             _add_step(self.operations, step)
@@ -205,6 +219,12 @@ class Scenario:
         if step.name in self.parameters or find_property(step.name.lower()) is not None:
             raise UsageError(f"{step.name} is a parameter or a property already; choose another name")
         _add_step(self.lookups, step)
+        return function
+
+    def on_connect(self, function: Decorated, /) -> Decorated:
+        """Decorate ``async def NAME(db)``, which sets up a session of an SQL server, as with ``SET``. It is called on
+        each connection of the clients of a load or a run, also on one that replaces a lost one."""
+        _add_step(self._connect_steps, _make_step(function, ("db",), "", transaction=False))
         return function
 
     @overload

@@ -31,6 +31,7 @@ _SHOWN_KEYS = 5
 _KEY_BYTES = 64
 _VALUE_BYTES = 20
 _TEXT_WIDTH = 66
+_EACH_CONNECTION = "each connection"
 
 
 def dry_run_lines(
@@ -45,21 +46,13 @@ def dry_run_lines(
     """The lines for ``load``, ``run`` or both. ``calls`` are the kinds of call that the database has. After the
     last line, raises ``RunError`` if an operation has failed."""
     weights = {name: config.number(f"weight.{name}") for name in scenario.operations}
-    data = "raw" if config.text("tikv.type") == "raw" else "transactional"
-    if scenario.tables:
-        yield f"tables   {printable(', '.join(scenario.tables), 400)}"
-    elif "sql" in calls and calls != ALL_CALLS:
-        yield f"table    {workload.table}, created by the first call on keys, if there is one"
-    elif "keys" in calls:
-        yield f"table    {workload.table}, {data} data"
-    for name, parameter in scenario.parameters.items():
-        yield f"-p       {name}={config.everything()[name]}  {parameter.meaning}".rstrip()
-    if scenario.checks:
-        yield f"checks   {', '.join(scenario.checks)}"
+    yield from _head_lines(scenario, config, workload, calls)
     rehearsal, shown = Rehearsal(scenario, config, workload.seed or 0, calls, check_command), []
     for step in scenario.schema_steps.values():
         created = rehearsal.perform(step, Phase.LOAD, [0])
         shown += [(one, "the schema") for one in created if "load" in commands or one.result.outcome]
+    for step in scenario._connect_steps.values() if "sql" in calls else ():  # noqa: SLF001  hidden from users
+        shown += [(one, _EACH_CONNECTION) for one in rehearsal.perform(step, Phase.LOAD, [0])]
     if scenario.load_step:
         numbers = records[: _MOST_LOADED_RECORDS if "run" in commands else _FIRST_OPERATIONS]
         loaded = rehearsal.perform(scenario.load_step, Phase.LOAD, numbers)
@@ -74,11 +67,31 @@ def dry_run_lines(
     yield from _example_lines(shown)
 
 
+def _head_lines(scenario: Scenario, config: Config, workload: Workload, calls: Collection[str]) -> Iterator[str]:
+    """What the scenario declares."""
+    data = "raw" if config.text("tikv.type") == "raw" else "transactional"
+    if scenario.tables:
+        yield f"tables   {printable(', '.join(scenario.tables), 400)}"
+    elif "sql" in calls and calls != ALL_CALLS:
+        yield f"table    {workload.table}, created by the first call on keys, if there is one"
+    elif "keys" in calls:
+        yield f"table    {workload.table}, {data} data"
+    for name, parameter in scenario.parameters.items():
+        yield f"-p       {name}={config.everything()[name]}  {parameter.meaning}".rstrip()
+    if scenario.checks:
+        yield f"checks   {', '.join(scenario.checks)}"
+    for name, step in scenario.operations.items():
+        if step.expected:
+            yield f"expects  {', '.join(sorted(step.expected))} in {name}"
+    if scenario._connect_steps and "sql" not in calls:  # noqa: SLF001  hidden from users
+        yield "unused   on_connect, because this database has no connections for SQL"
+
+
 def _example_lines(shown: list[tuple[Rehearsed, str]]) -> Iterator[str]:
     """The lines for operations, each with the part of the work that it stands for. After the last line, raises
     ``RunError`` if one has failed."""
     for operation, part in shown:
-        number_text = "" if part == "the schema" else f", number {operation.number}"
+        number_text = "" if part in ("the schema", _EACH_CONNECTION) else f", number {operation.number}"
         yield f"\n{operation.name} ({part}){number_text}"
         yield from _operation_lines(operation)
     yield ""

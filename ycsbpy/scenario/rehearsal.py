@@ -99,7 +99,7 @@ class Rehearsal:
 
     async def _perform(self, step: Step, phase: Phase, numbers: Iterable[int]) -> list[Rehearsed]:
         function = with_parameters(step, self._scenario, self._config)
-        if step in self._scenario.schema_steps.values():
+        if step in (*self._scenario.schema_steps.values(), *self._scenario._connect_steps.values()):  # noqa: SLF001
             function = partial(_without_draw, function)
         performer = Performer(step, function, self._table, self._seed, phase)
         has_lookups = any(argument.name in self._scenario.lookups for argument in step.arguments)
@@ -113,7 +113,8 @@ class Rehearsal:
             except TimeoutError:
                 result = Result(Outcome.FAILED, error="timeout", detail=f"{step.name} did not end within tikv.timeout")
             lacks_answers = has_lookups or any(call.name in _OWN_CALLS for call in self._calls)
-            needs_server = lacks_answers and bool(result.outcome) and result.error not in _WHATEVER_THE_ANSWER
+            has_ended_early = bool(result.outcome) or any(call.name == "rollback" for call in self._calls)
+            needs_server = lacks_answers and has_ended_early and result.error not in _WHATEVER_THE_ANSWER
             if needs_server:
                 result = Result(Outcome.OK)
             done.append(Rehearsed(step.name, number, self._calls.copy(), result, needs_server))

@@ -14,8 +14,9 @@ from ycsbpy.drivers.sessions import Sessions, StatementError
 from ycsbpy.errors import NotSupportedError, UsageError, did_you_mean
 from ycsbpy.ops import Outcome, Phase, Result
 from ycsbpy.scenario.awaits import CLIENT
-from ycsbpy.scenario.db import Db, MissingAwaitError, Table, database_failure, is_mistake
+from ycsbpy.scenario.db import Db, MissingAwaitError, Table, database_failure, ends_as_expected, is_mistake
 from ycsbpy.scenario.definition import RETRIES
+from ycsbpy.scenario.expected import NOTHING_TO_ROLL_BACK, ROLLBACK, Rollback
 from ycsbpy.scenario.repeating import RepeatingDb, RepeatingTable
 from ycsbpy.scenario.script import file_of, located, place_of
 from ycsbpy.scenario.unawaited import unawaited_line
@@ -84,6 +85,8 @@ class Performer(StepCall):
 
     def __init__(self, step: Step, function: Function, table: Table, seed: int, phase: Phase) -> None:
         self._step = step
+        if phase != Phase.LOAD:
+            table = replace(table, expected=step.expected | {ROLLBACK})
         self._is_transaction = bool(step.transaction) and not table.is_raw
         mode = table.mode(step.transaction) if self._is_transaction else None
         db_type = RepeatingDb if isinstance(table, RepeatingTable) else Db
@@ -93,6 +96,8 @@ class Performer(StepCall):
 
     def _result_of_error(self, db: Db, error: BaseException) -> Result:
         """The result of an operation whose function has raised an exception. ``StepCall`` calls this."""
+        if ends_as_expected(db, error):
+            return _DONE
         of_transaction = error if self._is_transaction and isinstance(error, AccessError) else None
         failure = database_failure(db, of_transaction)
         if failure is None:
@@ -113,6 +118,8 @@ def exception_text(step: Step, error: BaseException) -> str:
             line = unawaited_line(step.function) or line
         place = _line_text(*line) if line else place_of(step.function)
         return f"{place}: in {step.name}, {error}"
+    if isinstance(error, Rollback):
+        return located(error, file_of(step.function), NOTHING_TO_ROLL_BACK)
     if isinstance(error, StatementError) and error.line is not None:
         return f"{_line_text(*error.line)}: {error.result.detail}"
     if isinstance(error, AccessError):

@@ -1,14 +1,15 @@
-"""Calls the functions of a scenario that run outside of a phase: its schema, what it reads before a run, its checks."""
+"""Calls the functions of a scenario that run outside of a phase: its schema, what it does before a run or
+on a new connection, and its checks."""
 
 from __future__ import annotations
 
 from contextlib import contextmanager
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.errors import ClusterError, RunError, UsageError
 from ycsbpy.scenario.awaits import noticing_awaits
-from ycsbpy.scenario.db import Db, check_calls, database_failure, is_mistake
+from ycsbpy.scenario.db import Db, Table, check_calls, database_failure, is_mistake
 from ycsbpy.scenario.steps import exception_text, table_of, with_parameters
 
 if TYPE_CHECKING:
@@ -16,9 +17,10 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import DriverBase
+    from ycsbpy.drivers.sessions import Session
     from ycsbpy.scenario.definition import Function, Scenario, Step
 
-__all__ = ["call_once", "call_with", "unmeasured_db"]
+__all__ = ["call_once", "call_with", "connect_clients", "unmeasured_db"]
 
 
 @contextmanager
@@ -52,12 +54,46 @@ async def call_once(step: Step, scenario: Scenario, config: Config, driver: Driv
     """Return the result of a step that takes no ``draw``. Raises ``ClusterError`` if the database fails, and
     ``RunError`` for a mistake of the scenario."""
     with unmeasured_db(scenario, config, driver, only_reads=only_reads) as db:
-        try:
-            return await call_with(db, with_parameters(step, scenario, config))
-        except (Exception, SystemExit) as error:
-            if (failure := database_failure(db)) and not is_mistake(db):
-                raise ClusterError(f"{step.name} has failed: {failure.detail or failure.error}") from error
-            raise RunError(f"{step.name} has failed: {exception_text(step, error)}") from error
+        return await _call_step(db, step, scenario, config)
+
+
+async def _call_step(db: Db, step: Step, scenario: Scenario, config: Config) -> Any:
+    try:
+        return await call_with(db, with_parameters(step, scenario, config))
+    except (Exception, SystemExit) as error:
+        if (failure := database_failure(db)) and not is_mistake(db):
+            raise ClusterError(f"{step.name} has failed: {failure.detail or failure.error}") from error
+        raise RunError(f"{step.name} has failed: {exception_text(step, error)}") from error
+
+
+async def connect_clients(scenario: Scenario, config: Config, table: Table, clients: int) -> None:
+    """Make the connections of a phase on a database with sessions, and call ``on_connect`` on each. Raises
+    ``ClusterError``, and ``RunError`` for a mistake of the scenario."""
+    steps = tuple(scenario._connect_steps.values())  # noqa: SLF001  hidden from users
+    table.access.set_up_with(_OnConnect(steps, scenario, config, table) if steps else None)
+    try:
+        await table.access.connect(clients)
+    except ClusterError as error:
+        cause = error.__cause__
+        while isinstance(cause, ClusterError):
+            cause = cause.__cause__
+        if isinstance(cause, RunError):
+            raise cause from None
+        raise
+
+
+@dataclass(frozen=True, slots=True)
+class _OnConnect:
+    """Calls the functions of ``on_connect``. It is equal in all phases of a job, so these keep their connections."""
+
+    steps: tuple[Step, ...]
+    scenario: Scenario
+    config: Config
+    table: Table = field(compare=False)
+
+    async def __call__(self, session: Session) -> None:
+        for step in self.steps:
+            await _call_step(Db(self.table, session), step, self.scenario, self.config)
 
 
 @dataclass

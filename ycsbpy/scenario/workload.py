@@ -19,7 +19,7 @@ from ycsbpy.scenario.dry_run import dry_run_lines
 from ycsbpy.scenario.rehearsal import ALL_CALLS, Rehearsal
 from ycsbpy.scenario.repeating import REPEATS, RepeatingTable
 from ycsbpy.scenario.steps import Performer, table_of, with_parameters
-from ycsbpy.scenario.unmeasured import call_once
+from ycsbpy.scenario.unmeasured import call_once, connect_clients
 from ycsbpy.workload.base import Workload
 
 if TYPE_CHECKING:
@@ -110,7 +110,7 @@ class ScenarioWorkload(StepSource, Workload):
             self._can_repeat = await own_tables(driver).repeatable_calls() if own_tables else lambda _: False
         table = table_of(self.scenario, self.config, driver)
         if table.has_sessions:
-            await table.access.connect(clients)
+            await connect_clients(self.scenario, self.config, table, clients)
         return table.has_sessions
 
     def _ycsbpy_check_driver(self, driver: DriverBase) -> None:
@@ -124,7 +124,7 @@ class ScenarioWorkload(StepSource, Workload):
         if self.scenario.tables and capabilities_of(driver).own_tables is None and driver.keeps_data:
             database = "TiKV" if driver.needs_tikv else driver.name
             raise NotSupportedError(f"{database} has only calls on keys, and this scenario has tables of its own")
-        for step in self._steps:
+        for step in (*self._steps, *self.scenario._connect_steps.values()):  # noqa: SLF001  hidden from users
             with_parameters(step, self.scenario, self.config)
 
     def check_load_calls(self) -> None:
