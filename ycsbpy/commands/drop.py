@@ -8,7 +8,7 @@ from ycsbpy.errors import NotSupportedError
 from ycsbpy.jobs.database import Database, database_of
 from ycsbpy.jobs.event_loop import run_blocking
 from ycsbpy.tables.deletion import Deletion, Dropped
-from ycsbpy.tables.table import Table
+from ycsbpy.tables.scenario_life import open_table
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -53,7 +53,7 @@ async def _check(database: Database, say: Say) -> None:
 
 async def _drop(database: Database, say: Say, *, all_keys: bool) -> Dropped:
     async with database.ready_to_drop(say) as (driver, config):
-        if (table := Table.of(driver, config)) is None:
+        if (table := open_table(driver, config)) is None:
             raise _no_tables(database)
         await table.refresh()
         return await Deletion(table, config, say, all_keys=all_keys).perform()

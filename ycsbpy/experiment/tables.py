@@ -18,9 +18,8 @@ from ycsbpy.jobs.existing_table import ask, is_empty, stored_description
 from ycsbpy.jobs.job import Job
 from ycsbpy.ops import Phase
 from ycsbpy.report.sweep_state import OwnTable
-from ycsbpy.scenario.config import ScenarioConfig
 from ycsbpy.tables.description import Description, is_explicit
-from ycsbpy.tables.scenario_tables import ScenarioTables
+from ycsbpy.tables.scenario_life import life_of
 from ycsbpy.workload.core import CoreWorkload
 from ycsbpy.workload.given_table import with_default_table
 from ycsbpy.workload.registry import make_workload
@@ -33,7 +32,6 @@ if TYPE_CHECKING:
     from ycsbpy.experiment.plan import Case, Plan
     from ycsbpy.jobs.job import Say
     from ycsbpy.report.document import Document
-    from ycsbpy.tables.table import Table
 
 __all__ = ["Tables"]
 
@@ -202,16 +200,12 @@ class Tables:
 
 def _own_tables(config: Config) -> set[str]:
     """The tables that the statements of a scenario name, whatever ``table`` is."""
-    return set(config.scenario.tables) if isinstance(config, ScenarioConfig) else set()
+    return set(life_of(config).tables)
 
 
 def _check_names_are_free(database: str, config: Config) -> None:
     """Raise ``UsageError`` if the tables of a scenario exist, since the sweep cannot give its own ones other names."""
-
-    async def name_existing(_: object, table: Table) -> str:
-        return await table.catalog.existing_text(table.name) if isinstance(table.catalog, ScenarioTables) else ""
-
-    if existing := ask(database, config, None, name_existing, ""):
+    if existing := ask(database, config, None, lambda _, table: life_of(config).loaded_tables_text(table), ""):
         raise UsageError(
             f"the sweep has to load data of its own, and does not replace {existing} of your load; run ycsbpy drop "
             "with this scenario first, or use another database"

@@ -12,7 +12,7 @@ from ycsbpy.jobs.connection import connected
 from ycsbpy.jobs.event_loop import run_blocking
 from ycsbpy.tables.as_loaded import as_loaded
 from ycsbpy.tables.extent import Undeleted, undeleted_records
-from ycsbpy.tables.table import Table
+from ycsbpy.tables.scenario_life import open_table
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
@@ -21,6 +21,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver
     from ycsbpy.jobs.job import Say
     from ycsbpy.tables.description import Description
+    from ycsbpy.tables.table import Table
 
 __all__ = ["ask", "described", "is_described", "is_empty", "stored_description", "undeleted", "unread"]
 
@@ -100,7 +101,7 @@ def ask(
                 opened = await stack.enter_async_context(connection)
             except NoClusterError:
                 return otherwise
-            if (table := Table.of(opened, config)) is None:
+            if (table := open_table(opened, config)) is None:
                 return otherwise
             await table.refresh()
             return await question(opened, table)

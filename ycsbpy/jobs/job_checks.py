@@ -12,12 +12,11 @@ from ycsbpy.history.recorder import check_recordable
 from ycsbpy.jobs.database import database_of
 from ycsbpy.jobs.memory_check import check_memory
 from ycsbpy.jobs.plans import phase_plans
-from ycsbpy.jobs.scenario_settings import scenario_warnings
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.runner.batches import check_batches
 from ycsbpy.runner.native_choice import check_python_allowed, not_native, operations_of
-from ycsbpy.scenario.workload import ScenarioWorkload
 from ycsbpy.tables.load_progress import RESUME
+from ycsbpy.tables.scenario_life import life_of
 from ycsbpy.workload.namesakes import settings_of
 
 if TYPE_CHECKING:
@@ -55,9 +54,8 @@ def check_job(
         check_driver(job, driver, replace(intent_of(job, warn, is_new=is_new), is_dry_run=is_dry_run))
     database.check_job(job, warn)
     _check_dropdata(job, warn)
-    if isinstance(job.workload, ScenarioWorkload):
-        for warning in scenario_warnings(job.workload.scenario, job.config, job.database, capabilities):
-            warn(warning)
+    for warning in life_of(job.workload).warnings(job.database, capabilities):
+        warn(warning)
     if capabilities.has_server and not capabilities.needs_tikv and job.config.rank("tikv.pd") >= Rank.OPTION:
         place = database.address() or "server that its own properties name"
         warn(f"--pd: has no effect: it is the address of TiKV, and {job.database} uses the {place}")
@@ -69,13 +67,7 @@ def check_driver(job: Job, driver: DriverBase, intent: Intent) -> None:
     capabilities, workload = capabilities_of(driver), job.workload
     _check_limits(job, capabilities.data_limits)
     workload._ycsbpy_check_driver(driver)  # noqa: SLF001  ours
-    if (
-        (intent.loads or "keys" not in capabilities.scenario_calls)
-        and isinstance(workload, ScenarioWorkload)
-        and not capabilities.needs_tikv
-        and capabilities.keeps_data
-    ):
-        workload.check_load_calls()
+    life_of(workload).check_calls(capabilities, intent)
     if job.outputs.history:
         check_recordable(driver)
     plan = phase_plans(job, load_first=False)[-1]
@@ -94,8 +86,7 @@ def intent_of(job: Job, warn: Say, *, is_new: bool) -> Intent:
     if loads:
         operations |= operations_of(job.workload, Phase.LOAD)
     settings = settings_of(job.workload)
-    scenario = job.workload.scenario if isinstance(job.workload, ScenarioWorkload) else None
-    return Intent(
+    intent = Intent(
         command=job.command,
         config=job.config,
         table=job.workload.table,
@@ -106,13 +97,11 @@ def intent_of(job: Job, warn: Say, *, is_new: bool) -> Intent:
         largest_record=settings.largest_record if settings else 0,
         warn=warn,
         longest_key=_longest_key(settings) if settings else 0,
-        is_scenario=scenario is not None,
-        own_tables=scenario.tables if scenario else (),
-        transactions=[step.transaction for step in scenario.steps if step.transaction] if scenario else (),
         resumes=job.config.origin("insertstart") == RESUME,
         verifies=job.existing_data,
         database=job.database,
     )
+    return life_of(job.workload).complete_intent(intent)
 
 
 def _check_dropdata(job: Job, warn: Say) -> None:

@@ -5,15 +5,14 @@ from __future__ import annotations
 from contextlib import AsyncExitStack, asynccontextmanager
 from typing import TYPE_CHECKING
 
-from ycsbpy.jobs.scenario_schema import create_schema, restore_note
 from ycsbpy.jobs.server_checks import user_of
-from ycsbpy.scenario.workload import ScenarioWorkload
 from ycsbpy.tables.analysis import analyze
 from ycsbpy.tables.deleted_records import noting_deletes
 from ycsbpy.tables.deletion import Deletion
 from ycsbpy.tables.inserted_records import noting_inserts
 from ycsbpy.tables.load_check import LoadCheck
 from ycsbpy.tables.losses import loss_after
+from ycsbpy.tables.scenario_life import life_of
 from ycsbpy.tables.table import Table
 from ycsbpy.tables.users import Presence, using
 
@@ -41,24 +40,24 @@ async def prepared_table(running: RunningJob, database: Database, ready: Ready) 
 
 async def _prepare(running: RunningJob, database: Database, ready: Ready, stack: AsyncExitStack) -> Presence | None:
     job, driver, table, presence = running.job, ready.driver, ready.table, None
+    life = life_of(job.workload)
     if table is not None and job.drops:
         await drop_data(job, table, running.say)
     if table is not None and job.writes:
-        stack.push_async_callback(restore_note, table)
+        stack.push_async_callback(life.end_writes, table)
         presence = await stack.enter_async_context(using(table, user_of(job), running.report, running.stop))
-        if not isinstance(ready.workload, ScenarioWorkload) or database.capabilities.needs_tikv:
-            await table.catalog.create(table.name)
+        await life.create_table(table)
         await stack.enter_async_context(noting_deletes(job, driver, table, ready.workload))
         await stack.enter_async_context(noting_inserts(job, driver, table, ready.workload))
     await database.prepare(running, driver)
     if job.command == "load" or ready.is_new:
-        await create_schema(job, driver, table, running.say)
+        await life.begin_load(job, driver, table, running.say)
     return presence
 
 
 async def drop_data(job: Job, table: Table, say: Say) -> None:
     """Do what ``dropdata=true`` asks for."""
-    noted = Table(table.catalog, table.name)  # also with --ignore-manifest, its description must not stay
+    noted = Table(table.driver, table.catalog, table.name)  # also with --ignore-manifest, its notes must not stay
     noted.silent = table.silent
     await noted.refresh()
     for line in f"dropdata: {await Deletion(noted, job.config, say).perform()}".splitlines():

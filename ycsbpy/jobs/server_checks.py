@@ -16,7 +16,6 @@ from ycsbpy.jobs.conclusion import check_files
 from ycsbpy.jobs.job_checks import check_driver, intent_of
 from ycsbpy.jobs.opening import finish_cancelling, opened
 from ycsbpy.jobs.plans import phase_plans
-from ycsbpy.jobs.scenario_schema import check_tables
 from ycsbpy.ops import Phase
 from ycsbpy.runner.calls import own_calls_of
 from ycsbpy.runner.phases import try_clients
@@ -26,7 +25,7 @@ from ycsbpy.tables.extent import on_remaining
 from ycsbpy.tables.insert_position import first_free
 from ycsbpy.tables.load_parts import Part
 from ycsbpy.tables.loaded_records import check_records
-from ycsbpy.tables.table import Table
+from ycsbpy.tables.scenario_life import life_of, open_table
 from ycsbpy.tables.users import User, check_not_dropped, check_not_used
 from ycsbpy.workload.core import CoreWorkload, on_records, records_of
 from ycsbpy.workload.given_table import keep_given_table
@@ -38,6 +37,7 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.database import Database
     from ycsbpy.jobs.job import Job, Say
     from ycsbpy.jobs.running_job import RunningJob
+    from ycsbpy.tables.table import Table
     from ycsbpy.workload.base import Workload
 
 __all__ = ["Ready", "check_server", "connect", "found", "user_of"]
@@ -111,7 +111,7 @@ async def _open(running: RunningJob, database: Database, stack: AsyncExitStack) 
 async def _with_table(job: Job, database: Database) -> Ready:
     driver = database.driver()
     is_new = database.given is None and (database.is_fresh or not driver.keeps_data)
-    table = None if is_new else Table.of(driver, job.config, job.workload.table)
+    table = None if is_new else open_table(driver, job.config, job.workload.table)
     if table is not None:
         await _read_notes(table, is_needed=job.command == "load" or job.completion is not None)
     return Ready(driver, table, job.workload, is_new)
@@ -126,7 +126,8 @@ async def check_server(running: RunningJob, database: Database, ready: Ready, st
     await stack.enter_async_context(database.guarded(running, driver, intent))
     if database.capabilities.check_server is not None:
         await database.capabilities.check_server(driver, intent)
-    await check_tables(job, table)
+    if table is not None and job.command == "load":
+        await life_of(job.workload).check_load(job, table)
     workload = job.workload
     if job.command == "run" and not ready.is_new:
         workload = await _on_existing_records(running, driver, table)

@@ -17,8 +17,7 @@ from ycsbpy.errors import ClusterError, UsageError, YcsbpyError
 from ycsbpy.formats import Format
 from ycsbpy.tables.description import CREATED, DROPPING, Description
 from ycsbpy.tables.own_records import OwnRecords
-from ycsbpy.tables.scenario_keys import key_pattern
-from ycsbpy.tables.scenario_tables import ScenarioTables
+from ycsbpy.tables.scenario_life import life_of
 from ycsbpy.tables.users import Presence, User, using
 from ycsbpy.wording import counted
 
@@ -85,13 +84,14 @@ class Deletion:
     """Tells the keys of a table from others with its prefix, and counts both. The table's notes must have been read."""
 
     def __init__(self, table: Table, config: Config, say: Callable[[str], None], *, all_keys: bool = False) -> None:
+        self._life = life_of(config)
         keyprefix, stored = config.text("keyprefix"), table.description
         inner = keyprefix[: keyprefix.rfind(":") + 1]  # table=a with keyprefix=b:user names the table a:b
         if stored is not None and not stored.properties["keyprefix"].startswith(inner):
             table.keeps_notes, table.notes, stored = False, {}, None  # they are about the table a
         self.all_keys = all_keys
         self.start = _bytes(inner)
-        has_own_tables = isinstance(table.catalog, ScenarioTables)
+        has_own_tables = self._life.drops_by_note(table)
         if CREATED in table.notes and not has_own_tables:
             raise UsageError(f"{table} stands for the tables of a scenario; name the scenario with -P to drop them")
         name = f"{table.name}:{inner}"[:-1]
@@ -100,8 +100,7 @@ class Deletion:
         self._records = OwnRecords(named, stored)
         self._checked_records = 0
         self._has_rows = not (stored or named).is_scenario
-        self._config = config
-        self._pattern = None if all_keys or has_own_tables else key_pattern(config, of_load=True)
+        self._pattern = None if all_keys or has_own_tables else self._life.key_pattern(of_load=True)
         self._knows_operations = False
         self._takes_any = False
         # Without a pattern, a scenario's keys are known only if its load found the table empty.
@@ -143,7 +142,7 @@ class Deletion:
 
     async def _delete_without_note(self) -> None:
         try:
-            self.result.remarks = await self._table.catalog.drop(self._table.name, self)
+            self.result.remarks = await self._life.drop(self._table, self)
         except ClusterError as error:
             self._is_untouched = await self._has_deleted_nothing(error)
             raise
@@ -155,7 +154,7 @@ class Deletion:
         await table.write(DROPPING, json.dumps(FORMAT.marker))
         self._is_untouched = False
         try:
-            self.result.remarks = await table.catalog.drop(table.name, self)
+            self.result.remarks = await self._life.drop(table, self)
         except BaseException as error:
             if not was_interrupted and not table.is_lost and await self._has_deleted_nothing(error):
                 self._is_untouched = True
@@ -248,7 +247,7 @@ class Deletion:
     async def _learn_operations(self) -> None:
         """Learn which keys a scenario's operations write. The operations may do more than call the database, so they
         are rehearsed only when an unknown key is met."""
-        self._pattern = await asyncio.to_thread(key_pattern, self._config)
+        self._pattern = await asyncio.to_thread(self._life.key_pattern, of_load=False)
         self._takes_any = self._may_take_any and self._pattern is None
         self._knows_operations = True
 

@@ -16,14 +16,14 @@ from ycsbpy.tables.deleted_records import deletes
 from ycsbpy.tables.insert_position import SAMPLE, exist, missing_share
 from ycsbpy.tables.load_parts import Part, first_missing
 from ycsbpy.tables.load_progress import stored_parts, stored_suspects
-from ycsbpy.tables.scenario_tables import ScenarioTables
-from ycsbpy.tables.table import Table
+from ycsbpy.tables.scenario_life import life_of, open_table
 from ycsbpy.tables.users import check_not_dropped
 from ycsbpy.workload.registry import make_workload
 
 if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import Driver, SyncDriver
+    from ycsbpy.tables.table import Table
     from ycsbpy.tables.work import Report, Work
 
 __all__ = ["check_finished", "check_records", "may_miss"]
@@ -105,7 +105,7 @@ async def _check_holes(job: Work, report: Report, driver: Driver | SyncDriver, t
 async def check_finished(driver: Driver | SyncDriver, config: Config) -> None:
     """Raise ``DataIntegrityError`` if the stored progress says that the table's load is unfinished, and the errors of
     ``check_not_dropped``."""
-    if (table := Table.of(driver, config)) is None:
+    if (table := open_table(driver, config)) is None:
         return
     await table.refresh()
     await check_not_dropped(table)
@@ -125,11 +125,7 @@ def _unfinished_load_text(table: str, rest: range) -> str:
 async def _check_never_loaded(job: Work, report: Report, table: Table) -> None:
     """Object to a table of which no load is known. The run would take each absent key for an answer, and look fast."""
     is_empty = await table.is_empty()
-    text = f"{table} {'is empty' if is_empty else 'has keys, but no load is known'}"
-    if isinstance(table.catalog, ScenarioTables) and not is_empty:
-        text = "no load of this scenario is known"
-    elif isinstance(table.catalog, ScenarioTables) and table.catalog.names:
-        text = "this scenario's tables are empty or missing"
+    text = life_of(job.workload).not_loaded_text(table, is_empty=is_empty)
     _report_or_raise(
         job, report, Problem("Not loaded", f"{text}; load it first, or write --ignore-manifest"), is_fatal=is_empty
     )

@@ -10,14 +10,13 @@ from collections import defaultdict
 from typing import TYPE_CHECKING
 
 from ycsbpy.ops import Phase
-from ycsbpy.scenario.config import ScenarioConfig
 from ycsbpy.scenario.rehearsal import Rehearsal
 from ycsbpy.scenario.script import Script
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection
 
-    from ycsbpy.config import Config
+    from ycsbpy.scenario.config import ScenarioConfig
 
 __all__ = ["key_pattern"]
 
@@ -29,11 +28,9 @@ _WORD_AND_END = re.compile(rb"[A-Za-z_.-]{2,}[/:]")
 _TAGS = re.compile(rb"[ -/:-~]+")  # printable, but no digits
 
 
-def key_pattern(config: Config, *, of_load: bool = False) -> Callable[[bytes], bool] | None:
-    """Return a test whether the scenario of a configuration writes keys like the given one. It is ``None`` without a
-    scenario, and if its keys begin with anything, as random tokens do. ``of_load`` leaves out its operations."""
-    if not isinstance(config, ScenarioConfig):
-        return None
+def key_pattern(config: ScenarioConfig, *, of_load: bool = False) -> Callable[[bytes], bool] | None:
+    """Return a test whether the scenario of a configuration writes keys like the given one. It is ``None`` if its keys
+    begin with anything, as random tokens do. ``of_load`` leaves out its operations."""
     kinds = defaultdict(list)
     for key in _examples(config, of_load=of_load):
         kinds[_kind(key)].append(key)

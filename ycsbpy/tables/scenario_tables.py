@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import json
-from contextlib import suppress
+from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
@@ -19,11 +19,10 @@ from ycsbpy.formats import Format
 from ycsbpy.tables.description import CREATED, DESCRIPTION, Description
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
+    from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping, Sequence
 
     from ycsbpy.drivers.catalog import Selection
     from ycsbpy.drivers.own_tables import OwnTables
-    from ycsbpy.scenario.definition import Scenario
 
 __all__ = ["ScenarioKeys", "ScenarioTables"]
 
@@ -58,17 +57,20 @@ class ScenarioTables(Catalog):
 
     _ycsbpy_drops_whole = True
 
-    def __init__(self, catalog: Catalog, own: OwnTables, scenario: Scenario, *, keeps_notes: bool) -> None:
+    def __init__(self, catalog: Catalog, own: OwnTables, names: Sequence[str], *, keeps_notes: bool) -> None:
         self._catalog = catalog
         self.own = own
-        self.has_blocks = scenario.loads_in_blocks
-        self.names = scenario.tables
+        self.names = names
         self._keeps_notes = keeps_notes
+        self._last_note = ""
+        """The note of the created tables, as this command has last read or written it."""
         self._kept: dict[str, str] = {}
         """After a drop: the tables that the load has created, and that the scenario does not name any more."""
 
     async def notes(self, table: str) -> dict[str, str]:
-        return await self._catalog.notes(table)
+        notes = await self._catalog.notes(table)
+        self._last_note = notes.get(CREATED, self._last_note)
+        return notes
 
     async def write_note(self, table: str, name: str, text: str) -> None:
         await self._catalog.write_note(table, name, text)
@@ -159,12 +161,12 @@ class ScenarioTables(Catalog):
             await asyncio.sleep(_PAUSE_S)
         raise ClusterError(f"no part of the load has created its tables within {_WAIT_S:.0f} s; start the first one")
 
-    async def restore_note(self, table: str, note: str) -> None:
-        """Store the ``note`` of the created tables again if the database has lost it, as Redis does in a restart. What
+    async def restore_note(self, table: str) -> None:
+        """Store the note of the created tables again if the database has lost it, as Redis does in a restart. What
         a command has written since then can be dropped, and the next load replaces it."""
-        if CREATED in await self.notes(table):
+        if not self._last_note or CREATED in await self.notes(table):
             return
-        state = await self._state_by(note, table)
+        state = await self._state_by(self._last_note, table)
         if state.ours:
             await self._write_created_note(table, state.created, is_ready=False)
 
@@ -174,6 +176,28 @@ class ScenarioTables(Catalog):
         await self.check_load(table, is_first=True, is_new_load=False)
         state = await self._read_state(table)
         return self._names_text(state.ours) if state.ours else ""
+
+    @asynccontextmanager
+    async def altering(self, table: str) -> AsyncIterator[None]:
+        """Keep the tables ours while the scenario's own code rebuilds them in the block, or creates them anew."""
+        before = await self._read_state(table)
+        try:
+            yield
+        except BaseException:
+            with suppress(ClusterError):
+                await asyncio.shield(self._claim_again(table, before))
+            raise
+        await asyncio.shield(self._claim_again(table, before))
+
+    async def _claim_again(self, table: str, before: _State) -> None:
+        present = await self._identities(name for name in before.created if name not in before.foreign)
+        same = await self._proven(before.created, present)
+        for name in present:
+            if name in self.names and name not in same:
+                present[name] = await self.own.claim(name) or ""
+        created = {**before.created, **{name: present[name] for name in present if name in self.names}}
+        if created != before.created:
+            await self._write_created_note(table, created, is_ready=before.is_ready)
 
     def _expected_tables(self, state: _State) -> list[str]:
         """The tables that must exist after the schema. A prefix of keys has no identity, and exists only with keys."""
@@ -194,7 +218,8 @@ class ScenarioTables(Catalog):
     ) -> None:
         if self._keeps_notes and self.names:
             note = {**FORMAT.marker, "tables": created, "ready": is_ready, "unfinished": is_unfinished}
-            await self.write_note(table, CREATED, json.dumps(note))
+            self._last_note = json.dumps(note)
+            await self.write_note(table, CREATED, self._last_note)
 
     async def _read_state(self, table: str) -> _State:
         notes = await self.notes(table)

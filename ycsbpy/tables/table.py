@@ -7,18 +7,14 @@ import json
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.config.settings import is_cache
 from ycsbpy.config.values import printable
-from ycsbpy.drivers.capabilities import capabilities_of, catalog_of
 from ycsbpy.drivers.own_reads import reading_the_leader
 from ycsbpy.errors import ClusterError
-from ycsbpy.scenario.config import ScenarioConfig
-from ycsbpy.tables.description import DELETES, DESCRIPTION, DROPPING, Description
-from ycsbpy.tables.load_parts import Part
-from ycsbpy.tables.scenario_tables import ScenarioKeys, ScenarioTables
+from ycsbpy.tables.description import DESCRIPTION, Description
 
 if TYPE_CHECKING:
-    from ycsbpy.config import Config
+    from collections.abc import Awaitable, Callable
+
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.drivers.catalog import Catalog
     from ycsbpy.drivers.own_tables import LoadLog
@@ -34,7 +30,10 @@ class Table:
     """Reads and writes the notes about one table. ``notes`` are those of the last ``refresh``. With
     ``--ignore-manifest`` none is read or written."""
 
-    def __init__(self, catalog: Catalog, name: str, *, keeps_notes: bool = True, is_cached: bool = False) -> None:
+    def __init__(
+        self, driver: DriverBase, catalog: Catalog, name: str, *, keeps_notes: bool = True, is_cached: bool = False
+    ) -> None:
+        self.driver = driver
         self.catalog = catalog
         self.name = name
         self.keeps_notes = keeps_notes
@@ -49,26 +48,12 @@ class Table:
         """The notes of commands that seem to have been killed. One that changes shows that its command is alive."""
         self.is_lost = False
         """Whether the table was dropped or replaced while this command used it. No further note is written then."""
+        self.read_log: Callable[[str], Awaitable[LoadLog | None]] | None = None
+        """Set if the table is loaded in blocks."""
         self.was_empty = False
         """Whether the table is known to have had nobody else's data before a scenario's schema was called."""
         self.load: Disturbances | None = None
         """Set while this command loads records that it can look up. It then goes on if the database loses data."""
-
-    @classmethod
-    def of(cls, driver: DriverBase, config: Config, name: str = "") -> Table | None:
-        """The table of a configuration, or the one with this name; ``None`` if the driver has no catalog."""
-        catalog = catalog_of(driver, config, lambda: _known_names(config))
-        if catalog is None:
-            return None
-        keeps_notes = not config.boolean("ignoremanifest")
-        capabilities = capabilities_of(driver)
-        if isinstance(config, ScenarioConfig) and capabilities.own_tables is not None:
-            scenario = config.scenario
-            if scenario.load_step is None and not scenario.schema_steps:
-                keeps_notes = False  # its database is an application's
-            kind = ScenarioKeys if "keys" in capabilities.scenario_calls and not scenario.tables else ScenarioTables
-            catalog = kind(catalog, capabilities.own_tables(driver), scenario, keeps_notes=keeps_notes)
-        return cls(catalog, name or config.text("table"), keeps_notes=keeps_notes, is_cached=is_cache(config))
 
     def __str__(self) -> str:
         return f"the table {printable(self.name)}"
@@ -128,9 +113,7 @@ class Table:
 
     async def load_log(self) -> LoadLog | None:
         """Which records of a scenario's tables are committed, if the database knows. Raises ``ClusterError``."""
-        if isinstance(self.catalog, ScenarioTables) and self.catalog.has_blocks and self.keeps_notes:
-            return await self.catalog.own.load_log(self.name)
-        return None
+        return await self.read_log(self.name) if self.read_log is not None and self.keeps_notes else None
 
     async def is_empty(self) -> bool:
         """Whether the table has no records. Raises ``ClusterError`` if it cannot be read."""
@@ -139,11 +122,3 @@ class Table:
                 return await self.catalog.is_empty(self.name)
         except ClusterError as error:
             raise ClusterError(f"{self} cannot be read: {error}") from None
-
-
-def _known_names(config: Config) -> list[str]:
-    """The notes that can be found without a list of their names."""
-    names = [DROPPING, DELETES]
-    if config.integer("recordcount"):
-        names.append(Part.of(config).name(config))
-    return names

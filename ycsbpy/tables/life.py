@@ -1,0 +1,107 @@
+"""The life of a workload's data, as jobs see it: plan, prepare, load, resume, check and drop.
+
+``Life`` is that of numbered records in one table, as the core workload and ``Workload`` classes have them. A scenario
+replaces some of its steps (``scenario_life``). Only ``life_of`` asks which kind a workload is.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ycsbpy.config.settings import is_cache
+from ycsbpy.drivers.capabilities import catalog_of
+from ycsbpy.tables.description import DELETES, DROPPING
+from ycsbpy.tables.load_parts import Part
+from ycsbpy.tables.table import Table
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable, Sequence
+
+    from ycsbpy.config import Config
+    from ycsbpy.drivers.base import DriverBase
+    from ycsbpy.drivers.capabilities import Capabilities, Intent
+    from ycsbpy.drivers.catalog import Selection
+    from ycsbpy.tables.work import Work
+
+__all__ = ["Life"]
+
+
+class Life:
+    """The steps that differ between kinds of workload. A ``table`` is ``None`` if it does not outlive the job."""
+
+    tables: Sequence[str] = ()
+    """The tables that the workload names itself, whatever the property ``table`` is."""
+
+    # -- plan
+
+    def complete_intent(self, intent: Intent) -> Intent:
+        """Add what only this kind of workload tells the checks of a database."""
+        return intent
+
+    def check_calls(self, capabilities: Capabilities, intent: Intent) -> None:
+        """Raise ``NotSupportedError`` if a load would make a call that the database lacks."""
+
+    def warnings(self, database: str, capabilities: Capabilities) -> Iterable[str]:
+        """Where the workload's settings mean something else on this database."""
+        return ()
+
+    def unused_defaults(self, capabilities: Capabilities) -> Iterable[str]:
+        """The properties that the workload sets only for another database. Results leave them out."""
+        return ()
+
+    # -- prepare
+
+    def open_table(self, driver: DriverBase, config: Config, name: str = "") -> Table | None:
+        """The table of a configuration, or the one with this name; ``None`` if the driver has no catalog."""
+        if (catalog := catalog_of(driver, config, lambda: _known_notes(config))) is None:
+            return None
+        keeps_notes = not config.boolean("ignoremanifest")
+        name = name or config.text("table")
+        return Table(driver, catalog, name, keeps_notes=keeps_notes, is_cached=is_cache(config))
+
+    async def check_load(self, job: Work, table: Table) -> None:
+        """Raise ``UsageError`` if a load must not write to the data that are there."""
+
+    async def create_table(self, table: Table) -> None:
+        """Create the table unless it exists, before a job writes to it."""
+        await table.catalog.create(table.name)
+
+    # -- load and resume
+
+    async def begin_load(self, job: Work, driver: DriverBase, table: Table | None, say: Callable[[str], None]) -> None:
+        """Create what a load needs beside the table."""
+
+    async def end_writes(self, table: Table) -> None:
+        """Leave the data so that they can be dropped, however the job has ended."""
+
+    # -- check
+
+    def not_loaded_text(self, table: Table, *, is_empty: bool) -> str:
+        """Describe a table of which no load is known."""
+        return f"{table} {'is empty' if is_empty else 'has keys, but no load is known'}"
+
+    async def loaded_tables_text(self, table: Table) -> str:
+        """Name those of ``tables`` that a load has created. Raises ``UsageError`` if somebody else has one of them."""
+        return ""
+
+    # -- drop
+
+    def key_pattern(self, *, of_load: bool) -> Callable[[bytes], bool] | None:
+        """A test whether the workload writes keys like a given one, if its keys are not those of records."""
+        return None
+
+    def drops_by_note(self, table: Table) -> bool:
+        """Whether the note of the created tables says what a drop deletes, instead of a look at the keys."""
+        return False
+
+    async def drop(self, table: Table, selection: Selection) -> Sequence[str]:
+        """Delete the data, as ``Catalog.drop`` does."""
+        return await table.catalog.drop(table.name, selection)
+
+
+def _known_notes(config: Config) -> list[str]:
+    """The notes that can be found without a list of their names."""
+    names = [DROPPING, DELETES]
+    if config.integer("recordcount"):
+        names.append(Part.of(config).name(config))
+    return names

@@ -1,0 +1,136 @@
+"""The life of a scenario's data. They are the keys of one table, or tables of its own (``scenario_tables``)."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from dataclasses import replace
+from functools import partial
+from typing import TYPE_CHECKING
+
+from ycsbpy.drivers.capabilities import capabilities_of
+from ycsbpy.errors import YcsbpyError
+from ycsbpy.scenario.config import ScenarioConfig
+from ycsbpy.scenario.settings import scenario_warnings, unused_defaults
+from ycsbpy.scenario.workload import ScenarioWorkload
+from ycsbpy.tables.description import CREATED
+from ycsbpy.tables.life import Life
+from ycsbpy.tables.scenario_keys import key_pattern
+from ycsbpy.tables.scenario_tables import ScenarioKeys, ScenarioTables
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable
+
+    from ycsbpy.config import Config
+    from ycsbpy.drivers.base import DriverBase
+    from ycsbpy.drivers.capabilities import Capabilities, Intent
+    from ycsbpy.tables.table import Table
+    from ycsbpy.tables.work import Work
+    from ycsbpy.workload.base import Workload
+
+__all__ = ["ScenarioLife", "life_of", "open_table"]
+
+
+def life_of(source: Workload | Config) -> Life:
+    """The life of a workload, or of the one that a configuration names."""
+    workload = source.make_workload(0) if isinstance(source, ScenarioConfig) else source
+    return ScenarioLife(workload) if isinstance(workload, ScenarioWorkload) else Life()
+
+
+def open_table(driver: DriverBase, config: Config, name: str = "") -> Table | None:
+    """The table of a configuration, or the one with this name; ``None`` if the driver has no catalog."""
+    return life_of(config).open_table(driver, config, name)
+
+
+class ScenarioLife(Life):
+    def __init__(self, workload: ScenarioWorkload) -> None:
+        assert isinstance(workload.config, ScenarioConfig)
+        self._workload, self._scenario, self._config = workload, workload.scenario, workload.config
+        self.tables = self._scenario.tables
+
+    def complete_intent(self, intent: Intent) -> Intent:
+        transactions = [step.transaction for step in self._scenario.steps if step.transaction]
+        return replace(intent, is_scenario=True, own_tables=self.tables, transactions=transactions)
+
+    def check_calls(self, capabilities: Capabilities, intent: Intent) -> None:
+        may_lack_calls = capabilities.keeps_data and not capabilities.needs_tikv
+        if may_lack_calls and (intent.loads or "keys" not in capabilities.scenario_calls):
+            self._workload.check_load_calls()
+
+    def warnings(self, database: str, capabilities: Capabilities) -> Iterable[str]:
+        return scenario_warnings(self._scenario, self._config, database, capabilities)
+
+    def unused_defaults(self, capabilities: Capabilities) -> Iterable[str]:
+        return unused_defaults(self._scenario, self._config, capabilities)
+
+    def open_table(self, driver: DriverBase, config: Config, name: str = "") -> Table | None:
+        """Where a scenario can have tables, the catalog shows them as one."""
+        table, capabilities = super().open_table(driver, config, name), capabilities_of(driver)
+        if table is None or capabilities.own_tables is None:
+            return table
+        table.keeps_notes &= self._workload.needs_load  # without a load, the database is an application's
+        kind = ScenarioKeys if "keys" in capabilities.scenario_calls and not self.tables else ScenarioTables
+        own = capabilities.own_tables(driver)
+        table.catalog = kind(table.catalog, own, self.tables, keeps_notes=table.keeps_notes)
+        if self._scenario.loads_in_blocks:
+            table.read_log = own.load_log
+        return table
+
+    async def check_load(self, job: Work, table: Table) -> None:
+        """``--resume`` sets ``insertstart``, and so does a user who adds records."""
+        if (own := _own_tables(table)) is None:
+            return
+        adds_records = job.config.was_set("insertstart")
+        await own.check_load(table.name, is_first=_is_first(job), is_new_load=not (job.drops or adds_records))
+        if adds_records and not job.drops and table.description is not None:
+            table.description.check_same_schema(job.config)
+
+    async def create_table(self, table: Table) -> None:
+        """Other databases than TiKV get no table of records."""
+        if table.driver.needs_tikv:
+            await super().create_table(table)
+
+    async def begin_load(self, job: Work, driver: DriverBase, table: Table | None, say: Callable[[str], None]) -> None:
+        """Of several load generators, the first one calls the schema, and the others wait for its tables."""
+        schema, own = partial(self._workload.create_schema, driver, say), _own_tables(table)
+        if isinstance(own, ScenarioKeys) and self._workload.loads_keys:
+            await own.own.create_key_table(self._workload.table)
+        if table is not None and self._scenario.schema_steps:
+            table.was_empty = bool(self.tables) or await table.is_empty()
+        if own is None:
+            if _is_first(job):
+                await schema()
+        elif _is_first(job):
+            is_alone = job.settings.shard.is_whole and not job.config.was_set("insertcount")
+            await own.create_with(self._workload.table, schema, is_alone=is_alone)
+        else:
+            await own.wait_until_created(self._workload.table, say)
+
+    async def end_writes(self, table: Table) -> None:
+        if (own := _own_tables(table)) is not None and CREATED not in table.notes:
+            with suppress(YcsbpyError):
+                await own.restore_note(table.name)
+
+    def not_loaded_text(self, table: Table, *, is_empty: bool) -> str:
+        if _own_tables(table) is not None and not is_empty:
+            return "no load of this scenario is known"
+        if self.tables:
+            return "this scenario's tables are empty or missing"
+        return super().not_loaded_text(table, is_empty=is_empty)
+
+    async def loaded_tables_text(self, table: Table) -> str:
+        return "" if (own := _own_tables(table)) is None else await own.existing_text(table.name)
+
+    def key_pattern(self, *, of_load: bool) -> Callable[[bytes], bool] | None:
+        return key_pattern(self._config, of_load=of_load)
+
+    def drops_by_note(self, table: Table) -> bool:
+        return _own_tables(table) is not None
+
+
+def _own_tables(table: Table | None) -> ScenarioTables | None:
+    """The catalog of a database in which a scenario has tables; ``None`` if it has only keys, as TiKV has."""
+    return table.catalog if table is not None and isinstance(table.catalog, ScenarioTables) else None
+
+
+def _is_first(job: Work) -> bool:
+    return job.settings.shard.index == 0 and job.config.integer("insertstart") == 0
