@@ -19,7 +19,7 @@ from ycsbpy.report.files import SavedElsewhereError, check_writable, write_somew
 from ycsbpy.report.junit import write_junit
 from ycsbpy.report.page.run_report import write_page
 from ycsbpy.report.recording import check_outputs
-from ycsbpy.scenario.config import ScenarioConfig
+from ycsbpy.tables.scenario_life import life_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -90,7 +90,7 @@ def with_advice(job: Job, document: Document) -> Document:
     is_lost = has_problem(document.problems, Kind.TABLE_LOST)
     if is_lost or not is_described(job.database, job.config, job.driver):
         return document
-    advice = _ADVICE_FOR_SCENARIO if isinstance(job.config, ScenarioConfig) else _ADVICE
+    advice = _ADVICE_FOR_SCENARIO if life_of(job.workload).needs_proof else _ADVICE
     return replace(document, warnings=(*document.warnings, advice))
 
 

@@ -22,10 +22,10 @@ from ycsbpy.measure.progress import Observers
 from ycsbpy.ops import Phase
 from ycsbpy.runner.phase_runner import PhaseOrder
 from ycsbpy.runner.phases import run_phase
-from ycsbpy.scenario.config import ScenarioConfig
 from ycsbpy.tables.load_progress import RESUME, ProgressKeeper
 from ycsbpy.tables.load_proof import RefusedCalls, why_log_proves_nothing
 from ycsbpy.tables.refill import can_find_holes, plan_refill
+from ycsbpy.tables.scenario_life import life_of
 from ycsbpy.wording import counted
 
 if TYPE_CHECKING:
@@ -109,7 +109,7 @@ async def _begin_keeping_progress(
         return None
     keeper = running.keeper = ProgressKeeper(table, job.config, workload)
     connection_log().listeners.append(keeper.disturbances.server_lost)
-    if isinstance(job.config, ScenarioConfig) and not table.is_cached:
+    if life_of(workload).needs_proof and not table.is_cached:
         keeper.has_log = await table.load_log() is not None and not await why_log_proves_nothing(table)
         keeper.needs_quiet = not keeper.has_log
     if can_find_holes(job.config, workload) or keeper.has_log or keeper.needs_quiet:

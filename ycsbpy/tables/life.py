@@ -21,6 +21,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.drivers.capabilities import Capabilities, Intent
     from ycsbpy.drivers.catalog import Selection
+    from ycsbpy.tables.load_proof import Rest
     from ycsbpy.tables.work import Work
 
 __all__ = ["Life"]
@@ -31,6 +32,8 @@ class Life:
 
     tables: Sequence[str] = ()
     """The tables that the workload names itself, whatever the property ``table`` is."""
+    needs_proof = False
+    """Whether its records cannot be looked up, so that a load has to prove that it is complete (``load_proof``)."""
 
     # -- plan
 
@@ -70,6 +73,10 @@ class Life:
 
     async def begin_load(self, job: Work, driver: DriverBase, table: Table | None, say: Callable[[str], None]) -> None:
         """Create what a load needs beside the table."""
+
+    async def proven_rest(self, table: Table, own: Part, start: int) -> Rest | None:
+        """What ``--resume`` has to write of a part whose progress ends at ``start``; ``None`` if it can look."""
+        return None
 
     async def end_writes(self, table: Table) -> None:
         """Leave the data so that they can be dropped, however the job has ended."""

@@ -12,21 +12,21 @@ from ycsbpy.config.settings import RunSettings
 from ycsbpy.config.shard import Shard
 from ycsbpy.config.values import printable
 from ycsbpy.errors import ClusterError, UsageError
-from ycsbpy.scenario.config import ScenarioConfig
 from ycsbpy.scenario.repeating import REPEATS
 from ycsbpy.tables.description import Description, is_explicit
 from ycsbpy.tables.holes import Acknowledged, HoleSearch, numbers_its_records, stretch_of
 from ycsbpy.tables.insert_position import missing_share
 from ycsbpy.tables.load_parts import Part, first_missing
 from ycsbpy.tables.load_progress import RESUME, stored_parts, stored_suspects, suspects_of_resume
-from ycsbpy.tables.load_proof import rest_of_scenario
 from ycsbpy.tables.refill import can_find_holes, kept_records
+from ycsbpy.tables.scenario_life import life_of
 from ycsbpy.tables.users import check_not_dropped
 from ycsbpy.workload.registry import make_workload
 
 if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import Driver, SyncDriver
+    from ycsbpy.tables.load_proof import Rest
     from ycsbpy.tables.table import Table
 
 __all__ = ["rest_of_load"]
@@ -56,8 +56,8 @@ async def rest_of_load(driver: Driver | SyncDriver, table: Table, config: Config
     config = _with_range(config, same, parts)
     own = Part.of(config)
     start = min(own.end, _next_record(config, own, parts))
-    if isinstance(config, ScenarioConfig):
-        return await _rest_of_scenario(table, config, own, start)
+    if (rest := await life_of(config).proven_rest(table, own, start)) is not None:
+        return _config_for_rest(table, config, own, start, rest)
     if start > own.first:
         if await _are_all_gone(driver, table, config, own._replace(next=start)):
             return config.with_warning(_BEGINS_AGAIN)
@@ -65,8 +65,7 @@ async def rest_of_load(driver: Driver | SyncDriver, table: Table, config: Config
     return None if start == own.end else _with_records(config, start, own.end)
 
 
-async def _rest_of_scenario(table: Table, config: ScenarioConfig, own: Part, start: int) -> Config | None:
-    rest = await rest_of_scenario(table, config, own, start)
+def _config_for_rest(table: Table, config: Config, own: Part, start: int, rest: Rest) -> Config | None:
     if rest.start == own.end:
         return None
     first = rest.start if rest.start == start else _turn_of(own, rest.start)

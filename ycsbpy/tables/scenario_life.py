@@ -14,6 +14,7 @@ from ycsbpy.scenario.settings import scenario_warnings, unused_defaults
 from ycsbpy.scenario.workload import ScenarioWorkload
 from ycsbpy.tables.description import CREATED
 from ycsbpy.tables.life import Life
+from ycsbpy.tables.load_proof import Rest, rest_of_scenario
 from ycsbpy.tables.scenario_keys import key_pattern
 from ycsbpy.tables.scenario_tables import ScenarioKeys, ScenarioTables
 
@@ -23,6 +24,7 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.drivers.capabilities import Capabilities, Intent
+    from ycsbpy.tables.load_parts import Part
     from ycsbpy.tables.table import Table
     from ycsbpy.tables.work import Work
     from ycsbpy.workload.base import Workload
@@ -42,6 +44,8 @@ def open_table(driver: DriverBase, config: Config, name: str = "") -> Table | No
 
 
 class ScenarioLife(Life):
+    needs_proof = True
+
     def __init__(self, workload: ScenarioWorkload) -> None:
         assert isinstance(workload.config, ScenarioConfig)
         self._workload, self._scenario, self._config = workload, workload.scenario, workload.config
@@ -104,6 +108,9 @@ class ScenarioLife(Life):
             await own.create_with(self._workload.table, schema, is_alone=is_alone)
         else:
             await own.wait_until_created(self._workload.table, say)
+
+    async def proven_rest(self, table: Table, own: Part, start: int) -> Rest:
+        return await rest_of_scenario(table, self._config, own, start)
 
     async def end_writes(self, table: Table) -> None:
         if (own := _own_tables(table)) is not None and CREATED not in table.notes:
