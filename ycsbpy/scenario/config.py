@@ -10,7 +10,7 @@ from ycsbpy.config.property_class import Property, Section
 from ycsbpy.config.values import Kind, printable, shown
 from ycsbpy.errors import PropertyError, UsageError
 from ycsbpy.scenario.definition import RETRIES
-from ycsbpy.scenario.script import Script, is_script, scenario_in
+from ycsbpy.scenario.script import Script, check_no_script_is_loading, is_script, scenario_in
 from ycsbpy.workload.registry import ConfigWithWorkload
 
 if TYPE_CHECKING:
@@ -88,6 +88,7 @@ def configured(files: Sequence[str | Scenario], *more: Any, extra: Sequence[Prop
     named = [file for file in files if file not in others]
     if not named:
         return load_config(others, *more, extra=extra, **options)
+    check_no_script_is_loading()
     if len(named) > 1:
         raise UsageError(f"a command runs one scenario, not {' and '.join(map(str, named))}")
     source = Script.read(named[0]) if isinstance(named[0], str) else named[0]

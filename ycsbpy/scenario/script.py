@@ -5,6 +5,7 @@ from __future__ import annotations
 import inspect
 import threading
 import traceback
+from contextvars import ContextVar
 from dataclasses import dataclass
 from hashlib import blake2b
 from pathlib import Path
@@ -21,7 +22,7 @@ from ycsbpy.scenario.own_modules import OwnModules
 if TYPE_CHECKING:
     from ycsbpy.scenario.definition import Function
 
-__all__ = ["Script", "file_of", "is_script", "located", "place_of", "scenario_in"]
+__all__ = ["Script", "check_no_script_is_loading", "file_of", "is_script", "located", "place_of", "scenario_in"]
 
 _MOST_BYTES = 16 << 20
 
@@ -79,6 +80,17 @@ class _LoadedScript(NamedTuple):
 
 _loaded_scripts: dict[tuple[str, bytes], _LoadedScript] = {}
 _lock = threading.RLock()
+_is_loading = ContextVar("is_loading", default=False)
+"""Whether the caller is the top level of a scenario's file."""
+
+
+def check_no_script_is_loading() -> None:
+    """Raise ``UsageError`` if a scenario's file starts a scenario while it is loaded. That command would load the file
+    again, or wait for the command that is loading it."""
+    if _is_loading.get():
+        raise UsageError(
+            'this line starts a scenario whenever ycsbpy reads the file; put it under if __name__ == "__main__":'
+        )
 
 
 def scenario_in(script: Script) -> Scenario:
@@ -100,6 +112,7 @@ def _run(file: str, source: bytes) -> _LoadedScript:
     path = Path(file)
     module, modules = ModuleType(f"scenario_{Script(file, source).checksum}"), OwnModules(path.parent)
     module.__file__ = file
+    loading = _is_loading.set(True)
     try:
         code = compile(source, file, "exec", dont_inherit=True, optimize=0)  # checks need assert
         with modules.importing(module):
@@ -109,6 +122,8 @@ def _run(file: str, source: bytes) -> _LoadedScript:
         raise UsageError(f"{where}: {type(error).__name__}: {error.msg}") from None
     except (Exception, SystemExit) as error:
         raise UsageError(located(error, file)) from error
+    finally:
+        _is_loading.reset(loading)
     found = {value for value in vars(module).values() if isinstance(value, Scenario)}
     if len(found) != 1:
         raise UsageError(f'{path.name}: has {len(found)} scenarios; write one, as NAME = ycsbpy.Scenario("NAME")')
