@@ -13,11 +13,11 @@ _EXPORTERS = {"text": "Text", "json": "JSON", "jsonarray": "JSONArray"}
 
 
 def _switch(name: str, default: str, meaning: str, tools: tuple[Tool, ...]) -> Property:
-    return Property(name, Kind.BOOL, default, meaning, _MEASURE, tools)
+    return Property(name, Kind.BOOL, default, meaning, _MEASURE, tools, affects_result=False)
 
 
 def _file(name: str, meaning: str, tools: tuple[Tool, ...] = (), *, flag: str = "", example: str = "") -> Property:
-    return Property(name, Kind.PATH, "", meaning, _MEASURE, tools, flag=flag, example=example)
+    return Property(name, Kind.PATH, "", meaning, _MEASURE, tools, flag=flag, example=example, affects_result=False)
 
 
 MEASUREMENT_PROPERTIES = (
@@ -32,6 +32,7 @@ MEASUREMENT_PROPERTIES = (
         minimum=0,
         maximum=1e9,
         differs="with a target both are always recorded, and op alone hides waiting time",
+        affects_result=False,
     ),
     _switch("status", "true", "Print a status line every status.interval seconds.", _JAVA),
     Property(
@@ -44,8 +45,18 @@ MEASUREMENT_PROPERTIES = (
         minimum=0,
         maximum=1e9,
         flag="--interval",
+        affects_result=False,
     ),
-    Property("label", Kind.TEXT, "", "Name of this run in its report.", _MEASURE, _JAVA, example="before the upgrade"),
+    Property(
+        "label",
+        Kind.TEXT,
+        "",
+        "Name of this run in its report.",
+        _MEASURE,
+        _JAVA,
+        example="before the upgrade",
+        affects_result=False,
+    ),
     Property(
         "measurementtype",
         Kind.CHOICE,
@@ -61,6 +72,7 @@ MEASUREMENT_PROPERTIES = (
                 ("hdrhistogram+histogram", "timeseries"),
             ),
         ),
+        affects_result=False,
     ),
     _file(
         "measurement.output_file",
@@ -83,6 +95,7 @@ MEASUREMENT_PROPERTIES = (
         _MEASURE,
         _GO,
         choices=("plain", "table", "json"),
+        affects_result=False,
     ),
     Property(
         "outputprofile",
@@ -94,6 +107,7 @@ MEASUREMENT_PROPERTIES = (
         choices=("ycsb", "go-ycsb"),
         example="go-ycsb",
         unset="as profile",
+        affects_result=False,
     ),
     Property(
         "exporter",
@@ -111,6 +125,7 @@ MEASUREMENT_PROPERTIES = (
         ),
         flag="--exporter",
         differs="YCSB's text output lacks most of the figures in the tables",
+        affects_result=False,
     ),
     _file("exportfile", "File for the final figures instead of stdout. It is overwritten.", _JAVA),
     Property(
@@ -124,6 +139,7 @@ MEASUREMENT_PROPERTIES = (
         maximum=100,
         example="50,99,99.999",
         unset="50,90,95,99,99.9,99.99; 50,95,99 with an exporter",
+        affects_result=False,
     ),
     _switch(
         "histogram.percentiles.export",
@@ -138,6 +154,7 @@ MEASUREMENT_PROPERTIES = (
         "Prefix for the names of those files.",
         _MEASURE,
         _GO,
+        affects_result=False,
     ),
     _file(
         "measurement.hgrm",
@@ -161,11 +178,15 @@ MEASUREMENT_PROPERTIES = (
         _MEASURE,
         flag="--metrics-listen",
         example="127.0.0.1:9090",
+        affects_result=False,
     ),
-    _file(
+    Property(
         "history",
+        Kind.PATH,
+        "",
         "Record every call of the run with its answer, for ycsbpy verify history. Use few records, for example "
         "recordcount=10. The operations run in Python, which is slower.",
+        _MEASURE,
         flag="--history",
         example="run.history",
     ),
@@ -190,5 +211,6 @@ MEASUREMENT_PROPERTIES = (
         _MEASURE,
         choices=("ns", "us"),
         aliases=(("nanoseconds", "ns"), ("microseconds", "us"), ("µs", "us")),
+        affects_result=False,
     ),
 )

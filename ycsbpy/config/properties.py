@@ -49,6 +49,7 @@ def _count(
     example: str = "",
     unset: str = "",
     differs: str = "",
+    affects_result: bool = True,
 ) -> Property:
     return Property(
         name,
@@ -62,6 +63,7 @@ def _count(
         example=example,
         unset=unset,
         differs=differs,
+        affects_result=affects_result,
     )
 
 
@@ -81,7 +83,7 @@ def _switch(name: str, default: str, meaning: str, section: Section, tools: tupl
 def _ignored(
     name: str, why: str, tools: tuple[Tool, ...], default: str | None = None, kind: Kind = Kind.TEXT
 ) -> Property:
-    return Property(name, kind, default, "", _PEERS, tools, ignored=why)
+    return Property(name, kind, default, "", _PEERS, tools, ignored=why, affects_result=False)
 
 
 _RECORD_PROPERTIES = (
@@ -102,6 +104,7 @@ _RECORD_PROPERTIES = (
         "tikv.cf, or a load that cannot fit. The report records it. It has no effect in a file.",
         _RECORDS,
         flag="--force",
+        affects_result=False,
     ),
     Property(
         "workload",
@@ -137,6 +140,7 @@ _RECORD_PROPERTIES = (
         flag="--seed",
         example="42",
         unset="random, and shown in the report",
+        affects_result=False,
     ),
     Property(
         "valueseed",
@@ -157,6 +161,7 @@ _RECORD_PROPERTIES = (
         "cache, which may evict records and notes during a load too.",
         _RECORDS,
         example="100%",
+        affects_result=False,
     ),
     Property(
         "table",
@@ -438,6 +443,7 @@ _RUN_PROPERTIES = (
         "Operations of a run, of all clients together. 0 means no limit; maxexecutiontime must then be set.",
         _RUN,
         example="1000",
+        affects_result=False,
     ),
     Property(
         "threadcount",
@@ -493,6 +499,7 @@ _RUN_PROPERTIES = (
         flag="--duration",
         minimum=0,
         maximum=1e9,
+        affects_result=False,
     ),
     Property(
         "warmuptime",
@@ -527,6 +534,7 @@ _RUN_PROPERTIES = (
         flag="--start-at",
         example="2027-01-31T14:00:00Z",
         unset="at once",
+        affects_result=False,
     ),
     Property(
         "allowerrors",
@@ -537,6 +545,7 @@ _RUN_PROPERTIES = (
         flag="--allow-errors",
         example="0.1%",
         differs="YCSB and go-ycsb always exit with 0",
+        affects_result=False,
     ),
     Property(
         "events",
@@ -546,6 +555,7 @@ _RUN_PROPERTIES = (
         "that fail.",
         _RUN,
         flag="--no-events",
+        affects_result=False,
     ),
     Property(
         "diagnosis",
@@ -554,6 +564,7 @@ _RUN_PROPERTIES = (
         "Whether to say what limited the run. For this, the servers' settings and counters are read.",
         _RUN,
         flag="--no-diagnosis",
+        affects_result=False,
     ),
     Property(
         "giveupafter",
@@ -565,6 +576,7 @@ _RUN_PROPERTIES = (
         maximum=1e9,
         flag="--give-up-after",
         differs="YCSB and go-ycsb continue even if the cluster no longer answers",
+        affects_result=False,
     ),
     Property(
         "batch.size",

@@ -78,6 +78,8 @@ class Property:
     """Whether ``load_config(extra=…)`` may add choices."""
     secret: bool = False
     """Whether the value is always masked. Names such as ``db.password`` imply this."""
+    affects_result: bool = True
+    """Whether it changes what is measured. A comparison then names runs that differ in it."""
 
     def __post_init__(self) -> None:
         if not _NAME.fullmatch(self.name):

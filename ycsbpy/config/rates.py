@@ -65,6 +65,7 @@ RATE_PROPERTIES = (
         flag="--slo",
         example="READ.p99<5ms,errors<0.1%,rate>=99%",
         unset="no objectives",
+        affects_result=False,
     ),
     Property(
         "slo.abort",
@@ -74,5 +75,6 @@ RATE_PROPERTIES = (
         _RUN,
         flag="--slo-abort",
         example="10s",
+        affects_result=False,
     ),
 )

@@ -24,6 +24,7 @@ TIKV_PROPERTIES = (
         example="127.0.0.1:2379",
         unset="a running playground, else a PD on 127.0.0.1:2379, else an embedded cluster, started for the command",
         differs="go-ycsb uses 127.0.0.1:2379; here the commands also work without a running cluster",
+        affects_result=False,
     ),
     Property(
         "tikv.driver",

@@ -10,6 +10,7 @@ from operator import attrgetter
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config.outputs import OutputSettings
+from ycsbpy.config.properties import PROPERTY_TABLE
 from ycsbpy.config.settings import Command, RunSettings, WorkloadSettings
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.registry import DATABASE_TIKV, driver_class
@@ -247,6 +248,9 @@ class Job:
         around = environment(self.config.secret_names())
         if self.has_own_workload:  # then the properties do not say what was measured
             around["workload_class"] = type(self.workload).__name__
+        added = (entry for name, entry in self.config.properties.items() if name not in PROPERTY_TABLE)
+        if names := [entry.name for entry in added if not entry.affects_result]:  # a reader may lack the driver
+            around["not_affecting"] = " ".join(names)
         return Document(
             command=self.command,
             database=self.database,

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import math
-import re
 from dataclasses import dataclass
 from functools import cached_property
 from itertools import groupby
 from typing import TYPE_CHECKING
 
 from ycsbpy._native.recording import CoarseCounts
+from ycsbpy.config.properties import PROPERTIES
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
 from ycsbpy.measure.problems import Kind, has_problem
@@ -33,12 +33,7 @@ _FULL_S = 0.9
 _PACED_SPREAD = 0.002
 """The spread between the rates of runs that keep up with their target."""
 _NOT_ABOUT_THE_RUN = (Kind.GOT_SLOWER, Kind.NOT_COMPARED, Kind.INCONCLUSIVE, Kind.FILE_NOT_WRITTEN)
-_IRRELEVANT_PROPERTIES = re.compile(
-    r"seed|label|tikv\.pd|exporter|exportfile|operationcount|maxexecutiontime|allowerrors|giveupafter|events|force"
-    r"|allowmisses|diagnosis|histogram.*|writelog"
-    r"|(measurement|metrics|status|output|hdrhistogram|slo|start).*"
-)
-"""Properties that do not change what is measured."""
+_NOT_AFFECTING = {entry.name for entry in PROPERTIES if not entry.affects_result}
 
 
 @dataclass(frozen=True)
@@ -61,9 +56,10 @@ class NamedDocument:
     @property
     def settings(self) -> dict[str, str]:
         """The properties that change what is measured."""
-        settings = {
-            name: text for name, text in self.document.everything.items() if not _IRRELEVANT_PROPERTIES.fullmatch(name)
-        }
+        left_out = _NOT_AFFECTING | set(str(self.document.environment.get("not_affecting", "")).split())
+        settings = {name: text for name, text in self.document.everything.items() if name not in left_out}
+        if "cluster" in settings:  # a scenario's; comparisons add the kind of cluster under this name
+            settings["the parameter cluster"] = settings.pop("cluster")
         if settings.get("table", "").startswith("sweep_"):  # each load of a sweep has another name
             del settings["table"]
         capacity = self.document.capacity
