@@ -168,12 +168,16 @@ def drivers(config: Config) -> list[Check]:
 
 def _driver(name: str, config: Config) -> Check:
     from ycsbpy.drivers.registry import driver_class
+    from ycsbpy.drivers.servers.names import SERVER_DRIVERS, incomplete_extra
     from ycsbpy.drivers.tikv.tikv_driver import TikvDriver
 
     try:
         driver = driver_class(name)
     except YcsbpyError as error:
         return Check(f"driver {name}", State.NOTE, str(error))
+    is_our_server = name in SERVER_DRIVERS and driver.__module__.startswith("ycsbpy.")
+    if is_our_server and (lacking := incomplete_extra(name)):
+        return Check(f"driver {name}", State.WARN, lacking)
     if not issubclass(driver, TikvDriver):
         return Check(f"driver {name}", State.OK, "works")
     if refused := driver.refusals(TikvSettings.from_config(config)):

@@ -24,7 +24,7 @@ from ycsbpy.deprecated import OLD_DRIVERS, current_driver
 from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.database_names import database_hint
-from ycsbpy.drivers.servers.names import SERVER_DRIVERS, SERVERS, missing_library
+from ycsbpy.drivers.servers.names import SERVER_DRIVERS, SERVERS, incomplete_extra, missing_library
 from ycsbpy.errors import DriverError, NotSupportedError, UsageError, did_you_mean
 
 if TYPE_CHECKING:
@@ -89,7 +89,10 @@ def driver_class(name: str) -> type[DriverBase]:
     if not entries and name in SERVER_DRIVERS:
         if line := missing_library(name):
             raise DriverError(line)
-        return _built_in_class(name, SERVER_DRIVERS[name].driver)
+        try:
+            return _built_in_class(name, SERVER_DRIVERS[name].driver)
+        except DriverError as error:
+            raise DriverError(incomplete_extra(name) or str(error)) from error
     if not entries and name == _BASIC:
         return driver_class("memory")
     if not entries:

@@ -81,7 +81,8 @@ def test_a_missing_library_is_one_line_with_the_command(monkeypatch):
     monkeypatch.setattr(importlib.util, "find_spec", lambda name: None if name == "asyncmy" else find(name))
     result = load("tidb")
     (line,) = result.stderr.splitlines()
-    assert (result.exit_code, line.partition(";")[0], line.split()[-1]) == (1, "ycsbpy: tidb needs asyncmy", "asyncmy")
+    assert (result.exit_code, line.partition(";")[0]) == (1, "ycsbpy: tidb needs asyncmy")
+    assert line.endswith(" 'asyncmy>=0.3' 'cryptography>=42'")
 
 
 @pytest.mark.parametrize(

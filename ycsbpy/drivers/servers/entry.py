@@ -38,7 +38,9 @@ class ServerEntry:
     driver: str
     """As ``module:class``."""
     libraries: tuple[str, ...] = ()
-    """The packages of its extra. Each is imported under the same name."""
+    """The packages without which its driver cannot be imported. Each is imported under the same name."""
+    extra: tuple[str, ...] = ()
+    """All packages of its extra, as ``pyproject.toml`` has them: ``asyncpg>=0.32``."""
     url: UrlForm | None = None
     other_names: tuple[str, ...] = ()
     """What other tools call this server, and servers with the same protocol. These names only get a hint."""
@@ -50,10 +52,14 @@ class ServerEntry:
     """Lists the files that the server's clients read by convention, each after its name for messages. No output of a
     job may replace them."""
 
+    def install_hint(self) -> str:
+        """How to install the whole extra. With only the missing package, the next one would be missing later."""
+        return f"install with: {install_command(*self.extra)}"
+
 
 def install_command(*packages: str) -> str:
     """The command that installs packages for the Python that is running."""
     python = shlex.quote(sys.executable)
     has_pip = PathFinder.find_spec("pip")  # with importlib.util.find_spec, an imported setuptools would warn
     install = f"{python} -m pip install" if has_pip else f"uv pip install --python {python}"
-    return f"{install} {' '.join(packages)}"
+    return f"{install} {shlex.join(packages)}"

@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 import importlib.util
+import re
 
-from ycsbpy.drivers.servers.entry import install_command
 from ycsbpy.drivers.servers.etcd.entry import ETCD
 from ycsbpy.drivers.servers.mongodb.entry import MONGODB
 from ycsbpy.drivers.servers.redis.entry import REDIS
 from ycsbpy.drivers.servers.sql.entry import MYSQL, POSTGRESQL
 
-__all__ = ["SERVERS", "SERVER_DRIVERS", "aliases", "missing_library"]
+__all__ = ["SERVERS", "SERVER_DRIVERS", "aliases", "incomplete_extra", "missing_library"]
 
 SERVERS = (MYSQL, POSTGRESQL, REDIS, ETCD, MONGODB)
 SERVER_DRIVERS = {name: server for server in SERVERS for name in (server.name, *server.aliases)}
@@ -27,4 +27,27 @@ def missing_library(name: str) -> str:
     missing = [library for library in SERVER_DRIVERS[name].libraries if importlib.util.find_spec(library) is None]
     if not missing:
         return ""
-    return f"{name} needs {' and '.join(missing)}; install with: {install_command(*missing)}"
+    return f"{name} needs {' and '.join(missing)}; {SERVER_DRIVERS[name].install_hint()}"
+
+
+def incomplete_extra(name: str) -> str:
+    """The line for the user if any package of that driver's extra is missing or too old; otherwise an empty string."""
+    server = SERVER_DRIVERS[name]
+    lacking = [requirement for requirement in server.extra if not _is_installed(requirement)]
+    if not lacking:
+        return ""
+    return f"{name} needs {' and '.join(lacking)}; {server.install_hint()}"
+
+
+def _is_installed(requirement: str) -> bool:
+    from importlib import metadata
+
+    package, _, oldest = requirement.partition(">=")
+    try:
+        return _numbers_of(metadata.version(package)) >= _numbers_of(oldest)
+    except metadata.PackageNotFoundError:
+        return False
+
+
+def _numbers_of(version: str) -> list[int]:
+    return [int(number) for number in re.findall(r"\d+", version)]

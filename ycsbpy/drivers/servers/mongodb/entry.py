@@ -24,6 +24,7 @@ MONGODB = ServerEntry(
     title="MongoDB",
     driver="ycsbpy.drivers.servers.mongodb.driver:MongoDriver",
     libraries=("pymongo",),
+    extra=("pymongo>=4.13", "scramp>=1.4.5"),
     url=UrlForm(schemes=("mongodb", "mongodb+srv"), example="mongodb://HOST/DATABASE", read=_read_url),
     other_names=("mongo", "mongodb-async", "documentdb", "ferretdb"),
     other_properties={

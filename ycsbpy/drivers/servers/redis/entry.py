@@ -25,6 +25,7 @@ REDIS = ServerEntry(
     title="Redis",
     driver="ycsbpy.drivers.servers.redis.driver:RedisDriver",
     libraries=("hiredis",),
+    extra=("hiredis>=3.0",),
     url=UrlForm(schemes=("redis", "rediss"), example="redis://HOST:PORT", read=_read_url),
     other_names=("valkey", "valkeys", "dragonfly", "keydb", "kvrocks", "garnet"),
     other_properties={

@@ -66,6 +66,7 @@ MYSQL = ServerEntry(
     title="MySQL, MariaDB and TiDB",
     driver="ycsbpy.drivers.servers.sql.mysql:MysqlDriver",
     libraries=("asyncmy", "cryptography"),
+    extra=("asyncmy>=0.3", "cryptography>=42"),
     url=UrlForm(schemes=("mysql",), example="mysql://USER@HOST/DATABASE", read=_read_mysql_url),
     other_names=("jdbc", "sql", "percona", "vitess"),
 )
@@ -75,6 +76,7 @@ POSTGRESQL = ServerEntry(
     title="PostgreSQL and CockroachDB",
     driver="ycsbpy.drivers.servers.sql.postgres:PostgresDriver",
     libraries=("asyncpg",),
+    extra=("asyncpg>=0.32", "scramp>=1.4.5", "asn1crypto>=1.5.1"),
     url=UrlForm(schemes=("postgres", "postgresql"), example="postgres://USER@HOST/DATABASE", read=_read_postgresql_url),
     other_names=("jdbc", "sql", "postgres", "postgrenosql", "psql", "pgsql", "cockroachdb", "yugabyte", "yugabytedb"),
     login_files=libpq.login_files,
