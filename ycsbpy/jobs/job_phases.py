@@ -22,6 +22,7 @@ from ycsbpy.measure.progress import Observers
 from ycsbpy.ops import Phase
 from ycsbpy.runner.phase_runner import PhaseOrder
 from ycsbpy.runner.phases import run_phase
+from ycsbpy.runner.run_problems import commonest_error
 from ycsbpy.tables.load_progress import RESUME, ProgressKeeper
 from ycsbpy.tables.load_proof import RefusedCalls, why_log_proves_nothing
 from ycsbpy.tables.refill import can_find_holes, plan_refill
@@ -93,7 +94,8 @@ async def _run_unmeasured(
     if running.stop.reason:
         running.phases.append(summary)
     elif bad := summary.accounting.failed + summary.accounting.unknown:
-        commonest, done = summary.errors[0], summary.accounting.done
+        commonest, done = commonest_error(summary.errors), summary.accounting.done
+        assert commonest is not None
         line = f"{bad} of {done} operations failed in the {summary.phase}; {commonest.error}: {commonest.example}"
         if is_load:
             raise ClusterError(line)

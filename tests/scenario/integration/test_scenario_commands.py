@@ -2,6 +2,7 @@
 
 import asyncio
 import re
+import runpy
 import shlex
 import time
 from pathlib import Path
@@ -183,8 +184,8 @@ def test_the_page_of_the_docs(cluster, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     page = (Path(__file__).parents[3] / "docs" / "scenarios.md").read_text()
     script, use = re.findall(r"```python\n(.*?)```", page, re.DOTALL)
-    Path("shop.py").write_text(script)
-    exec(script + use, {})
+    Path("shop.py").write_text(script + use)
+    runpy.run_path("shop.py", run_name="__main__")
     instead = {
         "10.0.1.5:2379": cluster.pd_address,
         "=100000": "=200",
