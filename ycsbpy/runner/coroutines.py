@@ -16,6 +16,8 @@ from ycsbpy.runner.phase_state import NOT_STARTED, AnswerChecks, ClientsResult
 from ycsbpy.runner.python_delays import DelayWatch
 from ycsbpy.runner.read_modify_write import with_inner_times
 from ycsbpy.scenario.awaits import noticing_awaits
+from ycsbpy.scenario.db import CLIENT_NUMBER
+from ycsbpy.scenario.steps import counting_clients
 from ycsbpy.workload.base import Workload
 
 if TYPE_CHECKING:
@@ -32,15 +34,17 @@ async def run_coroutines(phase: PhaseState, driver: Driver) -> ClientsResult:
 
     A stop wakes the clients that wait for their next operation. A second stop also cancels the operations in flight.
     """
+    plan = phase.plan
     methods = with_inner_times(method_table(driver, phase.workload), phase)
-    methods = with_own_calls(methods, driver, phase.workload, phase.plan.phase)
+    with counting_clients(plan.all_clients or plan.clients):
+        methods = with_own_calls(methods, driver, phase.workload, plan.phase)
     for kind, method in enumerate(methods):
         if isinstance(step := getattr(method, "__self__", None), StepCall):
             phase.tallies[phase.workload.kind_names[kind]] = step.tally
     if phase.retries is not None:
         methods = phase.retries.coroutines(methods)
     clients = _Clients(phase, methods)
-    tasks = [asyncio.create_task(clients.run_one()) for _ in range(phase.plan.busy_clients)]
+    tasks = [asyncio.create_task(clients.run_one(number)) for number in plan.shard.numbers(0, plan.busy_clients)]
     watchdog = asyncio.create_task(clients.stop_at_deadline()) if phase.dispenser.schedule else None
 
     def on_stop() -> None:
@@ -81,9 +85,10 @@ class _Clients(ClientLoop):
             for task in list(self.waiting):
                 task.cancel()
 
-    async def run_one(self) -> None:
+    async def run_one(self, number: int) -> None:
         """Run one client: take operations and call the driver until the phase ends. ``DelayWatch`` finds users' code
         by the frame of this function."""
+        CLIENT_NUMBER.set(number)
         order = self._phase.workload.key_order
         place = None if order is None else order.place()
         try:

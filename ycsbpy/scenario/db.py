@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import asyncio
 import random
+from contextvars import ContextVar
 from dataclasses import dataclass
 from functools import partial
 from typing import TYPE_CHECKING, Any, TypeVar
@@ -23,10 +24,21 @@ if TYPE_CHECKING:
 
     from ycsbpy.drivers.access import Pair
 
-__all__ = ["Db", "MissingAwaitError", "Table", "check_calls", "database_failure", "ends_as_expected", "is_mistake"]
+__all__ = [
+    "CLIENT_NUMBER",
+    "Db",
+    "MissingAwaitError",
+    "Table",
+    "check_calls",
+    "database_failure",
+    "ends_as_expected",
+    "is_mistake",
+]
 
 Answer = TypeVar("Answer")
 
+CLIENT_NUMBER = ContextVar("client_number", default=0)
+"""Each client is a task, and the tasks that an operation starts inherit its number."""
 _PAGE = 1024
 _LONGEST_PAUSE_MS = 100
 _MOST_EVENTS = 100
@@ -91,6 +103,12 @@ class Db(DbCalls):
     _table: Table
     _failure: AccessError | None
     """The first failure of a call. An expected refusal is here only if it has ended the transaction."""
+
+    @property
+    def client(self) -> int:
+        """The number of the client that does this operation: from 0 to below ``threadcount``, and unique over all
+        workers and shards. A function that runs outside of the clients, such as a check, gets 0."""
+        return CLIENT_NUMBER.get()
 
     def scan(
         self,

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from contextlib import contextmanager
+from contextvars import ContextVar
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -22,15 +24,16 @@ from ycsbpy.scenario.script import file_of, located, place_of
 from ycsbpy.scenario.unawaited import unawaited_line
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Iterator, Mapping
 
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.scenario.definition import Function, Scenario, Step
 
-__all__ = ["Performer", "exception_text", "table_of", "with_parameters"]
+__all__ = ["Performer", "counting_clients", "exception_text", "table_of", "with_parameters"]
 
 _DONE = Result(Outcome.OK)
+_ALL_CLIENTS = ContextVar("all_clients", default=0)
 
 
 def table_of(scenario: Scenario, config: Config, driver: DriverBase) -> Table:
@@ -56,6 +59,17 @@ def table_of(scenario: Scenario, config: Config, driver: DriverBase) -> Table:
     return replace(table, is_raw=False, retries=retries, seconds=access.seconds, has_sessions=True)
 
 
+@contextmanager
+def counting_clients(count: int) -> Iterator[None]:
+    """Let ``with_parameters`` give this ``threadcount`` while the block runs. A phase can have more clients than the
+    property says, such as a step of a search, and each ``db.client`` must be below that number."""
+    token = _ALL_CLIENTS.set(count)
+    try:
+        yield
+    finally:
+        _ALL_CLIENTS.reset(token)
+
+
 def with_parameters(
     step: Step, scenario: Scenario, config: Config, found: Mapping[str, object] | None = None
 ) -> Function:
@@ -77,6 +91,8 @@ def with_parameters(
             )
             raise UsageError(f"{place_of(step.function)}: {step.name}: there is no parameter {name}{hint}")
         values[name] = config.value(name)
+        if name == "threadcount" and _ALL_CLIENTS.get():
+            values[name] = _ALL_CLIENTS.get()
     return partial(step.function, **values) if values else step.function
 
 
