@@ -1,6 +1,7 @@
 """Whole jobs on workers. These are tasks on the parent's event loop, and share one database in memory."""
 
 import asyncio
+import re
 from collections import Counter
 from contextlib import asynccontextmanager
 from dataclasses import replace
@@ -9,9 +10,11 @@ import pytest
 from phasekit import Numbered
 
 import ycsbpy
+from ycsbpy.config.shard import Shard
+from ycsbpy.config.shipped_workloads import shipped_models
 from ycsbpy.drivers.memory import MemoryDriver, MemoryTables
 from ycsbpy.errors import ClusterError, RunError, UsageError
-from ycsbpy.fleet import auto, local, worker
+from ycsbpy.fleet import local, worker, workers
 from ycsbpy.fleet.member import Link
 from ycsbpy.fleet.workers import on_workers
 from ycsbpy.jobs.bench import perform, perform_async
@@ -19,6 +22,9 @@ from ycsbpy.jobs.database import database_of
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.prepare_table import prepared_table
 from ycsbpy.measure.problems import Kind
+from ycsbpy.ops import Phase
+from ycsbpy.runner.plan import PhasePlan
+from ycsbpy.runner.processes import advice_on_processes
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.scenario.config import configured
 
@@ -218,6 +224,22 @@ def test_the_steps_of_a_search_insert_different_records(monkeypatch):
     assert len(driver.tables._table("usertable").rows) == 20 + sum(step.by_kind["INSERT"].ok for step in results)
 
 
+async def note_client(db, draw, threadcount):
+    async def in_a_task():
+        return db.client
+
+    seen[threadcount, db.client, await asyncio.create_task(in_a_task())] += 1
+
+
+@pytest.mark.parametrize("where", ["1", "3"])
+def test_each_client_has_a_number_below_threadcount(where):
+    shop = ycsbpy.Scenario("shop")
+    shop.operation(note_client)
+    perform(job_of(shop, threadcount=7), how=on_workers(where))
+    perform(replace(job_of(shop), search=steps(4, 11, results=[])), how=on_workers(where))
+    assert set(seen) == {(clients, number, number) for clients in (7, 4, 11) for number in range(clients)}
+
+
 # ---- --workers auto
 
 LONG = {"threadcount": 64, "operationcount": 10**6}
@@ -244,10 +266,10 @@ TIMED = {"threadcount": 64, "operationcount": 0, "maxexecutiontime": 60}
     ],
 )
 def test_auto_takes_the_processes_that_help(files, properties, processes, monkeypatch):
-    monkeypatch.setattr(auto, "usable_cores", lambda: 8)
-    monkeypatch.setattr(auto, "memory_limit", lambda: 2**40)
+    monkeypatch.setattr("ycsbpy.runner.processes.usable_cores", lambda: 8)
+    monkeypatch.setattr("ycsbpy.runner.processes.memory_limit", lambda: 2**40)
     job = job_of(files, **{"database": "tikv", "tikv.pd": "127.0.0.1:1", **properties})
-    assert auto.useful_processes(job, database_of(job.database, job.config)) == processes
+    assert workers._helpful_count(job, database_of(job.database, job.config)) == processes
 
 
 @pytest.mark.parametrize(
@@ -264,17 +286,49 @@ def test_auto_takes_the_processes_that_help(files, properties, processes, monkey
     ],
 )
 def test_a_scenario_opts_in(properties, arguments, processes, monkeypatch):
-    monkeypatch.setattr(auto, "useful_processes", lambda *_: 3)
+    monkeypatch.setattr(workers, "_helpful_count", lambda *_: 3)
     assert (len(run(scenario(**properties), **arguments).load_generators) or 1) == processes
 
 
 def test_a_scenario_that_cannot_be_sent_has_one_process_or_an_error(monkeypatch):
-    monkeypatch.setattr(auto, "useful_processes", lambda *_: 3)
+    monkeypatch.setattr(workers, "_helpful_count", lambda *_: 3)
     shop = scenario(workers="auto")
     shop.numbers = (number for number in range(3))
     assert not run(shop).load_generators
     with pytest.raises(UsageError, match="cannot be sent"):
         run(shop, workers=2)
+
+
+def test_only_the_shipped_models_need_not_opt_in(monkeypatch, tmp_path):
+    monkeypatch.setattr(workers, "_helpful_count", lambda *_: 2)
+    (tmp_path / "economy.py").write_text(shipped_models()["economy"].read_text())
+    assert [len(run(file).load_generators) for file in ("economy", tmp_path / "economy.py")] == [2, 0]
+
+
+@pytest.mark.parametrize(
+    ("plan", "cores", "advice"),
+    [
+        ({"clients": 8}, 4, "with --workers auto$"),
+        ({"clients": 8, "target": 10}, 4, "--workers N"),
+        ({"clients": 1}, 4, "--threads 4"),
+        ({"clients": 8}, 1, "more cores"),
+        ({"clients": 8, "shard": Shard(1, 4)}, 4, "these 4 processes"),
+    ],
+)
+def test_auto_is_advised_where_it_helps(plan, cores, advice, monkeypatch):
+    monkeypatch.setattr("ycsbpy.runner.processes.most_processes", lambda: cores)
+    assert re.search(advice, advice_on_processes(PhasePlan(Phase.RUN, None, **plan), shares_data=True))
+
+
+def test_auto_takes_one_process_if_the_server_refuses_several(monkeypatch):
+    async def refuse(_order):
+        raise ClusterError("too many clients")
+
+    monkeypatch.setattr(workers, "_helpful_count", lambda *_: 2)
+    monkeypatch.setattr(worker, "run_here", refuse)
+    assert run(scenario(), workers="auto").accounting.ok == 60
+    with pytest.raises(ClusterError, match="too many clients"):
+        run(scenario(), workers=2)
 
 
 def test_a_parameter_may_be_called_workers():

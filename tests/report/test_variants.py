@@ -151,8 +151,8 @@ def test_a_comparison_names_a_run_that_the_client_has_limited() -> None:
 
 def test_a_comparison_says_if_the_number_of_load_generators_differs() -> None:
     two = measured(1, load_generators=(LoadGenerator("0/2", "host1", 1000.0, 0.1),) * 2)
-    assert "the runs had 1 and 2 load generators" in str(compare_documents([measured(1)], [two]).warnings)
-    assert "load generators" not in str(compare_documents([two], [two]).warnings)
+    assert "the runs had 1 and 2 processes" in str(compare_documents([measured(1)], [two]).warnings)
+    assert "processes" not in str(compare_documents([two], [two]).warnings)
 
 
 @pytest.mark.parametrize(("runs", "said"), [(1, "with one run"), (2, "with two runs"), (3, "")])

@@ -57,7 +57,9 @@ class Crew:
         self._news = asyncio.Event()
         self._live: Live | None = None
         """It is there from the first phase on. Until then the workers wait, and touch no table."""
-        self._has_started = self._is_measuring = False
+        self.has_started = False
+        """Whether a phase has begun, perhaps a warm-up."""
+        self._is_measuring = False
         self._started_wall_ns = 0
         self._forced_s: float | None = None
         self._result: Document | None = None
@@ -174,7 +176,7 @@ class Crew:
                 return DriverError(f"{member.link.name} on {member.link.host}: {member.error}")
             if member.error is not None:
                 return member.error
-            if member.lost and not self._has_started:
+            if member.lost and not self.has_started:
                 return ClusterError(f"{member.link.name}: could not begin: {member.lost}")
         return None
 
@@ -198,7 +200,7 @@ class Crew:
         lead_ns = members[0].link.lead_ns + _LEAD_PER_WORKER_NS * len(members)
         if (start_at_ns := self._running.job.settings.start_at_ns) is not None:
             lead_ns = max(lead_ns, start_at_ns - time.time_ns())
-        start_ns, self._has_started = time.monotonic_ns() + lead_ns, True
+        start_ns, self.has_started = time.monotonic_ns() + lead_ns, True
         if not self._is_measuring:
             self._started_wall_ns = time.time_ns() + lead_ns
             self._is_measuring = members[0].question != messages.Ready(Phase.WARMUP)
@@ -258,7 +260,7 @@ class Crew:
             return
         member.lost, member.has_ended, member.question = why, True, None
         member.link.give_up()
-        if self._live is not None and self._has_started:
+        if self._live is not None and self.has_started:
             self._live.problem(member.problem_of_loss())
         self._changed()
 

@@ -209,11 +209,17 @@ def _kept(problems: Sequence[Problem]) -> list[Problem]:
 
 
 def _named(problems: Mapping[Shard, Iterable[Problem]]) -> Iterable[Problem]:
-    """Name the shards that have a problem, unless all have the same one."""
+    """Name the shards that have a problem, unless all have the same one. Delays by Python differ only in their figures,
+    so the first one stands for all."""
     shards: dict[Problem, list[Shard]] = {}
+    first_delay = None
     for shard, having in problems.items():
         for problem in having:
-            shards.setdefault(problem, []).append(shard)
+            if problem.kind == Kind.DELAYED_BY_PYTHON:
+                first_delay = first_delay or problem
+                shards.setdefault(first_delay, []).append(shard)
+            else:
+                shards.setdefault(problem, []).append(shard)
     for problem, having_it in shards.items():
         if len(having_it) == len(problems):
             yield problem

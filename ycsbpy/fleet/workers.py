@@ -14,6 +14,8 @@ from ycsbpy.jobs.bench import perform_async, verdict
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.ops import Phase
+from ycsbpy.runner.native_choice import not_native
+from ycsbpy.runner.processes import most_processes, useful_processes
 from ycsbpy.scenario.config import AUTO, WORKERS, workers_of
 from ycsbpy.wording import counted
 
@@ -43,14 +45,20 @@ def on_workers(where: str | None) -> Perform:
             workers.said.add(line)
             say(line)
 
-        return await perform_async(job, say=say_and_note, workers=workers, **options)
+        try:
+            return await perform_async(job, say=say_and_note, workers=workers, **options)
+        except ClusterError as error:  # such as a server that has no connections to spare for further processes
+            if workers.where != AUTO or job.command != "run" or workers.crew is None or workers.crew.has_started:
+                raise
+            say(f"warning: several processes could not begin, so one tries: {error}")
+        return await perform_async(job, say=say, **options)
 
     return perform
 
 
 def workers_for(job: Job, where: str | None) -> _Workers:
     """The workers that ``where`` names. Raises ``UsageError`` if they cannot do the job."""
-    workers = _Workers(workers_of(job.config) if where is None else where)
+    workers = _Workers((workers_of(job.config) or "1") if where is None else where)
     where = workers.where
     if where != AUTO and not workers.are_remote:
         if not (where.isascii() and where.isdecimal()):
@@ -88,13 +96,14 @@ def _obstacle(job: Job) -> UsageError | None:
     return None
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True)
 class _Workers:
     """The ``Workers`` of ``jobs.on_workers``."""
 
     where: str
     said: set[str] = field(default_factory=set)
     """The lines that the user has seen. All workers would repeat them."""
+    crew: Crew | None = None
 
     @property
     def are_remote(self) -> bool:
@@ -110,7 +119,7 @@ class _Workers:
             count = _automatic_count(running, database)
         else:
             count = self._with_work(running, int(self.where))
-        job = running.job = _for_processes(running.job, count)
+        job = running.job = _for_processes(running.job, count, self.where)
         if count == 1 and not self.are_remote:
             return None
 
@@ -126,7 +135,7 @@ class _Workers:
         packed = _pack_job(job)
         if not self.are_remote:
             links = await stack.enter_async_context(local_workers(count))
-        crew = Crew(links[:count], running, partial(self._say_once, running))
+        crew = self.crew = Crew(links[:count], running, partial(self._say_once, running))
         stack.push_async_callback(crew.close)
         await crew.begin(packed)
         return crew
@@ -150,10 +159,9 @@ class _Workers:
 
 
 def _automatic_count(running: RunningJob, database: Database) -> int:
-    from ycsbpy.fleet.auto import useful_processes
-
+    """The processes of ``--workers auto``."""
     job = running.job
-    if _obstacle(job) is not None or (count := useful_processes(job, database)) == 1:
+    if _obstacle(job) is not None or (count := _helpful_count(job, database)) == 1:
         return 1
     try:
         _pack_job(job)
@@ -164,13 +172,22 @@ def _automatic_count(running: RunningJob, database: Database) -> int:
     return count
 
 
-def _for_processes(job: Job, count: int) -> Job:
-    """The job with a client for each process, and with their number in its properties."""
+def _helpful_count(job: Job, database: Database) -> int:
+    if not sys.executable or not database.capabilities.keeps_data:  # each process would have a database of its own
+        return 1
+    plan = phase_plans(job, load_first=False)[-1]
+    if job.workload.native_source is not None and not not_native(database.driver(), job.workload, plan):
+        return 1  # the engine uses all cores by itself
+    return useful_processes(plan) if job.search is None else most_processes()  # a search chooses clients and rates
+
+
+def _for_processes(job: Job, count: int, where: str) -> Job:
+    """The job with a client for each process, and without a property ``workers`` that the flag has overridden."""
     config, clients = job.config, max(count, job.settings.threadcount)
     if clients > job.settings.threadcount:
         config = config.with_value("threadcount", str(clients), "--workers")
-    if config.properties.get(WORKERS.name) == WORKERS:
-        config = config.with_value(WORKERS.name, str(count), "--workers")
+    if workers_of(config) not in (None, where):
+        config = config.with_value(WORKERS, AUTO if where == AUTO else str(count), "--workers")
     return replace(job, config=config, settings=replace(job.settings, threadcount=clients))
 
 

@@ -240,7 +240,7 @@ def _limits_of_clients(runs: Sequence[NamedDocument]) -> Iterator[str]:
     generators = {max(1, len(each.run.load_generators)) for each in runs if each.has_figures}
     if len(generators) > 1:
         counts = " and ".join(map(str, sorted(generators)))
-        yield f"the runs had {counts} load generators (--workers), so a change may be the client's"
+        yield f"the runs had {counts} processes (--workers), so a change may be the client's"
 
 
 def _embedded_warnings(runs: Sequence[NamedDocument]) -> Iterator[str]:

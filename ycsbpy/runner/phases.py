@@ -29,6 +29,7 @@ from ycsbpy.runner.connected_clients import connected_clients
 from ycsbpy.runner.coroutines import run_coroutines
 from ycsbpy.runner.live_objectives import LiveObjectives
 from ycsbpy.runner.phase_state import PhaseState
+from ycsbpy.runner.processes import advice_on_processes
 from ycsbpy.runner.run_monitor import Watch
 from ycsbpy.runner.run_problems import problems_of, started_late
 from ycsbpy.runner.stop import StopSignal
@@ -353,8 +354,10 @@ class _PhaseRun:
             stores={} if self._counting is None else self._counting.addresses(),
         )
         service_ns = sum(part.service.sum_ns for name, part in summary.series.items() if name != TOTAL)
-        if result.delays is not None and (delayed := result.delays.problem(service_ns)):
-            summary = replace(summary, problems=(delayed,))
+        if result.delays is not None:
+            advice = advice_on_processes(self._plan, shares_data=unwrapped(self._state.driver).keeps_data)
+            if delayed := result.delays.problem(service_ns, advice):
+                summary = replace(summary, problems=(delayed,))
         summary = replace(summary, objectives=tuple(one.judge(summary) for one in self._plan.objectives))
         seen = [*self._watch.lost_stores(self._state.clock.now_ns()), *self._collector.problems()]
         seen += connection_log().problems()

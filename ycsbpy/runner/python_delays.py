@@ -81,13 +81,18 @@ class DelayWatch:
         self._over.set()
         self._thread.join()
 
-    def problem(self, service_ns: int) -> Problem | None:
-        """Whether Python has delayed the operations, which took ``service_ns`` together."""
-        if (blocked := self._blocking_problem()) or self.load is None or self.load.cpu * self._elapsed_ns < _LEAST_NS:
+    def problem(self, service_ns: int, advice: str) -> Problem | None:
+        """Whether Python has delayed the operations, which took ``service_ns`` together. ``advice`` says how to get
+        more processes."""
+        if (
+            (blocked := self._blocking_problem(advice))
+            or self.load is None
+            or self.load.cpu * self._elapsed_ns < _LEAST_NS
+        ):
             return blocked
-        return busy_problem(self.load, self._answers_waited_ns / max(1, service_ns))
+        return busy_problem(self.load, self._answers_waited_ns / max(1, service_ns), advice)
 
-    def _blocking_problem(self) -> Problem | None:
+    def _blocking_problem(self, advice: str) -> Problem | None:
         """The problem if users' code has held up the thread."""
         elapsed, blocked = self._elapsed_ns, self._blocked_ns.total()
         # A database in this thread keeps it busy all the time, so even the lightest code has a notable share of it.
@@ -99,7 +104,7 @@ class DelayWatch:
             Kind.DELAYED_BY_PYTHON,
             f"your code held up all clients for {min(1, blocked / elapsed):.0%} of the time, mostly at "
             f"{self._blocked_ns.most_common(1)[0][0]}, so the figures are not the database's; await instead of "
-            "blocking, or use more processes with --workers N",
+            f"blocking, or {advice}",
         )
 
     def _look(self, thread: int) -> None:
@@ -134,7 +139,7 @@ class ThreadsWatch:
         """Each thread calls this last."""
         self._ends.append(_thread_times())
 
-    def problem(self, service_ns: int) -> Problem | None:
+    def problem(self, service_ns: int, advice: str) -> Problem | None:
         """As in ``DelayWatch``."""
         cpu_ns = sum(cpu for _, cpu, _ in self._ends)
         if not self._has_server or cpu_ns < _LEAST_NS:
@@ -144,7 +149,7 @@ class ThreadsWatch:
             busy = 0
         if self._looks >= _LEAST_LOOKS:
             busy = max(busy, self._held / self._looks)
-        return busy_problem(ClientLoad(1, busy, 0), 0)
+        return busy_problem(ClientLoad(1, busy, 0), 0, advice)
 
     def _look(self) -> None:
         while not self._over.is_set():
@@ -173,7 +178,7 @@ class DrawingWatch:
         times = zip(_thread_times(), self._before, strict=True)
         self._elapsed_ns, _cpu_ns, self._without_cpu_ns = (now - then for now, then in times)
 
-    def problem(self, service_ns: int) -> Problem | None:
+    def problem(self, service_ns: int, advice: str) -> Problem | None:
         """Whether Python drew too slowly. The thread's waits for a CPU are the machine's fault."""
         elapsed = max(1, self._elapsed_ns)
         notable_share = _STALLED_SHARE if self._is_paced else _BLOCKED_SHARE
@@ -183,11 +188,11 @@ class DrawingWatch:
         return make_problem(
             Kind.DELAYED_BY_PYTHON,
             f"clients waited for the next operation to be drawn for {min(1, self.late_ns / elapsed):.0%} of the time, "
-            f"so {effect}; use more processes with --workers N",
+            f"so {effect}; {advice}",
         )
 
 
-def busy_problem(load: ClientLoad, waited_share: float) -> Problem | None:
+def busy_problem(load: ClientLoad, waited_share: float, advice: str = "use --workers auto") -> Problem | None:
     """The problem if the thread had too little time left. ``waited_share`` is the part of the service times in which
     answers waited for it, or 0 if that is not known. Its own waits for a CPU are the machine's fault."""
     waited = waited_share >= _WAITED_SHARE and load.cpu >= load.waiting / 2
@@ -198,7 +203,7 @@ def busy_problem(load: ClientLoad, waited_share: float) -> Problem | None:
     return make_problem(
         Kind.DELAYED_BY_PYTHON,
         f"its thread was busy for {min(1, load.cpu + load.waiting):.0%} of the time and operations waited for it, so "
-        "the figures are not the database's; use more processes with --workers N",
+        f"the figures are not the database's; {advice}",
     )
 
 

@@ -334,6 +334,8 @@ def cpu_advice(summary: Summary) -> str:
     """What to give a client that had no CPU time left. The native engine needs no more processes to use all cores,
     unless it waits for Python to draw."""
     if summary.engine != "native" or _is_delayed_by_python(summary):
+        if summary.load_generators:
+            return "more cores or machines, with a worker on each core (--workers)"
         return "more cores or a machine of its own, or use --workers"
     load = summary.client_load
     if load is not None and load.waiting < _WAITING_SHARE:

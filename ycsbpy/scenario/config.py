@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, fields, replace
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config.config import Config, Rank, Setting, load_config, make_config
 from ycsbpy.config.property_class import Property, Section
+from ycsbpy.config.shipped_workloads import shipped_models
 from ycsbpy.config.values import Kind, printable, shown
 from ycsbpy.errors import PropertyError, UsageError
 from ycsbpy.scenario.definition import RETRIES
@@ -23,10 +25,9 @@ if TYPE_CHECKING:
 __all__ = ["AUTO", "WORKERS", "ScenarioConfig", "configured", "workers_of"]
 
 AUTO = "auto"
-WORKERS = Property(
-    "workers", Kind.TEXT, "1", "The processes that run the scenario without --workers: a number or auto."
-)
+WORKERS = "workers"
 """A property of each scenario, unless the scenario has a parameter of this name."""
+_ABOUT_WORKERS = "The processes that run the scenario without --workers: a number or auto."
 _SCENARIO_ORIGIN = "the scenario"
 """The origin of the values that a scenario sets."""
 _REFUSED_PROPERTIES = {
@@ -94,6 +95,8 @@ def configured(files: Sequence[str | Scenario], *more: Any, extra: Sequence[Prop
     source = Script.read(named[0]) if isinstance(named[0], str) else named[0]
     scenario = scenario_in(source) if isinstance(source, Script) else source
     extra = [*extra, *_properties(scenario, source.checksum if isinstance(source, Script) else None)]
+    if WORKERS not in scenario.parameters:
+        extra.append(_workers_property(source))
     config = _with_defaults(load_config(others, *more, extra=extra, **options), scenario, extra)
     _check(config, scenario)
     settings = {**config.settings, "workload": Setting(f"scenario {scenario.name}", scenario.name, Rank.FILE)}
@@ -103,9 +106,16 @@ def configured(files: Sequence[str | Scenario], *more: Any, extra: Sequence[Prop
     return ScenarioConfig(**{each.name: getattr(config, each.name) for each in fields(Config)}, source=source)
 
 
-def workers_of(config: Config) -> str:
-    """The processes that a configuration asks for: a number or ``auto``."""
-    return config.text(WORKERS.name) if config.properties.get(WORKERS.name) == WORKERS else "1"
+def workers_of(config: Config) -> str | None:
+    """The processes that a scenario's property asks for: a number or ``auto``. ``None`` without that property."""
+    entry = config.properties.get(WORKERS)
+    return config.text(WORKERS) if entry is not None and entry.meaning == _ABOUT_WORKERS else None
+
+
+def _workers_property(source: Script | Scenario) -> Property:
+    """Only the shipped models are known to count nothing in a global variable."""
+    is_shipped = isinstance(source, Script) and Path(source.path) in shipped_models().values()
+    return Property(WORKERS, Kind.TEXT, AUTO if is_shipped else "1", _ABOUT_WORKERS, affects_result=False)
 
 
 def _properties(scenario: Scenario, checksum: str | None) -> list[Property]:
@@ -118,7 +128,6 @@ def _properties(scenario: Scenario, checksum: str | None) -> list[Property]:
         ),
         Property("scenario.readtimestamps", Kind.BOOL, timestamps, "Whether a lone get asks PD for a timestamp."),
         Property("scenario.checksum", Kind.TEXT, checksum, "Shows whether two results are of the same file."),
-        *([] if WORKERS.name in scenario.parameters else [WORKERS]),
     ]
 
 
@@ -148,8 +157,8 @@ def _check(config: Config, scenario: Scenario) -> None:
     for name, reason in _REFUSED_PROPERTIES.items():
         if not config.is_default(name) and not (name == "batch.size" and scenario.loads_in_blocks):
             raise config.error(name, reason)
-    if (workers := workers_of(config)) != AUTO and not workers.isdecimal():  # a file must not name a scheduler
-        raise config.error(WORKERS.name, f'"{printable(workers)}" is neither a number nor auto')
+    if (workers := workers_of(config) or "1") != AUTO and not workers.isdecimal():  # a file must not name a scheduler
+        raise config.error(WORKERS, f'"{printable(workers)}" is neither a number nor auto')
     if scenario.atomic and config.text("tikv.type") != "raw":
         raise config.error("tikv.type", "is txn, but atomic=True and compare-and-swap are only for raw data")
     for step in scenario.steps:

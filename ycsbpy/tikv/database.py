@@ -178,7 +178,8 @@ class TikvDatabase(Database):
             yield driver, _without_colon(self.config)
 
     async def prepare(self, running: RunningJob, driver: Driver | SyncDriver) -> None:
-        if running.job.splits:
+        waits_for_first = running.is_worker and running.job.settings.shard.index > 0
+        if running.job.splits and not waits_for_first:
             assert isinstance(driver, TikvPythonDriver)  # check_job has seen to it
             running.say(await pre_split(running.job.workload, driver, running.job.settings.pre_split))
 

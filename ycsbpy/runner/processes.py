@@ -1,0 +1,60 @@
+"""How many processes the clients of a phase can use if they run in Python."""
+
+from __future__ import annotations
+
+import math
+from typing import TYPE_CHECKING
+
+from ycsbpy.processes.cpus import usable_cores
+from ycsbpy.processes.memory_limit import memory_limit
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from ycsbpy.runner.plan import PhasePlan
+
+__all__ = ["advice_on_processes", "most_processes", "useful_processes"]
+
+_BYTES_EACH = 200 * 2**20
+_CLIENTS_EACH = 2
+_RATE_EACH = 1000
+"""Operations a second that one process sends with ease, also if each has several calls."""
+_OPERATIONS_EACH = 10_000
+_RECORDS_IN_BLOCKS_EACH = 100_000
+_LEAST_S = 3.0
+"""With less work than these, the start of a process takes longer than the process saves."""
+
+
+def most_processes() -> int:
+    """The processes that this machine has cores and memory for."""
+    return max(1, min(usable_cores(), memory_limit() // _BYTES_EACH))
+
+
+def useful_processes(plan: PhasePlan) -> int:
+    """The processes among which a phase is worth dividing."""
+    return max(1, min(most_processes(), plan.clients // _CLIENTS_EACH, *_limits_by_work(plan)))
+
+
+def _limits_by_work(plan: PhasePlan) -> Iterator[int]:
+    seconds = plan.seconds or math.inf
+    if highest_rate := max((rate for _, rate in plan.target_points), default=plan.target):
+        yield math.ceil(highest_rate / _RATE_EACH)
+        if plan.count is not None:
+            seconds = min(seconds, plan.count / highest_rate)
+    elif plan.count is not None:
+        yield plan.count // (_OPERATIONS_EACH if plan.batch == 1 else _RECORDS_IN_BLOCKS_EACH)
+    if seconds < _LEAST_S:
+        yield 1
+
+
+def advice_on_processes(plan: PhasePlan, *, shares_data: bool) -> str:
+    """What helps if Python has delayed a phase. ``shares_data`` is False if each process has its own database."""
+    if not plan.shard.is_whole:
+        return f"use more than these {plan.shard.count} processes (--workers N), each with a core of its own"
+    if most_processes() == 1:
+        return "use a machine with more cores, and --workers auto"
+    if plan.clients == 1:
+        return f"use more processes with --workers auto, which needs at least --threads {2 * _CLIENTS_EACH}"
+    if shares_data and useful_processes(plan) > 1:
+        return "use more processes with --workers auto"
+    return "use more processes with --workers N (--workers auto would take only one here)"
