@@ -183,7 +183,8 @@ def _driver(name: str, config: Config) -> Check:
     if refused := driver.refusals(TikvSettings.from_config(config)):
         reasons = "; ".join(f"{prop}: {why}" for prop, why in refused.items())
         return Check(f"driver {name}", State.NOTE, reasons)
-    return Check(f"driver {name}", State.OK, f"works, by {driver.package} {importlib.metadata.version(driver.package)}")
+    version = __version__ if driver.package == "ycsbpy" else importlib.metadata.version(driver.package)
+    return Check(f"driver {name}", State.OK, f"works, by {driver.package} {version}")
 
 
 def open_files() -> Check:

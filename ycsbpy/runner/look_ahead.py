@@ -71,7 +71,7 @@ class LookAhead:
         )
         self._count = self._needed_count()
         self._draw_once: Callable[[Phase, int], Any] = workload.draw if plan.batch == 1 else self._draw_batch
-        self._draw = self._draw_once
+        self._draw: Callable[[Phase, int], Any] = self._draw_once
         is_trace = workload.key_order is not None  # a trace is read only once, and its keys are given
         if plan.seconds is not None and plan.engine != "native" and not is_trace:
             self._draw = self._draw_until_first_insert

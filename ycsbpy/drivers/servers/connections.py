@@ -152,7 +152,9 @@ class Pool(Connections[C]):
             some = min(missing, _OPENED_AT_ONCE)
             errors = await asyncio.gather(*(self._add() for _ in range(some)), return_exceptions=True)
             if error := next(filter(None, errors), None):
-                reason = f"{error} ({count:,} clients need a connection each, and {len(self):,} got one)"
+                reason = str(error)
+                if len(self):  # otherwise the number of clients is not the cause
+                    reason += f" ({count:,} clients need a connection each, and {len(self):,} got one)"
                 self.size = size
                 while self._idle and len(self) > before:
                     self.discard(self._idle.pop(), is_lost=False)

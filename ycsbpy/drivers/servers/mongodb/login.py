@@ -12,7 +12,7 @@ import bson
 
 from ycsbpy.drivers.native_path import NeedsPythonError
 from ycsbpy.drivers.servers.connections import one_line
-from ycsbpy.drivers.servers.mongodb.entry import MONGODB
+from ycsbpy.drivers.servers.entry import install_command
 from ycsbpy.version import __version__
 
 if TYPE_CHECKING:
@@ -54,7 +54,9 @@ async def log_in(wire: Wire, user: User, hello: Document) -> None:
     try:
         from scramp import ScramClient, ScramException
     except ImportError:
-        raise NeedsPythonError(f"this login needs the package scramp; {MONGODB.install_hint()}") from None
+        raise NeedsPythonError(
+            f"this login needs the package scramp; install with: {install_command('scramp')}"
+        ) from None
     mechanism, password = user.mechanism, user.password
     if not mechanism:
         mechanism = _SHA_256 if _SHA_256 in hello.get("saslSupportedMechs", ()) else _SHA_1

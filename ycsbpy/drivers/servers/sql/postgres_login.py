@@ -11,8 +11,8 @@ import struct
 from typing import TYPE_CHECKING, NamedTuple, Protocol
 
 from ycsbpy.drivers.native_path import NeedsPythonError
+from ycsbpy.drivers.servers.entry import install_command
 from ycsbpy.drivers.servers.sql.dialect import NoTlsError
-from ycsbpy.drivers.servers.sql.entry import POSTGRESQL
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -152,7 +152,9 @@ class Handshake:
         try:
             from scramp import ScramClient, ScramException
         except ImportError:
-            raise NeedsPythonError(f"this login needs the package scramp; {POSTGRESQL.install_hint()}") from None
+            raise NeedsPythonError(
+                f"this login needs the package scramp; install with: {install_command('scramp')}"
+            ) from None
         mechanism, binding = _SCRAM, None
         if self._settings.channel_binding != "disable" and self._can_bind(request):
             mechanism, binding = _BOUND_SCRAM, ("tls-server-end-point", _end_point(certificate()))
