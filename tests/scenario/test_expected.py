@@ -133,7 +133,7 @@ def test_the_command_shows_and_saves_rollbacks(tmp_path):
         "async def it(db, draw):\n    await db.put(b'k', b'v')\n    raise ycsbpy.Rollback\n"
     )
     run = ["run", "memory", "-P", str(path), "-p", "operationcount=7"]
-    assert "7 x rollback" in CliRunner().invoke(app, [*run, "--save", str(report)]).output
+    assert "7 x rollback" in CliRunner().invoke(app, [*run, "--json", str(report)]).output
     assert ycsbpy.read_document(report).phases[-1].calls["it"].expected == {"rollback": 7}
     dry = CliRunner().invoke(app, [*run, "--dry-run"])
     assert dry.exit_code == 0

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import json
 import math
 from functools import partial
@@ -24,6 +23,7 @@ from ycsbpy.cli.options import (
 )
 from ycsbpy.cli.progress import ProgressLine, loading
 from ycsbpy.cli.share_flags import SHARE
+from ycsbpy.cli.signals import stopped_by_sigterm
 from ycsbpy.cli.time_flags import TimeRange
 from ycsbpy.cli.tls import tls_options
 from ycsbpy.cli.top_screen import store_lines
@@ -167,7 +167,8 @@ def data(arguments: BenchArguments, workers: str | None, logs: tuple[str, ...]) 
     For a scenario, its own checks run instead. The exit code is 3 if a record is missing or wrong, and 4 if no cluster
     is found. This command never starts a cluster.
     """
-    echo.show(f"data: {_verified(arguments.config(), arguments, logs, workers)}")
+    with stopped_by_sigterm():
+        echo.show(f"data: {_verified(arguments.config(), arguments, logs, workers)}")
 
 
 without_options(data, "summary", "html_file", "slo", "slo_abort", "stages", "catchup", "allow_errors", "exporter")
@@ -232,10 +233,12 @@ def economy(arguments: BenchArguments) -> None:
     YCSB+T's anomaly score: the missing or added money per operation. This command never starts a cluster.
     """
     from ycsbpy.commands.verify_economy import count_money
+    from ycsbpy.jobs.event_loop import run_blocking
     from ycsbpy.jobs.existing_table import described
 
     config = described(arguments.database, arguments.config())
-    line = asyncio.run(count_money(arguments.database, config, echo.say))
+    with stopped_by_sigterm():
+        line = run_blocking(count_money(arguments.database, config, echo.say))
     echo.show(f"economy: {line}")
 
 

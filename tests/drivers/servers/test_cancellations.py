@@ -58,7 +58,7 @@ def test_attempts_go_on_until_the_leftover_has_ended_or_its_server_is_gone():
 
 def test_all_that_are_not_cancelled_make_one_warning():
     refused, missed = Scripted(CannotCancelError("no right")), Scripted(False)
-    problem = finish(refused, missed, Scripted(True))
+    problem = finish(refused, missed)
     assert (problem.title, problem.exit_code) == ("Not cancelled", 0)
     assert problem.text.startswith("2 calls")
     assert (refused.attempts, missed.attempts) == (1, 20)

@@ -9,6 +9,7 @@ database only says how one of its leftovers is cancelled.
 from __future__ import annotations
 
 import asyncio
+import itertools
 import os
 import socket
 from abc import ABC, abstractmethod
@@ -24,9 +25,10 @@ __all__ = ["Cancellations", "CannotCancelError", "Leftover", "duplicate_socket"]
 _AT_ONCE = 8
 """Attempts for each server."""
 _MOST_ATTEMPTS = 20
-"""Of those that reach a server. Behind a balancer, some reach the wrong one."""
+"""Of those that reach a server, while no leftover ends. Behind a balancer, some reach the wrong server."""
 _ATTEMPT_S = 5.0
 _FIRST_PAUSE_S, _LONGEST_PAUSE_S = 0.05, 0.5
+_HURRY_S = 0.005
 _PATIENCE_S = 3.0
 """How long ``finish`` waits for the next leftover to end."""
 
@@ -50,10 +52,9 @@ class Leftover(ABC):
         address leads to another server by now. Raises ``CannotCancelError``, ``ConnectionRefusedError`` if the server
         is gone, and any other exception if the server was not reached."""
 
-    async def wait_for_end(self, seconds: float) -> bool:
-        """Wait between two attempts, and return whether it has ended."""
-        await asyncio.sleep(seconds)
-        return False
+    async def wait_for_end(self) -> None:
+        """Return if its end is seen between two attempts. The next attempt cancels this."""
+        await asyncio.Event().wait()
 
     def close(self) -> None:  # noqa: B027  optional
         """Free what was kept for the attempts."""
@@ -64,7 +65,9 @@ class Cancellations:
 
     def __init__(self) -> None:
         self._pending: dict[Leftover, asyncio.Task[None]] = {}
-        self._failed = 0
+        self._pauses: dict[Leftover, asyncio.Timeout] = {}
+        """Of those that wait for their next attempt."""
+        self._ended = self._failed = 0
         self._last_failed: Leftover | None = None
         self._turns: defaultdict[str, asyncio.Semaphore] = defaultdict(lambda: asyncio.Semaphore(_AT_ONCE))
 
@@ -113,16 +116,42 @@ class Cancellations:
                 has_ended = True
             except CannotCancelError as error:
                 has_ended, leftover.why_running = False, str(error)
-        if self._pending.pop(leftover, None) and not has_ended:
+        if self._pending.pop(leftover, None) is None:
+            return
+        if has_ended:
+            self._ended += 1
+            self._hurry_oldest()
+        else:
             self._note_failure(leftover)
 
+    def _hurry_oldest(self) -> None:
+        """A statement in a pooler's queue can be cancelled only when its turn has come. That may be now."""
+        soon = asyncio.get_running_loop().time() + _HURRY_S
+        for leftover in itertools.islice(self._pending, _AT_ONCE):
+            pause = self._pauses.pop(leftover, None)
+            if pause is not None and not pause.expired():
+                pause.reschedule(soon)
+
     async def _cancel_repeatedly(self, leftover: Leftover) -> bool:
-        pause = _FIRST_PAUSE_S
-        for _ in range(_MOST_ATTEMPTS):
-            if await self._cancel_when_reached(leftover) or await leftover.wait_for_end(pause):
+        attempts, seconds = 0, _FIRST_PAUSE_S
+        while attempts < _MOST_ATTEMPTS:
+            ended_before = self._ended
+            if await self._cancel_when_reached(leftover) or await self._ends_within(leftover, seconds):
                 return True
-            pause = min(2 * pause, _LONGEST_PAUSE_S)
+            attempts = attempts + 1 if self._ended == ended_before else 0
+            is_next = attempts == 0 and leftover in itertools.islice(self._pending, _AT_ONCE)
+            seconds = _FIRST_PAUSE_S if is_next else min(2 * seconds, _LONGEST_PAUSE_S)
         return False
+
+    async def _ends_within(self, leftover: Leftover, seconds: float) -> bool:
+        try:
+            async with asyncio.timeout(seconds) as self._pauses[leftover]:
+                await leftover.wait_for_end()
+        except TimeoutError:
+            return False
+        finally:
+            self._pauses.pop(leftover, None)
+        return True
 
     async def _cancel_when_reached(self, leftover: Leftover) -> bool:
         """An attempt that fails keeps its turn during the pause, so a server that is full or frozen gets few."""

@@ -97,6 +97,15 @@ def test_statements_end_after_their_time_limit(server, table, sender):
     assert not warnings_of(summary)
 
 
+@on(PgBouncer)
+def test_statements_in_the_queue_of_a_pooler_end_too(server, table):
+    """PgBouncer has three sessions. It would run the other statements after their clients have left."""
+    with slow_updates(server, table):
+        scenario = scenario_of(lambda db: update(db, server, table))
+        summary = run(server, scenario, threadcount=12, operationcount=12, **server.impatient)
+        assert (running(server, table), warnings_of(summary)) == (0, [])
+
+
 @on(PostgreSQL, MariaDB, SetOfOne)
 @pytest.mark.each_value_once
 @pytest.mark.parametrize("engine", ["native", "python"])
@@ -111,6 +120,18 @@ def test_statements_end_after_the_second_signal(server, table, engine):
         output = process.communicate()[0]
         assert running(server, table) == 0 or "Not cancelled" in output  # this process has the usual patience
         assert until(lambda: running(server, table) == 0, 30)
+
+
+@on(PostgreSQL)
+def test_a_check_ends_after_sigterm(server, table, tmp_path):
+    path = tmp_path / "slow.py"
+    check = f"@s.check\nasync def waits(db):\n    await db.sql('SELECT pg_sleep(300) AS {table}')\n"
+    path.write_text(f"import ycsbpy\ns = ycsbpy.Scenario('{table}')\n{check}")
+    sleeping = f"SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'PgSleep' AND query LIKE '%{table}'"
+    with started(server, f"verify data -P {path}") as process:
+        assert until(lambda: server.sql(sleeping) == "1" or process.poll() is not None)
+        process.send_signal(signal.SIGTERM)
+        assert (process.wait(), until(lambda: server.sql(sleeping) == "0", 30)) == (130, True), process.stdout.read()
 
 
 @on(PostgreSQL, MariaDB, SetOfOne)

@@ -22,6 +22,8 @@ __all__ = ["MongoLeftover"]
 _REFUSALS = (13, 59, 115)
 """Unauthorized, CommandNotFound and CommandNotSupported."""
 _SEARCH_S = 1.0
+_LATE_S = 0.05
+"""A server that was frozen may begin our command only after it has killed the session."""
 
 
 class MongoLeftover(Leftover):
@@ -49,19 +51,15 @@ class MongoLeftover(Leftover):
             if error.code in _REFUSALS:
                 raise CannotCancelError("it refuses killSessions") from error
             raise
-        return False
+        await asyncio.sleep(_LATE_S)
+        return await self._is_gone(self._session)
 
-    async def wait_for_end(self, seconds: float) -> bool:
-        assert self._session is not None
-        await asyncio.sleep(seconds)  # a server that was frozen may begin our command only after the kill
-        pipeline = [{"$currentOp": {"allUsers": False}}, {"$match": {"lsid.id": self._session["id"]}}, {"$limit": 1}]
+    async def _is_gone(self, session: Mapping[str, Any]) -> bool:
+        pipeline = [{"$currentOp": {"allUsers": False}}, {"$match": {"lsid.id": session["id"]}}, {"$limit": 1}]
         try:
-            async with asyncio.timeout(_SEARCH_S):
-                answer = await self._client.admin.command({"aggregate": 1, "pipeline": pipeline, "cursor": {}})
+            answer = await self._client.admin.command({"aggregate": 1, "pipeline": pipeline, "cursor": {}})
         except OperationFailure:  # a router shows this only to some users, but it has accepted the kill
             return True
-        except (ConnectionFailure, TimeoutError):
-            return False
         return not answer["cursor"]["firstBatch"]
 
     async def _find_server(self) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import nullcontext
 from functools import partial
 from typing import TYPE_CHECKING, TypeVar
 
@@ -64,10 +65,14 @@ class MongoCatalog(Catalog):
 
     async def write_note(self, table: str, name: str, text: str) -> None:
         notes, note = self._notes(table), _note(table, name)
-        await self._calls.ask(self._sessions, lambda _: notes.replace_one(note, {"text": text}, upsert=True))
+        await self._calls.ask(
+            self._sessions, lambda session: notes.replace_one(note, {"text": text}, upsert=True, session=session)
+        )
 
     async def delete_note(self, table: str, name: str) -> None:
-        await self._calls.ask(self._sessions, lambda _: self._notes(table).delete_one(_note(table, name)))
+        await self._calls.ask(
+            self._sessions, lambda session: self._notes(table).delete_one(_note(table, name), session=session)
+        )
 
     async def is_empty(self, table: str) -> bool:
         try:
@@ -189,9 +194,11 @@ class MongoCatalog(Catalog):
         """Do some work on a session, within a time limit. A missing privilege is a ``UsageError``, because nothing was
         changed and repeating does not help."""
 
-        async def attempt(_session: AsyncClientSession) -> T:
+        async def attempt(session: AsyncClientSession) -> T:
+            can_bind = hasattr(session, "bind")  # since PyMongo 4.17; the work is cancelled by its session
             try:
-                return await work()
+                async with session.bind(end_session=False) if can_bind else nullcontext():
+                    return await work()
             except OperationFailure as error:
                 if error.code != UNAUTHORIZED:
                     raise

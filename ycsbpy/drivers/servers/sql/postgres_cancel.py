@@ -2,7 +2,8 @@
 
 That request has the secret key of our session, so it cannot hit another one. But it has no answer, and a server ignores
 it if the statement has not begun yet, or if the key is another server's. So we keep the statement's socket, and repeat
-the request until the session ends. PgBouncer needs that too: it knows a key only while its client is connected.
+the request until the session ends. PgBouncer needs that too: it knows a key only while its client is connected,
+and it runs a statement from its queue even if the client has left.
 """
 
 from __future__ import annotations
@@ -56,19 +57,29 @@ class PostgresLeftover(Leftover):
             stream.abort()
         return self._kept is None
 
-    async def wait_for_end(self, seconds: float) -> bool:
-        """What arrives may be encrypted, and may be only a notice. So after the first bytes we close our half of the
-        connection. The server reads that when the statement is over, and then closes its half."""
+    async def wait_for_end(self) -> None:
         assert self._kept is not None
+        loop, has_ended = asyncio.get_running_loop(), asyncio.Event()
+        loop.add_reader(self._kept.fileno(), _read_to_the_end, self._kept, has_ended)
         try:
-            async with asyncio.timeout(seconds) as limit:
-                while await asyncio.get_running_loop().sock_recv(self._kept, 1 << 16):
-                    self._kept.shutdown(socket.SHUT_WR)
-                    await asyncio.sleep(0)  # a large result must not block the event loop
-        except OSError:
-            return not limit.expired()
-        return True
+            await has_ended.wait()
+        finally:
+            loop.remove_reader(self._kept.fileno())
 
     def close(self) -> None:
         if self._kept is not None:
             self._kept.close()
+
+
+def _read_to_the_end(kept: socket.socket, has_ended: asyncio.Event) -> None:
+    """What arrives may be encrypted, and may be only a notice. So after the first bytes we close our half of the
+    connection. The server reads that when the statement is over, and then closes its half."""
+    try:
+        if kept.recv(1 << 16):
+            kept.shutdown(socket.SHUT_WR)
+        else:
+            has_ended.set()
+    except BlockingIOError:
+        pass
+    except OSError:
+        has_ended.set()
