@@ -193,4 +193,5 @@ cdef class Channel:
 
 include "sql_channel.pxi"
 include "sql_sender.pxi"
+include "sql_rows.pxi"
 include "redis_channel.pxi"

@@ -167,6 +167,7 @@ inline Protocol postgres_protocol() {
             {2, 2, {{"1", "2", "n", inserted, "ZT"}}, "3 changed"},
             {3, 0, {{"3", "1", "2", "n", "I", "ZI"}}, "0 changed"},
             {0, 0, {{columns, row, selected, "ZI"}}, values},
+            {0, 1, {{"G"}, {std::string("CCOPY 9\0", 8), "ZT"}}, "9 changed"},
             {0,
              1,
              {{"1", "t" + big(1, 2) + big(25, 4), columns, "ZI"}},

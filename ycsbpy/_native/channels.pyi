@@ -142,6 +142,51 @@ class SqlSender:
     def _let_go(self) -> SqlChannel | None:
         """Stop using the connection, and return it if another session can use it."""
 
+class Insert:
+    """A text whose rows can wait. It is the native base class of ``PlainInsert``."""
+
+    marks: int
+    row_bytes: int
+    table: str | None
+    """``None`` unless its rows may change places with those of other tables."""
+    follows: frozenset[str] | None
+    """The tables whose rows it never overtakes."""
+
+@final
+class Batch:
+    """Rows of one insert, with all their values in one list."""
+
+    insert: Any
+    values: list[object]
+    rows: int
+
+@final
+class WaitingRows:
+    """The rows that a block has not sent yet. ``sql`` adds a row of one of the ``inserts``, and passes all that is
+    unusual to ``add_slowly``."""
+
+    of_record: list[tuple[Any, tuple[object, ...]]]
+    """The inserts and rows of the current record, which are in no batch yet."""
+
+    def __init__(
+        self, inserts: dict[str, Any], add_slowly: Callable[[str, Sequence[object]], Awaitable[Rows]], most_bytes: int
+    ) -> None: ...
+    @property
+    def is_full(self) -> bool: ...
+    def sql(self, text: str, values: tuple[object, ...] = ()) -> Awaitable[Rows]: ...
+    def add(self, insert: Insert, values: tuple[object, ...], size: int) -> Rows:
+        """Add a row to the current record, and return its answer."""
+
+    def end_record(self) -> None:
+        """Put the rows of the current record into batches."""
+
+    def take_batches(self) -> list[Batch]:
+        """All batches, in the order in which they must be sent."""
+
+def copy_data(batch: Batch, fields: list[tuple[int, object, Any]]) -> bytes | None:
+    """The rows in the text format of PostgreSQL's ``COPY``, or ``None`` if a value has no writer. A field is a mark or
+    -1, the constant for that case, and the writers by the types of values."""
+
 def command_word(word: object) -> bytes:
     """A word of a command as Redis gets it. Raises ``TypeError`` unless it is a text, bytes or a number."""
 

@@ -26,9 +26,11 @@ class OwnStatements final : public sql::StatementCodec {
     OwnStatements(std::string prefix, std::size_t most_prepared)
         : _prefix(std::move(prefix)), _prepared(most_prepared) {}
 
+    /// If a statement with the `id` 0 has a parameter, that is the data of a COPY.
     void send(std::uint64_t id, std::string_view text) override {
         begin_statement();
         if (id == 0) {
+            _has_copy_data = parameters.size() == 1;
             reply.has_run = true;
             const std::size_t start = begin_message(out, 'Q');
             out.text(text);
@@ -98,7 +100,7 @@ class OwnStatements final : public sql::StatementCodec {
 
     void begin_statement() {
         reply.clear();
-        reply.has_run = false;
+        reply.has_run = _has_copy_data = false;
         _types.clear();
         _key.clear();
     }
@@ -229,6 +231,14 @@ class OwnStatements final : public sql::StatementCodec {
         out.bytes(data);
     }
 
+    void send_copy_data() {
+        expect(std::exchange(_has_copy_data, false) && _next == Next::description, "COPY has no data to send");
+        const std::size_t start = begin_message(out, 'd');
+        out.bytes(parameters.front().data);
+        end_message(out, start);
+        empty_message(out, 'c');
+    }
+
     // ---- replies
 
     void message(std::uint8_t type, Reader reader) {
@@ -262,8 +272,9 @@ class OwnStatements final : public sql::StatementCodec {
             case 't':
                 servers::bad_reply("nobody has asked for the types of the marks");
             case 'G':
+                return send_copy_data();
             case 'H':
-                servers::bad_reply("COPY cannot send or receive data here");
+                servers::bad_reply("COPY cannot receive data here");
             case 'Z':
                 go_on(Next::ready, Next::nothing);
                 return ready(reader.rest());
@@ -373,7 +384,7 @@ class OwnStatements final : public sql::StatementCodec {
 
     /// The tag is the statement's first word. Those that change rows end with their number.
     void completed(std::string_view tag) {
-        for (const std::string_view verb : {"INSERT ", "UPDATE ", "DELETE ", "MERGE "}) {
+        for (const std::string_view verb : {"INSERT ", "UPDATE ", "DELETE ", "MERGE ", "COPY "}) {
             if (tag.starts_with(verb)) {
                 const std::string_view count = tag.substr(tag.rfind(' ') + 1);
                 const auto [end, problem] = std::from_chars(count.data(), count.data() + count.size(), reply.changed);
@@ -409,6 +420,7 @@ class OwnStatements final : public sql::StatementCodec {
     std::uint32_t _handle = 0;    ///< of the current statement
     std::size_t _text_bytes = 0;  ///< of the statement that is being prepared
     std::uint32_t _last_handle = 0;
+    bool _has_copy_data = false;
     std::vector<std::uint32_t> _types;  ///< of the current result's columns
 };
 

@@ -1,0 +1,202 @@
+# The rows of a load's inserts while they wait to be merged. Part of channels.pyx. What is rare is in
+# ycsbpy/drivers/servers/sql/merged_inserts.py.
+
+from datetime import date as _date, datetime as _datetime
+
+
+cdef extern from "<charconv>" nogil:
+    """
+    #include <string>
+    inline void append_digits(std::string& text, long long number) {
+        char digits[24];
+        text.append(digits, std::to_chars(digits, digits + sizeof digits, number).ptr);
+    }
+    """
+    void append_digits(string&, long long) except +
+
+cdef enum:
+    NUMBER_BYTES = 8
+
+cdef tuple UNCHANGING_TYPES = (float, bool, _Decimal, _datetime, _date)
+
+
+cdef class Insert:
+    cdef public Py_ssize_t marks
+    cdef public Py_ssize_t row_bytes
+    cdef public object table
+    cdef public object follows
+
+
+@cython.final
+cdef class Batch:
+    cdef readonly Insert insert
+    cdef readonly list values
+    cdef readonly Py_ssize_t rows
+    cdef Py_ssize_t place  # among the batches
+    cdef uint64_t record  # the last one that has a row here
+
+
+@cython.final
+cdef class _KnownAnswer(_Future):
+    pass
+
+
+resume_with(<PyTypeObject*> _KnownAnswer, send_to_future)
+
+
+@cython.final
+cdef class WaitingRows:
+    cdef dict inserts
+    cdef object add_slowly
+    cdef Py_ssize_t most_bytes
+    cdef Py_ssize_t size
+    cdef readonly list of_record
+    cdef list batches
+    cdef dict last_batches  # of each insert
+    cdef uint64_t record
+
+    def __init__(self, dict inserts not None, add_slowly, Py_ssize_t most_bytes):
+        self.inserts = inserts
+        self.add_slowly = add_slowly
+        self.most_bytes = most_bytes
+        self.of_record = []
+        self.batches = []
+        self.last_batches = {}
+
+    @property
+    def is_full(self):
+        return self.size >= self.most_bytes
+
+    def sql(self, text, tuple values not None=()):
+        cdef Insert insert = self.inserts.get(text)
+        cdef Py_ssize_t size = 0
+        if insert is None or insert.marks != len(values):
+            return self.add_slowly(text, values)
+        for value in values:
+            kind = type(value)
+            if kind is str or kind is bytes:
+                size += len(value)
+            elif kind is int or value is None or kind in UNCHANGING_TYPES:
+                size += NUMBER_BYTES
+            else:
+                return self.add_slowly(text, values)
+        if self.size + size >= self.most_bytes:
+            return self.add_slowly(text, values)
+        cdef _KnownAnswer answer = _KnownAnswer.__new__(_KnownAnswer)
+        answer.is_done = True
+        answer.value = self.add(insert, values, size)
+        return answer
+
+    cpdef Rows add(self, Insert insert, tuple values, Py_ssize_t size):
+        self.of_record.append((insert, values))
+        self.size += size + insert.row_bytes
+        cdef Rows rows = Rows.__new__(Rows)
+        rows.changed = 1
+        rows._bytes_written = size
+        return rows
+
+    def end_record(self):
+        cdef Insert insert
+        cdef Batch batch
+        cdef Py_ssize_t last_place = 0  # of this record's rows
+        self.record += 1
+        for insert, values in self.of_record:
+            batch = self.last_batches.get(insert)
+            if batch is None or not self.may_overtake(batch, last_place):
+                batch = self.new_batch(insert)
+            batch.values.extend(values)
+            batch.rows += 1
+            batch.record = self.record
+            last_place = max(last_place, batch.place)
+        del self.of_record[:]
+
+    def take_batches(self):
+        batches, self.batches = self.batches, []
+        self.last_batches.clear()
+        self.size = 0
+        return batches
+
+    cdef bint may_overtake(self, Batch batch, Py_ssize_t last_place) except -1:
+        """Whether a row in this batch may be sent before the rows of its record that are in later batches."""
+        cdef Batch later
+        cdef Py_ssize_t place
+        for place in range(batch.place + 1, last_place + 1):
+            later = self.batches[place]
+            if later.record != self.record:
+                continue
+            if batch.insert.table is None or later.insert.table is None or later.insert.table in batch.insert.follows:
+                return False
+        return True
+
+    cdef Batch new_batch(self, Insert insert):
+        cdef Batch batch = Batch.__new__(Batch)
+        batch.insert = insert
+        batch.values = []
+        batch.place = len(self.batches)
+        self.batches.append(batch)
+        self.last_batches[insert] = batch
+        return batch
+
+
+def copy_data(Batch batch not None, list fields not None):
+    cdef string data
+    cdef Py_ssize_t row, mark
+    cdef tuple field
+    for row in range(batch.rows):
+        for field in fields:
+            mark = field[0]
+            value = field[1] if mark < 0 else batch.values[row * batch.insert.marks + mark]
+            if not append_field(data, value, field[2]):
+                return None
+            data.push_back(b"\t")
+        data[data.size() - 1] = b"\n"
+    return PyBytes_FromStringAndSize(data.data(), data.size())
+
+
+cdef bint append_field(string& data, value, dict writers) except -1:
+    """Returns whether COPY can take the value."""
+    cdef Py_ssize_t size = 0
+    cdef const char* characters
+    cdef int is_too_large = 0
+    cdef long long number
+    if value is None:
+        data.append(b"\\N")
+        return True
+    if type(value) is int:
+        number = PyLong_AsLongLongAndOverflow(value, &is_too_large)
+        append_digits(data, number)
+        return not is_too_large
+    if type(value) is not str:
+        write = writers.get(type(value))
+        if write is None or (value := write(value)) is None:
+            return False
+    if type(value) is bytes:
+        append_escaped(data, view(value))
+    else:
+        characters = PyUnicode_AsUTF8AndSize(value, &size)
+        append_escaped(data, string_view(characters, size))
+    return True
+
+
+cdef inline char escape_letter(char character) noexcept:
+    if character == b"\t":
+        return b"t"
+    if character == b"\n":
+        return b"n"
+    if character == b"\r":
+        return b"r"
+    return character
+
+
+cdef int append_escaped(string& data, string_view text) except -1:
+    cdef size_t start = 0, place
+    cdef char character
+    for place in range(text.size()):
+        character = text[place]
+        if character == b"\\" or character == b"\t" or character == b"\n" or character == b"\r":
+            data.append(text.data() + start, place - start)
+            data.push_back(b"\\")
+            data.push_back(escape_letter(character))
+            start = place + 1
+    data.append(text.data() + start, text.size() - start)
+    return 0

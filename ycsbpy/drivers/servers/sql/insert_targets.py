@@ -1,0 +1,69 @@
+"""Asks the server about the table of a load's inserts: in which order they may be sent, and whether as a ``COPY``."""
+
+from __future__ import annotations
+
+import re
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+if TYPE_CHECKING:
+    from collections.abc import Awaitable, Callable, Sequence
+
+    Query = Callable[..., Awaitable[Sequence[tuple[Any, ...]]]]
+    """Takes a text and its values."""
+
+__all__ = ["Target", "TargetColumn", "find_in_mysql", "find_in_postgres"]
+
+_POSTGRES_TABLE = """SELECT oid::text, current_setting('TimeZone') FROM pg_class
+    WHERE oid = to_regclass($1) AND relkind IN ('r', 'p') AND NOT relhasrules AND NOT relrowsecurity
+    AND NOT EXISTS (SELECT FROM pg_trigger WHERE tgrelid = pg_class.oid AND NOT tgisinternal)"""
+_POSTGRES_PARENTS = "SELECT confrelid::text FROM pg_constraint WHERE conrelid = $1::oid AND contype = 'f'"
+_POSTGRES_COLUMNS = """SELECT attname, format_type(atttypid, NULL), attidentity = 'a' FROM pg_attribute
+    WHERE attrelid = $1::oid AND attnum > 0 AND NOT attisdropped ORDER BY attnum"""
+_MYSQL_TABLE = """SELECT 1 FROM information_schema.tables
+    WHERE table_schema = $1 AND table_name = $2 AND table_type = 'BASE TABLE' AND NOT EXISTS (
+        SELECT 1 FROM information_schema.triggers WHERE event_object_schema = $1 AND event_object_table = $2)"""
+_MYSQL_PARENTS = """SELECT referenced_table_name FROM information_schema.key_column_usage
+    WHERE table_schema = $1 AND table_name = $2 AND referenced_table_name IS NOT NULL"""
+
+
+class TargetColumn(NamedTuple):
+    name: str
+    type: str
+    is_always_generated: bool
+
+
+class Target(NamedTuple):
+    """A table in which an insert does nothing but store its row. It has no triggers or rules, and is no view."""
+
+    table: str
+    """The same for all ways to write its name."""
+    parents: frozenset[str]
+    """The tables to which its foreign keys refer."""
+    columns: Sequence[TargetColumn] = ()
+    """Only on a server that takes ``COPY``."""
+    is_in_utc: bool = False
+    """Whether that is the zone of the session."""
+
+
+async def find_in_postgres(query: Query, name: str) -> Target | None:
+    """Other servers with this protocol have other catalogs, and an error would end the transaction."""
+    [(version,)] = await query("SELECT version()")
+    if not re.match(r"PostgreSQL \d\d(?!.*-YB-)", version):
+        return None
+    for table, zone in await query(_POSTGRES_TABLE, name):
+        parents = frozenset(parent for (parent,) in await query(_POSTGRES_PARENTS, table))
+        columns = [TargetColumn(*row) for row in await query(_POSTGRES_COLUMNS, table)]
+        return Target(table, parents, columns, is_in_utc=zone.removeprefix("Etc/") in ("UTC", "GMT"))
+    return None
+
+
+async def find_in_mysql(query: Query, name: str) -> Target | None:
+    """Tables whose names differ only in their case or their database count as one, which is the careful side."""
+    *given_schema, table = (part.strip('"`') for part in name.split("."))
+    [(usual_schema,)] = await query("SELECT DATABASE()")
+    schema = given_schema[0] if given_schema else usual_schema
+    if not await query(_MYSQL_TABLE, schema, table):
+        return None
+    parents = [parent for (parent,) in await query(_MYSQL_PARENTS, schema, table)]
+    names = (parent.decode() if isinstance(parent, bytes) else parent for parent in parents)
+    return Target(table.lower(), frozenset(map(str.lower, names)))
