@@ -35,6 +35,7 @@ class ConnectionLog:
         self._left_out: dict[str, str] = {}
         self._renewed: Counter[str] = Counter()
         self._signs: dict[str, str] = {}
+        self._displaced: Counter[tuple[str, str]] = Counter()
 
     def disturbed(self) -> None:
         """Tell the listeners. Drivers call this, on their event loop, when a server has changed its role."""
@@ -60,6 +61,10 @@ class ConnectionLog:
         self._left_out.setdefault(place, reason)
         self.disturbed()
 
+    def displaced(self, place: str, count: int, advice: str) -> None:
+        """Prepared statements were closed, to make room for others."""
+        self._displaced[place, advice] += count
+
     def problems(self) -> Iterator[Problem]:
         if count := self._lost.total():
             places, again = ", ".join(sorted(self._lost)), self._made_again.total()
@@ -73,6 +78,9 @@ class ConnectionLog:
             yield make_problem(Kind.CONNECTIONS_RENEWED, text)
         for place, reason in self._left_out.items():
             yield make_problem(Kind.SERVER_LEFT_OUT, f"{place}: {reason}; the other servers got its load")
+        for (place, advice), count in self._displaced.items():
+            text = f"{count:,} made room for others on {place}, and preparing is part of the latency; {advice}"
+            yield Problem("Statements not kept", text)
 
 
 _LOG: ContextVar[ConnectionLog | None] = ContextVar("connection log", default=None)

@@ -139,7 +139,7 @@ def _remarks(summary: Summary, name: str, counts: CallCounts) -> Iterator[str]:
         repetitions = counted(counts.repeated_transactions, "repetition")
         yield f"{counted(counts.transactions, 'transaction')} needed {repetitions} after conflicts"
     if OTHER_STATEMENTS in counts.statements:
-        yield "hundreds of different texts defeat prepared statements; pass values as $1 and $2, not with an f-string"
+        yield "hundreds of different texts; if values make them differ, pass those as $1, not with an f-string"
     service_ns = sum(one.service.sum_ns for key, one in summary.series.items() if kind_of(key) == name)
     own_ns = _mean_own_ns(summary, name)
     is_explained = any(each.operation == name and each.of("scenario") for each in shown_breakdowns(summary))

@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from ycsbpy.ops import Phase
     from ycsbpy.scenario.definition import Function, Scenario, Step
 
-    CommandCheck = Callable[[tuple[object, ...]], None]
+    CommandCheck = Callable[[tuple[object, ...]], list[str] | None]
 
 __all__ = ["ALL_CALLS", "Call", "Rehearsal", "Rehearsed"]
 
@@ -158,7 +158,11 @@ class _NotingAccess:
     async def _own_call(self, name: str, *arguments: Any) -> Rows | None:
         if name == "command" and self.check_command is not None:
             self.check_command(*arguments)
-        self.calls.append(Call(name, arguments, {}))
+        script = self.check_command(arguments) if name == "sql" and self.check_command is not None else None
+        if script is None:
+            self.calls.append(Call(name, arguments, {}))
+        else:
+            self.calls += [Call(name, (statement, ()), {}) for statement in script]
         return Rows() if name == "sql" else None
 
     async def _call(self, name: str, *arguments: Any, **options: Any) -> Any:

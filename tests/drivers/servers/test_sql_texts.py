@@ -5,6 +5,8 @@ import datetime as dt
 import pytest
 
 from ycsbpy.drivers.servers.sql.own_statements import MYSQL, POSTGRES, Place, find_marks, parse
+from ycsbpy.drivers.servers.sql.plain_inserts import parts_of_insert
+from ycsbpy.drivers.servers.sql.scripts import split_script
 from ycsbpy.drivers.servers.sql.values import postgres_value
 from ycsbpy.errors import NotSupportedError
 
@@ -52,3 +54,52 @@ def test_the_neighbours_of_a_mark_give_its_place(condition, place, width):
 def test_an_interval_is_written_in_hours():
     intervals = [dt.timedelta(days=2, seconds=61), dt.timedelta(microseconds=-1), dt.timedelta()]
     assert [postgres_value(interval).text for interval in intervals] == ["48:01:01", "-00:00:00.000001", "00:00:00"]
+
+
+@pytest.mark.parametrize(
+    ("row", "is_plain"),
+    [
+        ("($1, -1.5, 'a (b', NULL, DEFAULT, $2::int)", True),
+        ("(now(), CURRENT_TIMESTAMP(6), lower(concat($1, 'x')), ($2 + 1) * 2)", True),
+        ("($1, LAST_INSERT_ID())", False),
+        ("(lower(own_function($1)))", False),
+        ("((SELECT 1))", False),
+        ("($1), ($2)", False),
+        ("($1) RETURNING (id)", False),
+        ("($1) ON DUPLICATE KEY UPDATE n = abs(n)", False),
+    ],
+)
+def test_only_an_insert_with_a_known_answer_is_plain(row, is_plain):
+    assert (parts_of_insert(f"INSERT INTO item VALUES {row}") is not None) == is_plain
+
+
+PROCEDURE = "CREATE PROCEDURE p() BEGIN IF 1 THEN SELECT begin, end FROM t; END IF; SELECT ';'; END"
+ATOMIC = "CREATE FUNCTION f() RETURNS int BEGIN ATOMIC SELECT 1; SELECT CASE WHEN true THEN 2 END; END"
+QUOTED = "DO $a$ $$; \\x $a$"
+RULE = "CREATE RULE r AS ON INSERT TO t DO (SELECT E'\\';'; SELECT '\\')"
+TRIGGER = "/*!50003 CREATE*/ /*!50003 TRIGGER g BEFORE INSERT ON t FOR EACH ROW BEGIN /* it's */ DO 1; END */"
+
+
+@pytest.mark.parametrize(
+    ("script", "syntax", "statements"),
+    [
+        ("SELECT ';'; -- one; two", POSTGRES, None),
+        (f"{ATOMIC};", POSTGRES, None),
+        (f"{PROCEDURE};", MYSQL, None),
+        ("BEGIN NOT ATOMIC SELECT 1; END", MYSQL, None),
+        ("CREATE TABLE t (\ndelimiter int)", MYSQL, None),
+        ("\ufeff\\restrict k\nSELECT 1;;\n\\unrestrict k\n", POSTGRES, ["SELECT 1"]),
+        (f"{QUOTED};{ATOMIC};/*;*/{RULE};END", POSTGRES, [QUOTED, ATOMIC, RULE, "END"]),
+        (f"{PROCEDURE};DO 1;{PROCEDURE};#;\nDO `;`", MYSQL, [PROCEDURE, "DO 1", PROCEDURE, "DO `;`"]),
+        (f"delimiter $$\n{PROCEDURE}$$\nDELIMITER ;\n--\nDO 1;\n--", MYSQL, [PROCEDURE, "DO 1"]),
+        (f"/*M!999999\\- sandbox */\n/*!4 SET a=1 */;\nDELIMITER ;;\n{TRIGGER};;", MYSQL, ["/*!4 SET a=1 */", TRIGGER]),
+    ],
+)
+def test_a_script_is_divided_into_its_statements(script, syntax, statements):
+    steps = split_script(script, syntax)
+    assert (steps and [step.text for step in steps]) == statements
+
+
+def test_a_command_of_psql_is_refused():
+    with pytest.raises(NotSupportedError, match=r"\\connect"):
+        split_script("\\connect other\nSELECT 1;", POSTGRES)

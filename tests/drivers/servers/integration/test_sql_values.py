@@ -205,3 +205,42 @@ def test_a_procedure_that_fails_may_have_committed_a_part(server, items):
     assert unknown_after(f"CALL no_{items}()") == 0
     assert unknown_after(f"CREATE TABLE {items} (id int)") == 0
     assert unknown_after(f"CREATE TABLE {items} (id int)", transaction=True) == is_mysql
+
+
+async def send_texts_twice(db, count):
+    for _ in range(2):
+        for number in range(count):
+            await db.sql(f"SELECT $1 + {number}", 1)
+
+
+@on(MariaDB, PostgreSQL)
+def test_a_thousand_texts_stay_prepared(server):
+    async def prepared(db):
+        await send_texts_twice(db, 1000)
+        if server.database == "pg":
+            return await db.sql("SELECT COUNT(*) FROM pg_prepared_statements")
+        return [(int(count),) for _, count in await db.sql("SHOW SESSION STATUS LIKE 'Com_stmt_prepare'")]
+
+    summary, result = perform(server, prepared)
+    assert result == [(1001,)]
+    assert "statements_not_kept" not in [problem.kind for problem in summary.problems]
+
+
+@on(MariaDB)
+@pytest.mark.parametrize("is_known", [True, False])
+def test_the_result_says_if_the_server_keeps_too_few_statements(server, is_known):
+    """The limit may also be reached by the statements of others, or be lowered during the run."""
+    lower = "SET GLOBAL max_prepared_stmt_count = 100"
+
+    async def many(db):
+        await db.sql(lower)
+        await send_texts_twice(db, 120)
+
+    try:
+        server.sql(lower if is_known else "DO 0")
+        summary, _ = perform(server, many)
+    finally:
+        server.sql("SET GLOBAL max_prepared_stmt_count = DEFAULT")
+    assert summary.accounting.ok == 1
+    [text] = [problem.text for problem in summary.problems if problem.kind == "statements_not_kept"]
+    assert "max_prepared_stmt_count" in text

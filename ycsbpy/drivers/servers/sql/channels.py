@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 from ycsbpy._native.channels import SqlChannel
 from ycsbpy.config.masking import safe_text
 from ycsbpy.drivers.access import WRITE_CONFLICT
+from ycsbpy.drivers.connection_log import connection_log
 from ycsbpy.drivers.servers.cancellations import duplicate_socket
 from ycsbpy.drivers.servers.connections import Connector
 from ycsbpy.drivers.servers.sql.own_statements import calls_procedure
@@ -24,8 +25,10 @@ if TYPE_CHECKING:
 
 __all__ = ["Channels"]
 
-_MOST_PREPARED = 128
-"""For each connection. MySQL allows 16,382 for all connections together."""
+_MOST_PREPARED = 2000
+"""For each connection. A text can need several, for values of different types and lists of different lengths."""
+_OUR_SHARE = 0.9
+"""Of a server's limit for all connections together."""
 
 _CONFLICTS = {
     "0/40001": WRITE_CONFLICT,
@@ -48,8 +51,9 @@ class Channels(Connector[SqlChannel]):
 
     set_up: ChannelSetUp | None = None
 
-    def __init__(self, dialect: Dialect, path: ServerPath) -> None:
-        self._dialect, self._path = dialect, path
+    def __init__(self, dialect: Dialect, path: ServerPath, clients: int) -> None:
+        """``clients`` are those of all workers."""
+        self._dialect, self._path, self._clients = dialect, path, clients
         self.place, self.seconds, self.renewals = dialect.place, dialect.seconds, dialect.renewals
         self._numbers = itertools.count()
 
@@ -63,7 +67,7 @@ class Channels(Connector[SqlChannel]):
                 self._path.server_of(wire),
                 codec=self._path.codec,
                 login=login,
-                most_prepared=_MOST_PREPARED if self._dialect.names_statements else 0,
+                most_prepared=self._most_prepared() if self._dialect.names_statements else 0,
                 most_bytes=MOST_RESULT_BYTES,
                 errors=self,
             )
@@ -78,6 +82,10 @@ class Channels(Connector[SqlChannel]):
             channel.leave()
             raise
         return channel
+
+    def _most_prepared(self) -> int:
+        limit = self._dialect.prepared_limit
+        return _MOST_PREPARED if limit is None else min(_MOST_PREPARED, int(_OUR_SHARE * limit) // self._clients)
 
     def abort(self, connection: SqlChannel) -> None:
         connection.leave()
@@ -120,6 +128,10 @@ class Channels(Connector[SqlChannel]):
 
     def displaced(self, server: str, count: int, /) -> None:
         """That many prepared statements had to make room for others."""
+        advice = "use fewer different texts: pass values as $1 and $2, not with an f-string"
+        if self._dialect.prepared_limit is not None:
+            advice = f"raise its max_prepared_stmt_count if the clients together need more, or {advice}"
+        connection_log().displaced(server, count, advice)
 
     def lost(self, error: str, detail: str, is_reversible: bool, /) -> StatementError:
         outcome = Outcome.FAILED if is_reversible else Outcome.UNKNOWN

@@ -135,6 +135,8 @@ class Dialect(Connector[SqlConnection]):
     """The words after a table's name that make a read use the primary key."""
     names_statements = True
     """Whether a statement is prepared once for a connection. Otherwise its text is sent with each call."""
+    prepared_limit: int | None = None
+    """How many statements all connections together may prepare."""
     has_pooler = False
     only_reads = False
     """Whether the server is known to refuse all writes."""

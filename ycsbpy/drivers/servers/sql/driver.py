@@ -66,6 +66,7 @@ class SqlDriver(Driver):
         address=lambda driver: driver.dialect.address,
         check_job=lambda driver, intent: driver.checks(intent).check_records(),
         check_server=lambda driver, intent: driver.checks(intent).perform(),
+        check_command=lambda driver, arguments: driver.check_sql(*arguments),
         scenario_calls=frozenset({"keys", "sql"}),
         own_tables=lambda driver: driver.own_tables(driver.dialect, driver.catalog()),
         finish_cancelling=lambda driver: driver.dialect.cancellations.finish(),
@@ -89,6 +90,7 @@ class SqlDriver(Driver):
         self._channels: Pool[SqlChannel] | None = None
         self._server = ""
         self._has_clients = False
+        self._all_clients = 1
 
     async def open(self) -> None:
         self._server = await self._identify()
@@ -150,18 +152,27 @@ class SqlDriver(Driver):
         from ycsbpy.drivers.servers.sql.key_table import KeyTable
         from ycsbpy.drivers.servers.sql.merged_inserts import BlockTransaction
         from ycsbpy.drivers.servers.sql.refusals import ExpectingTransaction
+        from ycsbpy.drivers.servers.sql.script_session import ScriptSession
         from ycsbpy.drivers.servers.sql.sessions import SqlSessions
 
         if self._channels is None:
-            self._channels = Pool(Channels(self.dialect, cast("ServerPath", native_path_of(self))))
+            self._channels = Pool(Channels(self.dialect, cast("ServerPath", native_path_of(self)), self._all_clients))
         key_calls = partial(KeyCalls, table=KeyTable(self.dialect, self._catalog, table), atomic=atomic)
-        return SqlSessions(self.dialect, self._channels, BlockTransaction, ExpectingTransaction, key_calls)
+        return SqlSessions(
+            self.dialect, self._channels, BlockTransaction, ExpectingTransaction, ScriptSession, key_calls
+        )
+
+    def check_sql(self, text: str, values: Sequence[object]) -> list[str] | None:
+        from ycsbpy.drivers.servers.sql.preparation import check_call
+
+        return check_call(self.dialect.syntax, text, values)
 
     def catalog(self) -> SqlCatalog:
         return self._catalog
 
     def checks(self, intent: Intent) -> Checks:
         self._own_tables = intent.own_tables
+        self._all_clients = max(1, intent.config.integer("threadcount"))
         return Checks(self.dialect, self._catalog, self.statements, intent, is_open=bool(self._server))
 
     @abstractmethod

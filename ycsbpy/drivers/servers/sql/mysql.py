@@ -86,7 +86,7 @@ _TEXT_TYPE = re.compile(
 _TEXT_BYTES = {"tiny": 2**8 - 1, "": 2**16 - 1, "medium": 2**24 - 1}
 _VARIABLES = (
     "SHOW VARIABLES WHERE Variable_name IN ('lower_case_table_names', 'max_allowed_packet', 'default_storage_engine', "
-    "'innodb_page_size', 'innodb_strict_mode', 'character_set_database', "
+    "'innodb_page_size', 'innodb_strict_mode', 'character_set_database', 'max_prepared_stmt_count', "
     "'tidb_txn_entry_size_limit', 'tidb_config')"
 )
 _HAS_TRIGGER = (
@@ -311,6 +311,7 @@ class _Mysql(Dialect):
         self._is_tidb = "-TiDB-" in version
         self._ignores_case = _number(variables.get("lower_case_table_names")) != 0
         self.statement_bytes = _number(variables.get("max_allowed_packet")) or self.statement_bytes
+        self.prepared_limit = _number(variables.get("max_prepared_stmt_count")) or None  # TiDB says -1
         self._usual_engine = variables.get("default_storage_engine", "InnoDB")
         if self._is_tidb:
             self.lost_with_rows = "Regions from SPLIT TABLE"

@@ -26,6 +26,7 @@ __all__ = [
     "calls_procedure",
     "find_marks",
     "parse",
+    "refuse_unsupported",
 ]
 
 
@@ -46,6 +47,8 @@ class Syntax(NamedTuple):
     in which these do not count."""
 
     tokens: re.Pattern[str]
+    skipped: tuple[str, ...]
+    """The patterns of those quotes and comments."""
     is_mysql: bool
     plain_value: Callable[[object], object]
 
@@ -104,11 +107,9 @@ _ids = itertools.count(1)
 @lru_cache(maxsize=2000)
 def parse(text: str, syntax: Syntax) -> Parsed:
     """Find a statement's marks and its effect. Raises ``UsageError`` for a text that cannot be sent."""
-    if "\0" in text:
-        raise UsageError("db.sql: the statement contains a zero byte; pass bytes as a value, with a mark such as $1")
+    refuse_unsupported(text, syntax)
     tokens = list(syntax.tokens.finditer(text))
     words = [token["word"].lower() for token in tokens if token["word"]]
-    _refuse_streams(words)
     effect = _effect(words)
     marks = [token for token in tokens if token["mark"]] if effect is not Effect.UNKNOWN or _has_values(words) else []
     order = [int(mark["mark"]) - 1 for mark in marks]
@@ -126,8 +127,12 @@ def parse(text: str, syntax: Syntax) -> Parsed:
 
 def calls_procedure(text: str, syntax: Syntax) -> bool:
     """Whether a statement runs other statements, which may commit before one of them fails."""
-    words = (token["word"].lower() for token in syntax.tokens.finditer(text) if token["word"])
-    return next(words, "") in ("call", "do", "execute", "begin", "if", "case", "for", "loop", "repeat", "while")
+    verb = next(_words(text, syntax), "")
+    return verb in ("call", "do", "execute", "begin", "if", "case", "for", "loop", "repeat", "while")
+
+
+def _words(text: str, syntax: Syntax) -> Iterator[str]:
+    return (token["word"].lower() for token in syntax.tokens.finditer(text) if token["word"])
 
 
 def find_marks(text: str, syntax: Syntax) -> list[Mark]:
@@ -194,15 +199,19 @@ def _width(names: Sequence[str], last: int) -> int:
     return 1 + sum(names[at] == "," and _opening(names, at) == opening for at in range(opening, last))
 
 
-def _refuse_streams(words: list[str]) -> None:
-    """After these statements, the server waits for a stream of data from the client, or sends one."""
-    pairs = set(itertools.pairwise(words)) if words[:1] in (["copy"], ["load"]) else ()
+def refuse_unsupported(text: str, syntax: Syntax) -> None:
+    """Raise for a text that cannot be sent, or after which the server waits for a stream of data or sends one."""
+    if "\0" in text:
+        raise UsageError("db.sql: the statement contains a zero byte; pass bytes as a value, with a mark such as $1")
+    words = _words(text, syntax)
+    verb = next(words, "")
+    pairs = set(itertools.pairwise(words)) if verb in ("copy", "load") else ()
     if ("to", "stdout") in pairs or ("to", "stdin") in pairs:
         raise NotSupportedError("db.sql does not support COPY … TO STDOUT; write a SELECT")
     for pair in (("from", "stdin"), ("from", "stdout"), ("local", "infile")):
         if pair in pairs:
             raise NotSupportedError(
-                f"db.sql does not support {words[0].upper()} … {' '.join(pair).upper()}; write an INSERT for each row, "
+                f"db.sql does not support {verb.upper()} … {' '.join(pair).upper()}; write an INSERT for each row, "
                 "which a load merges"
             )
 
@@ -226,7 +235,7 @@ def _has_values(words: list[str]) -> bool:
 
 def _syntax(*skipped: str, is_mysql: bool) -> Syntax:
     tokens = re.compile("|".join((*skipped, _MARK_OR_WORD)), re.DOTALL)
-    return Syntax(tokens, is_mysql, mysql_value if is_mysql else postgres_value)
+    return Syntax(tokens, skipped, is_mysql, mysql_value if is_mysql else postgres_value)
 
 
 POSTGRES = _syntax(
@@ -235,6 +244,6 @@ POSTGRES = _syntax(
     is_mysql=False,
 )
 MYSQL = _syntax(
-    *(r"'(?:[^'\\]|\\.)*+'", r'"(?:[^"\\]|\\.)*+"', r"`[^`]*+`", r"(?:--\s|#)[^\n]*", r"/\*.*?\*/"),
+    *(r"'(?:[^'\\]|\\.)*+'", r'"(?:[^"\\]|\\.)*+"', r"`[^`]*+`", r"(?:--(?=\s|\Z)|#)[^\n]*", r"/\*.*?\*/"),
     is_mysql=True,
 )

@@ -5,8 +5,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy._native.channels import SqlStatement
-from ycsbpy.drivers.servers.sql.own_statements import Place, find_marks, parse
+from ycsbpy.drivers.servers.sql.own_statements import Place, find_marks, parse, refuse_unsupported
 from ycsbpy.drivers.servers.sql.postgres_types import MarkTypes
+from ycsbpy.drivers.servers.sql.scripts import split_script
 from ycsbpy.drivers.servers.sql.shapes import Shapes
 
 if TYPE_CHECKING:
@@ -15,9 +16,24 @@ if TYPE_CHECKING:
     from ycsbpy._native.channels import Statement
     from ycsbpy.drivers.servers.sql.own_statements import Syntax
 
-__all__ = ["Preparation"]
+__all__ = ["Preparation", "check_call"]
 
 _COMPARED = (Place.COMPARED, Place.IN, Place.NOT_IN)
+
+
+def check_call(syntax: Syntax, text: str, values: Sequence[object]) -> list[str] | None:
+    """For a dry run: raise for a call of ``db.sql`` that no server would get. Returns the statements of a script."""
+    if not values and (steps := split_script(text, syntax)) is not None:
+        for step in steps:
+            refuse_unsupported(step.text, syntax)
+        return [step.text for step in steps]
+    marks = len(set(parse(text, syntax).order))
+    if marks != len(values):
+        raise TypeError(f"the statement has {marks} marks such as $1, but the values are {len(values)}")
+    for value in values:
+        if value is not None:
+            syntax.plain_value(value)
+    return None
 
 
 class Preparation:

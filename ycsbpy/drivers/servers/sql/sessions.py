@@ -36,6 +36,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.access import Access, Transaction
     from ycsbpy.drivers.servers.sql.channels import Channels
     from ycsbpy.drivers.servers.sql.dialect import Dialect
+    from ycsbpy.drivers.servers.sql.insert_targets import Target
 
 __all__ = ["ChannelSetUp", "SqlSession", "SqlSessions", "SqlTransaction"]
 
@@ -73,28 +74,32 @@ class SqlSessions(Sessions):
         pool: Pool[SqlChannel],
         for_blocks: type[SqlTransaction],
         for_refusals: Callable[[SqlSession, str, Callable[[StatementError], object]], SqlTransaction],
+        for_scripts: type[SqlSession],
         key_calls: Callable[[SqlSession], Access],
     ) -> None:
-        self.for_refusals = for_refusals
+        self.for_refusals, self.for_scripts = for_refusals, for_scripts
         self.dialect, self.pool, self.for_blocks, self.key_calls = dialect, pool, for_blocks, key_calls
         self.seconds = self.connect_seconds = dialect.login.seconds
         self.statements = StatementTally()
         self.known: dict[str, SqlStatement] = {}
-        self.merged: dict[tuple[str, int], SqlStatement] = {}
-        """The inserts of a load, by their texts and their numbers of rows."""
+        self.merged: dict[str, Any] = {}
+        """The plain inserts of a load, by their texts."""
+        self.insert_targets: dict[str, Target | None] = {}
+        self.takes_scripts = False
         self.only_reads = False
 
     def session(self) -> SqlSession:
-        return SqlSession(self)
+        return self.for_scripts(self) if self.takes_scripts else SqlSession(self)
 
     def counted_as(self, kind: int) -> Self:
         other = copy.copy(self)
-        other.statements, other.known, other.merged = StatementTally(), {}, {}
+        other.statements, other.known, other.merged, other.insert_targets = StatementTally(), {}, {}, {}
         return other
 
     def unmeasured(self, *, only_reads: bool) -> Self:
         other = self.counted_as(0)
         other.seconds, other.only_reads = max(self.seconds, UNMEASURED_S), only_reads
+        other.takes_scripts = not only_reads
         if self._channels.set_up is not None:
             plain = copy.copy(self._channels)
             plain.set_up = None
