@@ -45,9 +45,9 @@ async def opened(driver: Driver | SyncDriver, say: Say, warn: Say | None = None)
 
 async def finish_cancelling(driver: Driver | SyncDriver, report: Callable[[Problem], object]) -> None:
     """Wait until the server has ended the calls that were given up. ``report`` gets the warning if it may not have."""
-    driver = unwrapped(driver)
-    finish = capabilities_of(driver).finish_cancelling
-    if finish is not None and (problem := await finish(driver)) is not None:
+    inner = unwrapped(driver)
+    finish = capabilities_of(inner).finish_cancelling
+    if finish is not None and (problem := await finish(inner)) is not None:
         report(problem)
 
 

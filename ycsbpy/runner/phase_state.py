@@ -126,8 +126,8 @@ def _counts_of(tally: Tally) -> CallCounts:
     key_calls = {name: _frozen(each, each.places) for name, each in tally.key_calls.items() if each.count}
     if key_calls.keys() == {"commit"}:  # of a transaction of statements, which have it too
         key_calls = {}
-    named = {"events": dict(tally.events), "expected": dict(tally.expected)}
-    return CallCounts(**_sums_of(tally), **named, statements=statements, key_calls=key_calls)
+    events, expected = dict(tally.events), dict(tally.expected)
+    return CallCounts(**_sums_of(tally), events=events, expected=expected, statements=statements, key_calls=key_calls)
 
 
 def _sums_of(tally: Tally) -> dict[str, Any]:
