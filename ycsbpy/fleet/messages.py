@@ -83,7 +83,7 @@ class Order:
 class Proceed:
     """All workers wait. These are the values of their ``Waiting``, with ``None`` for a worker that has ended."""
 
-    values: tuple[int | None, ...]
+    values: tuple[object, ...]
 
 
 @dataclass(frozen=True, slots=True)
@@ -141,7 +141,7 @@ class Noticed:
 class Waiting:
     """The worker waits for all others, and has a value for them."""
 
-    value: int
+    value: object
 
 
 @dataclass(frozen=True, slots=True)

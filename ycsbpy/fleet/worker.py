@@ -205,13 +205,16 @@ class _StartByParent(CommonStart):
         self._tell(question)
         return await self._answer
 
-    async def meet(self, value: int) -> tuple[int | None, ...]:
+    async def meet(self, value: object) -> tuple[Any, ...]:
         """Wait for all other workers, and return the values of all."""
         answer: messages.Proceed = await self._ask(messages.Waiting(value))
         return answer.values
 
     async def agree(self, is_ok: bool) -> bool:
         return all(await self.meet(is_ok))
+
+    async def share(self, value: Any) -> Any:
+        return (await self.meet(value))[0]
 
     async def wait(self, plan: PhasePlan, clock: Clock) -> int:
         answer: messages.StartAt = await self._ask(messages.Ready(plan.phase))

@@ -12,17 +12,14 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.config.outputs import OutputSettings
 from ycsbpy.config.properties import PROPERTY_TABLE
 from ycsbpy.config.settings import Command, RunSettings, WorkloadSettings
-from ycsbpy.drivers.capabilities import capabilities_of
-from ycsbpy.drivers.registry import DATABASE_TIKV, driver_class
 from ycsbpy.errors import UsageError
 from ycsbpy.history.recorder import check_history_settings
 from ycsbpy.jobs.journal import Journal
-from ycsbpy.jobs.scenario_settings import unused_defaults
 from ycsbpy.measure.objectives import Objective, for_operations, objectives_of
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.report.document import Document, environment
 from ycsbpy.runner.phase_runner import PhaseOrder, PhaseRunner, Search, run_here
-from ycsbpy.scenario.config import ScenarioConfig
+from ycsbpy.tables.scenario_life import life_of
 from ycsbpy.workload.gaps import Gaps
 from ycsbpy.workload.given_table import table_warnings
 from ycsbpy.workload.namesakes import settings_of, without_namesakes
@@ -223,10 +220,8 @@ class Job:
         chosen = self.config.non_default()
         if self.command == "run" and self.settings.operations is None:
             chosen.pop("operationcount", None)
-        if isinstance(self.config, ScenarioConfig) and self.database != DATABASE_TIKV:
-            capabilities = capabilities_of(self.driver or driver_class(self.database))
-            for name in unused_defaults(self.config.scenario, self.config, capabilities):
-                chosen.pop(name, None)
+        for name in life_of(self.workload).unused_defaults(self.database, self.driver):
+            chosen.pop(name, None)
         return chosen
 
     def shown_properties(self, *, all_of_them: bool = False) -> dict[str, str]:

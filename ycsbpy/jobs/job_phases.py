@@ -59,9 +59,14 @@ async def run_phases(
         running.problems.append(problem)
     with closing(SystemClock()) as clock:
         for plan in unmeasured:
-            if not stop.reason:
-                if plan.phase == Phase.LOAD:
-                    running.say(f"loading {counted(plan.count or 0, 'record')} first, unmeasured")
+            if plan.phase == Phase.LOAD and not stop.reason:
+                running.say(f"loading {counted(plan.count or 0, 'record')} first, unmeasured")
+                await _run_unmeasured(running, plan, workload, driver, clock)
+        if job.command == "run" and not stop.reason:
+            share = running.start.share if running.is_worker and running.start is not None else None
+            await stop.unless_requested(life_of(workload).begin_run(job, driver, table, running.say, share))
+        for plan in unmeasured:
+            if plan.phase != Phase.LOAD and not stop.reason:
                 await _run_unmeasured(running, plan, workload, driver, clock)
         keeper = None if stop.reason else await _begin_keeping_progress(running, workload, table)
         if keeper is not None and table is not None and keeper.earlier:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 from datetime import UTC, datetime
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.wording import seconds
@@ -46,6 +46,10 @@ class CommonStart:
         """Wait until all workers of a job have called this, and return whether ``is_ok`` for all of them. Shards
         without workers cannot ask each other, so each gets its own answer."""
         return is_ok
+
+    async def share(self, value: Any) -> Any:
+        """Like ``agree``, but return the value of the first worker; ``None`` if that has ended."""
+        return value
 
     async def wait_to_connect(self) -> None:
         """Wait until all workers have prepared their table. If no other connection comes between those of the clients,

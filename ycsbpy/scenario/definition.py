@@ -47,6 +47,8 @@ class Step:
     transaction: Mode = False
     weight: float = 1
     expected: frozenset[str] = frozenset()
+    writes: bool = False
+    """Whether a function of ``before_run`` may write."""
 
 
 async def _write_nothing(_db: object, _draw: object) -> None:
@@ -94,6 +96,7 @@ class Scenario:
         self.schema_steps: dict[str, Step] = {}
         self.lookups: dict[str, Step] = {}
         self._connect_steps: dict[str, Step] = {}
+        self._drop_steps: dict[str, Step] = {}
         self._transactions = transactions
 
     def __repr__(self) -> str:
@@ -116,9 +119,14 @@ class Scenario:
         return self.load_step not in (None, _ONLY_SCHEMA)
 
     @property
+    def _resets(self) -> list[Step]:
+        """The functions of ``before_run`` that write."""
+        return [step for step in self.lookups.values() if step.writes]
+
+    @property
     def steps(self) -> list[Step]:
         """All functions that were declared."""
-        named = (self.schema_steps, self.lookups, self._connect_steps, self.operations, self.checks)
+        named = (self.schema_steps, self.lookups, self._connect_steps, self.operations, self.checks, self._drop_steps)
         return [*filter(None, [self.load_step]), *(step for steps in named for step in steps.values())]
 
     def parameter(
@@ -212,13 +220,31 @@ class Scenario:
         self.load_step = self.load_step or _ONLY_SCHEMA
         return function
 
-    def before_run(self, function: Decorated, /) -> Decorated:
+    @overload
+    def before_run(self, function: Decorated, /) -> Decorated: ...
+    @overload
+    def before_run(self, /, *, writes: bool = False) -> Callable[[Decorated], Decorated]: ...
+    def before_run(self, function: Function | None = None, /, *, writes: bool = False) -> Callable[..., Any]:
         """Decorate ``async def NAME(db)``, which reads what the operations need, such as the ids of an application's
-        customers. It is called before the clock starts. Each operation with an argument ``NAME`` gets its result."""
-        step = _make_step(function, ("db",), "", transaction=False)
-        if step.name in self.parameters or find_property(step.name.lower()) is not None:
-            raise UsageError(f"{step.name} is a parameter or a property already; choose another name")
-        _add_step(self.lookups, step)
+        customers. It is called before the clock starts. Each operation with an argument ``NAME`` gets its result.
+
+        With ``writes``, it may change the data, as a reset does. It is then called before those that only read, and
+        once for the whole run, however many workers that has."""
+
+        def add(function: Function) -> Function:
+            step = replace(_make_step(function, ("db",), "", transaction=False), writes=writes)
+            if step.name in self.parameters or find_property(step.name.lower()) is not None:
+                raise UsageError(f"{step.name} is a parameter or a property already; choose another name")
+            _add_step(self.lookups, step)
+            return function
+
+        return add if function is None else add(function)
+
+    def before_drop(self, function: Decorated, /) -> Decorated:
+        """Decorate ``async def NAME(db)``, which removes what the schema has created beside ``tables``, such as types
+        and procedures. It is called only when ycsbpy deletes the scenario's data. A statement that a table still
+        blocks is repeated after the tables are gone, and one whose object does not exist is skipped."""
+        _add_step(self._drop_steps, _make_step(function, ("db",), "", transaction=False))
         return function
 
     def on_connect(self, function: Decorated, /) -> Decorated:
@@ -233,7 +259,7 @@ class Scenario:
     def check(self, /) -> Callable[[Decorated], Decorated]: ...
     def check(self, function: Function | None = None, /) -> Callable[..., Any]:
         """Decorate ``async def NAME(db)``, which reads the data and asserts what must hold. It may return a line about
-        what it has seen. ``verify data`` and ``chaos`` call it."""
+        what it has seen. ``verify data``, ``run --check`` and ``chaos`` call it."""
         if function is None:
             return self.check
         _add_step(self.checks, _make_step(function, ("db",), "", transaction=False))

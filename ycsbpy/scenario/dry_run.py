@@ -11,6 +11,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.errors import RunError
 from ycsbpy.ops import Phase
 from ycsbpy.scenario.rehearsal import ALL_CALLS, Rehearsal
+from ycsbpy.scenario.steps import taking_draw
 from ycsbpy.wording import counted
 
 if TYPE_CHECKING:
@@ -31,7 +32,7 @@ _SHOWN_KEYS = 5
 _KEY_BYTES = 64
 _VALUE_BYTES = 20
 _TEXT_WIDTH = 66
-_EACH_CONNECTION = "each connection"
+_EACH_CONNECTION, _BEFORE_RUN, _BEFORE_DROP = "each connection", "once before the run", "before a drop"
 
 
 def dry_run_lines(
@@ -61,9 +62,13 @@ def dry_run_lines(
         if "run" in commands and any(one.written for one in loaded):
             yield f"answers  from memory, with {len(loaded):,} of {counted(len(records), 'record')}"
     if "run" in commands:
+        for step in scenario._resets:  # noqa: SLF001
+            shown += [(one, _BEFORE_RUN) for one in rehearsal.perform(taking_draw(step), Phase.LOAD, [0])]
         for number, name in _examples(workload):
             share = f"{100 * weights[name] / sum(weights.values()):.3g}% of the run"
             shown += [(one, share) for one in rehearsal.perform(scenario.operations[name], Phase.RUN, [number])]
+    for step in scenario._drop_steps.values() if "load" in commands else ():  # noqa: SLF001
+        shown += [(one, _BEFORE_DROP) for one in rehearsal.perform(taking_draw(step), Phase.LOAD, [0])]
     yield from _example_lines(shown)
 
 
@@ -91,7 +96,11 @@ def _example_lines(shown: list[tuple[Rehearsed, str]]) -> Iterator[str]:
     """The lines for operations, each with the part of the work that it stands for. After the last line, raises
     ``RunError`` if one has failed."""
     for operation, part in shown:
-        number_text = "" if part in ("the schema", _EACH_CONNECTION) else f", number {operation.number}"
+        number_text = (
+            ""
+            if part in ("the schema", _EACH_CONNECTION, _BEFORE_RUN, _BEFORE_DROP)
+            else f", number {operation.number}"
+        )
         yield f"\n{operation.name} ({part}){number_text}"
         yield from _operation_lines(operation)
     yield ""

@@ -1,10 +1,11 @@
-"""Says where a scenario, or a setting for TiKV, means something else on the database of a job."""
+"""The settings of a scenario's calls, which properties for TiKV feed, and where these mean something else."""
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.config import Rank
+from ycsbpy.scenario.definition import RETRIES
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -13,32 +14,59 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.capabilities import Capabilities
     from ycsbpy.scenario.definition import Scenario
 
-__all__ = ["scenario_warnings", "unused_defaults"]
+__all__ = ["CallSettings", "scenario_warnings", "unused_defaults"]
 
 _NAMED_ELSEWHERE = ("tikv.pd",)
 _FOR_KEYS = ("tikv.pessimistic",)
 """The calls on keys honour these on every database."""
 
 
+class CallSettings(NamedTuple):
+    """How a scenario's calls work on one database."""
+
+    is_raw: bool
+    """Whether transactions run as single calls. Only a database that has nothing but calls on keys can do that."""
+    pessimistic: bool
+    retries: int
+    seconds: float
+    """The time limit, unless the database has its own."""
+    read_timestamps: bool
+
+    @classmethod
+    def of(cls, config: Config, capabilities: Capabilities) -> CallSettings:
+        has_only_keys = capabilities.scenario_calls == {"keys"}
+        return cls(
+            is_raw=has_only_keys and config.text("tikv.type") == "raw",
+            pessimistic=config.boolean("tikv.pessimistic"),
+            retries=config.integer("txn.retries") if has_only_keys or config.was_set("txn.retries") else RETRIES,
+            seconds=config.number("tikv.timeout"),
+            read_timestamps=config.boolean("scenario.readtimestamps"),
+        )
+
+
 def scenario_warnings(scenario: Scenario, config: Config, database: str, capabilities: Capabilities) -> Iterator[str]:
-    has_raw_calls = capabilities.scenario_calls == {"keys"}
-    is_raw = has_raw_calls and config.text("tikv.type") == "raw"
-    if is_raw and scenario.has_transactions:
+    settings = CallSettings.of(config, capabilities)
+    if settings.is_raw and scenario.has_transactions:
         yield "tikv.type=raw: the scenario's transactions run as single calls, neither atomic nor isolated"
     if capabilities.needs_tikv or not capabilities.has_server:
         return
     for name in _without_effect(scenario, config, capabilities):
         if not config.is_example(name):
             yield f"{name}: has no effect: it is for TiKV, not for {database}"
-    if not capabilities.locks_keys and not is_raw and _is_pessimistic(scenario, config):
+    is_pessimistic = settings.pessimistic or any(step.transaction == "pessimistic" for step in scenario.steps)
+    if is_pessimistic and not capabilities.locks_keys and not settings.is_raw:
         yield f"{database} has no locks: a pessimistic transaction does not wait, but is repeated after a conflict"
 
 
 def unused_defaults(scenario: Scenario, config: Config, capabilities: Capabilities) -> list[str]:
     """The properties that the scenario itself sets for TiKV, and that mean nothing here. Results leave them out."""
-    if capabilities.needs_tikv or not capabilities.has_server:
+    if capabilities.needs_tikv:
         return []
-    return [name for name in _without_effect(scenario, config, capabilities) if config.is_example(name)]
+    unused = _without_effect(scenario, config, capabilities) if capabilities.has_server else ()
+    implied = (
+        ["tikv.type"] if "tikv.type" not in scenario.properties else []
+    )  # it only says that there are transactions
+    return [name for name in (*unused, *implied) if config.is_example(name)]
 
 
 def _without_effect(scenario: Scenario, config: Config, capabilities: Capabilities) -> Iterator[str]:
@@ -52,7 +80,3 @@ def _without_effect(scenario: Scenario, config: Config, capabilities: Capabiliti
         is_for_tikv = name.startswith("tikv.") or name == "scenario.readtimestamps"
         if is_for_tikv and name not in honoured and config.rank(name) >= Rank.FILE:
             yield name
-
-
-def _is_pessimistic(scenario: Scenario, config: Config) -> bool:
-    return config.boolean("tikv.pessimistic") or any(step.transaction == "pessimistic" for step in scenario.steps)

@@ -5,22 +5,23 @@ from __future__ import annotations
 from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import replace
-from functools import partial
+from functools import partial, wraps
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from ycsbpy._native.workload import DrawSource, StepCall
 from ycsbpy.drivers.access import AccessError
 from ycsbpy.drivers.base import Driver
+from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.sessions import Sessions, StatementError
 from ycsbpy.errors import NotSupportedError, UsageError, did_you_mean
 from ycsbpy.ops import Outcome, Phase, Result
 from ycsbpy.scenario.awaits import CLIENT
 from ycsbpy.scenario.db import Db, MissingAwaitError, Table, database_failure, ends_as_expected, is_mistake
-from ycsbpy.scenario.definition import RETRIES
 from ycsbpy.scenario.expected import NOTHING_TO_ROLL_BACK, ROLLBACK, Rollback
 from ycsbpy.scenario.repeating import RepeatingDb, RepeatingTable
 from ycsbpy.scenario.script import file_of, located, place_of
+from ycsbpy.scenario.settings import CallSettings
 from ycsbpy.scenario.unawaited import unawaited_line
 
 if TYPE_CHECKING:
@@ -30,7 +31,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.scenario.definition import Function, Scenario, Step
 
-__all__ = ["Performer", "counting_clients", "exception_text", "table_of", "with_parameters"]
+__all__ = ["Performer", "counting_clients", "exception_text", "table_of", "taking_draw", "with_parameters"]
 
 _DONE = Result(Outcome.OK)
 _ALL_CLIENTS = ContextVar("all_clients", default=0)
@@ -41,22 +42,21 @@ def table_of(scenario: Scenario, config: Config, driver: DriverBase) -> Table:
     on keys."""
     if not isinstance(driver, Driver):
         raise NotSupportedError(f"{driver.name} has no calls on keys and values, which a scenario needs")
-    timestamps = config.boolean("scenario.readtimestamps")
-    access = driver.access(config.text("table"), atomic=scenario.atomic, read_timestamps=timestamps)
+    settings = CallSettings.of(config, capabilities_of(driver))
+    access = driver.access(config.text("table"), atomic=scenario.atomic, read_timestamps=settings.read_timestamps)
     table = Table(
         access,
-        is_raw=config.text("tikv.type") == "raw",
+        is_raw=settings.is_raw,
         has_transactions=scenario.has_transactions,
-        pessimistic=config.boolean("tikv.pessimistic"),
-        retries=config.integer("txn.retries"),
-        seconds=getattr(access, "call_seconds", None) or config.number("tikv.timeout"),
+        pessimistic=settings.pessimistic,
+        retries=settings.retries,
+        seconds=getattr(access, "call_seconds", None) or settings.seconds,
         database="TiKV" if driver.needs_tikv else driver.name,
     )
     if not isinstance(access, Sessions):
         return table
     access.has_own_tables = bool(scenario.tables)
-    retries = table.retries if config.was_set("txn.retries") else RETRIES
-    return replace(table, is_raw=False, retries=retries, seconds=access.seconds, has_sessions=True)
+    return replace(table, seconds=access.seconds, has_sessions=True)
 
 
 @contextmanager
@@ -94,6 +94,16 @@ def with_parameters(
         if name == "threadcount" and _ALL_CLIENTS.get():
             values[name] = _ALL_CLIENTS.get()
     return partial(step.function, **values) if values else step.function
+
+
+def taking_draw(step: Step) -> Step:
+    """A step that takes no ``draw``, in the form of an operation, so that it can be rehearsed."""
+
+    @wraps(step.function)
+    async def function(db: Db, _draw: object, **parameters: object) -> None:
+        await step.function(db, **parameters)
+
+    return replace(step, function=function)
 
 
 class Performer(StepCall):

@@ -20,21 +20,23 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.sessions import Session
     from ycsbpy.scenario.definition import Function, Scenario, Step
 
-__all__ = ["call_once", "call_with", "connect_clients", "unmeasured_db"]
+__all__ = ["call_once", "call_step", "call_with", "connect_clients", "unmeasured_db"]
 
 
 @contextmanager
-def unmeasured_db(scenario: Scenario, config: Config, driver: DriverBase, *, only_reads: bool) -> Iterator[Db]:
+def unmeasured_db(
+    scenario: Scenario, config: Config, driver: DriverBase, *, only_reads: bool, db_type: type[Db] = Db
+) -> Iterator[Db]:
     """The ``db`` for one function."""
     table = replace(table_of(scenario, config, driver), pessimistic=False)
     if not table.has_sessions:
         access = _ReadOnly(table.access) if only_reads else table.access
-        yield Db(replace(table, access=access), access)
+        yield db_type(replace(table, access=access), access)
         return
     sessions = table.access.unmeasured(only_reads=only_reads)
     session = sessions.session()
     try:
-        yield Db(replace(table, access=sessions, seconds=sessions.seconds), session)
+        yield db_type(replace(table, access=sessions, seconds=sessions.seconds), session)
     finally:
         session.release()
 
@@ -54,10 +56,11 @@ async def call_once(step: Step, scenario: Scenario, config: Config, driver: Driv
     """Return the result of a step that takes no ``draw``. Raises ``ClusterError`` if the database fails, and
     ``RunError`` for a mistake of the scenario."""
     with unmeasured_db(scenario, config, driver, only_reads=only_reads) as db:
-        return await _call_step(db, step, scenario, config)
+        return await call_step(db, step, scenario, config)
 
 
-async def _call_step(db: Db, step: Step, scenario: Scenario, config: Config) -> Any:
+async def call_step(db: Db, step: Step, scenario: Scenario, config: Config) -> Any:
+    """Like ``call_once``, with a given ``db``."""
     try:
         return await call_with(db, with_parameters(step, scenario, config))
     except (Exception, SystemExit) as error:
@@ -93,7 +96,7 @@ class _OnConnect:
 
     async def __call__(self, session: Session) -> None:
         for step in self.steps:
-            await _call_step(Db(self.table, session), step, self.scenario, self.config)
+            await call_step(Db(self.table, session), step, self.scenario, self.config)
 
 
 @dataclass
@@ -107,5 +110,5 @@ class _ReadOnly:
 
     def __getattr__(self, name: str) -> Any:
         if name.startswith(("put", "delete", "compare")):
-            raise UsageError("a check cannot write, and neither can a function of before_run")
+            raise UsageError("a check cannot write, and neither can a function of before_run without writes=True")
         return getattr(self.target, name)

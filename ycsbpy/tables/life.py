@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.capabilities import Capabilities, Intent
     from ycsbpy.drivers.catalog import Selection
     from ycsbpy.tables.load_proof import Rest
-    from ycsbpy.tables.work import Work
+    from ycsbpy.tables.work import Share, Work
 
 __all__ = ["Life"]
 
@@ -48,7 +48,7 @@ class Life:
         """Where the workload's settings mean something else on this database."""
         return ()
 
-    def unused_defaults(self, capabilities: Capabilities) -> Iterable[str]:
+    def unused_defaults(self, database: str, driver: DriverBase | None) -> Iterable[str]:
         """The properties that the workload sets only for another database. Results leave them out."""
         return ()
 
@@ -69,7 +69,7 @@ class Life:
         """Create the table unless it exists, before a job writes to it."""
         await table.catalog.create(table.name)
 
-    # -- load and resume
+    # -- load, resume and run
 
     async def begin_load(self, job: Work, driver: DriverBase, table: Table | None, say: Callable[[str], None]) -> None:
         """Create what a load needs beside the table."""
@@ -77,6 +77,11 @@ class Life:
     async def proven_rest(self, table: Table, own: Part, start: int) -> Rest | None:
         """What ``--resume`` has to write of a part whose progress ends at ``start``; ``None`` if it can look."""
         return None
+
+    async def begin_run(
+        self, job: Work, driver: DriverBase, table: Table | None, say: Callable[[str], None], share: Share | None
+    ) -> None:
+        """Do what has to happen once before a run. Only workers have ``share``, and all of them call this."""
 
     async def end_writes(self, table: Table) -> None:
         """Leave the data so that they can be dropped, however the job has ended."""

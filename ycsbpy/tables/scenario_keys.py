@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.ops import Phase
 from ycsbpy.scenario.rehearsal import Rehearsal
 from ycsbpy.scenario.script import Script
+from ycsbpy.scenario.steps import taking_draw
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection
@@ -54,6 +55,8 @@ def _examples(config: ScenarioConfig, *, of_load: bool) -> set[bytes]:
     if scenario.load_step:
         done += rehearsal.perform(scenario.load_step, Phase.LOAD, range(min(_EXAMPLES, config.integer("recordcount"))))
     if not of_load:
+        for step in scenario._resets:  # noqa: SLF001  hidden from users
+            done += rehearsal.perform(taking_draw(step), Phase.LOAD, range(1))
         for step in scenario.operations.values():
             done += rehearsal.perform(step, Phase.RUN, range(_EXAMPLES))
     return {key for operation in done for key in operation.written}

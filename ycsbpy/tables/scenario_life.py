@@ -2,15 +2,19 @@
 
 from __future__ import annotations
 
-from contextlib import suppress
+import asyncio
+from contextlib import nullcontext, suppress
 from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.capabilities import capabilities_of
-from ycsbpy.errors import YcsbpyError
+from ycsbpy.drivers.registry import DATABASE_TIKV, driver_class
+from ycsbpy.errors import RunError, UsageError, YcsbpyError
+from ycsbpy.scenario.before_drop import drop_with_steps
 from ycsbpy.scenario.config import ScenarioConfig
 from ycsbpy.scenario.settings import scenario_warnings, unused_defaults
+from ycsbpy.scenario.unmeasured import call_once
 from ycsbpy.scenario.workload import ScenarioWorkload
 from ycsbpy.tables.description import CREATED
 from ycsbpy.tables.life import Life
@@ -19,17 +23,21 @@ from ycsbpy.tables.scenario_keys import key_pattern
 from ycsbpy.tables.scenario_tables import ScenarioKeys, ScenarioTables
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable
+    from collections.abc import Callable, Iterable, Sequence
 
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.drivers.capabilities import Capabilities, Intent
+    from ycsbpy.drivers.catalog import Selection
     from ycsbpy.tables.load_parts import Part
     from ycsbpy.tables.table import Table
-    from ycsbpy.tables.work import Work
+    from ycsbpy.tables.work import Share, Work
     from ycsbpy.workload.base import Workload
 
 __all__ = ["ScenarioLife", "life_of", "open_table"]
+
+_LAST_NOTE_S = 60.0
+"""Redis may have to look through all keys for that."""
 
 
 def life_of(source: Workload | Config) -> Life:
@@ -63,18 +71,23 @@ class ScenarioLife(Life):
     def warnings(self, database: str, capabilities: Capabilities) -> Iterable[str]:
         return scenario_warnings(self._scenario, self._config, database, capabilities)
 
-    def unused_defaults(self, capabilities: Capabilities) -> Iterable[str]:
-        return unused_defaults(self._scenario, self._config, capabilities)
+    def unused_defaults(self, database: str, driver: DriverBase | None) -> Iterable[str]:
+        if database == DATABASE_TIKV:
+            return ()
+        return unused_defaults(self._scenario, self._config, capabilities_of(driver or driver_class(database)))
 
     def open_table(self, driver: DriverBase, config: Config, name: str = "") -> Table | None:
         """Where a scenario can have tables, the catalog shows them as one."""
         table, capabilities = super().open_table(driver, config, name), capabilities_of(driver)
         if table is None or capabilities.own_tables is None:
             return table
-        table.keeps_notes &= self._workload.needs_load  # without a load, the database is an application's
+        may_note = table.keeps_notes
+        table.keeps_notes &= self._workload.needs_load  # without a load, the database may be an application's
         kind = ScenarioKeys if "keys" in capabilities.scenario_calls and not self.tables else ScenarioTables
         own = capabilities.own_tables(driver)
-        table.catalog = kind(table.catalog, own, self.tables, keeps_notes=table.keeps_notes)
+        drop_with = partial(drop_with_steps, self._scenario, self._config, driver)
+        keeps_notes = may_note if self.tables else table.keeps_notes
+        table.catalog = kind(table.catalog, own, self.tables, drop_with, keeps_notes=keeps_notes)
         if self._scenario.loads_in_blocks:
             table.read_log = own.load_log
         return table
@@ -105,17 +118,44 @@ class ScenarioLife(Life):
                 await schema()
         elif _is_first(job):
             is_alone = job.settings.shard.is_whole and not job.config.was_set("insertcount")
-            await own.create_with(self._workload.table, schema, is_alone=is_alone)
+            await own.create_with(self._workload.table, schema, say, is_alone=is_alone)
         else:
             await own.wait_until_created(self._workload.table, say)
 
     async def proven_rest(self, table: Table, own: Part, start: int) -> Rest:
         return await rest_of_scenario(table, self._config, own, start)
 
+    async def begin_run(
+        self, job: Work, driver: DriverBase, table: Table | None, say: Callable[[str], None], share: Share | None
+    ) -> None:
+        """The first load generator calls the functions of ``before_run`` that write, and shares their results."""
+        shard, own, resets = job.settings.shard, _own_tables(table), self._scenario._resets  # noqa: SLF001
+        if own is not None and shard.index == 0 and not self._workload.needs_load:
+            with suppress(YcsbpyError):  # the run itself reports what is wrong with the database
+                await own.watch_absent_tables(self._workload.table)
+        if not resets:
+            return
+        wanted = {argument.name for step in self._scenario.operations.values() for argument in step.arguments}
+        results: dict[str, object] | None = dict.fromkeys(step.name for step in resets)
+        assert results is not None
+        if share is None and not shard.is_whole and (names := sorted(wanted & results.keys())):
+            raise UsageError(f"--shard: only the first shard gets the result of {names[0]}; use --workers instead")
+        if shard.index == 0:
+            async with nullcontext() if own is None else own.altering(self._workload.table):
+                for step in resets:
+                    say(f"before the run: {step.name} …")
+                    result = await call_once(step, self._scenario, self._config, driver, only_reads=False)
+                    results[step.name] = result if step.name in wanted else None
+        if share is not None and (results := await share(results)) is None:
+            raise RunError("the first worker has ended during before_run")
+        self._workload._lookup_results.update(results)  # noqa: SLF001  ours
+
     async def end_writes(self, table: Table) -> None:
         if (own := _own_tables(table)) is not None and CREATED not in table.notes:
-            with suppress(YcsbpyError):
-                await own.restore_note(table.name)
+            with suppress(YcsbpyError, TimeoutError):
+                async with asyncio.timeout(_LAST_NOTE_S):
+                    await own.restore_note(table.name)
+                    await own.claim_appeared(table.name)
 
     def not_loaded_text(self, table: Table, *, is_empty: bool) -> str:
         if _own_tables(table) is not None and not is_empty:
@@ -132,6 +172,27 @@ class ScenarioLife(Life):
 
     def drops_by_note(self, table: Table) -> bool:
         return _own_tables(table) is not None
+
+    async def drop(self, table: Table, selection: Selection) -> Sequence[str]:
+        """With ``tables=``, the catalog calls ``before_drop``, because it knows whose they are."""
+        lines: list[str] = []
+
+        async def delete_data() -> None:
+            lines.extend(await table.catalog.drop(table.name, selection))
+
+        if not self.tables and await self._has_written(table):
+            await drop_with_steps(self._scenario, self._config, table.driver, delete_data, selection.say)
+        else:
+            await delete_data()
+        if self.tables and not table.keeps_notes:
+            await table.catalog.forget(table.name)
+        return lines
+
+    async def _has_written(self, table: Table) -> bool:
+        """Whether a table of keys is known to be this scenario's. One without a load leaves no description."""
+        if table.description is not None:
+            return table.description.applies_to(self._config)
+        return bool(self._scenario._drop_steps) and not self._workload.needs_load and not await table.is_empty()  # noqa: SLF001
 
 
 def _own_tables(table: Table | None) -> ScenarioTables | None:

@@ -10,12 +10,14 @@ import asyncio
 import json
 from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass
+from functools import partial
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.catalog import Catalog
 from ycsbpy.errors import ClusterError, RunError, UsageError
 from ycsbpy.formats import Format
+from ycsbpy.scenario.before_drop import met_existing_object
 from ycsbpy.tables.description import CREATED, DESCRIPTION, Description
 
 if TYPE_CHECKING:
@@ -23,6 +25,9 @@ if TYPE_CHECKING:
 
     from ycsbpy.drivers.catalog import Selection
     from ycsbpy.drivers.own_tables import OwnTables
+
+    DropWith = Callable[[Callable[[], Awaitable[None]], Callable[[str], None]], Awaitable[None]]
+    """Calls the scenario's ``before_drop`` together with a function that drops the tables; the other shows a line."""
 
 __all__ = ["ScenarioKeys", "ScenarioTables"]
 
@@ -42,6 +47,8 @@ class _State:
     """Whether the schema has ended without an error."""
     is_unfinished: bool
     """Whether a schema has begun, and its load has not lived to note what it has created."""
+    owns_objects: bool
+    """Whether a schema has begun, and has not failed at a type or a procedure that was there before."""
     present: Mapping[str, str]
     """The identities of the scenario's tables that exist now."""
     ours: Sequence[str]
@@ -57,11 +64,17 @@ class ScenarioTables(Catalog):
 
     _ycsbpy_drops_whole = True
 
-    def __init__(self, catalog: Catalog, own: OwnTables, names: Sequence[str], *, keeps_notes: bool) -> None:
+    def __init__(
+        self, catalog: Catalog, own: OwnTables, names: Sequence[str], drop_with: DropWith, *, keeps_notes: bool
+    ) -> None:
+        self._drop_with = drop_with
         self._catalog = catalog
         self.own = own
         self.names = names
         self._keeps_notes = keeps_notes
+        self._absent: Sequence[str] = ()
+        """The tables that did not exist when a run without a load began."""
+        self._owns_objects = True
         self._last_note = ""
         """The note of the created tables, as this command has last read or written it."""
         self._kept: dict[str, str] = {}
@@ -99,7 +112,7 @@ class ScenarioTables(Catalog):
         state = await self._read_state(table)
         if state.foreign:
             raise await self._refusal(state, "so nothing is dropped")
-        await self.own.drop(state.ours, selection.say)
+        await self._drop_ours(state, selection.say)
         await self.own.clear_load_log(table)
         self._kept = await self._tables_no_longer_named(state)
         lines = [
@@ -108,6 +121,24 @@ class ScenarioTables(Catalog):
         if self._kept:
             lines.append(f"kept {self._names_text(list(self._kept))}, which tables= does not name any more")
         return lines
+
+    async def _drop_ours(self, state: _State, say: Callable[[str], None]) -> None:
+        drop_tables = partial(self.own.drop, state.ours, say)
+        await (self._drop_with(drop_tables, say) if state.owns_objects else drop_tables())
+
+    # -- for a run without a load, such as that of a cache
+
+    async def watch_absent_tables(self, table: str) -> None:
+        if self._keeps_notes and self.names:
+            present = (await self._read_state(table)).present
+            self._absent = [name for name in self.names if name not in present]
+
+    async def claim_appeared(self, table: str) -> None:
+        """Note the tables that have come into being since ``watch_absent_tables``, so that they can be dropped."""
+        appeared = {name: await self.own.claim(name) or "" for name in await self._identities(self._absent)}
+        if appeared:
+            state = await self._read_state(table)
+            await self._write_created_note(table, {**state.created, **appeared}, is_ready=True)
 
     # -- for a load
 
@@ -125,19 +156,25 @@ class ScenarioTables(Catalog):
                 "continues that load"
             )
 
-    async def create_with(self, table: str, schema: Callable[[], Awaitable[None]], *, is_alone: bool) -> None:
+    async def create_with(
+        self, table: str, schema: Callable[[], Awaitable[None]], say: Callable[[str], None], *, is_alone: bool
+    ) -> None:
         """Call the ``schema`` unless its tables are ready, and note what it has created, also if it fails. A load that
         ``is_alone`` replaces empty tables, because the schema may have changed."""
         state = await self._read_state(table)
         if state.is_ready and state.ours and not (is_alone and await self.is_empty(table)):
             return
         kept = await self._tables_no_longer_named(state)
-        await self._write_created_note(table, {**kept, **state.created}, is_ready=False, is_unfinished=True)
-        await self.own.drop(state.ours, lambda _: None)
+        self._owns_objects = state.owns_objects
+        await self._write_created_note(table, {**kept, **state.created}, is_ready=False)  # so notes can be written
+        await self._drop_ours(state, say)
+        self._owns_objects = True
+        await self._write_created_note(table, kept, is_ready=False, is_unfinished=True)
         await self.own.clear_load_log(table)
         try:
             await schema()
-        except BaseException:
+        except BaseException as error:
+            self._owns_objects = not met_existing_object(error)
             with suppress(ClusterError):  # the error of the schema says more
                 await asyncio.shield(self._claim(table, kept, is_ready=False))
             raise
@@ -218,6 +255,7 @@ class ScenarioTables(Catalog):
     ) -> None:
         if self._keeps_notes and self.names:
             note = {**FORMAT.marker, "tables": created, "ready": is_ready, "unfinished": is_unfinished}
+            note["others"] = not self._owns_objects
             self._last_note = json.dumps(note)
             await self.write_note(table, CREATED, self._last_note)
 
@@ -237,7 +275,8 @@ class ScenarioTables(Catalog):
             stored, created = {}, {}
         present = await self._identities(self.names)
         ours = await self._proven(created, present)
-        return _State(created, bool(stored.get("ready")), bool(stored.get("unfinished")), present, ours)
+        owns_objects = bool(stored) and not stored.get("others")
+        return _State(created, bool(stored.get("ready")), bool(stored.get("unfinished")), owns_objects, present, ours)
 
     async def _identities(self, names: Iterable[str]) -> dict[str, str]:
         """The identities of those of the tables that exist."""

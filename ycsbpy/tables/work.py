@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from typing import TYPE_CHECKING, Protocol
+from collections.abc import Awaitable, Callable
+from typing import TYPE_CHECKING, Any, Protocol
 
 from ycsbpy.measure.problems import Problem
 
@@ -12,10 +12,12 @@ if TYPE_CHECKING:
     from ycsbpy.config.settings import RunSettings
     from ycsbpy.workload.base import Workload
 
-__all__ = ["Report", "Work"]
+__all__ = ["Report", "Share", "Work"]
 
 Report = Callable[[Problem], None]
 """Shows a problem now, and keeps it for the report."""
+Share = Callable[[Any], Awaitable[Any]]
+"""Waits for all workers, and returns the value of the first one; ``None`` if that has ended."""
 
 
 class Work(Protocol):

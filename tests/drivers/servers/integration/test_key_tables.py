@@ -139,10 +139,10 @@ def test_settings_for_tikv_are_honoured_or_named(server, table):
 
 
 @on(PostgreSQL, Etcd)
-def test_a_result_lists_the_type_of_data_only_where_it_has_an_effect(server, table, tmp_path):
+def test_a_result_lists_no_type_of_data_that_the_user_has_not_chosen(server, table, tmp_path):
     output = said(server, f"load -P economy --json {tmp_path / 'load.json'}", table=table, recordcount=2)
     listed = read_document(str(tmp_path / "load.json")).config
-    assert ("tikv.type" in listed, "tikv.type" in output) == (server.database == "etcd",) * 2
+    assert ("tikv.type" in listed, "tikv.type" in output) == (False, False)
     assert "txn.retries" in listed
 
 

@@ -1,5 +1,0 @@
-"""Has moved to ``scenario/settings.py``."""
-
-from ycsbpy.scenario.settings import unused_defaults
-
-__all__ = ["unused_defaults"]

@@ -1,0 +1,150 @@
+"""Calls the functions of ``before_drop`` together with the drop of a scenario's tables.
+
+No single order works. A function that returns a table's rows must go before that table, and a column's type after it.
+So the statements are sent first, and those that the server refuses because of a dependency wait for the tables. A
+schema that has failed halfway has not created everything, so a statement whose object is missing is skipped.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from functools import partial
+from typing import TYPE_CHECKING, Any, NamedTuple, cast
+
+from ycsbpy._native.channels import Rows
+from ycsbpy.drivers.sessions import StatementError
+from ycsbpy.errors import ClusterError, RunError
+from ycsbpy.scenario.db import Db
+from ycsbpy.scenario.unmeasured import call_step, unmeasured_db
+
+if TYPE_CHECKING:
+    from collections.abc import Awaitable, Callable, Coroutine
+
+    from ycsbpy.config import Config
+    from ycsbpy.drivers.base import DriverBase
+    from ycsbpy.scenario.definition import Scenario
+
+__all__ = ["drop_with_steps", "met_existing_object"]
+
+_BLOCKED = "dependent_objects_still_exist"
+_MISSING = frozenset({
+    "no_such_table", "undefined_object", "undefined_function", "invalid_schema_name",  # PostgreSQL
+    "sp_does_not_exist", "trg_does_not_exist", "event_does_not_exist", "bad_table_error", "db_drop_exists",  # MySQL
+    "mysql_1305", "mysql_1360", "mysql_1539", "mysql_4091", "mysql_4092",
+    "namespace_not_found", "index_not_found",  # MongoDB
+})  # fmt: skip
+_MISSING_IN_REDIS = "Library not found"
+_EXISTING = frozenset({"duplicate_object", "duplicate_function", "duplicate_schema", "duplicate_table"})
+"""PostgreSQL translates its messages. The other servers say "already exists"."""
+
+
+def met_existing_object(error: BaseException) -> bool:
+    """Whether a schema has failed because one of its objects was there before, and so may be somebody else's."""
+    cause = error.__cause__
+    if not isinstance(cause, StatementError):
+        return False
+    return cause.result.error in _EXISTING or "already exists" in cause.result.detail
+
+
+class _Blocked(NamedTuple):
+    """A statement that has to wait, with the server's reason."""
+
+    text: str
+    values: tuple[object, ...]
+    reason: str
+
+
+class _DroppingDb(Db):
+    """Keeps the statements that are ``blocked``, and the reasons for those that were ``skipped``."""
+
+    def __init__(self, table: object, calls: object) -> None:
+        """The native base class has taken the arguments already."""
+        self.blocked: list[_Blocked] = []
+        self.skipped: list[str] = []
+
+    def sql(self, text: str, /, *values: object) -> Coroutine[Any, Any, Rows]:
+        return self._combined(self._send_statement(text, values), 0)
+
+    def command(self, *words: object) -> Coroutine[Any, Any, Any]:
+        return self._combined(self._send_command(words), 0)
+
+    async def _send_statement(self, text: str, values: tuple[object, ...]) -> Rows:
+        try:
+            return await super().sql(text, *values)
+        except StatementError as error:
+            if error.result.error == _BLOCKED and self._outer is None:
+                self.blocked.append(_Blocked(text, values, error.result.detail))
+            else:
+                self._skip_if_missing(error)
+        self._failure = None
+        return Rows()
+
+    async def _send_command(self, words: tuple[object, ...]) -> Any:
+        try:
+            return await super().command(*words)
+        except StatementError as error:
+            self._skip_if_missing(error)
+        self._failure = None
+        return None
+
+    def _skip_if_missing(self, error: StatementError) -> None:
+        """Raise any other error, and each one in a transaction, which it has ended."""
+        is_missing = error.result.error in _MISSING or _MISSING_IN_REDIS in error.result.detail
+        if not is_missing or self._outer is not None:
+            raise error
+        self.skipped.append(error.result.detail)
+
+
+async def _send_blocked(blocked: list[_Blocked], db: Db) -> None:
+    for statement in blocked:
+        await db.sql(statement.text, *statement.values)
+
+
+async def drop_with_steps(
+    scenario: Scenario,
+    config: Config,
+    driver: DriverBase,
+    drop_tables: Callable[[], Awaitable[None]],
+    say: Callable[[str], None],
+) -> None:
+    """Call the functions of ``before_drop``, and ``drop_tables``. Raises ``RunError`` for a mistake of the scenario,
+    and ``ClusterError`` if the database fails."""
+    steps = scenario._drop_steps  # noqa: SLF001  hidden from users
+    if not steps:
+        await drop_tables()
+        return
+    with unmeasured_db(scenario, config, driver, only_reads=False, db_type=_DroppingDb) as plain:
+        db = cast("_DroppingDb", plain)
+        for name, step in steps.items():
+            say(f"before the drop: {name} …")
+            await call_step(db, step, scenario, config)
+
+        async def repeat_blocked() -> bool:
+            """Return whether one of the blocked statements has succeeded."""
+            blocked, db.blocked = db.blocked, []
+            again = replace(step, function=partial(_send_blocked, blocked), arguments=())
+            await call_step(db, again, scenario, config)
+            return len(db.blocked) < len(blocked)
+
+        await _drop_in_turns(drop_tables, repeat_blocked)
+        for reason in db.skipped:
+            say(f"skipped in before_drop: {reason}")
+        if db.blocked:
+            raise RunError(
+                f"the tables are dropped, but before_drop has failed: {db.blocked[0].reason}; repeat the drop"
+            )
+
+
+async def _drop_in_turns(
+    drop_tables: Callable[[], Awaitable[None]], repeat_blocked: Callable[[], Awaitable[bool]]
+) -> None:
+    """Tables and other objects can depend on each other in a chain: a view on a function on a table on a type."""
+    while True:
+        try:
+            await drop_tables()
+            break
+        except ClusterError:
+            if not await repeat_blocked():
+                raise
+    while await repeat_blocked():
+        pass
