@@ -29,6 +29,7 @@ from ycsbpy.commands.replay import replay_job
 from ycsbpy.commands.verify_data import Verification
 from ycsbpy.commands.verify_data import verify_data as verified
 from ycsbpy.config import Config, Placed
+from ycsbpy.config.values import shown
 from ycsbpy.drivers.base import Driver, SyncDriver
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.database_names import split_database
@@ -113,6 +114,7 @@ def run(
     fail_on: str | Sequence[str] = (),
     fail_inconclusive: bool = False,
     junit: str | Path | None = None,
+    check: bool | None = None,
     **more: Any,
 ) -> Summary:
     """Run the operations of a workload and return a summary. The first arguments are those of ``load``. The number of
@@ -120,8 +122,10 @@ def run(
 
     ``baseline``, ``fail_on`` and ``fail_inconclusive`` compare the result with earlier ones, as ``compare`` does; a
     forbidden change is one of the summary's ``problems``. ``junit`` is a file for JUnit XML.
+
+    With ``check``, the checks of a scenario run afterwards. One that does not hold is a problem with the exit code 3.
     """
-    call = _Call(files, database, {**(properties or {}), **more}, driver, workload, workers, save)
+    call = _Call(files, database, {"check": check, **(properties or {}), **more}, driver, workload, workers, save)
     earlier = baseline_of(baseline, fail_on, fail_inconclusive=fail_inconclusive)
     with call.on_given_table():
         return _summary(call.do(call.job("run"), earlier, junit))
@@ -166,11 +170,12 @@ async def run_async(
     fail_on: str | Sequence[str] = (),
     fail_inconclusive: bool = False,
     junit: str | Path | None = None,
+    check: bool | None = None,
     **more: Any,
 ) -> Summary:
     """Run the operations of a workload on the running event loop. The arguments are those of ``run`` and
     ``load_async``."""
-    call = _Call(files, database, {**(properties or {}), **more}, driver, workload, workers, save)
+    call = _Call(files, database, {"check": check, **(properties or {}), **more}, driver, workload, workers, save)
     earlier = baseline_of(baseline, fail_on, fail_inconclusive=fail_inconclusive)
     with call.on_given_table():
         return _summary(await call.do_async(await asyncio.to_thread(call.job, "run"), stop, earlier, junit))
@@ -321,7 +326,7 @@ class _Call:
         if isinstance(self.workload, Scenario):
             files.append(self.workload)
         values = dict(self.values)
-        duration = values.pop("duration", None)
+        duration, check = values.pop("duration", None), values.pop("check", None)
         flags: dict[str, str] = {}
         if self.driver is not None:
             extra = own_properties(self.driver)
@@ -331,7 +336,11 @@ class _Call:
         if duration is not None:
             flags["maxexecutiontime"] = Placed(str(duration), "duration")
         names = [file if isinstance(file, Scenario) else str(file) for file in files]
-        return configured(names, flags=flags, arguments=values, extra=extra)
+        config = configured(names, flags=flags, arguments=values, extra=extra)
+        if check is None:
+            return config
+        name = "check" if "check" in config.properties else "check.after"  # a scenario may have such a parameter
+        return config.with_value(name, shown(check), "check")
 
     def on_given_table(self) -> AbstractContextManager[None]:
         workload = self.own_workload

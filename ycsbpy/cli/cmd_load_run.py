@@ -102,6 +102,7 @@ def _resume_line(job: Job) -> str:
 @click.command()
 @bench_options
 @warmup_option
+@click.option("--check", flag_value="true", default=None, help="Run the checks of a scenario afterwards.")
 @log_option
 @workers_option
 @gate_options

@@ -567,6 +567,15 @@ _RUN_PROPERTIES = (
         affects_result=False,
     ),
     Property(
+        "check.after",
+        Kind.BOOL,
+        "false",
+        "Run the checks of a scenario afterwards. The exit code is 3 if one does not hold.",
+        _RUN,
+        flag="--check",
+        affects_result=False,
+    ),
+    Property(
         "giveupafter",
         Kind.DURATION,
         "60",

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.errors import RunError, UsageError
 from ycsbpy.jobs.baseline import Baseline
+from ycsbpy.jobs.checks_after import with_hint_for_checks
 from ycsbpy.jobs.conflicts import with_conflicts_allowed
 from ycsbpy.jobs.existing_table import is_described
 from ycsbpy.jobs.job_files import inputs_of, measurement_files
@@ -69,7 +70,7 @@ def check_files(job: Job) -> None:
 def concluded(job: Job, document: Document) -> tuple[Document, list[str]]:
     """Compare the result of a job with its baseline, and save it. Return it with the problems of both steps, and the
     comparison as text."""
-    document = with_conflicts_allowed(job, with_advice(job, document))
+    document = with_conflicts_allowed(job, with_advice(job, with_hint_for_checks(job, document)))
     comparison: list[str] = []
     if job.baseline is not None:
         document, comparison = job.baseline.compare(document)

@@ -90,6 +90,7 @@ async def run_on_workers(running: RunningJob, workers: StartedWorkers, files: Re
     running.driver = dict(shards.driver)
     running.warnings += shards.warnings
     running.problems += shards.problems
+    running.proofs += shards.proofs
     running.events += shards.events
     if running.ran:
         await _finish_files(running, files, running.phases[-1])

@@ -5,6 +5,7 @@ from __future__ import annotations
 from contextlib import AsyncExitStack, asynccontextmanager
 from typing import TYPE_CHECKING
 
+from ycsbpy.jobs.checks_after import run_checks_after
 from ycsbpy.jobs.server_checks import user_of
 from ycsbpy.tables.analysis import analyze
 from ycsbpy.tables.deleted_records import noting_deletes
@@ -36,6 +37,7 @@ async def prepared_table(running: RunningJob, database: Database, ready: Ready) 
         yield
         if running.ran:
             await _conclude(running, ready, presence)
+            await run_checks_after(running, ready.driver)
 
 
 async def _prepare(running: RunningJob, database: Database, ready: Ready, stack: AsyncExitStack) -> Presence | None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.masking import safe_text
@@ -54,6 +54,7 @@ class RunningJob:
     driver: dict[str, str] = field(default_factory=dict)
     warnings: list[str] = field(default_factory=list)
     problems: list[Problem] = field(default_factory=list)
+    proofs: list[str] = field(default_factory=list)
     events: list[ClusterEvent] = field(default_factory=list)
 
     async def agree(self, is_ok: bool) -> bool:
@@ -94,7 +95,7 @@ class RunningJob:
         if "server" in driver and any(phase.engine == "native" for phase in phases):
             driver["client"] = f"ycsbpy {__version__}, native engine"
         warnings = (*self.job.warnings, *self.warnings, *(str(one) for one in found if not one.exit_code))
-        return self.job.document(
+        document = self.job.document(
             phases,
             cluster=self.cluster,
             driver=driver,
@@ -102,3 +103,4 @@ class RunningJob:
             problems=problems,
             events=self.events,
         )
+        return replace(document, proofs=tuple(self.proofs))

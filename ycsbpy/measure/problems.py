@@ -54,6 +54,8 @@ class Kind(StrEnum):
     LOAD_UNFINISHED = auto()
     OTHER_KEYS = auto()
     TABLE_LOST = auto()
+    CHECK_FAILED = auto()
+    NOT_PROVEN = auto()
     # reports and their comparison
     GOT_SLOWER = auto()
     NOT_COMPARED = auto()

@@ -66,7 +66,8 @@ def details(summary: Summary, show: Latency = Latency.BOTH) -> list[tuple[str, s
 
 def notes(document: Document) -> list[tuple[str, str]]:
     """Return what was proven after the run, and notes on the measured cluster and on how to repeat the run."""
-    return [*(("Proven", proof) for proof in document.proofs), *_origin(document)]
+    unchecked = [("Checks", document.unchecked)] if document.unchecked else []
+    return [*(("Proven", proof) for proof in document.proofs), *unchecked, *_origin(document)]
 
 
 def _origin(document: Document) -> list[tuple[str, str]]:

@@ -74,7 +74,8 @@ class Document:
     ``phases`` are in the order in which they ran. ``warnings`` are lines about the settings and about what limits the
     figures. ``problems`` are those that belong to no phase, such as a file that could not be written.
     ``events`` tells what happened in the cluster meanwhile. ``proofs`` are sentences about what was checked after the
-    run and is true. ``private`` is set if it was read from a file that others cannot read.
+    run and is true. ``unchecked`` says how to run a workload's checks, if they have not run.
+    ``private`` is set if it was read from a file that others cannot read.
 
     Secrets and escape sequences are removed from its texts when it is created.
     """
@@ -95,6 +96,7 @@ class Document:
     environment: Mapping[str, Any] = field(default_factory=dict)
     written_at: str = ""
     capacity: Capacity | None = None
+    unchecked: str = field(default="", kw_only=True)
     private: bool = field(default=False, compare=False, kw_only=True)
 
     def __post_init__(self) -> None:
@@ -133,6 +135,7 @@ def _safe_fields(document: Document) -> dict[str, Any]:
         safe["environment"] = {**document.environment, "arguments": masked_arguments(arguments)}
     safe["warnings"] = tuple(map(safe_text, document.warnings))
     safe["proofs"] = tuple(map(safe_text, document.proofs))
+    safe["unchecked"] = safe_text(document.unchecked)
     safe["events"] = tuple(replace(event, text=safe_text(event.text)) for event in document.events)
     safe["phases"] = tuple(map(_safe_phase, document.phases))
     return safe

@@ -1,0 +1,96 @@
+"""Runs a workload's own checks after a job (``--check``), or says how to run them."""
+
+from __future__ import annotations
+
+import shlex
+from dataclasses import replace
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from ycsbpy.config import Rank
+from ycsbpy.config.property_class import Section
+from ycsbpy.config.shipped_workloads import shipped_models
+from ycsbpy.drivers.capabilities import capabilities_of
+from ycsbpy.drivers.own_reads import reading_the_leader
+from ycsbpy.drivers.registry import DATABASE_TIKV, driver_class
+from ycsbpy.errors import DataIntegrityError, Interrupted, RunError, UsageError, YcsbpyError
+from ycsbpy.measure.problems import Kind, has_problem, make_problem
+
+if TYPE_CHECKING:
+    from ycsbpy.drivers.base import DriverBase
+    from ycsbpy.jobs.job import Job
+    from ycsbpy.jobs.running_job import RunningJob
+    from ycsbpy.report.document import Document
+
+__all__ = ["refuse_impossible_checks", "run_checks_after", "with_hint_for_checks"]
+
+_CHECK = "check.after"
+_NOT_FOR_CHECKS = (Section.RUN, Section.MEASUREMENT, Section.OPERATIONS)
+
+
+def refuse_impossible_checks(job: Job, *, is_worker: bool) -> None:
+    """Raise ``UsageError`` before the job, if it is asked for checks that it could not run."""
+    if not job.config.boolean(_CHECK):
+        return
+    if not job.workload.checks_table:
+        raise job.config.error(_CHECK, "this workload has no checks of its own; ycsbpy verify data reads its records")
+    if not job.settings.shard.is_whole and not is_worker:
+        raise job.config.error(_CHECK, "other shards may still write; run ycsbpy verify data when all have ended")
+
+
+async def run_checks_after(running: RunningJob, driver: DriverBase) -> None:
+    """Add the verdict of the checks to the job. Of several workers, the first one runs them when all have ended."""
+    job = running.job
+    if not job.config.boolean(_CHECK):
+        return
+    have_all_ended = await running.agree(is_ok=True)
+    if job.settings.shard.index != 0:
+        return
+    if not have_all_ended or running.stop.reason:
+        running.problems.append(make_problem(Kind.NOT_PROVEN, f"the {job.command} was stopped, so no check has run"))
+        return
+    try:
+        with reading_the_leader():
+            proof = await running.stop.unless_requested(job.workload.check_table(driver, running.say))
+        if proof is None:
+            raise Interrupted("the checks were interrupted")
+    except DataIntegrityError as error:
+        running.problems.append(make_problem(Kind.CHECK_FAILED, str(error), error.exit_code))
+    except YcsbpyError as error:
+        exit_code = RunError.exit_code if isinstance(error, UsageError) else error.exit_code
+        running.problems.append(make_problem(Kind.NOT_PROVEN, str(error), exit_code))
+    else:
+        running.proofs.append(proof)
+
+
+def with_hint_for_checks(job: Job, document: Document) -> Document:
+    """Say in the document of a run that its workload has checks which have not run."""
+    is_plain_run = job.command == "run" and not job.existing_data and document.capacity is None
+    has_verdict = document.proofs or has_problem(document.problems, Kind.NOT_PROVEN) or job.config.boolean(_CHECK)
+    if not (is_plain_run and job.workload.checks_table and document.phases) or has_verdict:
+        return document
+    hint = "not run; --check runs them after a run"
+    if command := _verify_command(job, document):
+        hint += f", and this does now: {command}"
+    return replace(document, unchecked=hint)
+
+
+def _verify_command(job: Job, document: Document) -> str:
+    """The command for the checks; empty if the data have ended with the job, or if no file has the workload."""
+    config = job.config
+    if job.driver is not None or job.has_own_workload or not any(file.endswith(".py") for file in config.files):
+        return ""
+    keeps_data = job.database == DATABASE_TIKV or capabilities_of(driver_class(job.database)).keeps_data
+    if not keeps_data or document.cluster.get("kind") == "embedded":
+        return ""
+    models = {str(path): name for name, path in shipped_models().items()}
+    words = ["ycsbpy", "verify", "data", job.database]
+    of_user = " ".join(config.origin(name) for name in config.settings if config.rank(name) == Rank.USER)
+    for file in config.files:
+        if file not in of_user:  # each command reads the user's own file
+            words += ["-P", models.get(file, file.removeprefix(f"{Path.cwd()}/"))]
+    for name, text in config.non_default().items():
+        is_for_runs = config.properties[name].section in _NOT_FOR_CHECKS or name.startswith("weight.")
+        if config.rank(name) >= Rank.OPTION and not is_for_runs and not config.origin(name).startswith("the "):
+            words += ["-p", f"{name}={text}"]
+    return shlex.join(words)
