@@ -107,7 +107,7 @@ def tiny_ratio(commands: Commands) -> float:
 
 def parent_cores(commands: Commands) -> float:
     """From the second to the seventh line of figures. With a target, each operation has two latencies."""
-    with commands.start(f"--duration {SECONDS + 3} --threads 256 --target 6400 --interval 1 --workers 64") as process:
+    with commands.start(f"--duration {SECONDS + 3} --threads 256 --target 3200 --interval 1 --workers 64") as process:
         assert process.stderr is not None
         parent = psutil.Process(process.pid)
         looks = [(time.monotonic(), sum(parent.cpu_times()[:2])) for line in process.stderr if " ops/s " in line]

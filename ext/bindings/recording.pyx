@@ -41,6 +41,11 @@ from cxx_recording cimport (
     kSignificantDigits,
 )
 
+
+cdef extern from "common/recording/hdr_counts.hpp" nogil:
+    size_t index_of "ycsbpy::hdr::index_of"(uint64_t)
+
+
 LOWEST_NS = kLowest
 HIGHEST_NS = kHighest
 SIGNIFICANT_DIGITS = kSignificantDigits
@@ -187,10 +192,11 @@ cdef class LatencyCounts:
             PyBuffer_Release(&buffer)
 
     def sparse(self):
-        cdef const uint64_t* counts = dereference(self._counts).counts()
+        cdef HdrCounts* histogram = self._counts.get()
+        cdef const uint64_t* counts = histogram.counts()
         cdef vector[uint64_t] used
         cdef size_t index
-        for index in range(kCounts):
+        for index in range(index_of(min(histogram.min(), kHighest)), index_of(min(histogram.max(), kHighest)) + 1):
             if counts[index]:
                 used.push_back(counts[index] << INDEX_BITS | index)
         return (<const char*> used.data())[:used.size() * sizeof(uint64_t)] if used.size() else b""
@@ -249,18 +255,21 @@ cdef class LatencyCounts:
             buffer.strides = self._strides
 
 
-def add_sparse(bytearray counters not None, bytes sparse not None):
-    cdef uint64_t* counts = <uint64_t*> <char*> counters
+def add_sparse(counters, bytes sparse not None):
+    cdef Py_buffer buffer
     cdef const char* entries = sparse
-    cdef size_t length = len(counters) // sizeof(uint64_t)
     cdef size_t place, index
     cdef uint64_t entry = 0
-    for place in range(<size_t> len(sparse) // sizeof(uint64_t)):
-        memcpy(&entry, entries + place * sizeof(uint64_t), sizeof(uint64_t))
-        index = entry & ((1 << INDEX_BITS) - 1)
-        if index >= length:
-            raise ValueError(f"sparse: there is no counter {index}")
-        counts[index] += entry >> INDEX_BITS
+    PyObject_GetBuffer(counters, &buffer, PyBUF_WRITABLE)
+    try:
+        for place in range(<size_t> len(sparse) // sizeof(uint64_t)):
+            memcpy(&entry, entries + place * sizeof(uint64_t), sizeof(uint64_t))
+            index = entry & ((1 << INDEX_BITS) - 1)
+            if index >= <size_t> buffer.len // sizeof(uint64_t):
+                raise ValueError(f"sparse: there is no counter {index}")
+            (<uint64_t*> buffer.buf)[index] += entry >> INDEX_BITS
+    finally:
+        PyBuffer_Release(&buffer)
 
 
 @cython.final

@@ -63,7 +63,7 @@ class LatencyCounts:
     @property
     def saturated(self) -> int: ...
 
-def add_sparse(counters: bytearray, sparse: bytes) -> None:
+def add_sparse(counters: Buffer, sparse: bytes) -> None:
     """Add a result of ``LatencyCounts.sparse`` to ``COUNTS_LEN`` unsigned 64-bit counters. The time depends only on the
     number of counters that are not 0."""
 

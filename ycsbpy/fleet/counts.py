@@ -5,6 +5,7 @@ A histogram has 33,792 counters, of which one second uses few. Only those travel
 
 from __future__ import annotations
 
+import mmap
 from collections import defaultdict
 from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
@@ -65,7 +66,7 @@ class SeriesSum:
 
 class _CountsSum:
     def __init__(self) -> None:
-        self._counters = bytearray(COUNTS_LEN * 8)
+        self._counters = mmap.mmap(-1, COUNTS_LEN * 8, mmap.MAP_PRIVATE)  # only the used pages take memory
         self._sum_ns = self._max_ns = 0
         self._min_ns: int | None = None
 
