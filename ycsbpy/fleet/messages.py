@@ -40,15 +40,19 @@ if TYPE_CHECKING:
     from ycsbpy.workload.gaps import Gaps
 
 
-def pack(message: ToWorker | ToParent | JobFacts) -> bytes:
-    """The bytes of a message. They include the code of functions and classes that a worker could not import, such as
-    those of a notebook."""
-    data: bytes = cloudpickle.dumps(message)
+def pack(message: ToWorker | ToParent) -> bytes:
+    return pickle.dumps(message)
+
+
+def pack_with_code(job: JobFacts) -> bytes:
+    """Like ``pack``, but with the code of the functions and classes that a worker could not import, such as those of a
+    notebook."""
+    data: bytes = cloudpickle.dumps(job)
     return data
 
 
 def unpack(data: bytes) -> Any:
-    """The reverse of ``pack``."""
+    """The reverse of ``pack`` and ``pack_with_code``."""
     return pickle.loads(data)  # noqa: S301  a parent and its workers trust each other
 
 

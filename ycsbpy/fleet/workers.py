@@ -201,7 +201,7 @@ def _config_for_workers(job: Job) -> Config:
 
 def _pack_job(job: Job) -> bytes:
     """Raises ``UsageError`` if the workload has something that exists only in this process."""
-    from ycsbpy.fleet.messages import JobFacts, pack
+    from ycsbpy.fleet.messages import JobFacts, pack_with_code
 
     config, main = _config_for_workers(job), vars(sys.modules["__main__"])
     named = (job.database, config.text("workload"), str(config.value("tikv.driver")))
@@ -209,7 +209,7 @@ def _pack_job(job: Job) -> bytes:
     workload = job.workload if job.has_own_workload else None
     is_search = job.search is not None
     try:
-        return pack(
+        return pack_with_code(
             JobFacts(job.command, job.database, config, workload, classes, job.existing_data, job.left_out, is_search)
         )
     except Exception as error:  # objects raise what they like

@@ -66,7 +66,7 @@ def config_of(pd, **more):
         "verify data -P workloada",
         "replay trace",
         "shell -c help",
-        pytest.param("load -P workloada --workers 1", marks=pytest.mark.long),
+        pytest.param("load -P workloada --workers 2", marks=pytest.mark.long),
     ],
 )
 def test_raw_work_beside_transactions_is_refused(shared, line, tmp_path, monkeypatch):

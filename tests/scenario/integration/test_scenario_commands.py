@@ -154,7 +154,6 @@ def test_light_code_is_no_problem_for_a_database_in_the_same_thread():
 
 @pytest.mark.long
 def test_workers_get_a_file_that_they_cannot_read(cluster, tmp_path):
-    pytest.importorskip("distributed")
     file = tmp_path / "gone.py"
     file.write_text(shipped_models()["economy"].read_text() + "import pathlib\npathlib.Path(__file__).unlink(True)\n")
     where = {"tikv.pd": cluster.pd_address, "table": "sent_economy"}

@@ -70,7 +70,7 @@ WITHOUT_SERVER = [
 ]
 BY_SERVER = [
     (ALL, f"{LOAD} -p workload=own:Picky", "does not suit"),
-    (OTHERS, f"{LOAD} --workers 1 -p workload=own:Picky", "does not suit"),
+    (OTHERS, f"{LOAD} --workers 2 -p workload=own:Picky", "does not suit"),
     (ALL, "run -p fieldcount=2", "was loaded with 1"),
     (ALL, "run -p recordcount=50", "has 5 records"),
     (ALL, "capacity --slo p99<5ms -p fieldcount=2", "was loaded with 1"),

@@ -248,8 +248,6 @@ def update_in_turn(server, table, clients, updates, ways):
     """A slow server keeps a connection busy for longer, and then gets fewer requests. So these tests either have one
     client, or as many updates as connections: taken in turn, each connection then gets one, whatever its speed.
     Only updates are counted, because the checks before a run read some records."""
-    if "workers" in clients:
-        pytest.importorskip("distributed")
     invoke(server, "load", table=table, **BALANCED)
     only_updates = {"readproportion": 0, "updateproportion": 1, "operationcount": updates, "native.threads": 1}
     command = f"run -P workloada --ignore-manifest {clients}"  # a note would take a connection's turn

@@ -154,7 +154,6 @@ def test_an_interrupt_while_the_clients_of_a_load_connect_leaves_the_table(serve
 @pytest.mark.long
 @on(PostgreSQL)
 def test_workers_load_after_one_drop(server, table):
-    pytest.importorskip("distributed")
     invoke(server, "load", table=table, recordcount=50, fieldcount=1)
     with started(server, "load --workers 2 --threads 4", table=table, recordcount=20, dropdata=True) as load:
         output, _ = load.communicate()
