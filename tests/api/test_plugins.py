@@ -153,6 +153,9 @@ def test_the_hooks_of_a_database_are_called_in_the_order_of_the_steps(monkeypatc
         async def begin(self, *, reads):
             self.driver.events.append("begin")
 
+        async def stop(self):
+            pass
+
         async def end(self, summary):
             self.driver.events.append(summary.accounting.ok)
             return summary

@@ -100,6 +100,9 @@ class Watcher(Protocol):
     async def silent_servers(self) -> tuple[str, ...]:
         """The addresses of those of these servers that do not answer now."""
 
+    async def stop(self) -> None:
+        """The phase is over, perhaps by an exception. What ``begin`` has started must end."""
+
     async def end(self, summary: Summary) -> Summary:
         """Return the summary with what the servers have shown. Their settings and counters go into a ``diagnosis``
         that has no findings yet."""

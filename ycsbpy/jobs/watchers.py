@@ -62,6 +62,7 @@ def with_watcher(job: Job, database: Database, driver: DriverBase) -> Job:
         try:
             summary = await _after_begin(watcher, job, order)
         finally:
+            await watcher.stop()
             probes = await prober.finish()
         summary = await watcher.end(summary)
         if summary.diagnosis is None:

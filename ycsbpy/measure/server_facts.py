@@ -6,6 +6,7 @@ from collections.abc import Mapping  # noqa: TC003  reports are read by their an
 from dataclasses import dataclass, field
 
 from ycsbpy.measure.known_fields import made_of
+from ycsbpy.measure.waits import Waits  # noqa: TC001  the same
 
 __all__ = ["Counters", "Probe", "Setup"]
 
@@ -57,7 +58,8 @@ class Counters:
     include up to ``lag_s`` seconds of our earlier work. ``requests_per_record`` has the most requests that the driver
     sends for a read, an update and so on. ``cache_setting`` names the setting of the cache's size.
     ``probes`` were sent only while no operation was answered. At the ``replaced`` addresses, another server answered
-    at the end, as after an election.
+    at the end, as after an election. ``waits`` are the samples of our own sessions, if the database has any.
+    ``round_trip_s`` is the time of a trivial query, and 0 if it was not measured.
     """
 
     seconds: float = 0.0
@@ -69,7 +71,14 @@ class Counters:
     cache_setting: str = ""
     probes: tuple[Probe, ...] = ()
     replaced: tuple[str, ...] = ()
+    waits: Waits | None = None
+    round_trip_s: float = 0.0
 
     def of(self, name: str) -> float:
         """The growth of a counter; 0 if there is none."""
         return self.growth.get(name, 0.0)
+
+    def by_name(self, counter: str) -> dict[str, float]:
+        """The growth of a counter for each table or command."""
+        prefix = f"{counter}:"
+        return {name.removeprefix(prefix): value for name, value in self.growth.items() if name.startswith(prefix)}

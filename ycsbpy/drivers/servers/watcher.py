@@ -11,6 +11,10 @@ A database supplies a function that returns a ``Reading``, with those of these c
 ``lock_waits``, ``lock_s``            the waits for locks, and their time
 ``conflicts``                         the writes that had to be repeated because of another one
 ``evictions``                         the records that were deleted to make room
+``full_scans:T``, ``scanned_rows:T``  the full scans of a table and their rows; T is empty if it is not known
+``indexed_rows``, ``changed_rows``    the rows that were read by indexes, and those updated or deleted
+``temporary_bytes``                   what sorts and joins wrote to temporary files
+``commands:C``, ``command_s:C``       the calls of a command, and the server's time for them
 ====================================  =====================================================================
 
 It may add counters of its own for ``Reading.confirm``.
@@ -35,6 +39,7 @@ from ycsbpy.processes.cpus import machine_ticks
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterable
 
+    from ycsbpy.drivers.servers.sampler import Sampler
     from ycsbpy.measure.summary import Summary
 
 __all__ = ["EVERYTHING", "Reading", "Sample", "ServerWatcher", "Table", "chosen", "size_text", "translated"]
@@ -49,6 +54,9 @@ _ANSWER_S = 3.0
 _CLOCK_S = 2.0
 """Some servers tell their uptime in whole seconds."""
 _ON_THIS_MACHINE = re.compile(r"/|localhost\b|127\.|\[::1\]")
+_OF_COMMANDS = ("commands:", "command_s:")
+_LARGE_TABLE = 200
+"""Servers rightly scan tables with fewer rows."""
 _ONE_EACH = {"READ": 1, "SCAN": 1, "INSERT": 1, "UPDATE": 1, "DELETE": 1}
 
 
@@ -70,7 +78,7 @@ class Reading:
     those of ``Counters``; ``requests_per_record`` needs only the operations with more than one.
 
     ``confirm`` is for settings that may not apply to our writes. It gets the setup of a phase and the growth of the
-    counters, and returns the setup that these prove."""
+    counters, and returns the setup that these prove. The ``sampler`` of the first reading runs during the phase."""
 
     samples: Mapping[str, Sample] = field(default_factory=dict)
     setup: Setup | None = None
@@ -79,6 +87,8 @@ class Reading:
     requests_per_record: Mapping[str, int] = field(default_factory=dict)
     cache_setting: str = ""
     confirm: Callable[[Setup, Mapping[str, float]], Setup] | None = None
+    sampler: Sampler | None = None
+    round_trip_s: float = 0.0
 
 
 def translated(table: Table, values: Mapping[str, object]) -> dict[str, float]:
@@ -129,6 +139,12 @@ class ServerWatcher:
     async def begin(self, *, reads: bool) -> None:
         if reads:
             self._first = await self._read_with_times()
+            if self._first.reading.sampler is not None:
+                self._first.reading.sampler.start()
+
+    async def stop(self) -> None:
+        if self._first is not None and self._first.reading.sampler is not None:
+            await self._first.reading.sampler.stop()
 
     @property
     def servers(self) -> int:
@@ -152,7 +168,12 @@ class ServerWatcher:
         is_named = f"{gap.partition(' (')[0]} (" in last.reading.gap
         if last.reading.gap and (is_named or not last.reading.samples):
             gap = ""  # the reading says why the server has not answered
-        gap = ", and ".join(filter(None, [last.reading.gap or first.reading.gap, gap]))
+        gaps = [last.reading.gap or first.reading.gap, gap]
+        counters = replace(counters, growth=_without_foreign_names(counters.growth, summary))
+        if (sampler := first.reading.sampler) is not None:
+            counters = replace(counters, waits=sampler.result(summary))
+            gaps.append(sampler.gap if last.reading.samples else "")
+        gap = ", and ".join(filter(None, gaps))
         return replace(summary, diagnosis=Diagnosis(summary.throughput, gap=gap, setup=setup, _counters=counters))
 
     async def _read_with_times(self) -> _TimedReading:
@@ -165,6 +186,27 @@ class ServerWatcher:
         except Exception as error:  # noqa: BLE001  whatever a server has sent, the figures of the run must not be lost
             reading = Reading(gap=f"{EVERYTHING} ({printable(one_line(error), 200)})")
         return _TimedReading(reading, asked_s, monotonic(), machine_ticks())
+
+
+def _without_foreign_names(growth: Mapping[str, float], summary: Summary) -> dict[str, float]:
+    """Leave out the tables and commands that cost nothing, and add up the tables that our statements do not name."""
+    texts = " ".join(text for counts in summary.calls.values() for text in counts.statements).lower()
+    kept: dict[str, float] = {}
+    for name, value in growth.items():
+        counter, _, subject = name.partition(":")
+        key = name
+        if name.startswith(_OF_COMMANDS):
+            if not growth.get(f"command_s:{subject}"):
+                continue
+        elif subject:
+            if growth.get(f"scanned_rows:{subject}", 0.0) < _LARGE_TABLE * max(
+                1.0, growth.get(f"full_scans:{subject}", 0)
+            ):
+                continue
+            if not re.search(rf"\b{re.escape(subject.lower())}\b", texts):
+                key = f"{counter}:"
+        kept[key] = kept.get(key, 0.0) + value
+    return kept
 
 
 def _common_setup(first: Setup | None, last: Setup | None) -> Setup | None:
@@ -215,9 +257,9 @@ def _growth_between(first: _TimedReading, last: _TimedReading) -> tuple[Counters
             if after is not None:
                 replaced.append(address)
             continue
-        grown = {
-            name: value - before.counters[name] for name, value in after.counters.items() if name in before.counters
-        }
+        # Redis lists a command only after its first call.
+        known = (name for name in after.counters if name in before.counters or name.startswith(_OF_COMMANDS))
+        grown = {name: after.counters[name] - before.counters.get(name, 0.0) for name in known}
         grown.pop("uptime_s", None)
         if grown.get("requests", 0.0) < 0:
             gap = f"the counters of {address} (they were reset)"
@@ -239,5 +281,6 @@ def _growth_between(first: _TimedReading, last: _TimedReading) -> tuple[Counters
         lag_s=reading.lag_s,
         requests_per_record=requests,
         cache_setting=reading.cache_setting,
+        round_trip_s=round(min(reading.round_trip_s, last.reading.round_trip_s), 6),
     )
     return counters, gap

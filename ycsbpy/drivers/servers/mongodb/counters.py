@@ -24,6 +24,10 @@ _COUNTERS: Table = {
     "wiredTiger.cache.pages requested from the cache": ("pages", 1),
     "wiredTiger.cache.application threads page read from disk to cache count": ("misses", 1),
     "wiredTiger.cache.application threads page read from disk to cache time (usecs)": ("miss_s", 1e-6),
+    "metrics.queryExecutor.collectionScans.total": ("full_scans:", 1),
+    "metrics.queryExecutor.scannedObjects": ("scanned_rows:", 1),
+    "metrics.queryExecutor.scanned": ("indexed_rows", 1),
+    **{f"metrics.document.{name}": ("changed_rows", 1) for name in ("updated", "deleted")},
     "metrics.operation.writeConflicts": ("conflicts", 1),
     **{
         f"locks.{lock}.{counter}.{mode}": ours
@@ -48,6 +52,8 @@ async def read_mongodb(ask: Ask, address: str, concern: Document, database: str,
             gap = "the server's counters and the replica set's settings (they need the role clusterMonitor)"
         return Reading(setup=setup, gap=gap)
     counters = translated(_COUNTERS, status)
+    if "scanned_rows:" in counters:  # it includes the documents that were found by an index
+        counters["scanned_rows:"] -= counters.get("indexed_rows", 0.0)
     if "locks.Global.acquireCount.r" in status:  # the others appear with the first wait
         counters = {"lock_waits": 0.0, "lock_s": 0.0} | counters
     gap = "the shards' counters and settings (a router does not tell them)" if is_router(hello) else ""

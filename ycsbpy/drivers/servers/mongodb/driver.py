@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 from contextlib import suppress
+from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Any, Self
 
@@ -30,6 +31,7 @@ from ycsbpy.drivers.servers.mongodb.own_sessions import CommandCalls, MongoSessi
 from ycsbpy.drivers.servers.mongodb.own_tables import MongoTables
 from ycsbpy.drivers.servers.mongodb.sessions import PROPERTIES, MongoConnector, failure, refusal
 from ycsbpy.drivers.servers.mongodb.unused_settings import unused_settings
+from ycsbpy.drivers.servers.mongodb.waits import mongodb_sampler
 from ycsbpy.drivers.servers.records import DONE, MISSING, NO_RECORD, Fields
 from ycsbpy.drivers.servers.watcher import Reading, ServerWatcher
 from ycsbpy.errors import ClusterError
@@ -151,7 +153,8 @@ class MongoDriver(Driver):
                 self._layout = await self._layout_text()
         ask = partial(self._catalog.command_if_allowed, ADMIN)
         concern, database = self._client.write_concern.document, self.databases.home_of(self._table).name
-        return await read_mongodb(ask, self.connector.address, concern, database, self._layout)
+        reading = await read_mongodb(ask, self.connector.address, concern, database, self._layout)
+        return replace(reading, sampler=mongodb_sampler(self._client, reading.setup))
 
     async def _layout_text(self) -> str:
         if not self._own_tables:

@@ -26,6 +26,7 @@ from ycsbpy.drivers.servers.cancellations import Cancellations
 from ycsbpy.drivers.servers.connections import Connector, one_line
 from ycsbpy.drivers.servers.mongodb.cancel import MongoLeftover
 from ycsbpy.drivers.servers.renewals import Renewals
+from ycsbpy.drivers.servers.sampler import name_of_sessions
 from ycsbpy.drivers.servers.settings import address_text, of_go_ycsb, timeout_property
 from ycsbpy.drivers.servers.tls import tls_context
 from ycsbpy.ops import Outcome, Result
@@ -248,6 +249,8 @@ def _options(config: Config) -> dict[str, Any]:
         options["serverSelectionTimeoutMS"] = max(
             1, int(1000 * min(_SELECTION_S, config.number("mongodb.timeout") / 2))
         )
+    if "appname=" not in url.lower():
+        options["appname"] = name_of_sessions(config)
     options |= _login(config)
     if config.text(_CA):
         tls_context(config, ca=_CA)  # checks the file

@@ -27,6 +27,8 @@ _COUNTERS: Table = {
 }
 _NOT_COUNTED = ("hlen", "hkeys", "hdel", "exists", "asking", "ping", "info", "replconf", "cluster", "config")
 """Commands for the upkeep of servers, and those of which an operation needs a varying number."""
+_NOT_TIMED = ("info", "config", "command", "cluster")
+"""We send these ourselves, around a phase."""
 _ONE_OF_SEVERAL_S = 2.0
 _SETTINGS = ("maxmemory", "maxmemory-policy", "io-threads", "save")
 _PAUSES_SYNCS = "no-appendfsync-on-rewrite"
@@ -110,8 +112,14 @@ def _counters(info: Mapping[str, str]) -> dict[str, float]:
     counters = translated(_COUNTERS, info)
     for name, text in info.items():
         command = name.removeprefix("cmdstat_").partition("|")[0]
-        if (calls := re.match(r"calls=(\d+)", text)) and command not in _NOT_COUNTED:
-            counters["requests"] = counters.get("requests", 0.0) + int(calls[1])
+        stats = re.match(r"calls=(\d+)(?:,usec=(\d+))?", text)
+        if stats is None:
+            continue
+        if command not in _NOT_COUNTED:
+            counters["requests"] = counters.get("requests", 0.0) + int(stats[1])
+        if stats[2] and command not in _NOT_TIMED:
+            shown = name.removeprefix("cmdstat_").replace("|", " ").upper()
+            counters |= {f"commands:{shown}": int(stats[1]), f"command_s:{shown}": int(stats[2]) / 1e6}
     return counters
 
 

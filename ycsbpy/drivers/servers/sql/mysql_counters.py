@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from time import monotonic
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.drivers.servers.sql import mysql_writes
@@ -24,6 +25,10 @@ _COUNTERS: Table = {
     "Innodb_row_lock_waits": ("lock_waits", 1),
     "Innodb_row_lock_time": ("lock_s", 1e-3),
     "Innodb_deadlocks": ("conflicts", 1),
+    "Select_scan": ("full_scans:", 1),
+    "Handler_read_rnd_next": ("scanned_rows:", 1),
+    **dict.fromkeys(("Handler_read_next", "Handler_read_prev"), ("indexed_rows", 1)),
+    **dict.fromkeys(("Handler_update", "Handler_delete"), ("changed_rows", 1)),
     # These come from performance_schema, in picoseconds. MariaDB does not time its log.
     "innodb_log_file.syncs": ("syncs", 1),
     "innodb_log_file.sync_time": ("sync_s", 1e-12),
@@ -60,7 +65,12 @@ async def read_mysql(query: Query, address: str, engine: str) -> Reading:
         counters = translated(_COUNTERS, status | files)
         gap = "" if "sync_s" in counters or setup.syncs is False else _why_no_sync_time(variables.get("version", ""))
     sample = Sample(counters | translated(mysql_writes.COUNTERS, status), identity)
-    return Reading({address: sample}, setup, gap, cache_setting=_CACHE, confirm=writes.confirm)
+    asked_s = monotonic()
+    await query("SELECT 1")
+    round_trip_s = monotonic() - asked_s
+    return Reading(
+        {address: sample}, setup, gap, cache_setting=_CACHE, confirm=writes.confirm, round_trip_s=round_trip_s
+    )
 
 
 async def _show_values(query: Query, what: str, names: Iterable[str]) -> dict[str, str]:

@@ -39,6 +39,7 @@ from ycsbpy.drivers.servers.sql.postgres_login import TO_PRIMARY, Handshake
 from ycsbpy.drivers.servers.sql.postgres_properties import PROPERTIES
 from ycsbpy.drivers.servers.sql.postgres_settings import PostgresSettings
 from ycsbpy.drivers.servers.sql.postgres_stream import connect_library, detach_socket
+from ycsbpy.drivers.servers.sql.postgres_waits import postgres_sampler
 from ycsbpy.drivers.servers.sql.settings import KEY
 from ycsbpy.errors import ClusterError
 from ycsbpy.ops import Outcome, Result
@@ -376,9 +377,11 @@ class PostgresDriver(SqlDriver):
         if is_postgres and not dialect.has_pooler and re.match(r"PostgreSQL (1[5-9]|[2-9][0-9])", self._server):
             await self._publish_counts()
         table = dialect.qualified((await self._written_table()).name)
-        return await read_postgres(
-            query, dialect.address, table, is_postgres=is_postgres, has_pooler=dialect.has_pooler
-        )
+        has_pooler = dialect.has_pooler
+        reading = await read_postgres(query, dialect.address, table, is_postgres=is_postgres, has_pooler=has_pooler)
+        if not is_postgres:
+            return reading
+        return replace(reading, sampler=postgres_sampler(self._calls, self._spare, has_pooler=has_pooler))
 
     async def _publish_counts(self) -> None:
         """Let the clients' idle sessions publish the counts of their last second."""

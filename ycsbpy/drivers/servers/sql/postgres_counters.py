@@ -30,9 +30,11 @@ _COUNTERS: Table = {
     "next_xid": ("writes", 1),
     "pages": ("pages", 1),
     "blks_read": ("misses", 1),
-    "new_pages": ("misses", -1),
     "blk_read_time": ("miss_s", 1e-3),
     "deadlocks": ("conflicts", 1),
+    "indexed_rows": ("indexed_rows", 1),
+    "changed_rows": ("changed_rows", 1),
+    "temp_bytes": ("temporary_bytes", 1),
     "wal_sync": ("syncs", 1),
     "wal_sync_time": ("sync_s", 1e-3),
 }
@@ -49,7 +51,8 @@ _OF_DATABASE = """SELECT extract(epoch FROM now() - pg_postmaster_start_time()) 
 concat(inet_server_addr(), ':', inet_server_port()) AS place,
 (SELECT sum(xact_commit + xact_rollback) FROM pg_catalog.pg_stat_database) AS transactions,
 CASE WHEN NOT pg_is_in_recovery() THEN txid_snapshot_xmax(txid_current_snapshot()) END AS next_xid,
-blks_hit + blks_read AS pages, blks_read, blk_read_time, deadlocks
+blks_hit + blks_read AS pages, blks_read, blk_read_time, deadlocks, temp_bytes,
+tup_updated + tup_deleted AS changed_rows
 FROM pg_catalog.pg_stat_database WHERE datname = current_database()"""
 _HELPERS = """SELECT array_agg(pid) AS helpers FROM pg_catalog.pg_stat_activity
 WHERE usesysid IS NULL AND datid IS NULL"""
@@ -61,8 +64,12 @@ _STORAGE = f"""{_PARTS} SELECT array_agg(DISTINCT concat(relkind, relpersistence
 FROM pg_catalog.pg_class JOIN tree USING (oid) WHERE relkind <> 'p'"""  # noqa: S608  constants
 _LOGGED, _UNLOGGED = "rp", "ru"
 """The storage of ordinary tables. Views and foreign tables pass their writes on."""
-_SIZE = f"""{_PARTS} SELECT sum(pg_total_relation_size(oid)) / current_setting('block_size')::int AS new_pages FROM tree
-WHERE NOT EXISTS (SELECT FROM pg_catalog.pg_locks JOIN tree ON relation = oid AND mode = 'AccessExclusiveLock')"""  # noqa: S608
+_SCANS = """SELECT relname::text, sum(pg_stat_get_numscans(oid))::float8, sum(pg_stat_get_tuples_returned(oid))::float8
+FROM pg_catalog.pg_class WHERE relkind IN ('r', 'm') AND oid >= 16384
+GROUP BY 1 ORDER BY max(relpages) DESC, 1 LIMIT 2000"""
+"""The full scans of the largest tables that users have created."""
+_OF_INDEXES = """SELECT sum(pg_stat_get_tuples_returned(indexrelid)) AS indexed_rows FROM pg_catalog.pg_index
+WHERE indexrelid >= 16384"""
 _OF_LOG = "SELECT wal_sync, wal_sync_time FROM pg_catalog.pg_stat_wal"
 _OF_LOG_SINCE_18 = (
     "SELECT sum(fsyncs) AS wal_sync, sum(fsync_time) AS wal_sync_time FROM pg_catalog.pg_stat_io WHERE object = 'wal'"
@@ -83,19 +90,18 @@ async def read_postgres(query: Query, address: str, table: str, *, is_postgres: 
     gap = "" if values else "the server's counters (the user may not read pg_stat_database)"
     storage = (await _row(query, _STORAGE, table)).get("storage") or ()
     setup = _setup(settings, set(storage))
-    if settings.get("track_wal_io_timing") == "on":
+    if "track_wal_io_timing" in settings:  # since 14
         values |= await _row(query, _OF_LOG if version < 18 else _OF_LOG_SINCE_18)
-    elif setup.syncs and "track_wal_io_timing" in settings:
-        gap = gap or "the time of syncs (track_wal_io_timing is off)"
-    if version < 16:  # they count a page that is added to a table as read
-        values |= await _row(query, _SIZE, table)
-    counters = translated(_COUNTERS, values)
+    counters = translated(_COUNTERS, values | await _row(query, _OF_INDEXES))
+    for name, scans, rows in await query(_SCANS):
+        shown = name.decode(errors="replace")
+        counters |= {f"full_scans:{shown}": scans, f"scanned_rows:{shown}": rows}
+    if settings.get("track_wal_io_timing") != "on":
+        counters.pop("sync_s", None)
     if settings.get("track_io_timing") != "on":
         counters.pop("miss_s", None)
     if has_pooler:  # its sessions can hold counts of any earlier client
         counters.pop("requests", None)
-        if "miss_s" not in counters:
-            counters.pop("misses", None)
     helpers = (await _row(query, _HELPERS)).get("helpers") or ()
     sample = Sample(counters, str(values.get("place")), processes=frozenset(helpers))
     return Reading({address: sample}, setup, gap, lag_s=_LAG_S, cache_setting=_CACHE)

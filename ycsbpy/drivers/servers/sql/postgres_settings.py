@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.config.masking import remember
 from ycsbpy.config.values import printable
+from ycsbpy.drivers.servers.sampler import name_of_sessions
 from ycsbpy.drivers.servers.settings import address_text, host_and_port
 from ycsbpy.drivers.servers.sql.libpq import is_socket_folder, password_file
 from ycsbpy.drivers.servers.sql.settings import Login, database_name, one_address, sslmode_check
@@ -116,8 +117,11 @@ class PostgresSettings:
             seconds=seconds,
         )
         name = config.value("pg.application_name") or config.value("pg.fallback_application_name")
+        options = str(config.value("pg.options") or "")
+        if not name and "application_name" not in options.replace("-", "_"):
+            name = name_of_sessions(config)
         startup = {"user": login.user, "database": login.database, "client_encoding": "UTF8"}
-        startup |= {"options": str(config.value("pg.options") or ""), "application_name": str(name or "")}
+        startup |= {"options": options, "application_name": str(name or "")}
         return cls(
             login=login,
             servers=servers,

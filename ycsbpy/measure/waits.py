@@ -1,0 +1,88 @@
+"""What our own sessions were doing in a server, according to samples that were taken during a phase."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping  # noqa: TC003  reports are read by their annotations
+from dataclasses import dataclass, field
+from enum import StrEnum
+
+__all__ = ["LOCKS", "NAMES", "Activity", "Wait", "Waits"]
+
+
+class Activity(StrEnum):
+    """What a session is doing. Reports store the values, and may have some that this version does not know."""
+
+    RUNNING = "running"
+    SCAN = "scan"
+    ROW_LOCK = "row_lock"
+    TABLE_LOCK = "table_lock"
+    ADVISORY_LOCK = "advisory_lock"
+    LATCH = "latch"
+    SYNC = "sync"
+    LOG = "log"
+    REPLICA = "replica"
+    DISK_READ = "disk_read"
+    TEMPORARY_FILE = "temporary_file"
+    SLEEP = "sleep"
+    SENDING = "sending"
+    OTHER = "other"
+    IN_TRANSACTION = "in_transaction"
+    IDLE = "idle"
+    FOREIGN = "foreign"
+    """The holder of a lock is not one of our sessions."""
+
+
+LOCKS = (Activity.ROW_LOCK, Activity.TABLE_LOCK, Activity.ADVISORY_LOCK)
+
+NAMES: Mapping[str, str] = {
+    Activity.RUNNING: "running or waiting for a core",
+    Activity.SCAN: "full scans",
+    Activity.ROW_LOCK: "locks on rows",
+    Activity.TABLE_LOCK: "locks on tables",
+    Activity.ADVISORY_LOCK: "advisory locks",
+    Activity.LATCH: "the server's inner locks and queues",
+    Activity.SYNC: "syncing the log",
+    Activity.LOG: "waiting for the log",
+    Activity.REPLICA: "waiting for replicas",
+    Activity.DISK_READ: "reading from disk",
+    Activity.TEMPORARY_FILE: "temporary files",
+    Activity.SLEEP: "sleeping",
+    Activity.SENDING: "sending results",
+    Activity.OTHER: "other waits",
+    Activity.IN_TRANSACTION: "idle in a transaction",
+}
+"""The names for people, in the order of a chart."""
+
+
+@dataclass(frozen=True, slots=True)
+class Wait:
+    """Sessions were found ``hits`` times in an activity, which stands for ``seconds`` of all sessions together.
+    ``statement`` is one of the scenario's; it is empty for all others."""
+
+    activity: str
+    statement: str
+    hits: int
+    seconds: float
+
+
+@dataclass(frozen=True, slots=True)
+class Waits:
+    """The result of all ``samples`` of a phase. One of them has found at most ``sessions`` sessions.
+
+    ``holders`` says how often the session at the head of a queue for locks was in each activity. ``over_time`` has the
+    mean number of sessions in each activity, for each of the periods whose middles are ``times_s``.
+    """
+
+    samples: int = 0
+    sessions: int = 0
+    has_pooler: bool = False
+    waits: tuple[Wait, ...] = ()
+    holders: Mapping[str, int] = field(default_factory=dict)
+    times_s: tuple[float, ...] = ()
+    over_time: Mapping[str, tuple[float, ...]] = field(default_factory=dict)
+
+    def seconds_in(self, *activities: str) -> float:
+        return sum(wait.seconds for wait in self.waits if wait.activity in activities)
+
+    def share_of_holders(self, *activities: str) -> float:
+        return sum(self.holders.get(activity, 0) for activity in activities) / (sum(self.holders.values()) or 1)
