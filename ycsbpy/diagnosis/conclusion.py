@@ -6,10 +6,13 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.diagnosis.breakdown import breakdown_of, breakdowns
+from ycsbpy.diagnosis.calls import subject_of
 from ycsbpy.diagnosis.figures import Figures
 from ycsbpy.diagnosis.metrics import POOLS, READS, WRITES
-from ycsbpy.diagnosis.rules import findings
-from ycsbpy.diagnosis.server_rules import ServerFigures, events, server_findings
+from ycsbpy.diagnosis.rules import store_causes
+from ycsbpy.diagnosis.server_figures import ServerFigures
+from ycsbpy.diagnosis.server_rules import events, server_causes
+from ycsbpy.diagnosis.wait_rules import unseen
 from ycsbpy.measure.diagnosis import SHORTEST_S, Diagnosis, counters_of
 from ycsbpy.measure.server_facts import Setup
 from ycsbpy.ops import TOTAL
@@ -18,16 +21,20 @@ from ycsbpy.wording import counted
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
 
-    from ycsbpy.measure.diagnosis import Breakdown, Finding, KeyMap
+    from ycsbpy.diagnosis.calls import Blame
+    from ycsbpy.measure.diagnosis import Breakdown, Finding, KeyMap, Subject
     from ycsbpy.measure.store_facts import Store
     from ycsbpy.measure.summary import Summary
 
 __all__ = ["diagnose", "diagnose_again", "diagnose_merged"]
 
 _FEWEST_OPERATIONS = 30
+_FEWEST_SLOW_CALLS, _LONG_WAITING_S = 3, 2.0
+"""A few calls of a scenario are enough if they have taken this long together."""
 _SCRAPED_S = 2.0
 """A shorter phase may end before its second scrape."""
 _IDLE = 0.7
+_NAMESAKES = "what the clients waited for (sessions of others have the same name)"
 
 
 def diagnose(
@@ -46,9 +53,10 @@ def diagnose(
     diagnosis = Diagnosis(summary.throughput, (), parts, tuple(stores), keys, missed=missed)
     if _is_short(run):
         return replace(diagnosis, is_short=True, gap=problem or _unreachable(stores))
-    found = findings(run)
+    causes = store_causes(run)
+    found = tuple(cause.finding for cause in causes)
     gap = problem or _unreachable(stores) or _missing(run)
-    return replace(diagnosis, findings=found, ruled_out=_ruled_out(run, found), gap=gap)
+    return replace(diagnosis, findings=found, ruled_out=_ruled_out(run, found), gap=gap, _subject=_subject(run, causes))
 
 
 def diagnose_again(summary: Summary, recorded: Diagnosis, *, is_whole: bool = True) -> Diagnosis:
@@ -61,9 +69,23 @@ def diagnose_again(summary: Summary, recorded: Diagnosis, *, is_whole: bool = Tr
     missed = tuple(each for each in parts if each.operation in late)
     run = Figures(summary, parts, is_whole=is_whole, focus=() if TOTAL in late else _focus(missed))
     diagnosis = replace(recorded, rate=summary.throughput, breakdowns=parts, missed=missed, is_short=_is_short(run))
-    if diagnosis.is_short:
-        return replace(diagnosis, findings=events(counters))
-    return replace(diagnosis, findings=server_findings(ServerFigures(run, counters, recorded.setup or Setup())))
+    if diagnosis.is_short or counters.restarted:
+        return replace(diagnosis, findings=events(counters), _subject=None)
+    server = ServerFigures(run, counters, recorded.setup or Setup())
+    causes = server_causes(server)
+    found = (*events(counters), *(cause.finding for cause in causes))[:3]
+    return replace(diagnosis, findings=found, gap=_with_unseen(recorded.gap, server), _subject=_subject(run, causes))
+
+
+def _subject(run: Figures, causes: Sequence[Blame]) -> Subject | None:
+    dearest = max(run.breakdowns, key=lambda each: each.count * each.mean_ns).operation
+    return subject_of(run.calls, causes[0] if causes else None, run.focus or [dearest])
+
+
+def _with_unseen(gap: str, server: ServerFigures) -> str:
+    """A gap, and what the samples could not tell. A saved gap may have that already."""
+    text = _NAMESAKES if server.has_namesakes else unseen(server)
+    return gap if text in gap else ", and ".join(filter(None, (gap, text)))
 
 
 def diagnose_merged(
@@ -98,7 +120,10 @@ def diagnose_merged(
 
 def _is_short(run: Figures) -> bool:
     samples = max(run.operations, sum(counts.calls for counts in run.summary.calls.values()))
-    return samples < _FEWEST_OPERATIONS or not run.breakdowns or run.summary.seconds < SHORTEST_S or not run.service_ns
+    if not run.breakdowns or run.summary.seconds < SHORTEST_S or not run.service_ns:
+        return True
+    has_slow_calls = bool(run.summary.calls) and run.in_flight * run.summary.seconds >= _LONG_WAITING_S
+    return samples < (_FEWEST_SLOW_CALLS if has_slow_calls else _FEWEST_OPERATIONS)
 
 
 def _in_server(each: Breakdown) -> Breakdown:

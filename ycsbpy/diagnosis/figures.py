@@ -9,6 +9,7 @@ from statistics import median
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.diagnosis.calls import calls_of
 from ycsbpy.diagnosis.metrics import POOLS, READS, WRITES
 from ycsbpy.measure.series_names import is_successful
 from ycsbpy.measure.store_facts import host_of
@@ -18,6 +19,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Sequence
 
     from ycsbpy._native.recording import CoarseCounts
+    from ycsbpy.diagnosis.calls import Call
     from ycsbpy.measure.diagnosis import Breakdown, KeyMap
     from ycsbpy.measure.store_facts import Store
     from ycsbpy.measure.summary import Summary
@@ -25,6 +27,7 @@ if TYPE_CHECKING:
 __all__ = ["Figures", "Host", "Served", "Time", "pool_size"]
 
 _STALL_NS = 100_000_000
+_NOTABLE_OPERATION = 0.1
 
 
 class Time(NamedTuple):
@@ -84,6 +87,19 @@ class Figures:
     def in_flight(self) -> float:
         """How many operations waited for the cluster on average, by Little's law."""
         return (self.service_ns - self.time_in("scenario").ns) * self.operations / self.summary.elapsed_ns
+
+    @cached_property
+    def calls(self) -> list[Call]:
+        """The one with the most time is first."""
+        return calls_of(self.summary)
+
+    @cached_property
+    def notable_calls(self) -> list[Call]:
+        """Those of the operations that have to be explained, or that take a notable share of all time."""
+        if self.focus:
+            return [call for call in self.calls if call.operation in self.focus]
+        least_ns = _NOTABLE_OPERATION * self.service_ns * self.operations
+        return [call for call in self.calls if call.operation_ns >= least_ns]
 
     def time(self, part: Callable[[Breakdown], float]) -> Time:
         """The time that a function finds in each kind of operation."""

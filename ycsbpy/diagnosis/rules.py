@@ -10,6 +10,8 @@ from dataclasses import replace
 from statistics import fmean, median
 from typing import TYPE_CHECKING
 
+from ycsbpy.diagnosis.call_rules import large_results, round_trips
+from ycsbpy.diagnosis.calls import Blame
 from ycsbpy.diagnosis.causes import FEWER_WRITERS, NOTABLE, misses_in_cache, other_clients, share_text, slow_disk
 from ycsbpy.diagnosis.figures import pool_size
 from ycsbpy.diagnosis.metrics import POOLS, READS, SLOW_SYNC_S
@@ -27,7 +29,7 @@ if TYPE_CHECKING:
     from ycsbpy.diagnosis.figures import Figures, Host, Time
     from ycsbpy.measure.store_facts import Store
 
-__all__ = ["RULES", "client_cpu", "few_clients", "findings", "most_important"]
+__all__ = ["RULES", "client_cpu", "few_clients", "most_important", "store_causes"]
 
 FULL = 0.8
 """Queues grow quickly in front of threads and cores that are busier than this."""
@@ -36,19 +38,48 @@ _SMALL_LOAD = 1000
 _MS = 1_000_000
 _MIB = 1 << 20
 _QUEUES = ("read_queue", "scheduler", "raft_queue", "apply_queue", "grpc")
+_LARGE = 0.4
+"""A cause with this share of all time is what limits the rate."""
+_OF_CALLS = ("full_scan", "wide_reads", "slow_statement", "slow_command", "large_results", "round_trips")
+_MEASURED = (*_OF_CALLS, "conflicts", "slow_syncs", "slow_replicas", "slow_commits", "full_pooler")
+_AGAINST_MORE_CLIENTS = (*_OF_CALLS, "client_cpu", "full_host", "one_stream", "full_pooler")
+_SAME_TIME = {
+    *((symptom, "full_scan") for symptom in ("cache_misses", "round_trips", "large_results")),
+    *(("round_trips", cause) for cause in ("conflicts", "full_pooler", "slow_statement", "slow_command")),
+    *(("slow_statement", cause) for cause in ("cache_misses", "large_results")),
+    ("large_results", "slow_command"),
+    ("slow_commits", "slow_syncs"),
+}
+"""Pairs of a symptom and its cause. The symptom is left out if the cause explains half of its time."""
 
 
-def findings(run: Figures) -> tuple[Finding, ...]:
-    return most_important([finding for rule in RULES if (finding := rule(run)) is not None], run)
+def store_causes(run: Figures) -> list[Blame]:
+    """The causes on TiKV."""
+    blames = [large_results(run), round_trips(run)]
+    findings = [rule(run) for rule in RULES]
+    return most_important([*filter(None, blames), *map(Blame, filter(None, findings))], run)
 
 
-def most_important(found: Sequence[Finding], run: Figures) -> tuple[Finding, ...]:
+def most_important(found: Sequence[Blame], run: Figures) -> list[Blame]:
     """At most three, ordered by the time that they explain."""
-    causes = [finding for finding in found if not any(_follows_from(finding, other, run) for other in found)]
+    causes = [one for one in found if not any(_is_symptom(one, other, run) for other in found)]
     if has_outage(run.summary):
-        causes = [finding for finding in causes if finding.rule != "other_programs"]
-    causes.sort(key=lambda finding: -finding.explains_ns)
-    return tuple(causes[:3])
+        causes = [cause for cause in causes if cause.finding.rule != "other_programs"]
+    largest_ns = max((cause.finding.explains_ns for cause in causes if cause.finding.rule in _MEASURED), default=0.0)
+
+    def rank(cause: Blame) -> tuple[bool, float]:
+        """All time that is not in a server counts for the client's CPU, so a large measured cause comes before it."""
+        is_last = cause.finding.rule == "client_cpu" and largest_ns >= _LARGE * run.service_ns
+        return is_last, -cause.finding.explains_ns
+
+    return sorted(causes, key=rank)[:3]
+
+
+def _is_symptom(one: Blame, other: Blame, run: Figures) -> bool:
+    rules = one.finding.rule, other.finding.rule
+    if rules in _SAME_TIME and other.finding.explains_ns >= one.finding.explains_ns / 2:
+        return True
+    return _follows_from(one.finding, other.finding, run)
 
 
 def _follows_from(finding: Finding, other: Finding, run: Figures) -> bool:
@@ -58,7 +89,7 @@ def _follows_from(finding: Finding, other: Finding, run: Figures) -> bool:
     if finding.rule == "other_programs":  # how much time they cost is a guess, so any measured cause is preferred
         return other.rule != FEW_CLIENTS
     if finding.rule == FEW_CLIENTS:  # all clients are busy whenever something else is the limit
-        return other.rule in ("client_cpu", "full_host", "one_stream") or other.explains_ns >= 0.4 * run.service_ns
+        return other.rule in _AGAINST_MORE_CLIENTS or other.explains_ns >= _LARGE * run.service_ns
     if finding.rule == "slow_store":
         return other.stores == finding.stores and other.explains_ns >= finding.explains_ns / 2
     return finding.rule == "hot_keys" and other.rule == "conflicts"  # which names the keys

@@ -94,6 +94,20 @@ class Finding:
 
 
 @dataclass(frozen=True, slots=True)
+class Subject:
+    """The statement, command or kind of call on keys that a diagnosis begins with. An ``operation`` makes it
+    ``per_operation`` times at these ``places``, and it takes this ``share`` of that operation's service time. If it was
+    chosen by the server's clock, it takes the ``server_share`` of the server's time."""
+
+    operation: str
+    text: str
+    places: tuple[str, ...]
+    share: float
+    per_operation: float
+    server_share: float = 0.0
+
+
+@dataclass(frozen=True, slots=True)
 class KeyMap:
     """Requests over key range and time, estimated from the keys of ``samples`` requests.
 
@@ -130,6 +144,7 @@ class Diagnosis:
     """When the database acknowledges a write, and the few settings that decide figures."""
     _counters: Counters | None = field(default=None, repr=False)
     """What the servers have counted. For TiKV, the ``stores`` have this."""
+    _subject: Subject | None = field(default=None, repr=False)
 
     def to_json(self) -> dict[str, Any]:
         return {
@@ -144,6 +159,7 @@ class Diagnosis:
             "keys": None if self.keys is None else _with_lists(asdict(self.keys)),
             "setup": plain(self.setup),
             "counters": plain(self._counters),
+            "statement": plain(self._subject),
         }
 
     @classmethod
@@ -161,12 +177,18 @@ class Diagnosis:
             missed=tuple(map(_breakdown, data.get("missed", ()))),
             setup=checked(Setup | None, data.get("setup"), "setup"),
             _counters=checked(Counters | None, data.get("counters"), "counters"),
+            _subject=checked(Subject | None, data.get("statement"), "statement"),
         )
 
 
 def counters_of(diagnosis: Diagnosis) -> Counters | None:
     """The part of a diagnosis that is not published."""
     return diagnosis._counters  # noqa: SLF001
+
+
+def subject_in(diagnosis: Diagnosis) -> Subject | None:
+    """The call that takes the time. This is not published either."""
+    return diagnosis._subject  # noqa: SLF001
 
 
 def _with_lists(value: Any) -> Any:

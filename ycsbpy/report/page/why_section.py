@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.measure.diagnosis import PARTS
 from ycsbpy.measure.store_facts import overview
 from ycsbpy.report.page.parts import table
-from ycsbpy.report.why import shown_findings, where_time_went
+from ycsbpy.report.why import Lead, shown_findings, where_time_went
 from ycsbpy.wording import clock, counted, duration, per_second
 
 if TYPE_CHECKING:
@@ -29,14 +29,16 @@ def why_section(summary: Summary) -> str:
     diagnosis = summary.diagnosis
     if diagnosis is None or not (diagnosis.breakdowns or diagnosis.gap):
         return ""
-    lead = "The run was too short to name a cause." if diagnosis.is_short else where_time_went(summary)
+    lead = Lead("The run was too short to name a cause.") if diagnosis.is_short else where_time_went(summary)
     findings = "".join(
         f"<li><b>{escape(each.title)}:</b> {escape(each.evidence)}. <span class=soft>{escape(each.advice)}.</span></li>"
         for each in shown_findings(summary)
     )
     bars = {each.operation: each for each in (*diagnosis.missed, *diagnosis.breakdowns)}
     parts = [
-        f"<h2>Why</h2>\n<p>{escape(lead)}</p>",
+        f"<h2>Why</h2>\n<p>{escape(lead.before)}</p>",
+        lead.statement and f'<p class="statement"><code>{escape(lead.statement)}</code></p>',
+        lead.after and f"<p>{escape(lead.after)}</p>",
         findings and f'<ol class="findings">{findings}</ol>',
         diagnosis.gap and f'<p class="warn">Not measured: {escape(diagnosis.gap)}.</p>',
         *(_bar(each) for each in bars.values() if _has_several_parts(each)),

@@ -1,0 +1,114 @@
+"""The statements, commands and calls on keys of a phase, each with its part of its operation's time."""
+
+from __future__ import annotations
+
+import re
+from typing import TYPE_CHECKING, NamedTuple
+
+from ycsbpy.measure.call_counts import StatementCounts
+from ycsbpy.measure.diagnosis import Subject
+from ycsbpy.measure.series_names import kind_of
+from ycsbpy.ops import TOTAL
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterator, Mapping, Sequence
+
+    from ycsbpy.measure.diagnosis import Finding
+    from ycsbpy.measure.summary import Summary
+
+__all__ = ["Blame", "Call", "calls_of", "subject_of"]
+
+_BEGINNING = re.compile(r"(BEGIN|START TRANSACTION|SET TRANSACTION)\b")
+"""These are sent together with the statement after them, whose time includes theirs."""
+_LEAST_NAMED_SHARE = 0.2
+_SHORT_TEXT = 40
+
+
+class Call(NamedTuple):
+    """All calls with one text in one kind of operation. An operation that is no scenario's is one call without a text.
+
+    ``ns`` is their part of the ``operation_ns`` that all ``operations`` of this kind took. It is less than the sum of
+    their times if calls ran at once."""
+
+    operation: str
+    text: str
+    counts: StatementCounts
+    ns: float
+    operations: int
+    operation_ns: float
+    fastest_operation_ns: float
+
+    @property
+    def share(self) -> float:
+        return self.ns / self.operation_ns
+
+    @property
+    def mean_ns(self) -> float:
+        return self.counts.sum_ns / self.counts.count
+
+    @property
+    def per_operation(self) -> float:
+        return self.counts.count / self.operations
+
+    @property
+    def is_commit(self) -> bool:
+        return self.text.lower() in ("commit", "committransaction")
+
+    @property
+    def name(self) -> str:
+        """How a finding refers to it."""
+        if not self.text:
+            return self.operation
+        if len(self.text) <= _SHORT_TEXT and " " not in self.text:
+            return self.text
+        if self.counts.places:
+            return f"the statement at {self.counts.places[0]}"
+        return f'"{self.text[:_SHORT_TEXT]}…"' if len(self.text) > _SHORT_TEXT else f'"{self.text}"'
+
+
+class Blame(NamedTuple):
+    """A finding, and the call that causes it. ``server_share`` is the part of the server's time that the call takes,
+    if the finding rests on that."""
+
+    finding: Finding
+    call: Call | None = None
+    server_share: float = 0.0
+
+
+def calls_of(summary: Summary) -> list[Call]:
+    """The calls of all operations, the one with the most time first."""
+    calls = [call for name in summary.by_kind for call in _calls_in(summary, name)]
+    return sorted(calls, key=lambda call: -call.ns)
+
+
+def _calls_in(summary: Summary, operation: str) -> Iterator[Call]:
+    series = [each.service for name, each in summary.series.items() if name != TOTAL and kind_of(name) == operation]
+    count, all_ns = sum(each.total for each in series), sum(each.sum_ns for each in series)
+    if not count or not all_ns:
+        return
+    fastest_ns = min(each.min_ns for each in series if each.total)
+    counts = summary.calls.get(operation)
+    if counts is None:
+        yield Call(operation, "", StatementCounts(count, sum_ns=all_ns), all_ns, count, all_ns, fastest_ns)
+        return
+    named: Mapping[str, StatementCounts] = counts.key_calls or counts.statements  # SQL servers have both for keys
+    named = {text: each for text, each in named.items() if each.count and not _BEGINNING.match(text)}
+    waited_ns = max(0, all_ns - counts.own_ns - counts.paused_ns)
+    fitted = min(1.0, waited_ns / (sum(each.sum_ns for each in named.values()) or 1))
+    for text, each in named.items():
+        yield Call(operation, text, each, each.sum_ns * fitted, count, all_ns, fastest_ns)
+
+
+def subject_of(calls: Sequence[Call], blame: Blame | None, operations: Collection[str]) -> Subject | None:
+    """The call that a diagnosis begins with: that of its first finding, or else the dearest one of these operations."""
+    if blame is not None and blame.call is not None:
+        call, server_share = blame.call, blame.server_share
+    else:
+        candidates = (call for call in calls if call.operation in operations or TOTAL in operations)
+        call, server_share = next(candidates, None), 0.0  # type: ignore[assignment]
+        if call is None or call.share < _LEAST_NAMED_SHARE:
+            return None
+    if not call.text:
+        return None
+    share, per_operation = round(call.share, 4), round(call.per_operation, 2)
+    return Subject(call.operation, call.text, call.counts.places, share, per_operation, round(server_share, 4))
