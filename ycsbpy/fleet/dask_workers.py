@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
+import pkgutil
 import platform
 import secrets
 import time
@@ -69,12 +70,17 @@ async def _hosts(client: Any, where: str) -> dict[str, str]:
     addresses = list(await client.nthreads())
     if not addresses:
         raise ClusterError(f"--workers {where}: the scheduler has no workers")
-    answers = await asyncio.gather(*(_ask(client, address, _facts) for address in addresses))
-    about = dict(zip(addresses, answers, strict=True))
-    for address, answer in about.items():
-        if answer["version"] != __version__:
-            raise ClusterError(f"worker {address}: has ycsbpy {answer['version']}, and this is {__version__}")
-    return {address: answer["host"] for address, answer in about.items()}
+    hosts = await asyncio.gather(*(_checked_host(client, address) for address in addresses))
+    return dict(zip(addresses, hosts, strict=True))
+
+
+async def _checked_host(client: Any, address: str) -> str:
+    """Check a worker's version, and return the name of its machine. The questions are functions of Python's own
+    library, because another version of ycsbpy may lack ours."""
+    version = await _ask(client, address, partial(pkgutil.resolve_name, "ycsbpy:__version__"))
+    if version != __version__:
+        raise ClusterError(f"worker {address}: has ycsbpy {version}, and this is {__version__}")
+    return str(await _ask(client, address, platform.node))
 
 
 async def _ask(client: Any, address: str, question: Callable[[], Any]) -> Any:
@@ -169,10 +175,6 @@ class _DaskLink(Link):
 
 _RECEIVERS: dict[str, Callable[[bytes], object]] = {}
 """Where the messages for the tasks of this process go, by the keys of the tasks."""
-
-
-def _facts() -> dict[str, str]:
-    return {"version": __version__, "host": platform.node()}
 
 
 def _deliver(key: str, data: bytes) -> None:

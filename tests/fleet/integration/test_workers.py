@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 from hdrh.histogram import HdrHistogram
 
+import ycsbpy
 from ycsbpy.config import make_config
 from ycsbpy.jobs.bench import perform
 from ycsbpy.jobs.job import Job
@@ -101,7 +102,11 @@ def run(stores: NullCluster, workers: str, observer: Any = None, **properties: A
     return perform(Job.of("run", "tikv", config), observer=observer, how=on_workers(workers))
 
 
-def test_workers_share_a_run(stores: NullCluster, dask: DaskCluster) -> None:
+def test_workers_share_a_run(stores: NullCluster, dask: DaskCluster, monkeypatch: pytest.MonkeyPatch) -> None:
+    with monkeypatch.context() as later:
+        later.setattr("ycsbpy.fleet.dask_workers.__version__", "99.0")
+        with pytest.raises(ycsbpy.errors.ClusterError, match=f"has ycsbpy {ycsbpy.__version__}, and this is 99"):
+            run(stores, dask.address)
     for _ in range(3):  # a busy machine may delay a worker
         document = run(stores, dask.address)
         if "Started late" not in [problem.title for problem in document.headlines]:
