@@ -143,8 +143,9 @@ class Capabilities:
     """Raises ``UsageError`` for a job that cannot work. The driver is not open."""
     check_server: Callable[[Any, Intent], Awaitable[None]] | None = None
     """The same for what only the server can tell. The driver is open, and nothing may be written."""
-    check_command: Callable[[Any, tuple[object, ...]], None] | None = None
-    """Raises for the arguments of ``db.command`` that no server would get. A dry run asks this."""
+    check_command: Callable[[Any, tuple[object, ...]], list[str] | None] | None = None
+    """Raises for the arguments of ``db.command`` or ``db.sql`` that no server would get, and returns the statements of
+    a script. A dry run asks this."""
     own_tables: Callable[[Any], OwnTables] | None = None
     """For a database whose scenarios can name ``tables``."""
     finish_cancelling: Callable[[Any], Awaitable[Problem | None]] | None = None
