@@ -29,7 +29,6 @@ from ycsbpy.commands.replay import replay_job
 from ycsbpy.commands.verify_data import Verification
 from ycsbpy.commands.verify_data import verify_data as verified
 from ycsbpy.config import Config, Placed
-from ycsbpy.config.values import shown
 from ycsbpy.drivers.base import Driver, SyncDriver
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.database_names import split_database
@@ -340,7 +339,7 @@ class _Call:
         if check is None:
             return config
         name = "check" if "check" in config.properties else "check.after"  # a scenario may have such a parameter
-        return config.with_value(name, shown(check), "check")
+        return config.with_value(name, str(check).lower(), "check")
 
     def on_given_table(self) -> AbstractContextManager[None]:
         workload = self.own_workload

@@ -7,11 +7,13 @@ schema that has failed halfway has not created everything, so a statement whose 
 
 from __future__ import annotations
 
+import re
 from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Any, NamedTuple, cast
 
 from ycsbpy._native.channels import Rows
+from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.sessions import StatementError
 from ycsbpy.errors import ClusterError, RunError
 from ycsbpy.scenario.db import Db
@@ -26,6 +28,8 @@ if TYPE_CHECKING:
 
 __all__ = ["drop_with_steps", "met_existing_object"]
 
+_SETTING = re.compile(r"set\b|use\b|select\s+(pg_catalog\.)?set_config\b", re.IGNORECASE)
+_BEGIN_OR_COMMIT = re.compile(r"(begin|start\s+transaction|commit|end)\b", re.IGNORECASE)
 _BLOCKED = "dependent_objects_still_exist"
 _MISSING = frozenset({
     "no_such_table", "undefined_object", "undefined_function", "invalid_schema_name",  # PostgreSQL
@@ -61,12 +65,26 @@ class _DroppingDb(Db):
         """The native base class has taken the arguments already."""
         self.blocked: list[_Blocked] = []
         self.skipped: list[str] = []
+        self.split_script: Callable[[tuple[object, ...]], list[str] | None] = lambda _: None
 
     def sql(self, text: str, /, *values: object) -> Coroutine[Any, Any, Rows]:
-        return self._combined(self._send_statement(text, values), 0)
+        return self._combined(self._send_script(text, values), 0)
 
     def command(self, *words: object) -> Coroutine[Any, Any, Any]:
         return self._combined(self._send_command(words), 0)
+
+    async def _send_script(self, text: str, values: tuple[object, ...]) -> Rows:
+        """Send each statement of a script by itself, after the settings before it, so that each can wait."""
+        statements = self.split_script((text, values)) if hasattr(self._calls, "sql") else None
+        if statements is None:
+            return await self._send_statement(text, values)
+        settings: list[str] = []
+        for statement in statements:
+            if _SETTING.match(statement):
+                settings.append(statement)
+            elif not _BEGIN_OR_COMMIT.match(statement):
+                await self._send_statement(";\n".join([*settings, statement]), ())
+        return Rows()
 
     async def _send_statement(self, text: str, values: tuple[object, ...]) -> Rows:
         try:
@@ -115,6 +133,8 @@ async def drop_with_steps(
         return
     with unmeasured_db(scenario, config, driver, only_reads=False, db_type=_DroppingDb) as plain:
         db = cast("_DroppingDb", plain)
+        if (check_command := capabilities_of(driver).check_command) is not None:
+            db.split_script = partial(check_command, driver)
         for name, step in steps.items():
             say(f"before the drop: {name} …")
             await call_step(db, step, scenario, config)

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import json
+import time
 from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass
 from functools import partial
@@ -35,6 +36,7 @@ FORMAT = Format("note of a scenario's tables", key="format")
 
 _WAIT_S, _PAUSE_S = 120.0, 0.1
 """How long a part of a load waits for the first part's schema, and how often it looks."""
+_RESTART_S = 5.0
 
 
 @dataclass(frozen=True, slots=True)
@@ -175,8 +177,7 @@ class ScenarioTables(Catalog):
             await schema()
         except BaseException as error:
             self._owns_objects = not met_existing_object(error)
-            with suppress(ClusterError):  # the error of the schema says more
-                await asyncio.shield(self._claim(table, kept, is_ready=False))
+            await self._claim_leftovers(table, kept, _RESTART_S if isinstance(error, ClusterError) else 0)
             raise
         if missing := await asyncio.shield(self._claim(table, kept, is_ready=True)):
             raise RunError(f"tables= names {self._names_text(missing)}, which the scenario's schema does not create")
@@ -249,6 +250,17 @@ class ScenarioTables(Catalog):
             table, {**kept, **created}, is_ready=is_ready and not missing, is_unfinished=is_unfinished
         )
         return missing
+
+    async def _claim_leftovers(self, table: str, kept: Mapping[str, str], patience_s: float) -> None:
+        """Note what a failed schema has created, if the database answers. It may be restarting after a crash."""
+        deadline_s = time.monotonic() + patience_s
+        while True:
+            with suppress(ClusterError):  # the error of the schema says more
+                await asyncio.shield(self._claim(table, kept, is_ready=False))
+                return
+            if time.monotonic() >= deadline_s:
+                return
+            await asyncio.sleep(_PAUSE_S)
 
     async def _write_created_note(
         self, table: str, created: Mapping[str, str], *, is_ready: bool, is_unfinished: bool = False

@@ -64,7 +64,8 @@ def test_all_objects_go_also_after_a_schema_has_failed(server, table):
     assert objects(server, table) == 0
     for properties in ({}, {"dropdata": True}):
         load(server, scenario_of(table, schema, cleaning), **properties)
-    drop(server, scenario_of(table, schema, cleaning))
+    setting = "SET @unused = 1" if server.database == "mysql" else "SET search_path = public"
+    drop(server, scenario_of(table, schema, ["; ".join(["BEGIN", setting, *cleaning, "COMMIT"])]))
     assert objects(server, table) == 0
 
 
