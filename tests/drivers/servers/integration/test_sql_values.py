@@ -173,11 +173,11 @@ def test_a_dict_is_json(server, table):
 
 @on(PostgreSQL)
 def test_null_needs_no_prepared_statement_of_its_own(server):
-    patterns = [[1 if number >> bit & 1 else None for bit in range(4)] for number in range(15, -1, -1)]
+    patterns = [[1 if number >> bit & 1 else None for bit in range(4)] for number in (1, 2, 4, 8, *range(16))]
     calls = [("SELECT $1, $2, $3, $4", *pattern) for pattern in patterns]
     *rows, prepared = answers(server, *calls, ("SELECT COUNT(*) FROM pg_prepared_statements",))
     assert rows == [[tuple(pattern)] for pattern in patterns]
-    assert prepared == [(2,)]
+    assert prepared == [(4 + 1,)]  # one after each mark's first value, and the question
 
 
 @on(PostgreSQL)

@@ -27,10 +27,11 @@ __all__ = ["MarkTypes", "Question"]
 # PostgreSQL's numbers for types
 _INFERRED, _BOOL, _BYTEA, _INT8, _INT2, _INT4, _TEXT, _JSON, _POINT = 0, 16, 17, 20, 21, 23, 25, 114, 600
 _FLOAT4, _FLOAT8, _DATE, _TIME, _TIMESTAMP, _TIMESTAMPTZ, _INTERVAL = 700, 701, 1082, 1083, 1114, 1184, 1186
-_NUMERIC, _UUID, _JSONB = 1700, 2950, 3802
+_VARCHAR, _NUMERIC, _UUID, _JSONB = 1043, 1700, 2950, 3802
 _TEXT_ARRAY, _CHAR_ARRAY, _VARCHAR_ARRAY, _INT8_ARRAY, _FLOAT8_ARRAY = 1009, 1014, 1015, 1016, 1022
 _INTEGERS = (_INT2, _INT4, _INT8)
 _NUMBERS = (*_INTEGERS, _FLOAT4, _FLOAT8, _NUMERIC)
+_TYPES_OF_STORED_INTEGERS = {_FLOAT4: _FLOAT8} | {same: same for same in (_INT8, _FLOAT8, _NUMERIC, _TEXT, _VARCHAR)}
 _NOT_CHOSEN = -1
 
 _FIRST_CHOICES = {
@@ -133,7 +134,8 @@ class MarkTypes:
             first = mark * len(Kind)
             if max(self.chosen[first + 1 : first + len(Kind)]) == _NOT_CHOSEN:
                 self.chosen[first + Kind.NULL] = chosen_type
-            self.chosen[first + kind] = chosen_type
+            if kind != Kind.NULL:
+                self.chosen[first + kind] = chosen_type
 
 
 class _Choice:
@@ -152,6 +154,8 @@ class _Choice:
         best = yield from self._changed(best, {mark: _OWN_TYPES[kinds[mark]] for mark in wrong})
         better = yield from self._better_types(best)
         best = yield from self._changed(best, better, keeps_columns=True)
+        if self._statement.are_stored:  # so that a text has the type of the numbers in its column
+            return best.marks
         return [best.marks[mark] if kind in _WRITTEN_BY_TYPE else best.given[mark] for mark, kind in kinds.items()]
 
     def _first_accepted(self) -> Asking[_Description | None]:
@@ -197,7 +201,7 @@ class _Choice:
         if kind == Kind.BYTES:
             return None if inferred == _BYTEA else inferred
         if kind in (Kind.INTEGER, Kind.LARGE_INTEGER):  # so that all numbers of a column have one type
-            return inferred if inferred in (_INT8, _FLOAT8, _NUMERIC) else None
+            return _TYPES_OF_STORED_INTEGERS.get(inferred)
         if kind == Kind.INTERVAL:
             return _TIME if inferred == _TIME else None
         if inferred in _INTEGERS and kind != Kind.FLOAT and mark in self._statement.compared:

@@ -112,7 +112,9 @@ class Shapes:
         return _Shaped(self._make(text, short.statement, origins), first_marks)
 
     def _write(self, shapes: Sequence[Shape]) -> tuple[str, dict[tuple[int, _Use], int]]:
-        pieces, first_marks, count, written = [], {}, 0, 0
+        pieces: list[str] = []
+        first_marks: dict[tuple[int, _Use], int] = {}
+        count = written = 0
         for mark in self._marks:
             shape = shapes[mark.value]
             use, forms = _use_at(mark, shape)
