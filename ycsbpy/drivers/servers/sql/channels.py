@@ -19,9 +19,10 @@ from ycsbpy.drivers.sessions import MOST_RESULT_BYTES, StatementError
 from ycsbpy.ops import Outcome
 
 if TYPE_CHECKING:
+    from collections.abc import Awaitable, Callable
+
     from ycsbpy.drivers.servers.native_path import ServerPath
     from ycsbpy.drivers.servers.sql.dialect import Dialect
-    from ycsbpy.drivers.servers.sql.sessions import ChannelSetUp
 
 __all__ = ["Channels"]
 
@@ -49,7 +50,7 @@ _ADVICE_TO_CAST = "; write the value's type after its first mark, as in $1::time
 class Channels(Connector[SqlChannel]):
     """``path`` logs in, as it does for the built-in workloads."""
 
-    set_up: ChannelSetUp | None = None
+    set_up: Callable[[SqlChannel], Awaitable[None]] | None = None
 
     def __init__(self, dialect: Dialect, path: ServerPath, clients: int) -> None:
         """``clients`` are those of all workers."""
