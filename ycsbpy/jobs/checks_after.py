@@ -69,9 +69,9 @@ def with_hint_for_checks(job: Job, document: Document) -> Document:
     has_verdict = document.proofs or has_problem(document.problems, Kind.NOT_PROVEN) or job.config.boolean(_CHECK)
     if not (is_plain_run and job.workload.checks_table and document.phases) or has_verdict:
         return document
-    hint = "not run; --check runs them after a run"
+    hint = "not run; add --check"
     if command := _verify_command(job, document):
-        hint += f", and this does now: {command}"
+        hint += f", or run them now: {command}"
     return replace(document, unchecked=hint)
 
 
