@@ -101,6 +101,7 @@ def test_each_worker_has_a_client_and_an_operation(properties, processes, client
     document = perform(job_of(**properties), how=on_workers("3"))
     phase = document.phases[-1]
     assert (len(phase.load_generators) or 1, phase.clients) == (processes, clients)
+    assert sum(window.get().count for window in phase.windows) == phase.accounting.ok
     assert phase.records == properties.get("operationcount", 60)
     assert any(line.startswith("--workers 3") for line in document.warnings) == warns
 

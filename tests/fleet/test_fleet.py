@@ -17,7 +17,6 @@ from ycsbpy.fleet.crew import Crew
 from ycsbpy.fleet.dask_workers import _hosts, _offset_ns
 from ycsbpy.fleet.live import Live
 from ycsbpy.fleet.member import Link, Member
-from ycsbpy.fleet.merge import merge_shards
 from ycsbpy.fleet.messages import ExactWindow, Tick
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.plans import phase_plans
@@ -165,7 +164,7 @@ def crew_of(count, now_s=lambda: 0, **properties):
 
 def merged(crew, plan):
     crew._is_measuring, crew._started_wall_ns = True, SECOND
-    return merge_shards({member.shard: crew._document_of(member, plan) for member in crew._members})
+    return crew._merge_results(plan)
 
 
 def test_a_worker_that_began_late_does_not_increase_the_rate():
@@ -192,15 +191,15 @@ def test_the_report_is_complete_without_the_first_worker():
         ([1] * 16, "", True),
         ([60], "", False),
         ([1] * 60, "builds its report", False),
-        ([1] * 50, "imports", False),
-        ([1] * 61, "imports", True),
+        ([1] * 50, "prepares", False),
+        ([1] * 61, "prepares", True),
     ],
 )
 def test_a_silent_worker_is_lost(steps_s, state, is_lost):
     """Time counts only while this process runs. After Ctrl-Z, messages are still unread."""
     now_s = 0
     crew, [member], _ = crew_of(1, lambda: now_s)
-    member.is_checked = state != "imports"
+    crew.has_started = state != "prepares"
     member.figures = replace(member.figures, are_complete=state == "builds its report")
 
     def pass_time():

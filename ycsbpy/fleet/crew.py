@@ -85,7 +85,7 @@ class Crew:
         if is_step:
             self._order_step(order)
         await self._follow(order, self._live)
-        document = merge_shards({member.shard: self._document_of(member, order.plan) for member in self._members})
+        document = self._merge_results(order.plan)
         if not is_step:
             self._result = document
         if not document.phases:
@@ -221,7 +221,7 @@ class Crew:
             stood_still = max(0.0, now_s - began - 1.0)  # this process was stopped, for example by Ctrl-Z
             for member in self._members:
                 member.heard_s += stood_still
-                limit_s = member.longest_silence_s(is_forced=self._running.stop.forced)
+                limit_s = member.longest_silence_s(has_started=self.has_started, is_forced=self._running.stop.forced)
                 if now_s - member.heard_s > limit_s:
                     hint = "" if member.is_checked else "; perhaps it runs another task"
                     self._lose(member, f"nothing heard for {limit_s:.0f} s{hint}")
@@ -270,18 +270,23 @@ class Crew:
 
     # ---- the result
 
-    def _document_of(self, member: Member, plan: PhasePlan) -> Document:
-        """The result of a worker, with the properties by which the merged figures are judged. Its start is the common
-        one, or later if it was late, whatever the wall clock of its machine says."""
+    def _merge_results(self, plan: PhasePlan) -> Document:
         job = self._running.job
-        everything = job.config.everything()
+        everything = job.config.everything()  # by which the merged figures are judged
         if job.search is not None:
             everything |= {"target": str(plan.target or 0), "allowerrors": str(plan.allowed_errors), "slo": ""}
+        return merge_shards({member.shard: self._document_of(member, plan, everything) for member in self._members})
+
+    def _document_of(self, member: Member, plan: PhasePlan, everything: dict[str, str]) -> Document:
+        """The result of a worker. Its start is the common one, or later if it was late, whatever the wall clock of its
+        machine says."""
         started_wall_ns = self._started_wall_ns + member.figures.late_ns
         document = member.document
         if document is None:
-            return replace(job.document(self._phases_of_lost(member, plan)), everything=everything)
+            return replace(self._running.job.document(self._phases_of_lost(member, plan)), everything=everything)
         phases = document.phases
+        if member.figures.are_complete:
+            phases = tuple(replace(phase, windows=member.figures.windows) for phase in phases)
         if self._started_wall_ns:
             phases = tuple(replace(phase, started_wall_ns=started_wall_ns) for phase in phases)
         return replace(document, phases=phases, everything=everything)

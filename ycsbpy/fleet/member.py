@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 __all__ = ["ANSWER_S", "SILENT_S", "Figures", "Link", "Member"]
 
 ANSWER_S = 60
-"""How long a worker may take for its first answer. It has to import ycsbpy and the workload."""
+"""How long a worker may take for an answer before the first phase. It imports ycsbpy and runs the user's code."""
 SILENT_S = 15.0
 """A worker that has sent nothing for this time is lost."""
 _SILENT_AT_END_S = 600.0
@@ -66,6 +66,7 @@ class Figures:
 
     progress: Progress | None = None
     windows: WindowLog = field(default_factory=WindowLog)
+    """Their times count from the worker's own start."""
     series: SeriesSum = field(default_factory=SeriesSum)
     inner: SeriesSum = field(default_factory=SeriesSum)
     late_ns: int = 0
@@ -79,7 +80,8 @@ class Figures:
         self.series.add(exact.series)
         self.inner.add(exact.inner)
         if progress.window is not None:
-            self.windows.append(replace(progress.window, start_ns=self.end_ns, end_ns=exact.end_ns))
+            start_ns = self.end_ns - self.late_ns
+            self.windows.append(replace(progress.window, start_ns=start_ns, end_ns=exact.end_ns - exact.late_ns))
         self.progress, self.end_ns = progress, exact.end_ns
         self.late_ns, self.are_complete = exact.late_ns, exact.is_last
 
@@ -107,11 +109,11 @@ class Member:
         """Whether a result is still to come."""
         return not self.has_ended and self.document is None and self.error is None
 
-    def longest_silence_s(self, *, is_forced: bool) -> float:
+    def longest_silence_s(self, *, has_started: bool, is_forced: bool) -> float:
         """After which time without a message it is lost. ``is_forced`` if the user does not want to wait."""
         if is_forced:
             return SILENT_S
-        if not self.is_checked:
+        if not has_started:
             return ANSWER_S
         return _SILENT_AT_END_S if self.figures.are_complete else SILENT_S
 

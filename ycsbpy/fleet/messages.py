@@ -44,10 +44,10 @@ def pack(message: ToWorker | ToParent) -> bytes:
     return pickle.dumps(message)
 
 
-def pack_with_code(job: JobFacts) -> bytes:
+def pack_with_code(value: object) -> bytes:
     """Like ``pack``, but with the code of the functions and classes that a worker could not import, such as those of a
     notebook."""
-    data: bytes = cloudpickle.dumps(job)
+    data: bytes = cloudpickle.dumps(value)
     return data
 
 
@@ -177,7 +177,7 @@ class Tick:
 
 @dataclass(frozen=True, slots=True)
 class Result:
-    """The document of the job, or of a step."""
+    """The document of the job, or of a step. A measured phase has no windows here, because its ticks had them."""
 
     document: Document
     is_of_step: bool = False

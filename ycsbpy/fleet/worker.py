@@ -87,7 +87,7 @@ class Worker:
         signs_of_life = asyncio.create_task(self._stay_alive())
         try:
             if (order := await self._order.get()) is not None:
-                self._tell(messages.Result(await self._perform(order)))
+                self._tell(messages.Result(_without_sent_windows(await self._perform(order))))
         except Exception as error:  # noqa: BLE001  the parent reports it
             self._tell(messages.Failed(_sendable(error)))
         finally:
@@ -132,7 +132,8 @@ class Worker:
             except YcsbpyError as error:
                 self._tell(messages.Failed(_sendable(error), is_of_step=True))
             else:
-                self._tell(messages.Result(job.document((summary,)), is_of_step=True, stop_reason=self.stop.reason))
+                document = _without_sent_windows(job.document((summary,)))
+                self._tell(messages.Result(document, is_of_step=True, stop_reason=self.stop.reason))
         if summary is None:
             raise errors.Interrupted("the search has ended before its first step")
         return summary
@@ -161,6 +162,12 @@ def _unpack_job(order: messages.Order) -> messages.JobFacts:
         if isinstance(value := config.value(name), str) and config.was_set(name):
             remember(name, value, secret=entry.secret)
     return facts
+
+
+def _without_sent_windows(document: Document) -> Document:
+    """The windows of a long run would fill the memory on their way."""
+    phases = (replace(one, windows=()) if one.phase == document.command else one for one in document.phases)
+    return replace(document, phases=tuple(phases))
 
 
 def _sendable(error: Exception) -> YcsbpyError:
@@ -214,7 +221,12 @@ class _StartByParent(CommonStart):
         return all(await self.meet(is_ok))
 
     async def share(self, value: Any) -> Any:
-        return (await self.meet(value))[0]
+        try:
+            packed = messages.pack_with_code(value)
+        except Exception as error:  # objects raise what they like
+            raise RunError(f"a result of before_run cannot be sent to the other workers: {error}") from error
+        first = (await self.meet(packed))[0]
+        return None if first is None else messages.unpack(first)
 
     async def wait(self, plan: PhasePlan, clock: Clock) -> int:
         answer: messages.StartAt = await self._ask(messages.Ready(plan.phase))

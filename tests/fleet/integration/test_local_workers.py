@@ -20,9 +20,16 @@ import asyncio, os, ycsbpy
 
 shop, PARENT = ycsbpy.Scenario("shop"), os.getpid()
 
+class Start:
+    pass
+
+@shop.before_run(writes=True)
+async def start(db):
+    return Start()
+
 @shop.operation
-async def visit(db, draw):
-    db.count(f"{os.getpid() != PARENT}")
+async def visit(db, draw, start):
+    db.count(f"{os.getpid() != PARENT and isinstance(start, Start)}")
 
 class Reads(ycsbpy.Workload):
     def draw(self, phase, number):
