@@ -341,3 +341,10 @@ def test_a_parameter_may_be_called_workers():
 def test_a_property_cannot_name_a_scheduler():
     with pytest.raises(UsageError, match="neither a number nor auto"):
         run(scenario(workers="tcp://127.0.0.1:1"))
+
+
+def test_a_sweep_can_vary_the_property_unless_the_flag_overrides_it(links):
+    sweep = {"vary": {"workers": [1, 2]}, "database": "memory", "quiet": True, "threadcount": 2, **SMALL}
+    assert (ycsbpy.sweep(scenario(), **sweep).exit_code, len(links)) == (0, 2)
+    with pytest.raises(UsageError, match="leave that flag out"):
+        ycsbpy.sweep(scenario(), workers=2, **sweep)

@@ -7,8 +7,10 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.commands.chaos import with_proofs
 from ycsbpy.commands.verify_data import check_table
+from ycsbpy.config import Rank
 from ycsbpy.errors import RunError, UsageError
 from ycsbpy.jobs.job import Job
+from ycsbpy.scenario.config import AUTO, WORKERS, workers_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -21,6 +23,8 @@ __all__ = ["require_checks", "with_own_proofs"]
 
 def require_checks(config: Config) -> None:
     """Raise ``UsageError`` if the workload cannot run, or has no check."""
+    if workers_of(config) not in (None, "1", AUTO) and config.rank(WORKERS) >= Rank.OPTION:
+        raise config.error(WORKERS, "chaos runs in one process; leave it out")
     if not Job.of("run", "tikv", config).workload.checks_table:
         raise UsageError("this workload has no check of its data; name a scenario that has a function with @NAME.check")
 

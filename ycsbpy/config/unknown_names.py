@@ -60,6 +60,8 @@ def hint_for(name: str, table: Mapping[str, Property], extra: Sequence[Property]
     similar spellings. ``extra`` is the argument of ``load_config``."""
     if name.startswith((";", "//", "[")):
         return "; a comment begins with #"
+    if name == "workers":  # only scenarios have it as a property
+        return "; write --workers"
     if hint := _hint_for_database(name.lower(), table, extra):
         return hint
     known = [entry for entry in table.values() if not entry.name.endswith(".*")]

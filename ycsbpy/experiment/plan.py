@@ -29,7 +29,7 @@ from ycsbpy.jobs.job_checks import check_job
 from ycsbpy.jobs.job_files import measurement_files
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.report.variants import WORKLOAD, name_of
-from ycsbpy.scenario.config import ScenarioConfig
+from ycsbpy.scenario.config import WORKERS, ScenarioConfig, workers_of
 from ycsbpy.scenario.definition import Scenario
 from ycsbpy.tables.description import description_of
 from ycsbpy.wording import counted, seconds
@@ -309,6 +309,8 @@ def _checked(database: str, config: Config, options: Options) -> Job:
     for name in ("shard", "startat", *(("target", "stages") if options.capacity else ())):
         if not config.is_default(name):
             raise config.error(name, f"cannot be set for a sweep{' with --capacity' * options.capacity}")
+    if options.workers is not None and workers_of(config) and config.origin(WORKERS) == "--vary":
+        raise config.error(WORKERS, "--workers would replace each of its values; leave that flag out")
     if not config.integer("recordcount"):  # the description of the table may have it
         config = config.with_value("recordcount", "1000", "the sweep")
     job = options.job(database, config)

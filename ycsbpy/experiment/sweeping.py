@@ -19,7 +19,6 @@ from ycsbpy.experiment.clusters import Clusters
 from ycsbpy.experiment.folder import Folder, locked
 from ycsbpy.experiment.tables import Tables
 from ycsbpy.fleet.workers import check_scheduler, on_workers
-from ycsbpy.jobs.bench import perform_async
 from ycsbpy.measure.problems import Problem
 from ycsbpy.report.capacity_curve import answer
 from ycsbpy.report.document import write_document
@@ -69,7 +68,7 @@ class _Sweep:
         self._plan, self._options, self._folder = plan, plan.options, folder
         self._stop, self._say, self._observer = stop, say, observer
         self._clusters = Clusters(stack, say)
-        self._tables = Tables(plan, folder, self._job, self._detail)
+        self._tables = Tables(plan, folder, self._load, self._detail)
 
     async def perform(self, *, is_temporary: bool) -> None:
         await self._stop.unless_requested(self._begin())
@@ -129,7 +128,11 @@ class _Sweep:
         how = capacity_search(options.minutes, how, options.max_rate) if options.capacity else how
         return await self._job(options.job(case.database, config), how)
 
-    async def _job(self, job: Job, how: Perform = perform_async) -> Document:
+    async def _load(self, job: Job) -> Document:
+        """The tables are loaded from this machine, and the runs' number of workers may not suit a load."""
+        return await self._job(job, on_workers(None if self._options.workers is None else "1"))
+
+    async def _job(self, job: Job, how: Perform) -> Document:
         stop = StopSignal()  # a job also stops itself, which must not end the sweep
         with self._stop.listening(stop.request):
             return await how(job, observer=self._observer, say=self._detail, stop=stop)
