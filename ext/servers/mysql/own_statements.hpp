@@ -57,17 +57,22 @@ class OwnStatements final : public sql::StatementCodec {
     // ---- requests
 
     /// Once a parameter was a number, MySQL converts all its later values to numbers. So values of other types get a
-    /// statement of their own. NULL fits all types.
+    /// statement of their own. NULL fits all types. Merged inserts have too many patterns of types to keep them all.
     [[nodiscard]] const sql::PreparedStatements::Entry* find_for_types() {
         static constexpr char kNull = static_cast<char>(sql::Type::null);
         sql::PreparedStatements::Entry* const first = _prepared.find(_key);
-        _new.types.assign(only_stores ? 0 : parameters.size(), kNull);
+        _new.types.assign(parameters.size(), kNull);
         bool fits_first = true;
         for (std::size_t i = 0; i < _new.types.size(); ++i) {
-            const char type = static_cast<char>(parameters[i].type);
+            const char type = static_cast<char>(type_in_key(parameters[i].type));
             const char earlier = first != nullptr && i < first->types.size() ? first->types[i] : kNull;
             _new.types[i] = type == kNull ? earlier : type;
             fits_first = fits_first && (earlier == kNull || earlier == _new.types[i]);
+        }
+        if (!fits_first && only_stores) {
+            _packets.close_statement(out, first->handle);
+            _prepared.forget(_key);
+            return nullptr;
         }
         if (!fits_first) {
             return _prepared.find(_key.append(_new.types));
@@ -76,6 +81,12 @@ class OwnStatements final : public sql::StatementCodec {
             first->types = _new.types;
         }
         return first;
+    }
+
+    /// An insert stores each number exactly, whatever type of number came before it.
+    [[nodiscard]] sql::Type type_in_key(sql::Type type) const noexcept {
+        const bool is_number = type == sql::Type::boolean || type == sql::Type::real || type == sql::Type::decimal;
+        return only_stores && is_number ? sql::Type::integer : type;
     }
 
     void prepare() {

@@ -5,6 +5,7 @@ import uuid
 from decimal import Decimal
 
 import pytest
+from mysql_family import MySQL
 from scenariokit import answer_of, load
 from servers import MariaDB, PostgreSQL
 from shared_servers import on
@@ -133,14 +134,23 @@ def test_nulls_and_numbers_of_all_sizes_need_no_further_prepared_statements(serv
 
     async def record(db, draw):
         values = (draw.choice([None, 1, 2**40]), draw.choice([None, 1, 0.5]), draw.choice([None, MOMENT]))
-        if draw.number % 256:
+        if draw.number % 257:  # 256 rows are one statement
             await db.sql(f"INSERT INTO {table} VALUES ($1, $2, $3, abs(0))", *values)
         else:
             prepared.append(await db.sql(question))
 
-    loaded(server, {table: "a bigint, b decimal(5, 1), c timestamp NULL, d int"}, record, records=256 * 8)
+    loaded(server, {table: "a bigint, b decimal(5, 1), c timestamp NULL, d int"}, record, records=257 * 8)
     first, *_, last = (int(answer[0][-1]) for answer in prepared[2:])
-    assert last - first <= 2  # on MySQL, one or two rows may have no moment
+    assert last == first
+
+
+@on(MariaDB, PostgreSQL, pytest.param(MySQL, marks=pytest.mark.release, id=MySQL.name))
+def test_a_text_stays_a_text_after_numbers_for_the_same_mark(server, table):
+    async def record(db, draw):
+        await db.sql(f"INSERT INTO {table} VALUES ($1)", 5 if draw.number < 256 else "007")
+
+    loaded(server, {table: "name varchar(9)"}, record, records=512)
+    assert rows(server, f"SELECT name, COUNT(*) FROM {table} GROUP BY 1 ORDER BY 1") == [("007", 256), ("5", 256)]
 
 
 @on_both
