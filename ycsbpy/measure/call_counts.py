@@ -8,10 +8,12 @@ from typing import Any
 
 from ycsbpy.measure.windows import added
 
-__all__ = ["OTHER_STATEMENTS", "CallCounts", "StatementCounts"]
+__all__ = ["OTHER_STATEMENTS", "CallCounts", "StatementCounts", "timed_calls"]
 
 OTHER_STATEMENTS = "(all others)"
 """The name of the statements of an operation that has too many different ones."""
+
+_BEGINNINGS = ("BEGIN", "START TRANSACTION", "SET TRANSACTION")
 
 
 @dataclass(frozen=True, slots=True)
@@ -76,3 +78,10 @@ class CallCounts:
             ours, theirs = getattr(self, one.name), getattr(other, one.name)
             sums[one.name] = added((ours, theirs)) if isinstance(ours, Mapping) else ours + theirs
         return CallCounts(**sums)
+
+
+def timed_calls(counts: CallCounts) -> dict[str, StatementCounts]:
+    """The calls whose times add up. An SQL server has statements for the calls on keys too, and a statement that begins
+    a transaction is sent together with the next one, whose time includes it."""
+    named = counts.key_calls or counts.statements
+    return {text: each for text, each in named.items() if each.count and not text.startswith(_BEGINNINGS)}

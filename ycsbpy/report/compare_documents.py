@@ -13,6 +13,7 @@ from ycsbpy.ops import TOTAL
 from ycsbpy.report.caveats import ClientPath, assumed_spread, different_paths, is_limited_by_client, some_of
 from ycsbpy.report.comparison_rows import CAPACITY, Check, ComparisonRow, FailOn, change_text
 from ycsbpy.report.measured import NamedDocument, differing
+from ycsbpy.report.statement_changes import Side, largest_change
 from ycsbpy.report.write_cost import different_settings, has_writes, setup_of, unequal_writes
 from ycsbpy.statistics.comparison import NARROW, Speed, compare, level_of
 from ycsbpy.wording import per_second, seconds
@@ -31,7 +32,8 @@ _MOST_DIFFERENCES = 12
 @dataclass(frozen=True, slots=True)
 class Comparison:
     """The names of the compared files, and a row for each figure. ``warnings`` are to be shown before the figures: old
-    runs that failed, and settings that differ. ``notes`` say how to get better answers.
+    runs that failed, and settings that differ. ``notes`` name the statement whose time differs most, and say
+    how to get better answers.
 
     Two things count against a new run, whatever its figures are: ``failed`` has the worst problem of each new run that
     failed, and ``behind`` has those that did not keep up with the target, although the old runs did.
@@ -94,12 +96,14 @@ def compare_documents(
     warnings += _embedded_warnings(runs)
     warnings += _scripts_of_redis(runs)
     old_label, new_label = _label(old), _label(new)
+    notes = [_statement_note(old, new, rows), *_notes(old, new, rows, conditions)]
+    notes.append(assumed_spread(min(len(old), len(new))))
     return Comparison(
         tuple(each.name for each in old),
         tuple(each.name for each in new),
         tuple(rows),
         warnings=(*warnings, *_differences(runs), *_cluster_differences(old[-1], new[-1])),
-        notes=(*_notes(old, new, rows, conditions), *filter(None, [assumed_spread(min(len(old), len(new)))])),
+        notes=tuple(filter(None, notes)),
         failed=failed,
         behind=() if is_search else tuple(_problems_of_falling_behind(old, new)),
         labels=(old_label, new_label) if old_label != new_label else ("", ""),
@@ -295,6 +299,14 @@ def _cluster_differences(old: NamedDocument, new: NamedDocument) -> Iterator[str
         yield f"the clusters differ in {name}: {before} → {after}"
     if len(found) > _MOST_DIFFERENCES:
         yield f"the clusters also differ in {', '.join(name for name, _, _ in found[_MOST_DIFFERENCES:])}"
+
+
+def _statement_note(old: Sequence[NamedDocument], new: Sequence[NamedDocument], rows: Sequence[ComparisonRow]) -> str:
+    """If no change of the whole is proven, a statement's time must at least have doubled or halved."""
+    is_proven = any(row.change.speed in (Speed.SLOWER, Speed.FASTER) for row in rows)
+    before = Side.of("before", (each.run for each in old if each.has_figures))
+    now = Side.of("now", (each.run for each in new if each.has_figures))
+    return largest_change([before, now], least_factor=1.1 if is_proven else 2)
 
 
 def _notes(

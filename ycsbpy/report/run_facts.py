@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.report.caveats import ClientPath, is_limited_by_client
 from ycsbpy.report.details import notes
+from ycsbpy.report.statement_changes import blocking_command
 from ycsbpy.report.write_cost import has_writes, setup_of
 from ycsbpy.wording import counted
 
@@ -35,6 +36,8 @@ class RunFacts:
     calls: CallCounts | None = None
     """The calls that all operations of a scenario made in the run's ``seconds``."""
     seconds: float = 0.0
+    operations: int = 0
+    blocking_command: str = ""
     server: Setup | None = None
     """The settings of the database."""
     has_writes: bool = False
@@ -56,6 +59,8 @@ class RunFacts:
             properties=document.config,
             calls=sum(run.calls.values(), CallCounts()) if run.calls else None,
             seconds=run.seconds,
+            operations=run.accounting.done,
+            blocking_command=blocking_command(run),
             server=setup_of(run),
             has_writes=has_writes(run),
             gap=run.diagnosis.gap if run.diagnosis else "",

@@ -28,8 +28,9 @@ from ycsbpy.report.caveats import assumed_spread, different_paths, some_of
 from ycsbpy.report.comparison_rows import change_text
 from ycsbpy.report.document import read_document
 from ycsbpy.report.measured import NamedDocument, differing
+from ycsbpy.report.statement_changes import Side, largest_change
 from ycsbpy.report.text_table import table_lines, wrapped
-from ycsbpy.report.variants import SERVER, Point, Variant, facts_of
+from ycsbpy.report.variants import SERVER, WORKLOAD, Point, Variant, facts_of
 from ycsbpy.report.winner import decisions, limited_by_client
 from ycsbpy.report.write_cost import different_settings, unequal_writes, write_text
 from ycsbpy.statistics.comparison import RATE, Speed, compare
@@ -100,6 +101,8 @@ class SweepResult:
     def notes(self) -> list[str]:
         """What the verdicts and the intervals rest on."""
         notes = list(dict.fromkeys(note for each in decisions(self.variants) for note in each.notes))
+        if WORKLOAD not in self.variants[0].values:
+            notes += filter(None, [largest_change([_side(row) for row in self.rows], least_factor=1.5)])
         runs = [count for row in self.rows if (count := len(row.estimates(RATE)))]
         if runs and (assumed := assumed_spread(min(runs))):
             notes.append(f"{assumed}; --repeat 3 measures that" if self.is_sweep else assumed)
@@ -251,6 +254,13 @@ def with_names_of_servers(result: SweepResult) -> SweepResult:
 def flows_of(rows: Sequence[Variant]) -> list[tuple[str, str]]:
     """The name of each row that ran a scenario, with its hit ratio and its megabytes a second."""
     return [(row.name, text) for row in rows if (text := flow_text(*_calls(row)))]
+
+
+def _side(row: Variant) -> Side:
+    runs = [facts_of(point) for point in row.points if point.figures]
+    calls, _ = _calls(row)
+    blocking = max((run.blocking_command for run in runs), default="")
+    return Side(f"with {row.name}", calls, sum(run.operations for run in runs), blocking)
 
 
 def _calls(row: Variant) -> tuple[CallCounts, float]:

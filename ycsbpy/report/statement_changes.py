@@ -1,0 +1,88 @@
+"""Finds the statement whose time differs most between runs."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, NamedTuple
+
+from ycsbpy.config.values import printable
+from ycsbpy.measure.call_counts import CallCounts, timed_calls
+from ycsbpy.measure.diagnosis import subject_in
+from ycsbpy.wording import duration
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Sequence
+
+    from ycsbpy.measure.call_counts import StatementCounts
+    from ycsbpy.measure.summary import Summary
+
+__all__ = ["Side", "blocking_command", "largest_change"]
+
+_LEAST_SHARE = 0.1
+"""Of the time of all calls. A smaller difference is not worth a line."""
+_LONGEST_TEXT = 160
+
+
+class Side(NamedTuple):
+    """The ``calls`` of so many ``operations``. The ``name`` follows a figure, as in ``2 ms before``. ``blocking`` is a
+    command for which all others have waited in the server."""
+
+    name: str
+    calls: CallCounts
+    operations: int
+    blocking: str = ""
+
+    @classmethod
+    def of(cls, name: str, runs: Iterable[Summary]) -> Side:
+        calls, operations, blocking = CallCounts(), 0, ""
+        for run in runs:
+            calls = sum(run.calls.values(), calls)
+            operations += run.accounting.done
+            blocking = blocking or blocking_command(run)
+        return cls(name, calls, operations, blocking)
+
+    @property
+    def timed(self) -> dict[str, StatementCounts]:
+        return timed_calls(self.calls)
+
+    def times_ns(self) -> dict[str, float]:
+        """The time of each statement in a mean operation."""
+        return {text: counts.sum_ns / self.operations for text, counts in self.timed.items()}
+
+
+def blocking_command(run: Summary) -> str:
+    """The command that the server's own clock has shown to be the cause; empty if there is none."""
+    subject = subject_in(run.diagnosis) if run.diagnosis else None
+    return subject.text if subject and subject.server_share else ""
+
+
+def largest_change(sides: Sequence[Side], *, least_factor: float) -> str:
+    """A sentence about the statement whose time differs most, if it does so by this factor; else an empty one."""
+    sides = [side for side in sides if side.operations and side.timed]
+    if len(sides) < 2:
+        return ""
+    of_sides = [side.times_ns() for side in sides]
+    times = {text: [each.get(text, 0.0) for each in of_sides] for known in of_sides for text in known}
+    blocking = [side.blocking for side in sides if side.blocking in times]
+    changed = [text for text, ns in times.items() if max(ns) >= least_factor * min(ns)]
+    if not changed:
+        return ""
+    text = max(changed, key=lambda text: (text in blocking, max(times[text]) - min(times[text])))
+    ns = times[text]
+    all_ns = max(sum(each.values()) for each in of_sides)
+    if text not in blocking and max(ns) - min(ns) < _LEAST_SHARE * all_ns:
+        return ""
+    extremes = [sides[place] for place in sorted({ns.index(min(ns)), ns.index(max(ns))})]
+    places = next((side.timed[text].places for side in reversed(extremes) if text in side.timed), ())
+    where = f" ({places[0]})" if places else ""
+    figures = ", ".join(f"{_time_text(side, text, extremes)} {side.name}" for side in extremes)
+    return f"the time of this call{where} differs most, {figures}: {printable(text, _LONGEST_TEXT)}"
+
+
+def _time_text(side: Side, text: str, both: Sequence[Side]) -> str:
+    """The mean time, and how often an operation sends the statement if that differs too."""
+    counts = side.timed.get(text)
+    if counts is None:
+        return "not sent"
+    often = [each.timed[text].count / each.operations for each in both if text in each.timed]
+    mean = duration(counts.sum_ns / max(1, counts.count))
+    return f"{counts.count / side.operations:.3g} x {mean}" if max(often) > 1.25 * min(often) else mean
