@@ -68,7 +68,8 @@ class Panel:
     ``unit`` is ``count``, ``us`` for latencies in microseconds, ``change`` for differences in percent, or ``factor``.
     With ``stepped``, a value holds until the next one, as for counts. ``log`` makes the axis logarithmic. With
     ``dots``, each point is drawn, and with ``apart`` no line between them. ``filled`` fills the area below the first
-    line. With ``unordered``, the points of a line are joined in any order of their positions.
+    line. With ``unordered``, the points of a line are joined in any order of their positions. With ``stacked``, each
+    line is an area on top of those before it; all must have the same positions.
     """
 
     title: str
@@ -81,6 +82,7 @@ class Panel:
     levels: Sequence[Level] = ()
     apart: bool = False
     unordered: bool = False
+    stacked: bool = False
 
     @property
     def says_something(self) -> bool:
@@ -163,7 +165,8 @@ def figure(
 
 def _panel(panel: Panel, axes: _Axes) -> dict[str, Any]:
     data: dict[str, Any] = {"title": panel.title, "unit": panel.unit}
-    data |= {name: True for name in ("stepped", "log", "dots", "filled", "apart", "unordered") if getattr(panel, name)}
+    flags = ("stepped", "log", "dots", "filled", "apart", "unordered", "stacked")
+    data |= {name: True for name in flags if getattr(panel, name)}
     if panel.levels:
         data["levels"] = [[_rounded_value(level.value), level.text] for level in panel.levels]
     data["lines"] = [_line(line, panel, axes) for line in panel.lines if line.points]

@@ -223,6 +223,13 @@ class View {
 
 const views = new Map(); // of the charts over time, by the beginning of their time axis
 
+// Give each line the `top` of its layer: the sum of its values and those of the lines before it.
+function stack(lines) {
+  lines.forEach((line, place) => {
+    line.top = line.y.map((value, index) => value + (lines[place - 1]?.top[index] ?? 0));
+  });
+}
+
 class Chart {
   constructor(figure) {
     this.figure = figure;
@@ -344,11 +351,12 @@ class Chart {
     const [from, to] = this.range;
     const values = (panel.levels ?? []).map(([value]) => value);
     if (panel.unit === "factor") values.push(1);
+    if (panel.stacked) stack(this.visible(panel));
     for (const line of this.visible(panel))
       line.x.forEach((at, index) => {
         const next = line.x[index + 1] ?? at;
         if ((panel.stepped ? next : at) < from || at > to) return;
-        for (const each of [line.y, line.low, line.high]) if (each && each[index] !== null) values.push(each[index]);
+        for (const each of [line.top ?? line.y, line.low, line.high]) if (each && each[index] !== null) values.push(each[index]);
       });
     const low = values.reduce((a, b) => Math.min(a, b), Infinity);
     const high = values.reduce((a, b) => Math.max(a, b), -Infinity);
@@ -428,7 +436,7 @@ class Chart {
     const end = Math.min(line.x.length, nearest(line.x, to) + 2);
     const points = [];
     for (let index = first; index < end; index++)
-      points.push(line.y[index] === null ? null : [this.xOf(line.x[index]), panel.yOf(line.y[index]), index]);
+      points.push(line.y[index] === null ? null : [this.xOf(line.x[index]), panel.yOf((line.top ?? line.y)[index]), index]);
     if (panel.stepped && points.length && end === line.x.length && !line.ended) {
       const value = points[points.length - 1]; // a count holds until the end
       if (value) points.push([this.xOf(Math.max(this.whole[1], line.x[end - 1])), value[1], end - 1]);
@@ -437,6 +445,8 @@ class Chart {
     const joined = line.turn ? [...points].sort((a, b) => line.turn[a[2]] - line.turn[b[2]]) : thinned(points);
     const path = panel.apart ? "" : pathOf(joined, panel.stepped);
     const bottom = panel.yOf(panel.log ? 0 : Math.max(0, 0));
+    // Lower layers are drawn later, and cover the foot of this one.
+    if (panel.stacked) return points.length ? `<path class="layer ${colour}" d="${path}V${bottom}H${points[0][0].toFixed(1)}z"/>` : "";
     const filled = panel.filled && line === panel.lines[0] && !points.includes(null) && points.length > 1;
     const area = filled
       ? `<path class="area ${colour}" d="${path}V${bottom}H${points[0][0].toFixed(1)}z"/>` : "";
@@ -463,7 +473,7 @@ class Chart {
         key.setAttribute("aria-pressed", String(!hidden));
         key.querySelector("b").textContent = value === null || value === undefined ? (at === null ? "" : "–") : unit.text(value);
         if (found < 0 || hidden || value === null) return "";
-        return `<circle class="dot ${escaped(line.colour)}" cx="${this.xOf(panel.dots ? line.x[found] : at).toFixed(1)}" cy="${panel.yOf(value).toFixed(1)}" r="3.5"/>`;
+        return `<circle class="dot ${escaped(line.colour)}" cx="${this.xOf(panel.dots ? line.x[found] : at).toFixed(1)}" cy="${panel.yOf(line.top?.[found] ?? value).toFixed(1)}" r="3.5"/>`;
       });
       const drag = this.view.drag?.map((each) => this.xOf(each)).sort((a, b) => a - b);
       const area = drag ? `<rect x="${drag[0]}" y="0" width="${drag[1] - drag[0]}" height="${bottom}"/>` : "";

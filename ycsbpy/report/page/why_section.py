@@ -1,20 +1,24 @@
-"""The diagnosis on a page: findings, a stacked bar for each operation, the map of keys, and the stores' settings."""
+"""The diagnosis on a page: findings, a bar for each operation, waits, the map of keys, and the stores' settings."""
 
 from __future__ import annotations
 
 import math
 from html import escape
 from itertools import groupby, pairwise
+from statistics import fmean
 from typing import TYPE_CHECKING
 
-from ycsbpy.measure.diagnosis import PARTS
+from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.measure.diagnosis import PARTS, counters_of
 from ycsbpy.measure.store_facts import overview
+from ycsbpy.measure.waits import NAMES
+from ycsbpy.report.chart import Line, Panel, figure
 from ycsbpy.report.page.parts import table
 from ycsbpy.report.why import Lead, shown_findings, where_time_went
 from ycsbpy.wording import clock, counted, duration, per_second
 
 if TYPE_CHECKING:
-    from ycsbpy.measure.diagnosis import Breakdown
+    from ycsbpy.measure.diagnosis import Breakdown, Diagnosis
     from ycsbpy.measure.summary import Summary
 
 __all__ = ["key_map_section", "store_settings", "why_section"]
@@ -42,8 +46,37 @@ def why_section(summary: Summary) -> str:
         findings and f'<ol class="findings">{findings}</ol>',
         diagnosis.gap and f'<p class="warn">Not measured: {escape(diagnosis.gap)}.</p>',
         *(_bar(each) for each in bars.values() if _has_several_parts(each)),
+        _waits_figure(summary, diagnosis),
     ]
     return "\n".join(filter(None, parts))
+
+
+def _waits_figure(summary: Summary, diagnosis: Diagnosis) -> str:
+    """What our sessions were doing in the server, stacked over time."""
+    counters = counters_of(diagnosis)
+    waits = counters.waits if counters else None
+    if waits is None or len(waits.times_s) < 2:
+        return ""
+    layers = [
+        Line(NAMES[activity], [*zip(waits.times_s, values, strict=False)], f"wait-{activity}", round(fmean(values), 1))
+        for activity in NAMES
+        if len(values := waits.over_time.get(activity, ())) == len(waits.times_s) and any(values)
+    ]
+    if not layers:
+        return ""
+    is_of_this_phase = diagnosis.rate == summary.throughput  # a search explains another of its steps
+    chart = figure(
+        f"waits-{summary.phase}-{summary.started_wall_ns}",
+        "What the clients' sessions did in the server over time",
+        [Panel("Sessions in the server", layers, stacked=True)],
+        begin=0,
+        end=summary.seconds if is_of_this_phase else waits.times_s[-1],
+        wall_s=summary.started_wall_ns / NS_PER_SECOND if is_of_this_phase else None,
+    )
+    return (
+        f"<p class=soft>What the sessions of {counted(summary.clients, 'client')} did in the server, by "
+        f"{counted(waits.samples, 'sample')}. An idle session is not drawn.</p>\n{chart}"
+    )
 
 
 def _has_several_parts(breakdown: Breakdown) -> bool:
