@@ -15,6 +15,7 @@ from itertools import islice
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.measure.diagnosis import FEW_CLIENTS, Finding
 from ycsbpy.measure.problems import (
     TOO_FEW_CLIENTS,
@@ -55,6 +56,8 @@ _SLOW_WRITE_NS = 4_000_000
 """A write that takes this much longer than a read may wait for a slow sync."""
 _NOTABLE_WRITES = 0.4
 """If slow writes take this share of all time, more clients are advised only if the cause was measured."""
+_MANY_CALLS = 20
+"""Calls or keys in one operation."""
 _BEHIND_NS = 100_000_000
 _SPREAD, _SPREAD_WITH_ROOM = 2, 6
 """Operations queue if the usual one takes this multiple of the fastest. The second is for stores that show no queue."""
@@ -161,12 +164,23 @@ class ClientEstimate:
 
     def _would_help(self, window: Window) -> bool:
         so_far = self._so_far()
+        if _needs_diagnosis(so_far):
+            return False
         service_ns = sum(part.service.sum_ns for part in window.series.values())
         if service_ns >= _ALL_BUSY * self._plan.clients * (window.end_ns - window.start_ns):
             return too_few_clients(so_far) is not None
         # With free clients, the cluster is not full yet. If operations wait all the same, the client lacks CPU time.
         waited_ns = sum(part.latencies().sum_ns for part in window.series.values()) - service_ns
         return waited_ns < _BEHIND_NS * sum(part.count for part in window.series.values()) and not contention(so_far)
+
+
+def _needs_diagnosis(summary: Summary) -> bool:
+    """Whether a scenario's calls may wait for locks, scan or be too many. Only the end of a phase shows that."""
+    counts = sum(summary.calls.values(), CallCounts())
+    if counts.own_ns - counts.own_in_transactions_ns >= _MOSTLY_OWN * _service_ns(summary):
+        return False
+    has_own_statements = bool(counts.statements) and not counts.key_calls
+    return has_own_statements or max(counts.calls, counts.keys_found) >= _MANY_CALLS * summary.accounting.done
 
 
 def _reach(clients: int, service_ns: float, batch: int) -> str:
