@@ -4,6 +4,7 @@ import pytest
 from planted_causes import PLANTED, recorded
 
 from ycsbpy.diagnosis.conclusion import diagnose_again
+from ycsbpy.measure.diagnosis import subject_in
 
 OF_THE_CLIENT = {"few_clients", "client_cpu", "other_programs"}
 """These tell about the machine on which the runs were recorded."""
@@ -15,6 +16,9 @@ def test_only_the_planted_cause_is_named(planted):
     diagnosis = diagnose_again(summary, summary.diagnosis)
     assert not diagnosis.is_short
     causes = [finding for finding in diagnosis.findings if finding.rule not in OF_THE_CLIENT]
-    assert [finding.rule for finding in causes] == ([planted.rule] if planted.rule else [])
-    for finding in causes:
-        assert planted.words in f"{finding.evidence} {finding.advice}"
+    assert [each.rule for each in causes if each.rule != planted.also] == ([planted.rule] if planted.rule else [])
+    if planted.rule:
+        assert planted.words in str(causes[0])
+    if planted.statement:
+        assert subject_in(diagnosis).text.startswith(planted.statement)
+        assert not planted.rule or diagnosis.findings[0].rule == planted.rule

@@ -1,14 +1,16 @@
 """Runs on real servers in which a cause is planted, or in which something only looks like a cause.
 
 Which findings a live run has depends on the speed of the machine. So ``test_recorded_server_causes.py`` tests the rules
-on recordings of these runs, and ``test_server_causes.py`` repeats a few live. To record all of them again, run
-``python tests/support/planted_causes.py`` on a quiet machine.
+on recordings of these runs, and ``test_server_causes.py`` repeats a few live. To record them again, run
+``python tests/support/planted_causes.py [PATTERN OF NAMES]``.
 """
 
 import contextlib
 import io
 import json
+import re
 import socket
+import sys
 import tarfile
 import tempfile
 import threading
@@ -18,6 +20,8 @@ from functools import cache
 from pathlib import Path
 from typing import NamedTuple
 
+import planted_statements as own
+from mongodb_clusters import SetOfOne
 from pgbouncer import PgBouncer
 from processes import until
 from redis_servers import Twemproxy
@@ -56,6 +60,8 @@ class Table:
     def run(self, *, target, **properties):
         """The run has a number of operations instead of a duration, so a slow machine has as many."""
         given = {"operationcount": round(target * SECONDS), "requestdistribution": "uniform"}
+        if "workload" in properties or "files" in properties:
+            del given["requestdistribution"]
         given |= {**self.server.properties, "table": self.name, "target": target, "save": self.report}
         return ycsbpy.run(database=self.server.database, **given | properties)
 
@@ -105,6 +111,12 @@ def slow_syncs_that_no_write_waits_for(table):
 def table_larger_than_the_cache(table):
     table.load(recordcount=15_000, insertorder="ordered", **{"batch.size": 200})
     return table.run(**READS, target=1500, threadcount=8)
+
+
+def slow_reads_of_a_large_table(table):
+    table.load(recordcount=15_000, insertorder="ordered", **{"batch.size": 200})
+    with table.server.slow("read"):
+        return table.run(**READS, target=400, threadcount=8)
 
 
 def load_larger_than_the_cache(table):
@@ -172,12 +184,15 @@ def counts_published_late(table):
 
 
 class Planted(NamedTuple):
-    """``rule`` names the only cause in the server, and ``words`` are in that finding. Both are empty without one."""
+    """``rule`` names the first finding, and ``words`` are in it. Both are empty if nothing is wrong in the server. Only
+    the rule ``also`` may follow. The diagnosis begins with the ``statement`` that has this beginning."""
 
     server: type[Server]
     run: Callable[[Table], ycsbpy.Summary]
     rule: str = ""
     words: str = ""
+    statement: str = ""
+    also: str = ""
 
     @property
     def name(self):
@@ -189,11 +204,11 @@ PLANTED = [
     *(Planted(kind, slow_syncs, "slow_syncs", "of UPDATE's time") for kind in (*SLOW_DISKS[1:], SlowMySQL)),
     Planted(SlowMongoDB, slow_syncs_that_no_write_waits_for),
     Planted(SmallCacheMariaDB, table_larger_than_the_cache, "cache_misses", "innodb_buffer_pool_size"),
-    Planted(SlowPostgreSQL, table_larger_than_the_cache, "cache_misses", "shared_buffers"),
+    Planted(SlowPostgreSQL, slow_reads_of_a_large_table, "cache_misses", "shared_buffers"),
     Planted(SmallCacheMariaDB, load_larger_than_the_cache),
     Planted(SlowPostgreSQL, load_larger_than_the_cache),
     Planted(SlowMongoDB, slow_reads_beside_a_small_cache, "cache_misses", "of READ's time"),
-    Planted(SlowMariaDB, locked_rows, "conflicts", "waits for locks explain"),
+    Planted(SlowMariaDB, locked_rows, "conflicts", "for locked rows"),
     Planted(SlowMongoDB, writes_to_one_record, "conflicts", "conflicts"),
     *(Planted(kind, other_reader, "other_traffic", "requests a second") for kind in SLOW_DISKS),
     Planted(PgBouncer, other_writer, "other_traffic", "writes a second"),
@@ -201,28 +216,92 @@ PLANTED = [
     Planted(SlowMariaDB, transactions),
     Planted(SlowPostgreSQL, counts_published_late),
 ]
+PG, SQL = own.UntimedPostgreSQL, (own.UntimedPostgreSQL, SlowMariaDB, SlowMySQL)
+SEARCH = "SELECT name FROM item WHERE code"
+PLANTED += [
+    *(Planted(kind, own.healthy_oltp) for kind in SQL),
+    *(Planted(kind, own.healthy_workloadb) for kind in (PG, SlowMariaDB, SlowRedis, SlowMongoDB)),
+    Planted(PG, own.healthy_lookups, statement="SELECT name FROM item WHERE id"),
+    Planted(PG, own.one_branch, "conflicts", "of 32 clients wait for rows that other clients hold", "UPDATE tpcb_"),
+    Planted(PG, own.one_branch_with_workers, "conflicts", "of 32 clients wait for rows", "UPDATE tpcb_"),
+    Planted(PG, own.one_branch_with_a_target, "conflicts", "wait for rows", "UPDATE tpcb_"),
+    Planted(PG, own.one_branch_on_a_slow_disk, "slow_syncs", also="conflicts"),
+    Planted(SlowMariaDB, own.one_branch, "conflicts", "wait for locked rows", "UPDATE tpcb_"),
+    Planted(PG, own.no_index, "full_scan", "rows of item for each row that search returns", SEARCH),
+    *(Planted(kind, own.no_index, "full_scan", "50,000 rows for each row", SEARCH) for kind in SQL[1:]),
+    Planted(PG, own.no_index_with_a_target, "full_scan", "EXPLAIN", SEARCH),
+    *(Planted(kind, own.rare_query_without_an_index, "full_scan", "search", SEARCH) for kind in SQL[:2]),
+    *(Planted(kind, own.update_without_an_index, "full_scan", "restock", "UPDATE item") for kind in SQL),
+    *(Planted(kind, own.large_sort, "full_scan", "order", "SELECT id, name") for kind in SQL[:2]),
+    *(Planted(kind, own.wide_range, "wide_reads", "narrow its", "SELECT sum") for kind in SQL[:2]),
+    *(Planted(kind, own.scans_of_another_program) for kind in SQL[:2]),
+    *(Planted(kind, own.sleep_with_a_lock, "conflicts", "own code or sleep", "UPDATE item") for kind in SQL[:2]),
+    Planted(PG, own.sleep_without_a_lock),
+    Planted(PG, own.server_sleeps_with_a_lock, "conflicts", "Move the sleep", "UPDATE item"),
+    Planted(PG, own.table_lock, "conflicts", "a table's lock that other clients hold", "LOCK TABLE"),
+    Planted(PG, own.advisory_lock, "conflicts", "an advisory lock", "SELECT pg_advisory"),
+    Planted(SlowMariaDB, own.named_lock, "conflicts", "for the lock that the statement", "SELECT GET_LOCK"),
+    Planted(PG, own.table_locked_by_another_program, "conflicts", "another program holds"),
+    *(Planted(kind, own.many_small_queries, "round_trips", "200 times", "SELECT name") for kind in SQL[:2]),
+    *(Planted(kind, own.large_result, "large_results", "10,000 rows", "SELECT id") for kind in SQL[:2]),
+    *(Planted(kind, own.computing_statement, "slow_statement", "EXPLAIN", "SELECT") for kind in SQL[:2]),
+    Planted(PG, slow_syncs, "slow_syncs", "of UPDATE's time"),
+    Planted(PG, own.slow_commit, "slow_syncs", "of sell's time", "COMMIT"),
+    Planted(SlowMariaDB, own.slow_commit, "slow_commits", "disk of the log", "COMMIT"),
+    Planted(own.Replicated, own.slow_replica, "slow_replicas", "for a replica", also="conflicts"),
+    Planted(own.Replicated, own.quick_replica),
+    Planted(PgBouncer, own.more_clients_than_sessions, "full_pooler", "3 sessions"),
+    Planted(SlowRedis, own.healthy_gets, statement="GET"),
+    Planted(SlowRedis, own.rare_keys_command, "slow_command", "Use SCAN", "KEYS"),
+    Planted(SlowRedis, own.large_set, "slow_command", "SSCAN", "SMEMBERS"),
+    Planted(SlowRedis, own.slow_script, "slow_command", "script", "EVAL"),
+    Planted(SlowRedis, own.many_small_commands, "round_trips", "pipeline", "GET"),
+    Planted(SlowMongoDB, own.find_without_an_index, "full_scan", "50,000 rows for each row", "find item by code"),
+    Planted(SlowMongoDB, own.sorted_documents, "full_scan", "order", "aggregate item"),
+    Planted(own.OrdinaryUserMongoDB, own.find_without_an_index, "full_scan", "whole collection", "find item by code"),
+    Planted(own.OrdinaryUserMongoDB, slow_syncs, "slow_syncs", "of UPDATE's time"),
+    Planted(own.OrdinaryUserMongoDB, own.healthy_workloadb),
+    Planted(SlowMongoDB, own.locked_server, "conflicts", "a table's lock"),
+    Planted(SetOfOne, own.sleep_with_a_document, "conflicts", "own code or sleep"),
+    Planted(SlowEtcd, own.long_scan, "large_results", "2,001 keys", "db.scan"),
+    Planted(SlowEtcd, own.many_gets, "round_trips", "db.get_many", "db.get"),
+]
+
+
+@cache
+def _archived():
+    with tarfile.open(RECORDINGS) as archive:
+        return {member.name.removesuffix(".json"): archive.extractfile(member).read() for member in archive}
 
 
 @cache
 def recorded(name):
     """The summary of a recorded run, with the findings that it had then."""
-    with tarfile.open(RECORDINGS) as archive:
-        return from_json(json.load(archive.extractfile(f"{name}.json"))).phases[-1]
+    return from_json(json.loads(_archived()[name])).phases[-1]
 
 
-def record():
-    with tarfile.open(RECORDINGS, "w:xz") as archive, tempfile.TemporaryDirectory() as folder:
-        for planted in PLANTED:
-            report = Path(folder, f"{planted.name}.json")
+def record(pattern=""):
+    """Record the runs whose names match again, and keep the others."""
+    with tempfile.TemporaryDirectory() as folder:
+        for planted in (each for each in PLANTED if re.search(pattern, each.name)):
             with planted.server() as server:
-                summary = planted.run(Table(server, "usertable", report))
+                summary = planted.run(Table(server, "usertable", Path(folder, f"{planted.name}.json")))
             print(planted.name, [finding.rule for finding in summary.findings])
-            document = json.loads(report.read_text().replace(f'"{socket.gethostname()}', '"bench-1'))
-            text = json.dumps(document | {"everything": {}, "environment": {}}).encode()
-            member = tarfile.TarInfo(report.name)
-            member.size = len(text)
-            archive.addfile(member, io.BytesIO(text))
+        keep(Path(folder).iterdir())
+
+
+def keep(reports):
+    """Put reports into the archive, without what the rules do not need."""
+    texts = dict(_archived())
+    for report in reports:
+        document = json.loads(report.read_text().replace(f'"{socket.gethostname()}', '"bench-1'))
+        texts[report.stem] = json.dumps(document | {"everything": {}, "environment": {}, "config": {}}).encode()
+    with tarfile.open(RECORDINGS, "w:xz") as archive:
+        for planted in PLANTED:
+            member = tarfile.TarInfo(f"{planted.name}.json")
+            member.size = len(texts[planted.name])
+            archive.addfile(member, io.BytesIO(texts[planted.name]))
 
 
 if __name__ == "__main__":
-    record()
+    record(*sys.argv[1:])

@@ -22,8 +22,8 @@ _AT_ONCE = 1.5
 """Calls whose times add up to this multiple of their operation's time did not wait for each other."""
 _MANY_ROWS, _MANY_BYTES = 500, 256_000
 """In the answer to one call."""
-_ROW_NS, _BYTE_NS = 3000, 10
-"""About the most that reading, sending and decoding take, if no other client needs the core."""
+_ROW_NS, _BYTE_NS = 10_000, 20
+"""About the most that reading, sending and decoding take, in the operation that has waited least for a core."""
 _AT_ONCE_ON_KEYS = {"db.get": "db.get_many", "db.put": "db.put_many", "db.delete": "db.delete_many"}
 
 
@@ -72,8 +72,8 @@ def large_results(run: Figures) -> Blame | None:
         rows, size = counts.keys_found / call.counts.count, counts.bytes_read / call.counts.count
         if rows < _MANY_ROWS and size < _MANY_BYTES:
             continue
-        most_ns = (counts.keys_found * _ROW_NS + counts.bytes_read * _BYTE_NS) * max(1.0, run.in_flight)
-        if most_ns < _MOST_OF_IT * call.ns:
+        most_ns = (counts.keys_found * _ROW_NS + counts.bytes_read * _BYTE_NS) / call.operations
+        if most_ns < _MOST_OF_IT * call.fastest_operation_ns:
             continue
         received = f"{counts.bytes_read / call.operations / 1e6:.2g} MB"
         if rows >= _MANY_ROWS:
@@ -83,5 +83,5 @@ def large_results(run: Figures) -> Blame | None:
         if call.text == "db.scan":
             title, advice = "Long scans", "Give db.scan a smaller limit or range, or keys_only=True"
         evidence = f"each {call.operation} receives {received}"
-        return Blame(Finding("large_results", title, evidence, advice, min(call.ns, most_ns) / run.operations), call)
+        return Blame(Finding("large_results", title, evidence, advice, call.ns / run.operations), call)
     return None

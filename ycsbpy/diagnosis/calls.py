@@ -5,21 +5,20 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.measure.call_counts import StatementCounts
+from ycsbpy.measure.call_counts import StatementCounts, timed_calls
 from ycsbpy.measure.diagnosis import Subject
 from ycsbpy.measure.series_names import kind_of
 from ycsbpy.ops import TOTAL
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator, Mapping, Sequence
+    from collections.abc import Collection, Iterator, Sequence
 
     from ycsbpy.measure.diagnosis import Finding
     from ycsbpy.measure.summary import Summary
 
 __all__ = ["Blame", "Call", "calls_of", "subject_of"]
 
-_BEGINNING = re.compile(r"(BEGIN|START TRANSACTION|SET TRANSACTION)\b")
-"""These are sent together with the statement after them, whose time includes theirs."""
+_LOCKING = re.compile(r"LOCK TABLES? |(SELECT|DO) GET_LOCK\(", re.IGNORECASE)
 _LEAST_NAMED_SHARE = 0.2
 _SHORT_TEXT = 40
 
@@ -55,6 +54,11 @@ class Call(NamedTuple):
         return self.text.lower() in ("commit", "committransaction")
 
     @property
+    def takes_a_lock(self) -> bool:
+        """Whether the statement does nothing but take one of MySQL's locks, whose waits no counter times."""
+        return _LOCKING.match(self.text) is not None
+
+    @property
     def name(self) -> str:
         """How a finding refers to it."""
         if not self.text:
@@ -62,7 +66,7 @@ class Call(NamedTuple):
         if len(self.text) <= _SHORT_TEXT and " " not in self.text:
             return self.text
         if self.counts.places:
-            return f"the statement at {self.counts.places[0]}"
+            return f"the statement ({self.counts.places[0]})"
         return f'"{self.text[:_SHORT_TEXT]}…"' if len(self.text) > _SHORT_TEXT else f'"{self.text}"'
 
 
@@ -91,8 +95,7 @@ def _calls_in(summary: Summary, operation: str) -> Iterator[Call]:
     if counts is None:
         yield Call(operation, "", StatementCounts(count, sum_ns=all_ns), all_ns, count, all_ns, fastest_ns)
         return
-    named: Mapping[str, StatementCounts] = counts.key_calls or counts.statements  # SQL servers have both for keys
-    named = {text: each for text, each in named.items() if each.count and not _BEGINNING.match(text)}
+    named = timed_calls(counts)
     waited_ns = max(0, all_ns - counts.own_ns - counts.paused_ns)
     fitted = min(1.0, waited_ns / (sum(each.sum_ns for each in named.values()) or 1))
     for text, each in named.items():

@@ -47,7 +47,7 @@ _SAME_TIME = {
     *((symptom, "full_scan") for symptom in ("cache_misses", "round_trips", "large_results")),
     *(("round_trips", cause) for cause in ("conflicts", "full_pooler", "slow_statement", "slow_command")),
     *(("slow_statement", cause) for cause in ("cache_misses", "large_results")),
-    ("large_results", "slow_command"),
+    *(("large_results", cause) for cause in ("conflicts", "full_pooler", "slow_command")),
     ("slow_commits", "slow_syncs"),
 }
 """Pairs of a symptom and its cause. The symptom is left out if the cause explains half of its time."""

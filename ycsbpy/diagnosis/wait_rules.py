@@ -6,6 +6,7 @@ does not prove a slow disk or replica, because a commit has little else to do. S
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
@@ -18,6 +19,7 @@ from ycsbpy.runner.contention import lost_attempts
 from ycsbpy.wording import counted, duration
 
 if TYPE_CHECKING:
+    from ycsbpy.diagnosis.calls import Call
     from ycsbpy.diagnosis.figures import Time
     from ycsbpy.diagnosis.server_figures import ServerFigures
     from ycsbpy.measure.diagnosis import Breakdown
@@ -76,10 +78,13 @@ def _sampled_syncs(server: ServerFigures) -> Finding | None:
         return None
     waits, syncs = server.waits, server.counters.of("syncs")
     if syncs and waits.seconds_in(Activity.SYNC):
-        sync_ns, doubt = waits.seconds_in(Activity.SYNC) * NS_PER_SECOND / syncs, "or so"
-    else:
-        sync_ns, doubt = waits.seconds_in(Activity.SYNC, Activity.LOG) * NS_PER_SECOND / server.commits / 2, "or more"
-    return slow_disk("log", sync_ns, doubt, time) if sync_ns >= server.slow_sync_ns else None
+        sync_ns = waits.seconds_in(Activity.SYNC) * NS_PER_SECOND / syncs
+        return slow_disk("log", sync_ns, "", time) if sync_ns >= server.slow_sync_ns else None
+    wait_ns = waits.seconds_in(Activity.SYNC, Activity.LOG) * NS_PER_SECOND / server.commits
+    if wait_ns < 2 * server.slow_sync_ns:
+        return None
+    evidence = f"a commit waits {duration(wait_ns)} for the log, which explains {share_text(time)}"
+    return replace(slow_disk("log", wait_ns, "", time), evidence=evidence)
 
 
 def slow_replicas(server: ServerFigures) -> Blame | None:
@@ -139,7 +144,16 @@ def _time_in_locks(server: ServerFigures) -> Time | None:
     sampled = server.sampled(*LOCKS)
     if sampled is not None:
         return sampled
+    if call := _locking_call(server):
+        return server.run.time(lambda each: call.ns / each.count if each.operation == call.operation else 0.0)
     return server.spread("lock_s", is_write) or server.spread("lock_s", lambda _: True)
+
+
+def _locking_call(server: ServerFigures) -> Call | None:
+    """A statement that only takes a lock, and is too slow to have got it at once."""
+    least_ns = _SLOWER_THAN_OTHERS * server.counters.round_trip_s * NS_PER_SECOND
+    calls = (call for call in server.run.notable_calls if call.takes_a_lock and call.share >= _MOSTLY)
+    return next((call for call in calls if call.mean_ns >= least_ns > 0), None)
 
 
 def _waits_for_locks(server: ServerFigures, time: Time) -> tuple[str, str]:
@@ -148,15 +162,18 @@ def _waits_for_locks(server: ServerFigures, time: Time) -> tuple[str, str]:
     kind = max(LOCKS, key=waits.seconds_in)
     locked, advice = _LOCKED[kind]
     who = _clients_that_wait(server, time)
+    if call := _locking_call(server):
+        return f"{who} for the lock that {call.name} takes", "Lock less, or for a shorter time, or use fewer clients"
     if not waits.holders:  # the server does not tell them
-        what = "a table's lock" if kind is Activity.TABLE_LOCK else "locked rows"
         if kind is Activity.TABLE_LOCK:
-            advice = "Look for a command that changes or locks the whole table or server"
-        return f"{who} for {what}", advice
+            return f"{who} for a table's lock", "Look for a command that changes or locks a whole table or the server"
+        return f"{who} for {'an advisory lock' if kind is Activity.ADVISORY_LOCK else 'locked rows'}", advice
     if waits.share_of_holders(Activity.FOREIGN) >= _MOSTLY:
         advice = "Find its session with pg_blocking_pids(), and end its transaction"
         return f"{who} for {locked.format(holder='another program holds')}", advice
     evidence = f"{who} for {locked.format(holder='other clients hold')}"
+    if waits.share_of_holders(Activity.SYNC, Activity.LOG, Activity.REPLICA) >= _MOSTLY:
+        evidence += " while they commit"
     if waits.share_of_holders(Activity.SLEEP) >= _MOSTLY:
         return f"{evidence}; the holder mostly sleeps in the server", "Move the sleep out of the transaction"
     return evidence, advice
@@ -219,4 +236,6 @@ def unseen(server: ServerFigures) -> str:
     if not waits.has_pooler or not waits.samples or run.in_flight < 1:
         return ""
     share = 1 - waits.seconds_in(*Activity) / (run.in_flight * run.summary.seconds)
-    return f"{share:.0%} of the calls' time (they were in the pooler or the network)" if share >= _MOSTLY else ""
+    if share < _MOSTLY:
+        return ""
+    return f"what the calls waited for in {share:.0%} of their time (samples do not see into the pooler)"

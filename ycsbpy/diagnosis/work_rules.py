@@ -31,8 +31,10 @@ _MANY_ROWS = 500
 """For one call. Fewer take less time than the call itself."""
 _WASTEFUL = 10
 """Rows that are read for each one that is returned or changed."""
-_LEAST_ROW_NS, _LEAST_ROW_NS_UNSAMPLED = 5, 50
-"""No server reads a row faster. The second is for InnoDB, whose sessions are not sampled."""
+_LEAST_SCANNED_NS, _LEAST_ROW_NS = 5, 40
+"""No server is faster with a row: in a parallel scan, and by an index or in InnoDB."""
+_HIDDEN_BY_FULL_MACHINE = 10
+"""A sample gets a core mostly when our sessions have none, and their answers then wait for the client's turn."""
 _MOST_ROW_NS = 5000
 _SLOW_NS = 5_000_000
 _ROUND_TRIPS = 5
@@ -40,6 +42,8 @@ _SLOW_COMMAND_NS = 250_000
 _NOTABLE_LOAD = 0.1
 """If a command fills this share of a Redis server's time, the other commands wait for it."""
 _QUERY = re.compile(r"\W*(SELECT|WITH)\b", re.IGNORECASE)
+_FILTERS = re.compile(r"\b(WHERE|JOIN)\b|\$(match|lookup)\b|^\w+ \S+ by ", re.IGNORECASE)
+_SLEEPS = re.compile(r"(SELECT|DO) SLEEP\(", re.IGNORECASE)
 _SORTS = re.compile(r"\b(ORDER|GROUP) BY\b|\$sort\b", re.IGNORECASE)
 _INSTEAD_OF = {
     "KEYS": "Use SCAN, or keep the names in a set",
@@ -65,6 +69,7 @@ def statement_work(server: ServerFigures) -> Blame | None:
     calls = [call for call in server.run.notable_calls if _working_ns(server, call) >= NOTABLE * call.operation_ns]
     for reads in _reads(server):
         fitting = [call for call in calls if _fits(server, call, reads)]
+        fitting.sort(key=lambda call: -server.sampled_ns(call, *_WORKING))
         named = [call for call in fitting if reads.table and _names(call, reads.table)]
         if fitting and (blame := _wasteful_reads(server, (named or fitting)[0], reads)):
             return blame
@@ -77,9 +82,10 @@ def statement_work(server: ServerFigures) -> Blame | None:
 def _working_ns(server: ServerFigures, call: Call) -> float:
     """How long the server has worked on all these calls. Without samples, that is what nothing else explains."""
     if server.waits.samples:
-        return server.sampled_ns(call, *_WORKING)
+        most_ns = server.sampled_ns(call, *_WORKING) * (_HIDDEN_BY_FULL_MACHINE if server.is_machine_full else 1)
+        return min(most_ns, call.ns - server.sampled_ns(call, *(set(Activity) - {*_WORKING, Activity.IN_TRANSACTION})))
     counters = server.counters
-    if not counters.round_trip_s:
+    if not counters.round_trip_s or call.takes_a_lock or _SLEEPS.search(call.text):
         return 0.0
     round_trips_ns = counters.round_trip_s * NS_PER_SECOND * call.counts.count
     return max(0.0, call.ns - round_trips_ns - counters.of("lock_s") * NS_PER_SECOND)
@@ -104,14 +110,19 @@ def _fits(server: ServerFigures, call: Call, reads: _Reads) -> bool:
     count = call.counts.count
     if call.is_commit or reads.rows < _MANY_ROWS * count:
         return False
-    least_ns = _LEAST_ROW_NS if server.waits.samples else _LEAST_ROW_NS_UNSAMPLED
+    if server.waits.samples:
+        working_ns = server.sampled_ns(call, *_WORKING)
+        if reads.scans is None:
+            return working_ns >= reads.rows * _LEAST_ROW_NS
+        return reads.scans >= _MOSTLY * count and working_ns >= reads.rows * count / reads.scans * _LEAST_SCANNED_NS
     if reads.scans is None:  # nothing counts the calls, so even the fastest one must have had the time
-        return call.fastest_operation_ns >= reads.rows / call.operations * least_ns
-    if call.mean_ns < reads.rows / max(count, reads.scans) * least_ns:
+        least_ns = server.counters.round_trip_s * NS_PER_SECOND / 2 + reads.rows / call.operations * _LEAST_ROW_NS
+        return call.fastest_operation_ns >= least_ns
+    if call.mean_ns < reads.rows / max(count, reads.scans) * _LEAST_ROW_NS:
         return False
     # MySQL counts the scans of queries only. If there are hardly any, the rows were read by other statements.
-    is_uncounted = not server.waits.samples and not _QUERY.match(call.text)
-    return reads.scans >= _MOSTLY * count or (is_uncounted and reads.scans <= FEWEST + 2 * server.counters.seconds)
+    is_uncounted = not _QUERY.match(call.text) and reads.scans <= FEWEST + 2 * server.counters.seconds
+    return reads.scans >= _MOSTLY * count or is_uncounted
 
 
 def _wasteful_reads(server: ServerFigures, call: Call, reads: _Reads) -> Blame | None:
@@ -127,9 +138,9 @@ def _wasteful_reads(server: ServerFigures, call: Call, reads: _Reads) -> Blame |
         amount = f"{_about(rows / used)} rows{source} for each row that {call.operation} returns or changes"
     else:
         amount = f"{_about(rows / call.counts.count)} rows{source} for each call, and most calls find none"
-    rule, title, remedy = "full_scan", "Full scan", f"add an index for its {_what_to_index(call)}"
+    rule, title, remedy = "full_scan", "Full scan", _index_advice(call)
     if reads.scans is None:
-        rule, title, remedy = "wide_reads", "Many rows read", f"narrow it, or index its whole {_what_to_index(call)}"
+        rule, title, remedy = "wide_reads", "Many rows read", "narrow its range, or add an index that covers all of it"
     evidence = f"the server reads about {amount}{_spills(server, call)}"
     ns = min(_working_ns(server, call), rows * _MOST_ROW_NS * max(1.0, run.in_flight))
     if ns < NOTABLE * call.operation_ns:
@@ -154,24 +165,25 @@ def _sampled_scan(server: ServerFigures, call: Call) -> Blame | None:
     if counts is not None and counts.keys_found >= _MANY_ROWS * call.counts.count:  # it may need all that it reads
         return None
     evidence = f"{call.name} reads the whole collection, which takes {duration(ns / call.counts.count)}"
-    advice = _advice(call, f"add an index for its {_what_to_index(call)}")
+    advice = _advice(call, _index_advice(call))
     return Blame(Finding("full_scan", "Full scan", evidence, advice, ns / server.run.operations), call)
 
 
 def _slow_statement(server: ServerFigures, call: Call) -> Blame | None:
     """A statement is slow by itself: even the fastest operation is, which has hardly waited for a core."""
-    ns = _working_ns(server, call)
+    ns = server.sampled_ns(call, *_WORKING) if server.waits.samples else _working_ns(server, call)
     slow_ns = max(_SLOW_NS, _ROUND_TRIPS * server.counters.round_trip_s * NS_PER_SECOND)
     if not call.text or ns < _MOSTLY * call.operation_ns or ns / call.counts.count < slow_ns:
         return None
-    if call.fastest_operation_ns < slow_ns * max(1.0, call.per_operation):
+    own_ns = server.run.summary.calls[call.operation].own_ns / call.operations
+    if call.fastest_operation_ns - own_ns < slow_ns * max(1.0, call.per_operation):
         return None
-    doing = "runs or waits for a core"
+    evidence = f"the server works on each call for {duration(ns / call.counts.count)}, or waits for a core"
     if not server.waits.samples:
         if not _QUERY.match(call.text) and not (server.setup.syncs is False and server.setup.copies == 1):
             return None  # it may wait for the log
-        doing = "is"
-    evidence = f"{call.name} {doing} in the server for {duration(ns / call.counts.count)}{_spills(server, call)}"
+        evidence = f"each call spends {duration(ns / call.counts.count)} in the server"
+    evidence += _spills(server, call)
     advice = _advice(call, "make it do less")
     if call.is_commit:
         advice = "Look for deferred triggers and constraints"
@@ -180,6 +192,8 @@ def _slow_statement(server: ServerFigures, call: Call) -> Blame | None:
 
 def _sleep(server: ServerFigures, call: Call) -> Blame | None:
     ns = server.sampled_ns(call, Activity.SLEEP)
+    if server.counters.round_trip_s and _SLEEPS.search(call.text) and call.mean_ns >= _SLOW_NS:
+        ns = call.ns
     if ns < _MOSTLY * call.operation_ns:
         return None
     evidence = f"{call.name} sleeps in the server for {duration(ns / call.counts.count)}"
@@ -192,8 +206,11 @@ def _spills(server: ServerFigures, call: Call) -> str:
     return f", and writes {megabytes:.2g} MB of temporary files for each call (work_mem)" if megabytes >= 0.5 else ""
 
 
-def _what_to_index(call: Call) -> str:
-    return "condition and order" if _SORTS.search(call.text) else "condition"
+def _index_advice(call: Call) -> str:
+    parts = [name for name, pattern in (("condition", _FILTERS), ("order", _SORTS)) if pattern.search(call.text)]
+    if not parts:
+        return "let it read less, or keep its result in a table of its own"
+    return f"add an index that its {' and '.join(parts)} can use"
 
 
 def _advice(call: Call, remedy: str) -> str:
@@ -210,14 +227,17 @@ def slow_command(server: ServerFigures) -> Blame | None:
     """Redis does one command at a time, so the clients' times name the victims. Its own times name the cause."""
     run, counters = server.run, server.counters
     seconds, counts = counters.by_name("command_s"), counters.by_name("commands")
+    seconds.pop("EXEC", None)  # it includes the commands of its transaction
     name = max(seconds, key=seconds.__getitem__, default="")
     if not counts.get(name) or not counters.seconds:
         return None
     mean_ns = seconds[name] / counts[name] * NS_PER_SECOND
     load = min(1.0, seconds[name] / (min(counters.seconds, run.summary.seconds) * counters.servers))
-    if mean_ns < _SLOW_COMMAND_NS or load < _NOTABLE_LOAD:
+    own_share = seconds[name] * NS_PER_SECOND / (run.service_ns * run.operations)
+    call = next((call for call in run.calls if _first_word(call.text) == _first_word(name)), None)
+    is_notable = load >= _NOTABLE_LOAD or (call is not None and own_share >= NOTABLE)
+    if not is_notable or mean_ns < (_SLOW_COMMAND_NS / 2 if load >= _MOSTLY else _SLOW_COMMAND_NS):
         return None
-    call = next((call for call in run.calls if call.text.upper() == name), None)
     evidence = f"{name} takes Redis {duration(mean_ns)} each time, and all other commands wait meanwhile"
     advice = _INSTEAD_OF.get(name, "Let it handle less at a time")
     if call is None:
@@ -226,4 +246,10 @@ def slow_command(server: ServerFigures) -> Blame | None:
             advice = "This run does not send it; find the client that does with SLOWLOG GET"
     # Each call that arrives during the command waits for it, so the command explains its share of the time or more.
     ns = run.time_in("server").ns * max(load, _MOSTLY)
-    return Blame(Finding("slow_command", "Slow command", evidence, advice, ns), call, load)
+    return Blame(
+        Finding("slow_command", "Slow command", evidence, advice, ns), call, load if load >= _NOTABLE_LOAD else 0.0
+    )
+
+
+def _first_word(command: str) -> str:
+    return re.split(r"[ |]", command.upper())[0]

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import sys
+from inspect import CO_ASYNC_GENERATOR, CO_COROUTINE
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -21,8 +22,14 @@ def note_place(places: set[str]) -> None:
     frame: FrameType | None = sys._getframe(1)  # noqa: SLF001  documented
     while frame is not None and _package_of(frame) == "ycsbpy":
         frame = frame.f_back
-    if frame is not None and _package_of(frame) not in ("asyncio", "uvloop"):
+    if frame is not None and _is_in_coroutine(frame):  # other frames are those that have started the event loop
         places.add(f"{Path(frame.f_code.co_filename).name}:{frame.f_lineno}")
+
+
+def _is_in_coroutine(frame: FrameType | None) -> bool:
+    while frame is not None and not frame.f_code.co_flags & (CO_COROUTINE | CO_ASYNC_GENERATOR):
+        frame = frame.f_back
+    return frame is not None
 
 
 def _package_of(frame: FrameType) -> str:

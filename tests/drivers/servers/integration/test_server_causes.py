@@ -20,6 +20,14 @@ from ycsbpy.report.write_cost import write_text
 ENOUGH_ON_ONE = {f"other_reader-{kind.name}" for kind in SLOW_DISKS if kind is not SlowRedis}
 """The test of a healthy run shows that we read the requests of these servers."""
 LIVE = [planted for planted in PLANTED if planted.rule and planted.name not in ENOUGH_ON_ONE]
+SAMPLED_IN_CI = {"one_branch_with_workers-postgresql-untimed", "no_index-postgresql-untimed"}
+"""The other runs of ``planted_statements.py`` are left to a release."""
+
+
+def is_in_ci(planted):
+    if planted.run.__module__ == "planted_statements":
+        return planted.name in SAMPLED_IN_CI
+    return planted.server not in (SlowMySQL, SlowPostgreSQL) or "slow_reads" in planted.name
 
 
 @pytest.fixture
@@ -50,7 +58,7 @@ def test_a_run_has_the_counters_and_says_when_writes_are_acknowledged(loaded):
 @pytest.mark.parametrize(
     ("server", "planted"),
     [
-        pytest.param(each.server, each, id=each.name, marks=[pytest.mark.release] if each.server is SlowMySQL else [])
+        pytest.param(each.server, each, id=each.name, marks=[] if is_in_ci(each) else pytest.mark.release)
         for each in LIVE
     ],
     indirect=["server"],

@@ -65,12 +65,16 @@ async def read_mysql(query: Query, address: str, engine: str) -> Reading:
         counters = translated(_COUNTERS, status | files)
         gap = "" if "sync_s" in counters or setup.syncs is False else _why_no_sync_time(variables.get("version", ""))
     sample = Sample(counters | translated(mysql_writes.COUNTERS, status), identity)
-    asked_s = monotonic()
-    await query("SELECT 1")
-    round_trip_s = monotonic() - asked_s
+    round_trip_s = min([await _round_trip_s(query) for _ in range(3)])
     return Reading(
         {address: sample}, setup, gap, cache_setting=_CACHE, confirm=writes.confirm, round_trip_s=round_trip_s
     )
+
+
+async def _round_trip_s(query: Query) -> float:
+    asked_s = monotonic()
+    await query("SELECT 1")
+    return monotonic() - asked_s
 
 
 async def _show_values(query: Query, what: str, names: Iterable[str]) -> dict[str, str]:

@@ -1,0 +1,98 @@
+"""Samples of our sessions are added up, keep nothing of others, and never disturb a run."""
+
+import asyncio
+from dataclasses import replace
+
+import pytest
+from planted_causes import recorded
+
+from ycsbpy.drivers.servers.sampler import Look, Sampler, Seen
+from ycsbpy.drivers.servers.watcher import Reading, Sample, ServerWatcher
+from ycsbpy.measure.diagnosis import counters_of
+from ycsbpy.measure.known_fields import plain
+from ycsbpy.measure.waits import Activity, Wait
+
+TELLERS = "UPDATE tpcb_tellers SET tbalance = tbalance + $1 WHERE tid = $2"
+
+
+@pytest.fixture
+def summary():
+    return replace(recorded("one_branch-postgresql-untimed"), diagnosis=None)
+
+
+def result_of(summary, *looks, apart_s=0.1):
+    sampler = Sampler(None, 0.1)
+    for number, look in enumerate(looks):
+        sampler.add(look, apart_s, summary.started_wall_ns / 1e9 + number * apart_s)
+    return sampler.result(summary)
+
+
+@pytest.mark.parametrize(
+    "shown", [TELLERS, TELLERS.replace(" SET", "\n  SET"), TELLERS[:30], f"{TELLERS[:-4]}= ANY($2)"]
+)
+def test_a_statement_is_recognised_although_it_is_cut_or_rewritten(summary, shown):
+    look = Look([Seen(Activity.ROW_LOCK, shown, 3), Seen(Activity.IDLE, "", 5)], holder=Activity.SYNC)
+    waits = result_of(summary, look, look)
+    assert waits.waits == (Wait("row_lock", TELLERS, hits=6, seconds=0.6),)
+    assert (waits.samples, waits.sessions, waits.holders) == (2, 8, {"sync": 2})
+
+
+def test_no_text_is_kept_that_is_not_the_scenarios(summary):
+    looks = (Look([Seen(Activity.RUNNING, f"SELECT 'secret {number}'", 1)]) for number in range(3000))
+    waits = result_of(summary, *looks)
+    assert [(wait.statement, wait.hits) for wait in waits.waits] == [("", 3000)]
+    assert "secret" not in str(plain(waits))
+
+
+def test_the_time_line_of_a_long_run_stays_small(summary):
+    an_hour = replace(summary, elapsed_ns=3600 * 10**9)
+    waits = result_of(an_hour, *[Look([Seen(Activity.LOG, "", 4)])] * 36_000)
+    assert 120 <= len(waits.times_s) <= 240
+    assert set(waits.over_time["log"]) == {4.0}
+
+
+@pytest.mark.parametrize("hangs", [False, True])
+def test_a_server_that_refuses_or_hangs_costs_only_the_samples(summary, hangs):
+    async def watch():
+        asked, closed = asyncio.Event(), []
+
+        async def look():
+            asked.set()
+            if hangs:
+                await asyncio.Event().wait()
+            raise OSError("refused")
+
+        async def read():
+            return Reading({"db:1": Sample({})}, sampler=Sampler(look, 0.001, close=lambda: closed.append(True)))
+
+        watcher = ServerWatcher(read)
+        await watcher.begin(reads=True)
+        await asked.wait()
+        await watcher.stop()
+        assert closed == [True]
+        assert asyncio.all_tasks() == {asyncio.current_task()}
+        return (await watcher.end(summary)).diagnosis
+
+    diagnosis = asyncio.run(watch())
+    assert counters_of(diagnosis).waits.samples == 0
+    assert hangs or diagnosis.gap == "what the clients waited for (refused)"
+
+
+def test_only_large_tables_of_our_statements_are_named(summary):
+    scans = {"tpcb_accounts": (10, 20_000), "tpcb_tellers": (900, 9000), "payroll": (2, 5000)}
+    last = {"commands:KEYS": 3, "command_s:KEYS": 0.5, "commands:SET": 0, "command_s:SET": 0}
+    for table, (count, rows) in scans.items():
+        last |= {f"full_scans:{table}": count, f"scanned_rows:{table}": rows}
+    readings = iter([{name: 0 for name in last if "KEYS" not in name}, last])
+
+    async def watch():
+        async def read():
+            return Reading({"db:1": Sample(next(readings))})
+
+        watcher = ServerWatcher(read)
+        await watcher.begin(reads=True)
+        return counters_of((await watcher.end(summary)).diagnosis)
+
+    counters = asyncio.run(watch())
+    assert counters.by_name("scanned_rows") == {"tpcb_accounts": 20_000, "": 5000}
+    assert counters.by_name("command_s") == {"KEYS": 0.5}

@@ -1,0 +1,86 @@
+"""The terminal, the page and comparisons name the statement of a recorded run."""
+
+import json
+import re
+from dataclasses import replace
+
+import pytest
+from planted_causes import recorded
+
+from ycsbpy.diagnosis.conclusion import diagnose_again
+from ycsbpy.measure.diagnosis import counters_of, subject_in
+from ycsbpy.report.page.why_section import why_section
+from ycsbpy.report.statement_changes import Side, largest_change
+from ycsbpy.report.why import why_lines
+
+ONE_BRANCH = "one_branch-postgresql-untimed"
+
+
+def diagnosed(name, *, is_whole=True, **changed_waits):
+    summary = recorded(name)
+    counters = counters_of(summary.diagnosis)
+    if changed_waits:
+        counters = replace(counters, waits=replace(counters.waits, **changed_waits))
+    recording = replace(summary.diagnosis, _counters=counters, gap="")
+    return replace(summary, diagnosis=diagnose_again(summary, recording, is_whole=is_whole))
+
+
+@pytest.mark.parametrize("name", [ONE_BRANCH, "one_branch_with_workers-postgresql-untimed"])
+def test_why_begins_with_the_statement_and_its_line(name):
+    lead, statement, finding = (text for _, text in why_lines(diagnosed(name)))
+    assert re.fullmatch(r"pay takes \d+ ms on average; \d+% of that is this statement \(tpcb.py:\d+\):", lead)
+    assert statement == "  UPDATE tpcb_tellers SET tbalance = tbalance + $1 WHERE tid = $2"
+    assert finding.startswith("Locks: ")
+
+
+def test_on_redis_the_cause_is_named_and_not_its_victim():
+    summary = diagnosed("rare_keys_command-redis")
+    times = {name: counts.statements for name, counts in summary.calls.items()}
+    assert times["get"]["GET"].sum_ns > times["find"]["KEYS"].sum_ns
+    assert subject_in(summary.diagnosis).operation == "find"
+    assert why_lines(summary)[0][1].startswith("find takes")
+
+
+def test_a_few_samples_prove_nothing():
+    waits = counters_of(recorded(ONE_BRANCH).diagnosis).waits.waits
+    rare = tuple(replace(wait, hits=1) for wait in waits)
+    assert "conflicts" not in [finding.rule for finding in diagnosed(ONE_BRANCH, waits=rare).findings]
+
+
+def test_samples_with_the_sessions_of_others_are_not_used():
+    waits = counters_of(recorded(ONE_BRANCH).diagnosis).waits.waits
+    summary = diagnosed(ONE_BRANCH, sessions=100, waits=tuple(replace(one, seconds=3 * one.seconds) for one in waits))
+    assert "the same name" in summary.diagnosis.gap
+    for each in (summary, diagnosed(ONE_BRANCH, is_whole=False)):
+        assert "conflicts" not in [finding.rule for finding in each.findings]
+
+
+def test_behind_a_pooler_the_unseen_share_is_told_once():
+    summary = diagnosed("more_clients_than_sessions-pgbouncer")
+    assert diagnose_again(summary, summary.diagnosis).gap.count("pooler") == 1
+
+
+def test_the_page_has_the_statement_as_text_and_the_waits_as_layers():
+    summary = diagnosed(ONE_BRANCH)
+    subject = replace(subject_in(summary.diagnosis), text="SELECT '<b>'")
+    page = why_section(replace(summary, diagnosis=replace(summary.diagnosis, _subject=subject)))
+    assert "<code>SELECT &#x27;&lt;b&gt;&#x27;</code>" in page
+    (panel,) = json.loads(re.search(r'json">(.*?)</script>', page)[1])["panels"]
+    assert panel["stacked"]
+    assert max(panel["lines"], key=lambda line: line["whole"])["name"] == "locks on rows"
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "ending"),
+    [
+        ("healthy_lookups-postgresql-untimed", "rare_query_without_an_index-postgresql-untimed", "WHERE code = $1"),
+        ("one_branch_with_a_target-postgresql-untimed", ONE_BRANCH, "WHERE tid = $2"),
+        ("healthy_gets-redis", "rare_keys_command-redis", "KEYS"),
+        (ONE_BRANCH, ONE_BRANCH, ""),
+        ("nothing-redis", "healthy_gets-redis", ""),
+    ],
+)
+def test_the_statement_whose_time_differs_most(old, new, ending):
+    text = largest_change([Side.of("before", [recorded(old)]), Side.of("now", [recorded(new)])], least_factor=1.5)
+    assert text.endswith(ending)
+    assert bool(text) == bool(ending)
