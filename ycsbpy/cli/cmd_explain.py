@@ -28,9 +28,10 @@ from ycsbpy.jobs.described_job import resumed_job
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.job_checks import check_job
 from ycsbpy.jobs.job_files import inputs_of
+from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.report.distinct_files import check_distinct, check_files, report_files
 from ycsbpy.report.files import write_whole
-from ycsbpy.wording import per_second, seconds
+from ycsbpy.wording import counted, per_second, seconds
 from ycsbpy.workload.boundaries import region_boundaries, suggested_regions
 from ycsbpy.workload.explain import EARLIER_REGION_MIB, HOT, REGION_MIB, Explanation
 
@@ -182,6 +183,8 @@ def _command(name: str, job: Job | UsageError) -> str:
         return f"{name:<8} not possible: {job}"
     settings = job.settings
     count = "operations without limit" if settings.operations is None else f"{settings.operations:,} operations"
+    if steps := phase_plans(job, load_first=False)[-1].steps:
+        count = counted(sum(step.records for step in steps), "record")
     if settings.stages:
         length = sum(stage.seconds for stage in settings.stages)
         count = f"about {mean_rate(settings.stages) * length:,.0f} operations in {seconds(length)}"

@@ -96,7 +96,7 @@ def load(arguments: BenchArguments, dry_run: bool, workers: str | None, resume: 
 
 
 def _resume_line(job: Job) -> str:
-    return f"--resume: the load begins at record {job.config.integer('insertstart'):,}"
+    return f"--resume: the load begins at {job.config._place_in_load(job.config.integer('insertstart'))}"  # noqa: SLF001  ours
 
 
 @click.command()

@@ -174,6 +174,14 @@ class Config:
         """Whether the value is that of a shipped workload. Such sizes (1,000 records) are only examples."""
         return self.rank(name) is Rank.FILE and self.origin(name).startswith(_SHIPPED)
 
+    def _end_of_load(self) -> int:
+        """How many numbers a whole load has. ``insertstart`` and ``insertcount`` choose among these."""
+        return self.integer("recordcount")
+
+    def _place_in_load(self, number: int) -> str:
+        """Name one of those numbers for the user."""
+        return f"record {number:,}"
+
     def is_default(self, name: str) -> bool:
         """Whether the value equals the default."""
         return self.value(name) == self.properties[name].default_value

@@ -371,7 +371,7 @@ def _value_and_origin(config: Config, name: str) -> str:
 
 def _records(config: Config) -> tuple[int, int, int]:
     """Read recordcount, insertstart and insertcount. They can be 0; each command checks whether it needs records."""
-    recordcount, insertstart = config.integer("recordcount"), config.integer("insertstart")
+    recordcount, insertstart = config._end_of_load(), config.integer("insertstart")  # noqa: SLF001  ours
     insertcount = config.optional_integer("insertcount")
     if recordcount == 0 and insertstart:
         start = _value_and_origin(config, "insertstart")

@@ -56,6 +56,10 @@ class OwnTables(ABC):
         """Whether the table with the ``present`` identity is proven to be the one that had the ``noted`` identity."""
         return present == noted
 
+    def lasting_identity(self, identity: str) -> str:
+        """The part of an identity that stays when the table is rebuilt. ``is_same`` accepts it as the noted one."""
+        return identity
+
     async def claim(self, name: str) -> str | None:
         """Return the identity of a table that did not exist before the scenario's schema was called. A database that
         needs no schema creates the table here, or returns the identity that the table will have."""

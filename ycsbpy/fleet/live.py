@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.fleet.counts import SeriesSum, with_total
 from ycsbpy.measure.collector import window_of
+from ycsbpy.measure.load_steps import mean_blocks
 from ycsbpy.measure.stage_figures import mean_target
 from ycsbpy.measure.summary import Interval, merge_errors
 from ycsbpy.measure.windows import Window, added
@@ -123,6 +124,7 @@ class Live:
             total_inner=added((last.total_inner, inner)),
             window_inner=added((last.window_inner, inner)),
             target=mean_target(plan.target_points, last.start_ns, end_ns),
+            block_sizes=mean_blocks(plan.steps),
         )
         if interval.seconds >= plan.interval * 0.95:
             self._order.observer.interval(interval)

@@ -15,7 +15,8 @@ from ycsbpy.errors import (
 )
 from ycsbpy.jobs.fresh_values import equal_values, seed_values
 from ycsbpy.jobs.job import Job
-from ycsbpy.jobs.plans import phase_plans
+from ycsbpy.jobs.ordered_load import steps_in_order
+from ycsbpy.jobs.plans import phase_plans, with_steps
 from ycsbpy.jobs.running_job import not_written
 from ycsbpy.jobs.strict_checks import save_log
 from ycsbpy.measure.progress import Observers
@@ -23,6 +24,7 @@ from ycsbpy.ops import Phase
 from ycsbpy.runner.phase_runner import PhaseOrder
 from ycsbpy.runner.phases import run_phase
 from ycsbpy.runner.run_problems import commonest_error
+from ycsbpy.runner.stop import INCOMPLETE_STEP
 from ycsbpy.tables.load_progress import RESUME, ProgressKeeper
 from ycsbpy.tables.load_proof import RefusedCalls, why_log_proves_nothing
 from ycsbpy.tables.refill import can_find_holes, plan_refill
@@ -60,8 +62,7 @@ async def run_phases(
     with closing(SystemClock()) as clock:
         for plan in unmeasured:
             if plan.phase == Phase.LOAD and not stop.reason:
-                running.say(f"loading {counted(plan.count or 0, 'record')} first, unmeasured")
-                await _run_unmeasured(running, plan, workload, driver, clock)
+                await _load_first(running, plan, workload, driver, clock)
         if job.command == "run" and not stop.reason:
             share = running.start.share if running.is_worker and running.start is not None else None
             await stop.unless_requested(life_of(workload).begin_run(job, driver, table, running.say, share))
@@ -76,9 +77,10 @@ async def run_phases(
             refused = RefusedCalls(table, stop)
             observer = running.observer if keeper is None else Observers(running.observer, keeper, refused)
             sinks = job.journal.following(files.sinks, measured, running.document(), running.say)
-            summary = await job.measure(
-                PhaseOrder(measured, workload, client, clock, stop, observer, sinks, running.start)
-            )
+            async with steps_in_order(running, workload):
+                summary = await job.measure(
+                    PhaseOrder(measured, workload, client, clock, stop, observer, sinks, running.start)
+                )
             running.phases.append(summary)
             running.ran = True
             if keeper is not None:
@@ -89,6 +91,19 @@ async def run_phases(
         running.problems += map(not_written, save_log(workload, job.outputs.write_log, began_ns))
 
 
+async def _load_first(
+    running: RunningJob, plan: PhasePlan, workload: Workload, driver: Driver | SyncDriver, clock: SystemClock
+) -> None:
+    """Load a database that was started for a run."""
+    load = workload._ycsbpy_for_load()  # noqa: SLF001  ours
+    plan = with_steps(plan, load)
+    running.say(f"loading {counted(plan.count or 0, 'record')} first, unmeasured")
+    async with steps_in_order(running, load):
+        await _run_unmeasured(running, plan, load, driver, clock)
+    if not running.stop.reason:
+        await running.stop.unless_requested(life_of(load).finish_load(driver, None, running.say))
+
+
 async def _run_unmeasured(
     running: RunningJob, plan: PhasePlan, workload: Workload, driver: Driver | SyncDriver, clock: SystemClock
 ) -> None:
@@ -96,7 +111,7 @@ async def _run_unmeasured(
     is_load = plan.phase == Phase.LOAD
     start = None if is_load else running.start
     summary = await run_phase(plan, workload, driver, clock, stop=running.stop, observer=running.observer, start=start)
-    if running.stop.reason:
+    if running.stop.reason not in ("", INCOMPLETE_STEP):
         running.phases.append(summary)
     elif bad := summary.accounting.failed + summary.accounting.unknown:
         commonest, done = commonest_error(summary.errors), summary.accounting.done
@@ -114,7 +129,7 @@ async def _begin_keeping_progress(
     job = running.job
     if job.command != "load" or not job.follows_properties or table is None:
         return None
-    keeper = running.keeper = ProgressKeeper(table, job.config, workload)
+    keeper = running.keeper = life_of(workload).progress_keeper(job, table)
     connection_log().listeners.append(keeper.disturbances.server_lost)
     if life_of(workload).needs_proof and not table.is_cached:
         keeper.has_log = await table.load_log() is not None and not await why_log_proves_nothing(table)

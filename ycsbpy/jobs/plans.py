@@ -13,8 +13,9 @@ from ycsbpy.runner.plan import PhasePlan, Retries
 
 if TYPE_CHECKING:
     from ycsbpy.jobs.job import Job
+    from ycsbpy.workload.base import Workload
 
-__all__ = ["phase_plans"]
+__all__ = ["phase_plans", "with_steps"]
 
 
 def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
@@ -44,6 +45,8 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
         engine=job.config.text("engine"),
         threads=job.config.integer("native.threads"),
     )
+    if job.command == "load":
+        measured = with_steps(measured, job.workload)
     if settings.stages:
         times = due_times(measured)
         assert times is not None
@@ -70,6 +73,13 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
         plans.append(replace(warmup, objectives=(), stages=(), target=target))
     plans.append(measured)
     return plans
+
+
+def with_steps(plan: PhasePlan, workload: Workload) -> PhasePlan:
+    """The plan of a load with the steps of its workload, if that has any."""
+    if (steps := workload._ycsbpy_steps) is None:  # noqa: SLF001  ours
+        return plan
+    return replace(plan, steps=steps, count=sum(step.records for step in steps))
 
 
 def _loaded_first(job: Job, *, is_needed: bool) -> int | None:

@@ -6,6 +6,7 @@ from contextlib import AsyncExitStack, asynccontextmanager
 from typing import TYPE_CHECKING
 
 from ycsbpy.jobs.checks_after import run_checks_after
+from ycsbpy.jobs.ordered_load import finish_load
 from ycsbpy.jobs.server_checks import user_of
 from ycsbpy.tables.analysis import analyze
 from ycsbpy.tables.deleted_records import noting_deletes
@@ -77,5 +78,6 @@ async def _conclude(running: RunningJob, ready: Ready, presence: Presence | None
         problem = check.problem()
     if problem is not None:
         running.problems.append(problem)
+    await finish_load(running, ready.driver, table, summary)
     if job.command == "load" and table is not None:
         await stop.unless_requested(analyze(table, job.config, running.say, running.warn))

@@ -34,6 +34,8 @@ class Glance:
     failed: int
     not_found: int
     p99_over_time_ns: tuple[int | None, ...] = ()
+    unit: str = "ops"
+    """It is ``records`` for a load in blocks. ``count`` and ``rate`` then count those, and the other figures blocks."""
 
     @classmethod
     def of(
@@ -43,15 +45,19 @@ class Glance:
         ended: Mapping[str, int],
         max_ns: int,
         percentiles_ns: Mapping[float, int],
+        block_sizes: Mapping[str, float] | None = None,
     ) -> Glance:
-        """``ended`` has the number of operations in each series; those of other kinds than ``name`` are ignored."""
+        """``ended`` has the number of operations in each series; those of other kinds than ``name`` are ignored.
+        ``block_sizes`` has the records in an operation of each kind."""
         kinds = {key: kind_of(key) for key in ended if key != TOTAL}
         ended = {key: ended[key] for key, kind in kinds.items() if name in (TOTAL, kind)}
-        count = sum(number for key, number in ended.items() if "-" not in key)
+        sizes = block_sizes or {}
+        count = round(sum(number * sizes.get(key, 1) for key, number in ended.items() if "-" not in key))
         failed = sum(number for key, number in ended.items() if key.endswith(("-FAILED", "-UNKNOWN")))
         missing = sum(number for key, number in ended.items() if key.endswith("-NOT_FOUND"))
         p50, p99, p999 = (percentiles_ns.get(rank, 0) for rank in (50.0, 99.0, 99.9))
-        return cls(name, count, count / seconds if seconds > 0 else 0.0, p50, p99, p999, max_ns, failed, missing)
+        rate = count / seconds if seconds > 0 else 0.0
+        return cls(name, count, rate, p50, p99, p999, max_ns, failed, missing, unit="records" if sizes else "ops")
 
     def time(self, ns: int) -> str:
         """Format a latency, such as ``4.8 ms``, or a dash if no operation succeeded."""
@@ -61,7 +67,7 @@ class Glance:
         """``1,900 ops/s, p50 4.8 ms, p99 65 ms, 0 errors``"""
         width = 6 if aligned else 0
         parts = [
-            f"{self.rate:>{width and 9},.0f} ops/s",
+            f"{self.rate:>{width and 9},.0f} {self.unit}/s",
             f"p50 {self.time(self.p50_ns):>{width}}",
             f"p99 {self.time(self.p99_ns):>{width}}",
             counted(self.failed, "error"),

@@ -10,6 +10,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.measure.call_counts import CallCounts
     from ycsbpy.measure.events import ClusterEvent
+    from ycsbpy.measure.load_steps import StepSize
     from ycsbpy.measure.objectives import Verdict
     from ycsbpy.measure.problems import Problem
     from ycsbpy.measure.summary import ErrorCount, Interval, LostStore
@@ -45,6 +46,8 @@ class Progress:
     error_counts: tuple[ErrorCount, ...] = ()
     calls: Mapping[str, CallCounts] = field(default_factory=dict)
     """What the calls of a scenario's operations have done since the phase began."""
+    steps: tuple[StepSize, ...] = ()
+    """Those of a scenario's load, for all load generators together."""
 
 
 class Observer(Protocol):

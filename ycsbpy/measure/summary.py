@@ -200,9 +200,11 @@ class LatencyStats:
 _NOTHING = LatencyStats(0, 0.0, 0, 0, {})
 
 
-def _glance(name: str, seconds: float, stats: LatencyStats, series: Mapping[str, Series]) -> Glance:
+def _glance(
+    name: str, seconds: float, stats: LatencyStats, series: Mapping[str, Series], block_sizes: Mapping[str, float]
+) -> Glance:
     ended = {key: part.count for key, part in series.items()}
-    return Glance.of(name, seconds, ended, stats.max_ns, stats.percentiles_ns)
+    return Glance.of(name, seconds, ended, stats.max_ns, stats.percentiles_ns, block_sizes)
 
 
 def _mean(counts: LatencyCounts) -> float:
@@ -279,6 +281,8 @@ class Interval:
     total_inner: Mapping[str, Series] = field(default_factory=dict)
     window_inner: Mapping[str, Series] = field(default_factory=dict)
     target: float | None = None
+    block_sizes: Mapping[str, float] = field(default_factory=dict)
+    """As in ``Summary``."""
 
     @property
     def seconds(self) -> float:
@@ -288,7 +292,7 @@ class Interval:
         """Return the figures of all operations that ended in this time."""
         series = self.window.get(TOTAL)
         stats = LatencyStats.of(series.latencies(service=service)) if series else _NOTHING
-        return _glance(TOTAL, self.seconds, stats, self.window)
+        return _glance(TOTAL, self.seconds, stats, self.window, self.block_sizes)
 
 
 @dataclass(frozen=True, slots=True, repr=False)
@@ -346,6 +350,8 @@ class Summary:
     """Where the clients ran: ``native`` or ``python``; ``mixed`` if load generators differ. Old reports have none."""
     why_python: str = ""
     """Why the native engine did not run the clients, if the driver has one."""
+    records_by_kind: Mapping[str, int] = field(default_factory=dict)
+    """The records that each step has written. Only a scenario's load in blocks has this."""
 
     @property
     def findings(self) -> tuple[Finding, ...]:
@@ -363,6 +369,12 @@ class Summary:
     def records(self) -> int:
         """The number of records in the successful operations."""
         return max(0, self.accounting.ok * self.batch - self.short_batch)
+
+    @property
+    def block_sizes(self) -> dict[str, float]:
+        """The average records in a successful operation of each step; empty unless the phase is a load in blocks."""
+        successful = {name: ended.ok for name, ended in self.by_kind.items() if ended.ok}
+        return {name: records / successful.get(name, 1) for name, records in self.records_by_kind.items()}
 
     @property
     def throughput(self) -> float:
@@ -428,7 +440,7 @@ class Summary:
         """Return the most important figures of one kind of operation, or of all."""
         series = self.series.get(name)
         stats = LatencyStats.of(series.latencies(service=service)) if series else _NOTHING
-        return _glance(name, self.seconds, stats, self.series)
+        return _glance(name, self.seconds, stats, self.series, self.block_sizes)
 
     def glances(self, *, service: bool = False, over_time: bool = False) -> list[Glance]:
         """Return the most important figures of each kind of operation, sorted by name. With ``over_time``, they include
@@ -516,6 +528,7 @@ class Summary:
             calls=added((self.calls, other.calls)),
             engine=_common_engine(self.engine, other.engine),
             why_python=self.why_python or other.why_python,
+            records_by_kind=added((self.records_by_kind, other.records_by_kind)),
             short_batch=self.short_batch + other.short_batch,
             problems=worst_first((*self.problems, *other.problems)),
             load_generators=(*self.load_generators, *other.load_generators),

@@ -94,13 +94,15 @@ class Window:
         parts = [part for name, part in self.series.items() if is_successful(name)]
         return sum(parts[1:], parts[0]) if parts else None
 
-    def glance(self, name: str = TOTAL, *, service: bool = False) -> Glance:
+    def glance(
+        self, name: str = TOTAL, *, service: bool = False, block_sizes: Mapping[str, float] | None = None
+    ) -> Glance:
         """Return the figures of the operations that ended in this window."""
         series = self.get(name)
         latencies = series.latencies(service=service) if series else CoarseCounts()
         percentiles_ns = {rank: latencies.value_at_percentile(rank) for rank in _RANKS}
         ended = {key: part.count for key, part in self.series.items()}
-        return Glance.of(name, self.seconds, ended, latencies.max_ns, percentiles_ns)
+        return Glance.of(name, self.seconds, ended, latencies.max_ns, percentiles_ns, block_sizes)
 
     def until(self, other: Window) -> Window:
         """Join this window and a later one."""

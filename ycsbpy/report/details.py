@@ -27,6 +27,8 @@ _FEW_MISSES = 0.001
 def details(summary: Summary, show: Latency = Latency.BOTH) -> list[tuple[str, str]]:
     """Return details of a phase as pairs of a title and a sentence."""
     lines = [("Operations", _operations_text(summary))]
+    if summary.records_by_kind:
+        lines.insert(0, ("Records", _records_text(summary)))
     if (reads := summary.by_kind.get("READ")) and reads.not_found > _FEW_MISSES * reads.ok:
         answered = reads.ok + reads.not_found
         found = f"{reads.ok:,} of {counted(answered, 'read')} found a record"
@@ -91,13 +93,23 @@ def _origin(document: Document) -> list[tuple[str, str]]:
     return pairs
 
 
+def _records_text(summary: Summary) -> str:
+    """What a load in blocks has written."""
+    text = f"{summary.records:,} loaded"
+    if len(summary.records_by_kind) == 1:
+        return text
+    return f"{text}: " + ", ".join(f"{records:,} by {name}" for name, records in summary.records_by_kind.items())
+
+
 def _operations_text(summary: Summary) -> str:
     done = summary.accounting
     count = f"{done.done:,}"
     if done.planned > done.done:  # the endings add up to the first number
         count = f"{done.planned:,} planned, {count} ended"
     text = f"{count} in {seconds(summary.seconds)} by {counted(summary.clients, 'client')}"
-    if summary.batch > 1:
+    if summary.records_by_kind:
+        text += f", each a block of up to {summary.batch:,} records"
+    elif summary.batch > 1:
         text += f", each a batch of up to {summary.batch} records"
     if summary.stopped_by:
         text += f", stopped by {summary.stopped_by}"

@@ -14,7 +14,7 @@ from ycsbpy.config.values import Latency
 from ycsbpy.measure.series_names import kind_of
 from ycsbpy.measure.summary import INTENDED, TOTAL, with_inner
 from ycsbpy.ops import OpKind, Outcome
-from ycsbpy.report.styles import java_name, rows
+from ycsbpy.report.styles import count_records, java_name, rows
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -52,8 +52,8 @@ def _figures(summary: Summary, show: Latency, ranks: Sequence[float]) -> Iterato
     yield "OVERALL", "RunTime(ms)", summary.elapsed_ns // 1_000_000
     yield "OVERALL", "Throughput(ops/sec)", float(summary.throughput)
     series = {name: entry for name, entry in with_inner(summary.series, summary.inner).items() if name != TOTAL}
-    returns = _returns(series)
-    for row in rows(series, summary.seconds, show, ranks):
+    returns = _returns(series, summary.block_sizes)
+    for row in rows(series, summary.seconds, show, ranks, summary.block_sizes):
         # Java marks intended latencies only if it shows both.
         own_name = row.name.removeprefix(INTENDED) if show is Latency.INTENDED else row.name
         stats, name = row.stats, java_name(own_name)
@@ -68,7 +68,7 @@ def _figures(summary: Summary, show: Latency, ranks: Sequence[float]) -> Iterato
         yield from figures
 
 
-def _returns(series: Mapping[str, Series]) -> dict[str, list[Figure]]:
+def _returns(series: Mapping[str, Series], block_sizes: Mapping[str, float]) -> dict[str, list[Figure]]:
     """Count the operations of each kind by outcome. Java counts only calls of the database, so read-modify-writes are
     omitted."""
     by_kind: dict[str, list[Figure]] = {}
@@ -77,7 +77,9 @@ def _returns(series: Mapping[str, Series]) -> dict[str, list[Figure]]:
         for outcome, status in _RETURNS.items():
             name = kind if outcome is Outcome.OK else f"{kind}-{outcome.name}"
             if name in series:
-                by_kind.setdefault(kind, []).append((kind, f"Return={status}", series[name].count))
+                by_kind.setdefault(kind, []).append(
+                    (kind, f"Return={status}", count_records(name, series, block_sizes))
+                )
     return by_kind
 
 

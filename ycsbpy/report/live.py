@@ -10,6 +10,7 @@ from datetime import datetime
 from typing import TYPE_CHECKING, TextIO
 
 from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.measure.load_steps import mean_blocks, records_in
 from ycsbpy.wording import clock, counted, duration
 
 if TYPE_CHECKING:
@@ -110,9 +111,11 @@ def facts(progress: Progress) -> str:
     share = _share(progress)
     parts = [f"{progress.ended:,} done" if share is None else f"{share:4.0%}"]
     if progress.window is not None:
-        now = progress.window.glance()
+        sizes = mean_blocks(progress.steps)
+        now = progress.window.glance(block_sizes=sizes)
+        rate = now.rate if sizes else now.rate * progress.batch
         target = f" of {progress.target:,.0f}" if progress.target is not None else ""
-        parts += [f"{now.rate * progress.batch:,.0f}{target} ops/s", f"p99 {now.time(now.p99_ns)}"]
+        parts += [f"{rate:,.0f}{target} {now.unit}/s", f"p99 {now.time(now.p99_ns)}"]
         if now.not_found:
             parts.append(f"{now.not_found:,} not found")
     parts.append(counted(progress.errors, "error"))
@@ -148,7 +151,9 @@ def event_line(event: ClusterEvent) -> str:
 
 def _share(progress: Progress) -> float | None:
     shares = []
-    if progress.planned:
+    if len(progress.steps) > 1:
+        shares.append(records_in(progress.steps, progress.ended) / sum(step.records for step in progress.steps))
+    elif progress.planned:
         shares.append(progress.ended / progress.planned)
     if progress.seconds:
         shares.append(progress.elapsed_ns / NS_PER_SECOND / progress.seconds)

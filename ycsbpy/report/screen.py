@@ -104,7 +104,7 @@ def _ending(summary: Summary) -> Text:
 
 def _figures(glance: Glance) -> Text:
     """The rate, two percentiles and the number of errors."""
-    text = Text.assemble((f"{glance.rate:,.0f}", "bold"), " ops/s")
+    text = Text.assemble((f"{glance.rate:,.0f}", "bold"), f" {glance.unit}/s")
     for name, ns in (("p50", glance.p50_ns), ("p99", glance.p99_ns)):
         text.append(f"{_GAP}{name} ").append(glance.time(ns), "bold")
     text.append(_GAP).append(counted(glance.failed, "error"), "bold red" if glance.failed else "")
@@ -116,7 +116,7 @@ def _figures(glance: Glance) -> Text:
 def _operations(rows: Sequence[Glance], width: int) -> Table:
     """The table with one line per kind of operation. If the terminal is wide enough, it includes the p99 over time."""
     columns = {
-        "ops/s": [f"{row.rate:,.0f}" for row in rows],
+        f"{rows[0].unit if rows else 'ops'}/s": [f"{row.rate:,.0f}" for row in rows],
         "p50": [row.time(row.p50_ns) for row in rows],
         "p99": [row.time(row.p99_ns) for row in rows],
     }

@@ -13,14 +13,24 @@ from typing import TYPE_CHECKING, NamedTuple
 from ycsbpy.config.values import Latency
 from ycsbpy.measure.summary import INTENDED, LatencyStats
 from ycsbpy.measure.windows import added
-from ycsbpy.ops import OpKind, Outcome
+from ycsbpy.ops import TOTAL, OpKind, Outcome
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from ycsbpy.measure.summary import Series
 
-__all__ = ["Row", "as_go_ycsb_names", "cells", "columns", "go_ycsb_name", "java_name", "rows", "styled"]
+__all__ = [
+    "Row",
+    "as_go_ycsb_names",
+    "cells",
+    "columns",
+    "count_records",
+    "go_ycsb_name",
+    "java_name",
+    "rows",
+    "styled",
+]
 
 _NAME_WIDTH = 6
 _GO_OUTCOMES = {Outcome.NOT_FOUND: "_NOT_FOUND", Outcome.FAILED: "_ERROR", Outcome.UNKNOWN: "_ERROR"}
@@ -39,19 +49,33 @@ class Row(NamedTuple):
         return self.stats.count / self.seconds if self.seconds > 0 else 0.0
 
 
-def rows(series: Mapping[str, Series], seconds: float, show: Latency, ranks: Sequence[float]) -> list[Row]:
+def rows(
+    series: Mapping[str, Series],
+    seconds: float,
+    show: Latency,
+    ranks: Sequence[float],
+    block_sizes: Mapping[str, float] | None = None,
+) -> list[Row]:
     """Return the rows of a table, sorted by name.
 
     ``show`` selects the latencies of a run with a target. Response times include dropped operations; the count and
-    the rate do not.
+    the rate do not. With ``block_sizes``, successful operations count with their records.
     """
     shown: dict[str, LatencyStats] = {}
     for name, entry in series.items():
+        count = count_records(name, series, block_sizes or {})
         if entry.response is None or show is not Latency.INTENDED:
-            shown[name] = LatencyStats.of(entry.service, ranks)
+            shown[name] = replace(LatencyStats.of(entry.service, ranks), count=count)
         if entry.response is not None and show is not Latency.OP:
-            shown[INTENDED + name] = replace(LatencyStats.of(entry.response, ranks), count=entry.count)
+            shown[INTENDED + name] = replace(LatencyStats.of(entry.response, ranks), count=count)
     return [Row(name, seconds, stats) for name, stats in sorted(shown.items())]
+
+
+def count_records(name: str, series: Mapping[str, Series], block_sizes: Mapping[str, float]) -> int:
+    """The count of a series; for the successful blocks of a load, that of their records."""
+    if name == TOTAL and block_sizes:
+        return sum(count_records(kind, series, block_sizes) for kind in block_sizes if kind in series)
+    return round(series[name].count * block_sizes.get(name, 1))
 
 
 def as_go_ycsb_names(series: Mapping[str, Series]) -> dict[str, Series]:

@@ -40,7 +40,7 @@ def interval_lines(interval: Interval, show: Latency = Latency.BOTH, settings: O
         series, seconds = with_inner(interval.total, interval.total_inner), interval.end_ns / NS_PER_SECOND
     else:
         series, seconds = with_inner(interval.window, interval.window_inner), interval.seconds
-    return _table(series, seconds, show, settings)
+    return _table(series, seconds, show, settings, interval.block_sizes)
 
 
 def headlines(summary: Summary) -> list[str]:
@@ -51,14 +51,20 @@ def headlines(summary: Summary) -> list[str]:
 
 def summary_table(summary: Summary, show: Latency, settings: OutputSettings = _PLAIN) -> list[str]:
     """Return the table of a phase in the style of ``settings``."""
-    return _table(with_inner(summary.series, summary.inner), summary.seconds, show, settings)
+    return _table(with_inner(summary.series, summary.inner), summary.seconds, show, settings, summary.block_sizes)
 
 
-def _table(series: Mapping[str, Series], seconds: float, show: Latency, settings: OutputSettings) -> list[str]:
+def _table(
+    series: Mapping[str, Series],
+    seconds: float,
+    show: Latency,
+    settings: OutputSettings,
+    block_sizes: Mapping[str, float],
+) -> list[str]:
     if settings.as_go_ycsb:
         series = as_go_ycsb_names(series)
         if show is Latency.BOTH:  # go-ycsb has one row for each operation, and scripts add them up
             show = Latency.OP
     ranks = settings.percentiles
-    figures = rows(series, seconds, show, ranks)
+    figures = rows(series, seconds, show, ranks, block_sizes)
     return styled(settings.style, figures, ranks, as_go_ycsb=settings.as_go_ycsb, width=settings.width)

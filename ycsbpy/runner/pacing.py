@@ -9,12 +9,14 @@ Python."""
 
 from __future__ import annotations
 
+from dataclasses import replace
 from fractions import Fraction
 from typing import TYPE_CHECKING
 
 from ycsbpy._native import workload as native
 from ycsbpy._native.workload import LATE_NS
 from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.measure.load_steps import operations_for, records_in
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -31,8 +33,15 @@ _GROUPS = 1000
 _WIDEST = 2**63
 
 
-def due_times(plan: PhasePlan) -> native.Schedule | None:
+def due_times(plan: PhasePlan) -> native.Schedule | _BlockTimes | None:
     """Return when the operations of a phase are due, counted from its start; ``None`` without a target rate."""
+    if len(plan.steps) > 1 and plan.batch > 1:
+        of_records = _native_times(replace(plan, batch=1))
+        return None if of_records is None else _BlockTimes(of_records, plan)
+    return _native_times(plan)
+
+
+def _native_times(plan: PhasePlan) -> native.Schedule | None:
     if plan.stages:
         stages = [(stage.seconds, stage.start / plan.batch, stage.end / plan.batch) for stage in plan.stages]
         return native.Schedule(stages=stages, seed=plan.arrival_seed)
@@ -47,12 +56,33 @@ def due_times(plan: PhasePlan) -> native.Schedule | None:
     return native.Schedule(period=(period.numerator, period.denominator), seed=plan.arrival_seed)
 
 
+class _BlockTimes:
+    """Has the methods of the native ``Schedule``, for blocks of different sizes. Each is due with its first record."""
+
+    def __init__(self, of_records: native.Schedule, plan: PhasePlan) -> None:
+        self._of_records, self._plan = of_records, plan
+        self.end_ns = of_records.end_ns
+
+    def due_ns(self, number: int) -> int:
+        return self._of_records.due_ns(records_in(self._plan.steps, number))
+
+    def due_before(self, offset_ns: int) -> int:
+        return operations_for(self._plan.steps, self._of_records.due_before(offset_ns))
+
+    def gap_before(self, number: int) -> int:
+        return self.due_ns(number) - self.due_ns(number - 1) if number else 0
+
+    def rate_at(self, offset_ns: int) -> float:
+        """In blocks of the plan's ``batch``."""
+        return self._of_records.rate_at(offset_ns) / self._plan.batch
+
+
 class Schedule:
     """The due times of operations 0, 1, 2, … on the clock of ``start_ns``."""
 
     __slots__ = ("start_ns", "times")
 
-    def __init__(self, times: native.Schedule | RecordedTimes, start_ns: int) -> None:
+    def __init__(self, times: native.Schedule | _BlockTimes | RecordedTimes, start_ns: int) -> None:
         self.times = times
         self.start_ns = start_ns
 

@@ -18,6 +18,7 @@ from ycsbpy.drivers.base import Driver, SyncDriver
 from ycsbpy.drivers.capabilities import capabilities_of, native_path_of, unwrapped
 from ycsbpy.drivers.connection_log import connection_log, logging_to
 from ycsbpy.measure.collector import Collector
+from ycsbpy.measure.load_steps import mean_blocks
 from ycsbpy.measure.problems import worst_first
 from ycsbpy.measure.progress import Observer, Progress, Silent
 from ycsbpy.measure.sinks import Sinks
@@ -235,7 +236,7 @@ class _PhaseRun:
             if next_interval is not None and now >= next_interval:
                 ended = self._collector.cut_interval()
                 target = mean_target(self._plan.target_points, ended.start_ns, ended.end_ns)
-                self._observer.interval(replace(ended, target=target))
+                self._observer.interval(replace(ended, target=target, block_sizes=mean_blocks(self._plan.steps)))
                 now = self._state.clock.now_ns()
                 next_interval += (1 + (now - next_interval) // interval) * interval
             if now >= next_window:
@@ -265,6 +266,7 @@ class _PhaseRun:
                 objectives=self._objectives.verdicts,
                 lost_stores=tuple(self._lost_stores),
                 batch=self._plan.batch,
+                steps=self._plan.steps,
                 keys=tuple(self._keys),
                 error_counts=self._state.errors.counts(),
                 calls=self._state.call_counts(),
@@ -293,16 +295,18 @@ class _PhaseRun:
             return 0
         if plan.target and plan.arrival_seed is None and plan.recorded is None:
             return round(plan.count / plan.target * NS_PER_SECOND)
-        return min(schedule.times.due_ns(-(-plan.count // plan.batch)), schedule.times.end_ns)
+        return min(schedule.times.due_ns(plan.all_operations), schedule.times.end_ns)
 
     def _has_own_times(self) -> bool:
         """Whether the rate is not constant."""
         plan = self._plan
         return bool(plan.stages) or plan.arrival_seed is not None or plan.recorded is not None
 
-    def _short_batch(self) -> int:
+    def _short_batch(self, so_far: Summary) -> int:
         """The number of records by which the last batch was smaller than ``batch.size``; 0 if it was not sent."""
         plan = self._plan
+        if so_far.records_by_kind:  # each step has a last block, and may have smaller blocks
+            return so_far.accounting.ok * plan.batch - sum(so_far.records_by_kind.values())
         if plan.count is None or self._dispenser.begun != plan.operations:
             return 0
         last = -(-plan.count // plan.batch) - 1
@@ -329,6 +333,7 @@ class _PhaseRun:
             times=self._times,
             calls=state.call_counts(),
             engine=self._where,
+            records_by_kind=state.workload._ycsbpy_records_by_kind(),  # noqa: SLF001  ours
         )
 
     def _summary(self, result: ClientsResult, cpu_ns: int) -> Summary:
@@ -350,7 +355,7 @@ class _PhaseRun:
             integrity_example=result.violation_example,
             attempts=result.attempts if retries is None else retries.attempts(done.done),
             client_load=result.client_load,
-            short_batch=self._short_batch(),
+            short_batch=self._short_batch(so_far),
             stores={} if self._counting is None else self._counting.addresses(),
         )
         service_ns = sum(part.service.sum_ns for name, part in summary.series.items() if name != TOTAL)

@@ -11,6 +11,7 @@ from ycsbpy.config.values import AllowedErrors
 
 if TYPE_CHECKING:
     from ycsbpy.config.stages import Stage
+    from ycsbpy.measure.load_steps import StepSize
     from ycsbpy.measure.objectives import Objective
     from ycsbpy.ops import Phase
     from ycsbpy.runner.recorded_times import RecordedTimes
@@ -74,6 +75,8 @@ class PhasePlan:
     """Of the native engine; with 0, it chooses."""
     all_clients: int = 0
     """The clients of all shards together; 0 if there are no other shards."""
+    steps: tuple[StepSize, ...] = ()
+    """Those of a scenario's load. ``count`` is the sum of their records, and no block is larger than ``batch``."""
 
     @property
     def target_points(self) -> tuple[tuple[float, float], ...]:
@@ -90,7 +93,14 @@ class PhasePlan:
     @property
     def operations(self) -> int | None:
         """The number of operations that this load generator does; ``None`` for no limit."""
-        return None if self.count is None else self.shard.share(-(-self.count // self.batch))
+        return None if self.count is None else self.shard.share(self.all_operations)
+
+    @property
+    def all_operations(self) -> int:
+        """The operations of all load generators, in a phase with a ``count``."""
+        if self.steps:
+            return sum(step.operations for step in self.steps)
+        return -(-(self.count or 0) // self.batch)
 
     @property
     def own_target(self) -> float | None:

@@ -29,7 +29,7 @@ from ycsbpy.ops import OpKind, Phase
 from ycsbpy.runner.calls import INTERRUPTED
 from ycsbpy.runner.client_estimate import has_slow_writes, is_unsteady, too_few_clients
 from ycsbpy.runner.contention import contention
-from ycsbpy.runner.stop import INTERRUPT, NO_PROGRESS
+from ycsbpy.runner.stop import INCOMPLETE_STEP, INTERRUPT, NO_PROGRESS
 from ycsbpy.wording import counted, duration, per_second
 
 if TYPE_CHECKING:
@@ -253,10 +253,15 @@ def _stop_problem(plan: PhasePlan, summary: Summary, seen: Sequence[Problem]) ->
         why = f"; {causes[0].text}" if causes else most_frequent(summary.errors)
         text = f"nothing succeeded for {plan.give_up_after:g} s{why}"
         return make_problem(Kind.GAVE_UP, text, RunError.exit_code)
+    if summary.stopped_by == INCOMPLETE_STEP:
+        text = f"a step is not complete, so the later steps were not begun{most_frequent(summary.errors)}"
+        return make_problem(Kind.LOAD_INCOMPLETE, text, RunError.exit_code)
     if summary.stopped_by and plan.phase == Phase.LOAD:
         records = "records" if plan.batch == 1 else "batches of records"
         why = "the time limit (maxexecutiontime)" if summary.stopped_by == "time limit" else "the load was stopped"
         text = f"{ended.ok:,} of {ended.planned:,} {records} were loaded before {why}"
+        if summary.records_by_kind:
+            text = f"{summary.records:,} records were loaded before {why}"
         return make_problem(Kind.LOAD_INCOMPLETE, text, RunError.exit_code)
     return None
 

@@ -11,7 +11,16 @@ if TYPE_CHECKING:
 
 Answer = TypeVar("Answer")
 
-__all__ = ["INTERRUPT", "LOW_DISK", "MISSED_OBJECTIVE", "NO_PROGRESS", "REFUSED_CALL", "TABLE_LOST", "StopSignal"]
+__all__ = [
+    "INCOMPLETE_STEP",
+    "INTERRUPT",
+    "LOW_DISK",
+    "MISSED_OBJECTIVE",
+    "NO_PROGRESS",
+    "REFUSED_CALL",
+    "TABLE_LOST",
+    "StopSignal",
+]
 
 INTERRUPT = "interrupt"
 NO_PROGRESS = "no progress"
@@ -21,6 +30,7 @@ objective for a long time."""
 LOW_DISK = "low disk space"
 TABLE_LOST = "the loss of its table"
 REFUSED_CALL = "a refused call"
+INCOMPLETE_STEP = "an incomplete step"
 
 
 class StopSignal:

@@ -64,12 +64,14 @@ def _with_merged_inserts(load_block: Function) -> Function:
 
 @dataclass(slots=True)
 class Blocks:
-    """The blocks of a load. The operation with the number ``records.start + N`` loads the block N."""
+    """The blocks of a load step. An operation has the number of its block's first record."""
 
     records: range
     size: int
     seed: int
-    log: LoadLog | None = None
+    offset: int
+    """What the log adds to the numbers of this step."""
+    log: LoadLog | None
     _most_in_transaction: int = field(init=False)
     """How many records a transaction may have. Each conflict lowers this for all clients, because records that change
     the same rows deadlock only if a transaction has several of them."""
@@ -116,7 +118,7 @@ class Blocks:
         transaction, count = db._calls, 0
         try:
             if self.log is not None:
-                transaction.sql(*self.log.begin_entry(records.start)).close()
+                transaction.sql(*self.log.begin_entry(self.offset + records.start)).close()
                 transaction.end_record()
             for number in records:
                 await load_record(db, number)
@@ -125,7 +127,7 @@ class Blocks:
                 count += 1
                 if count >= self._most_in_transaction:
                     break
-            await db._with_reply(self._finish(transaction, records[:count]))
+            await db._with_reply(self._finish(transaction, _moved(records[:count], self.offset)))
         except Exception as error:
             transaction.name_caller(db._failure or error)
             raise
@@ -137,14 +139,19 @@ class Blocks:
         if self.log is not None and not (await transaction.sql(*self.log.finish_entry(records))).changed:
             raise UsageError("a statement has rolled the block of the load back; leave transactions to ycsbpy")
 
-    def _block(self, operation: int) -> range:
-        first = (operation - self.records.start) * self.size
-        return self.records[first : first + self.size]
+    def _block(self, first: int) -> range:
+        return range(first, min(first + self.size, self.records.stop))
 
-    def _missing_parts(self, db: Db, operation: int) -> list[range]:
+    def _missing_parts(self, db: Db, first: int) -> list[range]:
         """The parts of a block that no earlier load has committed."""
-        block = self._block(operation)
-        missing = [block] if self.log is None else self.log.missing(block)
+        block = self._block(first)
+        missing = [block]
+        if self.log is not None:
+            missing = [_moved(run, -self.offset) for run in self.log.missing(_moved(block, self.offset))]
         if skipped := len(block) - sum(map(len, missing)):
             db.count("records that were there already", skipped)
         return missing
+
+
+def _moved(numbers: range, offset: int) -> range:
+    return range(numbers.start + offset, numbers.stop + offset)

@@ -11,7 +11,7 @@ from ycsbpy.config.property_class import Property, Section
 from ycsbpy.config.shipped_workloads import shipped_models
 from ycsbpy.config.values import Kind, printable, shown
 from ycsbpy.errors import PropertyError, UsageError
-from ycsbpy.scenario.definition import RETRIES
+from ycsbpy.scenario.definition import RETRIES, Step
 from ycsbpy.scenario.script import Script, check_no_script_is_loading, is_script, scenario_in
 from ycsbpy.workload.registry import ConfigWithWorkload
 
@@ -19,7 +19,8 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
     from ycsbpy.config import Command
-    from ycsbpy.scenario.definition import Scenario, Step
+    from ycsbpy.scenario.definition import Scenario
+    from ycsbpy.scenario.load_steps import NumberedStep
     from ycsbpy.scenario.workload import ScenarioWorkload
 
 __all__ = ["AUTO", "WORKERS", "ScenarioConfig", "configured", "workers_of"]
@@ -30,6 +31,8 @@ WORKERS = "workers"
 _ABOUT_WORKERS = "The processes that run the scenario without --workers: a number or auto."
 _SCENARIO_ORIGIN = "the scenario"
 """The origin of the values that a scenario sets."""
+_DEFAULT_BLOCKS = "the size of the load"
+_RESUME = "--resume"
 _REFUSED_PROPERTIES = {
     "workload": "the scenario is the workload",
     "batch.size": "a scenario makes its own batches, with get_many and put_many",
@@ -46,40 +49,102 @@ class ScenarioConfig(ConfigWithWorkload):
     """A configuration that carries a scenario, and has its parameters and weights as further properties."""
 
     source: Script | Scenario
+    is_of_load: bool = False
 
     @property
     def scenario(self) -> Scenario:
         return scenario_in(self.source) if isinstance(self.source, Script) else self.source
 
     def is_example(self, name: str) -> bool:
-        return self.origin(name) == _SCENARIO_ORIGIN
+        return self.origin(name) in (_SCENARIO_ORIGIN, _DEFAULT_BLOCKS)
 
     def table_properties(self) -> Sequence[str]:
-        return self._parameters_of(filter(None, [self.scenario.load_step, *self.scenario.schema_steps.values()]))
+        scenario = self.scenario
+        around = (*scenario.schema_steps.values(), *scenario._after_load_steps.values())  # noqa: SLF001  ours
+        return self._parameters_of([*scenario.load_steps, *_count_steps(scenario), *around])
 
     def schema_properties(self) -> Sequence[str]:
-        of_records = self._parameters_of(filter(None, [self.scenario.load_step]))
+        of_records = self._parameters_of(self.scenario.load_steps)
         return [name for name in self.table_properties() if name not in of_records]
 
     def _parameters_of(self, steps: Iterable[Step]) -> list[str]:
         names = dict.fromkeys(argument.name for step in steps for argument in step.arguments)
         return [name for name in names if name in self.scenario.parameters]
 
+    def numbered_steps(self) -> list[NumberedStep]:
+        """The load steps in their order. Raises ``UsageError`` if the function of a ``count`` fails."""
+        from ycsbpy.scenario.load_steps import numbered_steps
+
+        return numbered_steps(self.scenario, self)
+
+    @property
+    def has_after_load(self) -> bool:
+        return bool(self.scenario._after_load_steps)  # noqa: SLF001  ours
+
+    @property
+    def has_order(self) -> bool:
+        """Whether a part of the load has to wait for another."""
+        return len(self.scenario.load_steps) > 1 or self.has_after_load
+
+    def has_chosen_blocks(self) -> bool:
+        """Whether the user or the scenario's properties have set ``batch.size``."""
+        return self.origin("batch.size") not in (_DEFAULT_BLOCKS, _RESUME)
+
+    def continues_load(self) -> bool:
+        return self.origin("insertstart") == _RESUME
+
+    def _place_in_load(self, number: int) -> str:
+        if not self.has_order:
+            return super()._place_in_load(number)
+        for step, numbers in self.numbered_steps():
+            if number in numbers:
+                return f"record {number - numbers.start:,} of {step.name}"
+        return "after_load"
+
+    def _end_of_load(self) -> int:
+        if not (steps := self.numbered_steps()):
+            return super()._end_of_load()
+        return steps[-1].numbers.stop + int(self.has_after_load)
+
     def for_command(self, command: Command) -> Config:
         from ycsbpy.scenario.blocks import block_size
 
+        config = replace(self, is_of_load=command == "load")
+        if command == "load":
+            self._check_load()
         if not self.scenario.loads_in_blocks:
-            return self
+            return config
         if command != "load" and not self.is_default("batch.size"):
-            return self.without("batch.size").with_warning("batch.size: has no effect: it is for the scenario's load")
+            return config.without("batch.size").with_warning("batch.size: has no effect: it is for the scenario's load")
         if command == "load" and not self.was_set("batch.size"):
-            return self.with_value("batch.size", str(block_size(self.integer("recordcount"))), _SCENARIO_ORIGIN)
-        return self
+            largest = max(len(numbered.numbers) for numbered in self.numbered_steps())
+            return config.with_value("batch.size", str(block_size(largest)), _DEFAULT_BLOCKS)
+        return config
+
+    def _check_load(self) -> None:
+        """Raise ``UsageError`` for a part of a load that has an order. Only workers can wait for each other."""
+        if self.integer("recordcount") and not self._end_of_load():
+            raise UsageError("each load step has the count 0, so there is nothing to load")
+        if not self.has_order:
+            return
+        reason = "the parts of this load would not wait for each other, which its steps and after_load need"
+        if self.value("shard") not in (None, "0/1") and self.origin("shard") != "--workers":
+            raise self.error("shard", f"{reason}; use --workers")
+        for name in ("insertstart", "insertcount"):
+            if not self.is_default(name) and not self.origin(name).startswith(_RESUME):
+                raise self.error(name, f"{reason}; load all of it, or use --resume")
 
     def make_workload(self, seed: int) -> ScenarioWorkload:
+        from ycsbpy.scenario.load import ScenarioLoad
         from ycsbpy.scenario.workload import ScenarioWorkload
 
-        return ScenarioWorkload(self.scenario, self, seed, self.source if isinstance(self.source, Script) else None)
+        kind = ScenarioLoad if self.is_of_load else ScenarioWorkload
+        return kind(self.scenario, self, seed, self.source if isinstance(self.source, Script) else None)
+
+
+def _count_steps(scenario: Scenario) -> list[Step]:
+    """The functions that count the records of load steps."""
+    return [step.count for step in scenario.load_steps if isinstance(step.count, Step)]
 
 
 def configured(files: Sequence[str | Scenario], *more: Any, extra: Sequence[Property] = (), **options: Any) -> Config:
@@ -161,12 +226,16 @@ def _check(config: Config, scenario: Scenario) -> None:
         raise config.error(WORKERS, f'"{printable(workers)}" is neither a number nor auto')
     if scenario.atomic and config.text("tikv.type") != "raw":
         raise config.error("tikv.type", "is txn, but atomic=True and compare-and-swap are only for raw data")
-    for step in scenario.steps:
+    for step in (*scenario.steps, *_count_steps(scenario)):
         with_parameters(step, scenario, config)
 
 
 def _warnings(config: Config, scenario: Scenario) -> list[str]:
-    used = _USED_PROPERTIES | {argument.name for step in scenario.steps for argument in step.arguments}
+    arguments = {argument.name for step in (*scenario.steps, *_count_steps(scenario)) for argument in step.arguments}
+    used = _USED_PROPERTIES | arguments
+    has_own_counts = scenario.load_steps and all(step.count is not None for step in scenario.load_steps)
+    if has_own_counts and "recordcount" not in arguments and config.origin("recordcount") != _SCENARIO_ORIGIN:
+        used -= {"recordcount"}
     unused = [
         name
         for name, entry in config.properties.items()

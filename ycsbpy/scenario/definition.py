@@ -7,7 +7,7 @@ import math
 import re
 from collections.abc import Callable, Coroutine
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING, Any, Literal, TypeVar, overload
+from typing import TYPE_CHECKING, Any, Literal, TypeVar, cast, overload
 
 from ycsbpy.config.masking import remember
 from ycsbpy.config.properties import find_property
@@ -21,25 +21,29 @@ from ycsbpy.scenario.expected import checked_names
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-__all__ = ["RETRIES", "Function", "Scenario", "Step"]
+__all__ = ["MOST_RECORDS", "RETRIES", "Function", "Scenario", "Step"]
 
 Function = Callable[..., Coroutine[Any, Any, Any]]
+Count = int | Callable[..., int]
 Decorated = TypeVar("Decorated", bound=Function)
 Mode = (
     bool | Literal["optimistic", "pessimistic", "read uncommitted", "read committed", "repeatable read", "serializable"]
 )
 
+MOST_RECORDS = 2**56
+"""In one load step."""
 RETRIES = 100
 """How often a transaction is repeated, unless ``txn.retries`` says otherwise."""
 
 _NAME = re.compile(r"[A-Za-z_][A-Za-z0-9_]{0,39}")
 _KINDS = {bool: Kind.BOOL, int: Kind.INT, float: Kind.FLOAT, str: Kind.TEXT}
-_MOST_OPERATIONS = 100
+_MOST_OPERATIONS = _MOST_LOAD_STEPS = 100
+_SEED_STRIDE = 0x9E37_79B9_7F4A_7C15
 
 
 @dataclass(frozen=True, slots=True)
 class Step:
-    """An operation, the load step or a check. ``arguments`` are those of its function after ``db`` and ``draw``."""
+    """An operation, a load step or a check. ``arguments`` are those of its function after ``db`` and ``draw``."""
 
     name: str
     function: Function
@@ -47,6 +51,8 @@ class Step:
     transaction: Mode = False
     weight: float = 1
     expected: frozenset[str] = frozenset()
+    count: int | Step | None = None
+    """The records of a load step, or the function that returns their number; ``None`` for ``recordcount``."""
     writes: bool = False
     """Whether a function of ``before_run`` may write."""
 
@@ -60,12 +66,13 @@ _ONLY_SCHEMA = Step("no_load_step", _write_nothing, ())
 
 
 class Scenario:
-    """The workload of your application: named operations, a load step, parameters and checks.
+    """The workload of your application: named operations, load steps, parameters and checks.
 
-    ``name`` is also the default table. A load calls the load step ``recordcount`` times. The data are transactional if
-    a step has ``transaction``, or with ``transactions``; otherwise they are raw. Without ``read_timestamps``, a ``get``
-    of transactional data outside a transaction asks PD for no timestamp. ``atomic`` is TiKV's mode for raw data that
-    ``compare_and_swap`` needs. ``properties`` are further defaults, such as ``{"threadcount": 64}``.
+    ``name`` is also the default table. A load step without a ``count`` has ``recordcount`` records. The data are
+    transactional if a step has ``transaction``, or with ``transactions``; otherwise they are raw. Without
+    ``read_timestamps``, a ``get`` of transactional data outside a transaction asks PD for no timestamp. ``atomic`` is
+    TiKV's mode for raw data that ``compare_and_swap`` needs. ``properties`` are further defaults, such as
+    ``{"threadcount": 64}``.
 
     ``tables`` names what the schema and the load create with ``db.sql`` or ``db.command``: tables, collections, or
     prefixes of keys on Redis. ``drop`` deletes nothing else.
@@ -91,7 +98,8 @@ class Scenario:
         self.properties = {"table": name, "recordcount": recordcount, "operationcount": 1000, **(properties or {})}
         self.parameters: dict[str, Property] = {}
         self.operations: dict[str, Step] = {}
-        self.load_step: Step | None = None
+        self._load_steps: dict[str, Step] = {}
+        self._after_load_steps: dict[str, Step] = {}
         self.checks: dict[str, Step] = {}
         self.schema_steps: dict[str, Step] = {}
         self.lookups: dict[str, Step] = {}
@@ -105,8 +113,8 @@ class Scenario:
     @property
     def has_transactions(self) -> bool:
         """Whether the scenario is written for transactional data."""
-        steps = (self.load_step, *self.operations.values())
-        return self._transactions or any(step.transaction for step in steps if step)
+        steps = (*self.load_steps, *self.operations.values())
+        return self._transactions or any(step.transaction for step in steps)
 
     @property
     def loads_in_blocks(self) -> bool:
@@ -116,7 +124,24 @@ class Scenario:
     @property
     def _loads_records(self) -> bool:
         """Whether a load does more than to create empty tables."""
-        return self.load_step not in (None, _ONLY_SCHEMA)
+        return bool(self._load_steps)
+
+    @property
+    def load_steps(self) -> list[Step]:
+        """The load steps in their order."""
+        if not self._load_steps and (self.schema_steps or self._after_load_steps):
+            return [_ONLY_SCHEMA]
+        return list(self._load_steps.values())
+
+    @property
+    def load_step(self) -> Step | None:
+        """The first load step."""
+        return next(iter(self.load_steps), None)
+
+    def _seed_of(self, step: Step, seed: int) -> int:
+        """The seed of a step's draws. The records with one number in two load steps must not draw the same."""
+        place = self.load_steps.index(step) if step in self.load_steps else 0
+        return (seed + place * _SEED_STRIDE) % 2**64 if place else seed
 
     @property
     def _resets(self) -> list[Step]:
@@ -127,7 +152,11 @@ class Scenario:
     def steps(self) -> list[Step]:
         """All functions that were declared."""
         named = (self.schema_steps, self.lookups, self._connect_steps, self.operations, self.checks, self._drop_steps)
-        return [*filter(None, [self.load_step]), *(step for steps in named for step in steps.values())]
+        return [
+            *self.load_steps,
+            *self._after_load_steps.values(),
+            *(step for steps in named for step in steps.values()),
+        ]
 
     def parameter(
         self,
@@ -199,25 +228,38 @@ class Scenario:
     @overload
     def load(self, function: Decorated, /) -> Decorated: ...
     @overload
-    def load(self, /, *, transaction: Mode = False) -> Callable[[Decorated], Decorated]: ...
-    def load(self, function: Function | None = None, /, *, transaction: Mode = False) -> Callable[..., Any]:
+    def load(self, /, *, transaction: Mode = False, count: Count | None = None) -> Callable[[Decorated], Decorated]: ...
+    def load(
+        self, function: Function | None = None, /, *, transaction: Mode = False, count: Count | None = None
+    ) -> Callable[..., Any]:
         """Decorate ``async def NAME(db, draw)``, which writes the record ``draw.number``, with any number of keys. It
-        is called for each number below ``recordcount``, in any order; ``--resume`` repeats a few."""
+        is called for each number below ``count``, in any order; ``--resume`` may repeat some.
+
+        ``count`` is a number, or a function such as ``lambda recordcount: recordcount // 10``, whose arguments are
+        filled by name. The default is ``recordcount``. A step begins when those declared before it are complete.
+        """
 
         def add(function: Function) -> Function:
             step = _make_step(function, ("db", "draw"), "", transaction)
             _check_name(step.name, "a load step")
-            if self.load_step is not None and self.load_step.name not in (step.name, _ONLY_SCHEMA.name):
-                raise UsageError(f"{step.name}: there is one load step, {self.load_step.name}; let it write all keys")
-            self.load_step = step
+            if step.name.upper() == TOTAL:
+                raise UsageError(f"{step.name}: results use this name for all steps together; choose another")
+            _add_step(self._load_steps, replace(step, count=_make_count(count, step.name)))
+            if len(self._load_steps) > _MOST_LOAD_STEPS:
+                raise UsageError(f"a scenario can have at most {_MOST_LOAD_STEPS} load steps")
             return function
 
         return add if function is None else add(function)
 
+    def after_load(self, function: Decorated, /) -> Decorated:
+        """Decorate ``async def NAME(db)``, which is called once after the load steps, outside a transaction, to build
+        indexes for example. The load is complete only after it, and ``--resume`` calls it again until it is."""
+        _add_step(self._after_load_steps, _make_step(function, ("db",), "", transaction=False))
+        return function
+
     def schema(self, function: Decorated, /) -> Decorated:
         """Decorate ``async def NAME(db)``, which creates the scenario's ``tables``. A load calls it first."""
         _add_step(self.schema_steps, _make_step(function, ("db",), "", transaction=False))
-        self.load_step = self.load_step or _ONLY_SCHEMA
         return function
 
     @overload
@@ -282,6 +324,19 @@ def _make_step(function: Function, first: tuple[str, ...], name: str, transactio
         raise UsageError(f"{name}: weight must be a number, 0 or more, not {weight!r:.40}")
     named = (one for one in arguments[len(first) :] if one.kind not in (one.VAR_POSITIONAL, one.VAR_KEYWORD))
     return Step(name, function, tuple(named), transaction, weight)
+
+
+def _make_count(count: Count | None, name: str) -> int | Step | None:
+    if count is None or (isinstance(count, int) and 0 <= count <= MOST_RECORDS):
+        return count
+    if not callable(count) or inspect.iscoroutinefunction(count):
+        raise UsageError(
+            f"{name}: count must be a whole number, 0 or more, or a plain function such as "
+            f"lambda recordcount: recordcount // 10, not {count!r:.40}"
+        )
+    arguments = inspect.signature(count).parameters.values()
+    named = (one for one in arguments if one.kind not in (one.VAR_POSITIONAL, one.VAR_KEYWORD))
+    return Step(f"the count of {name}", cast("Function", count), tuple(named))
 
 
 def _add_step(steps: dict[str, Step], step: Step) -> None:

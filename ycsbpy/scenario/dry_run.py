@@ -9,15 +9,15 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.masking import safe_text
 from ycsbpy.config.values import printable
 from ycsbpy.errors import RunError
-from ycsbpy.ops import Phase
-from ycsbpy.scenario.rehearsal import ALL_CALLS, Rehearsal
+from ycsbpy.ops import Outcome, Phase, Result
+from ycsbpy.scenario.rehearsal import ALL_CALLS, Rehearsal, may_need_answers
 from ycsbpy.scenario.steps import taking_draw
 from ycsbpy.wording import counted
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Iterator, Sequence
 
-    from ycsbpy.config import Config
+    from ycsbpy.scenario.config import ScenarioConfig
     from ycsbpy.scenario.definition import Scenario
     from ycsbpy.scenario.rehearsal import Call, CommandCheck, Rehearsed
     from ycsbpy.workload.base import Workload
@@ -27,6 +27,7 @@ __all__ = ["dry_run_lines"]
 _MOST_LOADED_RECORDS = 10_000
 _MOST_SEARCHED_OPERATIONS = 100_000
 _FIRST_OPERATIONS = 3
+_AFTER_LOAD = "after the load"
 _SHOWN_CALLS = 20
 _SHOWN_KEYS = 5
 _KEY_BYTES = 64
@@ -37,7 +38,7 @@ _EACH_CONNECTION, _BEFORE_RUN, _BEFORE_DROP = "each connection", "once before th
 
 def dry_run_lines(
     scenario: Scenario,
-    config: Config,
+    config: ScenarioConfig,
     workload: Workload,
     records: range,
     commands: Collection[str],
@@ -54,13 +55,14 @@ def dry_run_lines(
         shown += [(one, "the schema") for one in created if "load" in commands or one.result.outcome]
     for step in scenario._connect_steps.values() if "sql" in calls else ():  # noqa: SLF001  hidden from users
         shown += [(one, _EACH_CONNECTION) for one in rehearsal.perform(step, Phase.LOAD, [0])]
-    if scenario.load_step:
-        numbers = records[: _MOST_LOADED_RECORDS if "run" in commands else _FIRST_OPERATIONS]
-        loaded = rehearsal.perform(scenario.load_step, Phase.LOAD, numbers)
+    loaded = _rehearse_load(rehearsal, config, records, is_for_run="run" in commands)
+    for part, operations in loaded:
         wanted = _FIRST_OPERATIONS if "load" in commands else 0
-        shown += [(one, "the load") for place, one in enumerate(loaded) if place < wanted or one.result.outcome]
-        if "run" in commands and any(one.written for one in loaded):
-            yield f"answers  from memory, with {len(loaded):,} of {counted(len(records), 'record')}"
+        shown += [(one, part) for place, one in enumerate(operations) if place < wanted or one.result.outcome]
+    in_memory = [one for part, operations in loaded if part != _AFTER_LOAD for one in operations]
+    if "run" in commands and any(one.written for one in in_memory):
+        planned = len(records) - int(config.has_after_load)
+        yield f"answers  from memory, with {len(in_memory):,} of {counted(planned, 'record')}"
     if "run" in commands:
         for step in scenario._resets:  # noqa: SLF001
             shown += [(one, _BEFORE_RUN) for one in rehearsal.perform(taking_draw(step), Phase.LOAD, [0])]
@@ -72,7 +74,29 @@ def dry_run_lines(
     yield from _example_lines(shown)
 
 
-def _head_lines(scenario: Scenario, config: Config, workload: Workload, calls: Collection[str]) -> Iterator[str]:
+def _rehearse_load(
+    rehearsal: Rehearsal, config: ScenarioConfig, records: range, *, is_for_run: bool
+) -> list[tuple[str, list[Rehearsed]]]:
+    """The first records of each load step, and ``after_load``; each with the part of the work that it stands for."""
+    steps = config.numbered_steps()
+    most = _MOST_LOADED_RECORDS if is_for_run or config.has_order else _FIRST_OPERATIONS
+    work = [(numbered.step, numbered.own_numbers(records), "the load") for numbered in steps]
+    work += [(taking_draw(step), range(1), _AFTER_LOAD) for step in config.scenario._after_load_steps.values()]  # noqa: SLF001
+    parts, lacks_records = [], False
+    for step, numbers, part in work:
+        done = rehearsal.perform(step, Phase.LOAD, numbers[:_FIRST_OPERATIONS])
+        if len(done) < len(numbers) and any(one.written for one in done) and not done[-1].result.outcome:
+            done += rehearsal.perform(step, Phase.LOAD, numbers[len(done) : most])  # later calls may read them
+        if lacks_records and done and may_need_answers(done[-1]):
+            done[-1] = done[-1]._replace(result=Result(Outcome.OK), needs_server=True)
+        lacks_records |= len(done) < len(numbers)
+        parts.append((part, done))
+    return parts
+
+
+def _head_lines(
+    scenario: Scenario, config: ScenarioConfig, workload: Workload, calls: Collection[str]
+) -> Iterator[str]:
     """What the scenario declares."""
     data = "raw" if config.text("tikv.type") == "raw" else "transactional"
     if scenario.tables:
@@ -83,6 +107,9 @@ def _head_lines(scenario: Scenario, config: Config, workload: Workload, calls: C
         yield f"table    {workload.table}, {data} data"
     for name, parameter in scenario.parameters.items():
         yield f"-p       {name}={config.everything()[name]}  {parameter.meaning}".rstrip()
+    if config.has_order:
+        for step, numbers in config.numbered_steps():
+            yield f"step     {step.name}, {counted(len(numbers), 'record')}"
     if scenario.checks:
         yield f"checks   {', '.join(scenario.checks)}"
     for name, step in scenario.operations.items():
@@ -98,7 +125,7 @@ def _example_lines(shown: list[tuple[Rehearsed, str]]) -> Iterator[str]:
     for operation, part in shown:
         number_text = (
             ""
-            if part in ("the schema", _EACH_CONNECTION, _BEFORE_RUN, _BEFORE_DROP)
+            if part in ("the schema", _EACH_CONNECTION, _AFTER_LOAD, _BEFORE_RUN, _BEFORE_DROP)
             else f", number {operation.number}"
         )
         yield f"\n{operation.name} ({part}){number_text}"

@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 
     CommandCheck = Callable[[tuple[object, ...]], list[str] | None]
 
-__all__ = ["ALL_CALLS", "Call", "Rehearsal", "Rehearsed"]
+__all__ = ["ALL_CALLS", "Call", "Rehearsal", "Rehearsed", "may_need_answers"]
 
 _SECONDS = 2.0
 _MOST_BYTES = 1 << 26
@@ -73,6 +73,11 @@ class Rehearsed(NamedTuple):
         return pairs
 
 
+def may_need_answers(operation: Rehearsed) -> bool:
+    """Whether an operation has failed, and other answers to its calls could have changed that."""
+    return bool(operation.result.outcome and operation.calls) and operation.result.error not in _WHATEVER_THE_ANSWER
+
+
 class Rehearsal:
     """A table in memory, which keeps its data from one ``perform`` to the next."""
 
@@ -101,7 +106,8 @@ class Rehearsal:
         function = with_parameters(step, self._scenario, self._config)
         if step in (*self._scenario.schema_steps.values(), *self._scenario._connect_steps.values()):  # noqa: SLF001
             function = partial(_without_draw, function)
-        performer = Performer(step, function, self._table, self._seed, phase)
+        seed = self._scenario._seed_of(step, self._seed)  # noqa: SLF001  hidden from users
+        performer = Performer(step, function, self._table, seed, phase)
         has_lookups = any(argument.name in self._scenario.lookups for argument in step.arguments)
         done, size, deadline = [], 0, time.monotonic() + _SECONDS
         for number in numbers:

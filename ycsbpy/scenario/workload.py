@@ -8,17 +8,14 @@ from functools import cached_property, partial
 from typing import TYPE_CHECKING
 
 from ycsbpy._native.workload import StepSource
-from ycsbpy.config.shard import WHOLE, Shard
 from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.errors import NotSupportedError
 from ycsbpy.ops import KIND_NAMES, Phase
-from ycsbpy.scenario.blocks import Blocks
 from ycsbpy.scenario.checks import run_checks
 from ycsbpy.scenario.dry_run import dry_run_lines
 from ycsbpy.scenario.rehearsal import ALL_CALLS, Rehearsal
-from ycsbpy.scenario.repeating import REPEATS, RepeatingTable
-from ycsbpy.scenario.steps import Performer, table_of, with_parameters
+from ycsbpy.scenario.steps import Performer, table_of, taking_draw, with_parameters
 from ycsbpy.scenario.unmeasured import call_once, connect_clients
 from ycsbpy.workload.base import Workload
 
@@ -26,9 +23,9 @@ if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping, Sequence
     from typing import Self
 
-    from ycsbpy.config import Config
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.ops import Operation, Result
+    from ycsbpy.scenario.config import ScenarioConfig
     from ycsbpy.scenario.definition import Scenario
     from ycsbpy.scenario.rehearsal import CommandCheck, Rehearsed
     from ycsbpy.scenario.script import Script
@@ -41,20 +38,20 @@ _SAMPLE_FOR_SIZE = 200
 
 
 class ScenarioWorkload(StepSource, Workload):
-    """Lets the runner run a scenario. Each step is a kind of operation, and the load step is the last kind."""
+    """Lets the runner run a scenario. Each step is a kind of operation, and the load steps are the last kinds.
+    Only the subclass in ``load`` performs these."""
 
     describes_table = True
     seed: int
     _calls_of_database = ALL_CALLS
     """The kinds of call that a dry run accepts; all of them until the database is known."""
     _check_command: CommandCheck | None = None
-    _can_repeat: Callable[[object], bool] | None = None
 
-    def __init__(self, scenario: Scenario, config: Config, seed: int, script: Script | None = None) -> None:
+    def __init__(self, scenario: Scenario, config: ScenarioConfig, seed: int, script: Script | None = None) -> None:
         self.scenario, self.config, self.seed, self.script = scenario, config, seed, script
         self.table = config.text("table")
         self.weights = {name: config.number(f"weight.{name}") for name in scenario.operations}
-        self._steps = [step for step in (*scenario.operations.values(), scenario.load_step) if step]
+        self._steps = [*scenario.operations.values(), *scenario.load_steps]
         self.kind_names = (*KIND_NAMES, *(step.name for step in self._steps))
         weights = list(self.weights.values()) if any(self.weights.values()) else [1]
         self._first = config.integer("insertstart")
@@ -63,30 +60,23 @@ class ScenarioWorkload(StepSource, Workload):
         self._lookup_results: dict[str, object] = {}
         """The results of the functions of ``before_run``. Workloads with other seeds share them."""
         self.checks_table = bool(scenario.checks)
-        self._blocks = Blocks(self.records, config.integer("batch.size"), seed) if scenario.loads_in_blocks else None
         self.batches = scenario.loads_in_blocks
 
-    def loaded_operations(self) -> int:
-        shard = Shard.parse(self.config.text("shard")) if self.config.value("shard") else WHOLE
-        return shard.share(self._loaded_records()) * (self._blocks.size if self._blocks else 1)
+    def _ycsbpy_for_load(self) -> Workload:
+        return replace(self.config, is_of_load=True).make_workload(self.seed)
 
     def operation_names(self, phase: Phase) -> Sequence[str]:
         if phase == Phase.LOAD:
-            return [self.scenario.load_step.name] if self.scenario.load_step else []
+            return [step.name for step in self.scenario.load_steps]
         return [name for name, weight in self.weights.items() if weight]
 
     def own_calls(self, driver: DriverBase, phase: Phase) -> Mapping[int, Callable[[Operation], Awaitable[Result]]]:
         table = table_of(self.scenario, self.config, driver)
-        if self._can_repeat is not None:
-            table = RepeatingTable.of(table, self._can_repeat)
         calls = {}
-        for kind, step in enumerate(self._steps, _FIRST_KIND):
+        for kind, step in enumerate(self.scenario.operations.values(), _FIRST_KIND):
             counted = replace(table, access=table.access.counted_as(kind))
             function = with_parameters(step, self.scenario, self.config, self._lookup_results)
-            if step is self.scenario.load_step and self._blocks is not None:
-                calls[kind] = self._blocks.performer(step, function, counted).perform
-            else:
-                calls[kind] = Performer(step, function, counted, self.seed, phase).perform
+            calls[kind] = Performer(step, function, counted, self.seed, phase).perform
         return calls
 
     async def create_schema(self, driver: DriverBase, say: Callable[[str], None]) -> None:
@@ -97,17 +87,12 @@ class ScenarioWorkload(StepSource, Workload):
             await call_once(step, self.scenario, self.config, driver, only_reads=False)
 
     async def _ycsbpy_connect(self, driver: DriverBase, phase: Phase, clients: int) -> bool:
-        own_tables = capabilities_of(driver).own_tables
         if phase != Phase.LOAD:
             for name, step in self.scenario.lookups.items():
                 if name not in self._lookup_results:
                     self._lookup_results[name] = await call_once(
                         step, self.scenario, self.config, driver, only_reads=True
                     )
-        elif self._blocks is not None and own_tables is not None and not self.config.boolean("ignoremanifest"):
-            self._blocks.log = await own_tables(driver).load_log(self.table)
-        if phase == Phase.LOAD and self.config.origin("insertcount") == REPEATS:
-            self._can_repeat = await own_tables(driver).repeatable_calls() if own_tables else lambda _: False
         table = table_of(self.scenario, self.config, driver)
         if table.has_sessions:
             await connect_clients(self.scenario, self.config, table, clients)
@@ -133,8 +118,9 @@ class ScenarioWorkload(StepSource, Workload):
             return
         scenario = self._stand_in
         rehearsal = Rehearsal(scenario, self.config, self.seed, self._calls_of_database, self._check_command)
-        for step in filter(None, (*scenario.schema_steps.values(), scenario.load_step)):
-            for done in rehearsal.perform(step, Phase.LOAD, self.records[:1]):
+        after_load = map(taking_draw, scenario._after_load_steps.values())  # noqa: SLF001  hidden from users
+        for step in (*scenario.schema_steps.values(), *scenario.load_steps, *after_load):
+            for done in rehearsal.perform(step, Phase.LOAD, [0]):
                 if done.result.error == "raised_NotSupportedError":
                     raise NotSupportedError(done.result.detail)
 
@@ -154,9 +140,9 @@ class ScenarioWorkload(StepSource, Workload):
 
     @property
     def records(self) -> range:
-        """The numbers for which a load calls the load step."""
+        """The numbers that a load has to write, as ``load_steps`` counts them."""
         count = self.config.optional_integer("insertcount")
-        return range(self._first, self._first + count if count else self.config.integer("recordcount"))
+        return range(self._first, self._first + count if count else self.config._end_of_load())  # noqa: SLF001  ours
 
     @property
     def loads_keys(self) -> bool:
@@ -167,10 +153,13 @@ class ScenarioWorkload(StepSource, Workload):
         return list({key for operation in self._sample(_SAMPLE_FOR_KEYS) for key in operation.written})
 
     def load_bytes(self) -> int:
-        sample = self._small_sample
-        pairs = {key: value for operation in sample for key, value in operation.written.items()}
-        size = sum(len(self.table) + 1 + len(key) + len(value) for key, value in pairs.items())
-        return size * len(self.records) // max(1, len(sample))
+        total = 0
+        for numbered in self.config.numbered_steps():
+            sample = [operation for operation in self._small_sample if operation.name == numbered.step.name]
+            pairs = {key: value for operation in sample for key, value in operation.written.items()}
+            size = sum(len(self.table) + 1 + len(key) + len(value) for key, value in pairs.items())
+            total += size * len(numbered.own_numbers(self.records)) // max(1, len(sample))
+        return total
 
     def sets_ttl(self, phase: Phase) -> bool:
         return phase is Phase.LOAD and any(
@@ -188,7 +177,10 @@ class ScenarioWorkload(StepSource, Workload):
         return self.script.run() if self.script else self.scenario
 
     def _sample(self, most: int) -> list[Rehearsed]:
-        """What the load step does for some records."""
-        step = self._stand_in.load_step
-        numbers = random.Random(0).sample(self.records, min(most, len(self.records)))  # noqa: S311  no secret
-        return Rehearsal(self._stand_in, self.config, self.seed).perform(step, Phase.LOAD, numbers) if step else []
+        """What the load steps do for about so many records. Each step has its share of them, and at least one."""
+        rehearsal, sample = Rehearsal(self._stand_in, self.config, self.seed), []
+        for step, numbered in zip(self._stand_in.load_steps, self.config.numbered_steps(), strict=True):
+            records = numbered.own_numbers(self.records)
+            count = min(len(records), max(1, most * len(records) // max(1, len(self.records))))
+            sample += rehearsal.perform(step, Phase.LOAD, random.Random(0).sample(records, count))  # noqa: S311  no secret
+        return sample

@@ -12,6 +12,7 @@ from ycsbpy.config.settings import is_cache
 from ycsbpy.drivers.capabilities import catalog_of
 from ycsbpy.tables.description import DELETES, DROPPING
 from ycsbpy.tables.load_parts import Part
+from ycsbpy.tables.load_progress import ProgressKeeper
 from ycsbpy.tables.table import Table
 
 if TYPE_CHECKING:
@@ -73,6 +74,16 @@ class Life:
 
     async def begin_load(self, job: Work, driver: DriverBase, table: Table | None, say: Callable[[str], None]) -> None:
         """Create what a load needs beside the table."""
+
+    def progress_keeper(self, job: Work, table: Table) -> ProgressKeeper:
+        """What stores the progress of a load."""
+        return ProgressKeeper(table, job.config, job.workload)
+
+    async def finish_load(self, driver: DriverBase, table: Table | None, say: Callable[[str], None]) -> None:
+        """Do what follows the last record of a load, once. Raises ``RunError`` or ``ClusterError``."""
+
+    def check_resume(self, table: Table) -> None:
+        """Raise ``UsageError`` if the stored progress is that of a load with other steps."""
 
     async def proven_rest(self, table: Table, own: Part, start: int) -> Rest | None:
         """What ``--resume`` has to write of a part whose progress ends at ``start``; ``None`` if it can look."""

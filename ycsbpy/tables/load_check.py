@@ -61,6 +61,9 @@ class LoadCheck:
             if self._keeper.is_in_doubt:
                 await self._keeper.take_back(self._keeper.part.first)
             return
+        if self._keeper.has_order:  # its log is read when all workers have ended
+            table.load, self._why_unchecked = None, ""
+            return
         if table.is_lost or expires(job.config, job.workload):
             return
         if self._is_complete:

@@ -45,7 +45,7 @@ class Part(NamedTuple):
             shard=shard.index,
             shards=shard.count,
             batch=settings.batch,
-            recordcount=config.integer("recordcount"),
+            recordcount=config._end_of_load(),  # noqa: SLF001  ours
         )
 
     def record_at(self, offset: int) -> int:

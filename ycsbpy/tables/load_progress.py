@@ -11,7 +11,7 @@ import asyncio
 import json
 from contextlib import suppress
 from dataclasses import replace
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config.values import printable
 from ycsbpy.formats import Format
@@ -80,6 +80,9 @@ def suspects_of_resume(table: Table, config: Config, start: int) -> Suspects:
 class ProgressKeeper(Silent):
     """Stores the progress of a load, as an observer of its phase."""
 
+    has_order = False
+    """Whether the load has several steps, or ``after_load`` (``load_in_steps``)."""
+
     def __init__(self, table: Table, config: Config, workload: Workload) -> None:
         self._table = table
         self._config = config
@@ -91,6 +94,7 @@ class ProgressKeeper(Silent):
         """With ``--resume``: the records before ``part`` that earlier commands have loaded."""
         self._first = self._next = self.part.first
         """The records between these two were acknowledged, to this command or to earlier ones."""
+        self._end_of_records = self.part.end
         self._name = self.part.name(config)
         self._writing: asyncio.Task[None] | None = None
         self.has_log = False
@@ -134,11 +138,7 @@ class ProgressKeeper(Silent):
         await table.delete(*outdated)
         if reason := await table.write(DESCRIPTION, new.text()):
             warn(f"the description of {table} was not stored ({reason}), so later commands need its properties")
-        earlier = [each for each in parts.values() if each is not None and each.end == part.end]
-        firsts = [each.first for each in earlier if first_missing(earlier, each.first) >= part.first]
-        if (own := parts.get(self._name)) is not None and own.next >= part.first:
-            firsts.append(own.first)
-        self._first = min([part.first, *firsts])
+        self._first = self._first_of_note(parts)
         if not self.earlier:
             self.disturbances.suspects += stored_suspects(table, parts.keys() & {self._name}).before(part.first)
         elif table.load is not None and not new.is_scenario:  # which means that the holes will be searched
@@ -149,6 +149,18 @@ class ProgressKeeper(Silent):
                 f"the table has {new.all_records:,} records from an earlier load; later commands use the first "
                 f"{loaded:,}, and all with -p recordcount={new.all_records}"
             )
+
+    def _first_of_note(self, parts: dict[str, Part | None]) -> int:
+        """The record from which on earlier commands have written all records up to those of this one."""
+        part = self.part
+        earlier = [each for each in parts.values() if each is not None and each.end == part.end]
+        firsts = [each.first for each in earlier if first_missing(earlier, each.first) >= part.first]
+        if (own := parts.get(self._name)) is not None and own.next >= part.first:
+            firsts.append(own.first)
+        return min([part.first, *firsts])
+
+    def _more_of_note(self) -> dict[str, Any]:
+        return {}
 
     async def _is_shared(self, old: Description | None, new: Description) -> bool:
         """Whether the table has keys that this scenario is not known to have written."""
@@ -171,7 +183,7 @@ class ProgressKeeper(Silent):
         self.disturbances.window_ended(summary.windows[-1] if summary.windows else None)
         self._advance()
         if summary.accounting.ok == summary.accounting.planned:
-            self._next = self.part.end
+            self._next = self._end_of_records
         ended = summary.accounting
         self._is_exact = ended.done == ended.ok and ended.ok * self.part.batch == self._workload.loaded_operations()
         await self._write_soon()
@@ -205,7 +217,7 @@ class ProgressKeeper(Silent):
             part = part._replace(next=min(part.next, end))
             await self._forget_progress_beyond(end)
         suspects = self.disturbances.suspects.before(part.next)  # --resume writes the later records anyway
-        note = {**FORMAT.marker, **part._asdict(), **suspects.for_note()}
+        note = {**FORMAT.marker, **part._asdict(), **suspects.for_note(), **self._more_of_note()}
         if self.needs_quiet and self._is_exact and end is None:
             note["exact"] = True
         await self._table.write(self._name, json.dumps(note))

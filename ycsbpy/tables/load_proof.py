@@ -20,17 +20,25 @@ from ycsbpy.tables.load_progress import FORMAT, stored_parts, stored_suspects
 from ycsbpy.tables.scenario_tables import ScenarioTables
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Iterable, Sequence
 
     from ycsbpy.drivers.own_tables import LoadLog
     from ycsbpy.measure.progress import Progress
     from ycsbpy.measure.summary import ErrorCount, Summary
     from ycsbpy.runner.stop import StopSignal
     from ycsbpy.scenario.config import ScenarioConfig
+    from ycsbpy.scenario.load_steps import NumberedStep
     from ycsbpy.tables.load_parts import Part
     from ycsbpy.tables.table import Table
 
-__all__ = ["RefusedCalls", "Rest", "how_to_start_anew", "rest_of_scenario", "why_log_proves_nothing"]
+__all__ = [
+    "RefusedCalls",
+    "Rest",
+    "check_log_has_tables",
+    "how_to_start_anew",
+    "rest_of_scenario",
+    "why_log_proves_nothing",
+]
 
 
 class Rest(NamedTuple):
@@ -77,23 +85,43 @@ async def rest_of_scenario(table: Table, config: ScenarioConfig, own: Part, star
     return Rest(start, repeats=not _has_ended_exactly(table, parts, own, start))
 
 
-async def _start_by_log(table: Table, config: ScenarioConfig, log: LoadLog, own: Part, start: int) -> int:
+async def check_log_has_tables(table: Table, config: ScenarioConfig) -> None:
+    """Raise ``UsageError`` if the tables were emptied since their load. A load would pass over the logged blocks."""
+    log = await table.load_log()
+    if log is None or not log.loaded or not config.scenario._loads_records:  # noqa: SLF001  hidden from users
+        return
+    if await table.is_empty() and await _has_tables(table):
+        raise UsageError("the tables were emptied since their load; -p dropdata=true, without --resume, loads anew")
+
+
+async def _has_tables(table: Table) -> bool:
     assert isinstance(table.catalog, ScenarioTables)
-    if all([await table.catalog.own.identity(name) is None for name in table.catalog.names]):
+    return any([await table.catalog.own.identity(name) is not None for name in table.catalog.names])
+
+
+async def _start_by_log(table: Table, config: ScenarioConfig, log: LoadLog, own: Part, start: int) -> int:
+    if not await _has_tables(table):
         return own.first  # the load creates the tables again, and empties the log
-    if missing := log.missing(range(own.first, start)):
+    await check_log_has_tables(table, config)
+    steps = config.numbered_steps()
+    if missing := log.missing(range(own.first, min(start, steps[-1].numbers.stop))):
         start = missing[0].start
     reason = ""
     if log.is_torn:
         reason = "a statement of the load has committed a part of a block"
-    elif await table.is_empty():
-        if log.loaded and config.scenario._loads_records:  # noqa: SLF001  hidden from users
-            reason = "the tables are empty, although the load has written to them"
-    elif start < own.end:
+    elif _has_skipped_records(log, steps):
+        reason = "the database has lost records of a step, and a later step has run without them"
+    elif start < own.end and not await table.is_empty():
         reason = await why_log_proves_nothing(table)
     if reason:
         raise UsageError(f"--resume cannot tell which records are there: {reason}; {how_to_start_anew(table)}")
     return start
+
+
+def _has_skipped_records(log: LoadLog, steps: Sequence[NumberedStep]) -> bool:
+    """Whether the log has blocks of a step, but not all blocks of the steps before it."""
+    begun = [step.numbers.start for step in steps if log.missing(step.numbers) != [step.numbers] and step.numbers]
+    return bool(begun and log.missing(range(begun[-1])))
 
 
 def _has_ended_exactly(table: Table, parts: dict[str, Part], own: Part, start: int) -> bool:

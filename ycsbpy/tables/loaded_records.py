@@ -14,6 +14,7 @@ from ycsbpy.measure.problems import Kind, Problem, make_problem
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.tables.deleted_records import deletes
 from ycsbpy.tables.insert_position import SAMPLE, exist, missing_share
+from ycsbpy.tables.load_in_steps import unfinished_steps_text
 from ycsbpy.tables.load_parts import Part, first_missing
 from ycsbpy.tables.load_progress import stored_parts, stored_suspects
 from ycsbpy.tables.scenario_life import life_of, open_table
@@ -47,7 +48,7 @@ async def check_records(
         async with asyncio.timeout(_WITHIN_S):
             if table is not None:
                 if parts := _load_parts(table, job.config):
-                    await _check_load(job, report, driver, parts, records)
+                    await _check_load(job, report, driver, table, parts, records)
                     await _check_holes(job, report, driver, table, records)
                 elif job.workload.needs_load and table.keeps_notes:
                     await _check_never_loaded(job, report, table)
@@ -74,8 +75,11 @@ def _maybe_unwritten_records(parts: list[Part], records: range) -> range:
 
 
 async def _check_load(
-    job: Work, report: Report, driver: Driver | SyncDriver, parts: list[Part], records: range
+    job: Work, report: Report, driver: Driver | SyncDriver, table: Table, parts: list[Part], records: range
 ) -> None:
+    if text := unfinished_steps_text(table, parts):
+        _report_or_raise(job, report, make_problem(Kind.LOAD_UNFINISHED, text), is_fatal=True)
+        return
     rest = _maybe_unwritten_records(parts, records)
     share = await missing_share(driver, job.workload, rest) if rest else 0
     if share == 0 and rest:  # the load may have gone on after a few failed inserts, which are the first of the rest
@@ -110,6 +114,8 @@ async def check_finished(driver: Driver | SyncDriver, config: Config) -> None:
     await table.refresh()
     await check_not_dropped(table)
     if config.integer("recordcount") and (parts := _load_parts(table, config)):
+        if text := unfinished_steps_text(table, parts):
+            raise DataIntegrityError(text)
         wanted = Part.of(config)
         if rest := _maybe_unwritten_records(parts, range(wanted.first, wanted.end)):
             raise DataIntegrityError(_unfinished_load_text(table.name, rest))

@@ -52,8 +52,10 @@ def _examples(config: ScenarioConfig, *, of_load: bool) -> set[bytes]:
     rehearsal, done = Rehearsal(scenario, config, 0), []
     for step in scenario.schema_steps.values():
         done += rehearsal.perform(step, Phase.LOAD, range(1))
-    if scenario.load_step:
-        done += rehearsal.perform(scenario.load_step, Phase.LOAD, range(min(_EXAMPLES, config.integer("recordcount"))))
+    for step, numbers in config.numbered_steps():
+        done += rehearsal.perform(step, Phase.LOAD, range(min(_EXAMPLES, len(numbers))))
+    for step in scenario._after_load_steps.values():  # noqa: SLF001  hidden from users
+        done += rehearsal.perform(taking_draw(step), Phase.LOAD, range(1))
     if not of_load:
         for step in scenario._resets:  # noqa: SLF001  hidden from users
             done += rehearsal.perform(taking_draw(step), Phase.LOAD, range(1))

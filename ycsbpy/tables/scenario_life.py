@@ -11,14 +11,17 @@ from typing import TYPE_CHECKING
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.registry import DATABASE_TIKV, driver_class
 from ycsbpy.errors import RunError, UsageError, YcsbpyError
+from ycsbpy.scenario.after_load import call_after_load
 from ycsbpy.scenario.before_drop import drop_with_steps
 from ycsbpy.scenario.config import ScenarioConfig
+from ycsbpy.scenario.load import ScenarioLoad
 from ycsbpy.scenario.settings import scenario_warnings, unused_defaults
 from ycsbpy.scenario.unmeasured import call_once
 from ycsbpy.scenario.workload import ScenarioWorkload
 from ycsbpy.tables.description import CREATED
 from ycsbpy.tables.life import Life
-from ycsbpy.tables.load_proof import Rest, rest_of_scenario
+from ycsbpy.tables.load_in_steps import StepsKeeper, check_same_steps
+from ycsbpy.tables.load_proof import Rest, check_log_has_tables, rest_of_scenario
 from ycsbpy.tables.scenario_keys import key_pattern
 from ycsbpy.tables.scenario_tables import ScenarioKeys, ScenarioTables
 
@@ -30,6 +33,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.capabilities import Capabilities, Intent
     from ycsbpy.drivers.catalog import Selection
     from ycsbpy.tables.load_parts import Part
+    from ycsbpy.tables.load_progress import ProgressKeeper
     from ycsbpy.tables.table import Table
     from ycsbpy.tables.work import Share, Work
     from ycsbpy.workload.base import Workload
@@ -97,7 +101,10 @@ class ScenarioLife(Life):
         if (own := _own_tables(table)) is None:
             return
         adds_records = job.config.was_set("insertstart")
-        await own.check_load(table.name, is_first=_is_first(job), is_new_load=not (job.drops or adds_records))
+        is_first = _is_first(job) or (self._config.continues_load() and job.config.integer("insertstart") > 0)
+        await own.check_load(table.name, is_first=is_first, is_new_load=not (job.drops or adds_records))
+        if _is_first(job) and not (job.drops or _is_alone(job)):  # then the tables and their log stay
+            await check_log_has_tables(table, self._config)
         if adds_records and not job.drops and table.description is not None:
             table.description.check_same_schema(job.config)
 
@@ -117,10 +124,24 @@ class ScenarioLife(Life):
             if _is_first(job):
                 await schema()
         elif _is_first(job):
-            is_alone = job.settings.shard.is_whole and not job.config.was_set("insertcount")
-            await own.create_with(self._workload.table, schema, say, is_alone=is_alone)
+            await own.create_with(self._workload.table, schema, say, is_alone=_is_alone(job))
         else:
             await own.wait_until_created(self._workload.table, say)
+
+    def progress_keeper(self, job: Work, table: Table) -> ProgressKeeper:
+        if self._config.has_order and isinstance(self._workload, ScenarioLoad):
+            return StepsKeeper(table, self._workload)
+        return super().progress_keeper(job, table)
+
+    async def finish_load(self, driver: DriverBase, table: Table | None, say: Callable[[str], None]) -> None:
+        if not self._config.has_after_load:
+            return
+        own = _own_tables(table)
+        async with nullcontext() if own is None else own.altering(self._workload.table):
+            await call_after_load(self._config, driver, say)
+
+    def check_resume(self, table: Table) -> None:
+        check_same_steps(table, self._config)
 
     async def proven_rest(self, table: Table, own: Part, start: int) -> Rest:
         return await rest_of_scenario(table, self._config, own, start)
@@ -202,3 +223,7 @@ def _own_tables(table: Table | None) -> ScenarioTables | None:
 
 def _is_first(job: Work) -> bool:
     return job.settings.shard.index == 0 and job.config.integer("insertstart") == 0
+
+
+def _is_alone(job: Work) -> bool:
+    return job.settings.shard.is_whole and not job.config.was_set("insertcount")

@@ -10,7 +10,7 @@ import asyncio
 import json
 import time
 from contextlib import asynccontextmanager, suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from typing import TYPE_CHECKING
 
@@ -219,6 +219,11 @@ class ScenarioTables(Catalog):
     async def altering(self, table: str) -> AsyncIterator[None]:
         """Keep the tables ours while the scenario's own code rebuilds them in the block, or creates them anew."""
         before = await self._read_state(table)
+        self._owns_objects = before.owns_objects
+        lasting = {name: self.own.lasting_identity(before.created[name]) for name in before.ours}
+        if (created := {**before.created, **lasting}) != before.created:  # the command may be killed in the block
+            await self._write_created_note(table, created, is_ready=before.is_ready)
+            before = replace(before, created=created)
         try:
             yield
         except BaseException:

@@ -22,6 +22,7 @@ if TYPE_CHECKING:
     from ycsbpy._native.workload import OperationSource, StrictData
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import DriverBase
+    from ycsbpy.measure.load_steps import StepSize
     from ycsbpy.ops import Operation, OpKind, Phase, Result
     from ycsbpy.workload.explain import Explanation
     from ycsbpy.workload.key_order import KeyOrder
@@ -66,6 +67,8 @@ class Workload(ABC):
     """If set, the native engine may draw from this, and call no method of the workload."""
     strict_data: StrictData | None = None
     """Stamps, logs and checks what the native engine writes and reads, with ``dataintegrity=strict``."""
+    _ycsbpy_steps: tuple[StepSize, ...] | None = None
+    """The steps of a load that forms its own blocks."""
     _ycsbpy_draws_late: bool = False
     """Whether clients in Python draw an operation only when it begins, instead of before they wait for its time.
     This cannot be combined with ``key_order``."""
@@ -154,6 +157,14 @@ class Workload(ABC):
     def sets_ttl(self, phase: Phase) -> bool:
         """Whether a phase is known to write with times to live of its own. A cluster without them is then refused."""
         return False
+
+    def _ycsbpy_for_load(self) -> Workload:
+        """The workload that loads the records which this one runs on."""
+        return self
+
+    def _ycsbpy_records_by_kind(self) -> Mapping[str, int]:
+        """The records in the successful operations so far, if the workload forms its own blocks."""
+        return {}
 
     def _ycsbpy_seed_values(self, seed: int) -> None:  # noqa: B027  optional
         """Give the values other bytes from now on, and change nothing else. At first, this seed is 0."""

@@ -79,7 +79,11 @@ def write_page(document: Document, path: str) -> None:
 def headline(summary: Summary) -> str:
     """The main figures of a phase, as on a terminal: ``12,400 ops/s, p99 4.1 ms``."""
     glance = summary.glance()
-    return f"{glance.rate:,.0f} ops/s, p99 {glance.time(glance.p99_ns)}" if glance.count else "No operation succeeded"
+    return (
+        f"{glance.rate:,.0f} {glance.unit}/s, p99 {glance.time(glance.p99_ns)}"
+        if glance.count
+        else "No operation succeeded"
+    )
 
 
 def _origin(document: Document) -> str:
@@ -144,7 +148,8 @@ def _operations(total: Glance, kinds: Sequence[Glance]) -> str:
     rows = [row(glance, glance.name) for glance in kinds]
     if len(kinds) > 1:
         rows.append(row(total, "All"))
-    return table(["Operation", "ops/s", "p50", "p99", "p99.9", "max", "errors"], rows, kind="operations", rare=(5,))
+    titles = ["Operation", f"{total.unit}/s", "p50", "p99", "p99.9", "max", "errors"]
+    return table(titles, rows, kind="operations", rare=(5,))
 
 
 def _calls(summary: Summary) -> str:

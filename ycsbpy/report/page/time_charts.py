@@ -62,7 +62,9 @@ def _middle(window: Window) -> float:
 
 
 def _rate(summary: Summary, windows: Sequence[Window]) -> Panel:
-    points = [(_middle(window), summary.batch * window.glance().rate) for window in windows]
+    sizes = summary.block_sizes
+    batch = 1 if sizes else summary.batch
+    points = [(_middle(window), batch * window.glance(block_sizes=sizes).rate) for window in windows]
     lines = [Line("successful", points, "rate", whole=summary.throughput)]
     levels = []
     if summary.targets:
@@ -70,7 +72,7 @@ def _rate(summary: Summary, windows: Sequence[Window]) -> Panel:
         lines.append(Line("target", targets, "target dashed", whole=summary.target))
     elif summary.target is not None:
         levels.append(Level(summary.target, "target"))
-    return Panel("Operations per second", lines, filled=True, levels=levels)
+    return Panel("Records per second" if sizes else "Operations per second", lines, filled=True, levels=levels)
 
 
 def _latency(kind: str, summary: Summary, windows: Sequence[Window]) -> Panel:

@@ -214,8 +214,9 @@ def test_the_log_proves_a_disturbed_load(server, table):
     assert not has_failed(blocks.command())
     assert blocks.is_complete()
     server.sql(f"DELETE FROM {table}")
-    with pytest.raises(UsageError, match="dropdata=true"):
-        blocks.command(resume=True)
+    for part in ({"resume": True}, {"insertcount": 5}):
+        with pytest.raises(UsageError, match="dropdata=true"):
+            blocks.command(**part)
 
 
 @on(MariaDB, PostgreSQL)

@@ -89,6 +89,11 @@ class MysqlIdentities:
             return has_only_mark
         return (has_only_mark or then.created_s == now.created_s) and not await self._has_original(now)
 
+    def only_mark(self, identity: str) -> str:
+        """The identity without the signs that an ``ALTER`` changes, unless it has no other."""
+        mark = _Signs.parse(identity).mark
+        return identity if mark in ("", _VIEW) else mark
+
     async def kind_of(self, parts: Sequence[str]) -> str | None:
         listed = await self._listed(parts)
         return None if listed is None else listed.kind

@@ -164,6 +164,9 @@ class MysqlTables(_SqlTables):
     async def is_same(self, noted: str, present: str) -> bool:
         return await self._identities.is_same(noted, present)
 
+    def lasting_identity(self, identity: str) -> str:
+        return self._identities.only_mark(identity)
+
     async def claim(self, name: str) -> str | None:
         await self._identities.add_mark(_parts(name), self._quoted_name(name))
         return await self.identity(name)

@@ -1,0 +1,109 @@
+"""Keeps the order of a scenario's load, also among workers: its steps one after another, and then ``after_load``."""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import asynccontextmanager, suppress
+from typing import TYPE_CHECKING
+
+from ycsbpy.errors import ClusterError, Interrupted, RunError
+from ycsbpy.measure.problems import Kind, make_problem
+from ycsbpy.runner.stop import INCOMPLETE_STEP, INTERRUPT
+from ycsbpy.scenario.load import ScenarioLoad
+from ycsbpy.tables.load_in_steps import StepsKeeper
+from ycsbpy.tables.scenario_life import life_of
+from ycsbpy.wording import counted
+
+if TYPE_CHECKING:
+    from collections.abc import AsyncIterator
+
+    from ycsbpy.drivers.base import DriverBase
+    from ycsbpy.jobs.running_job import RunningJob
+    from ycsbpy.measure.problems import Problem
+    from ycsbpy.measure.summary import Summary
+    from ycsbpy.scenario.step_order import StepOrder
+    from ycsbpy.tables.table import Table
+    from ycsbpy.workload.base import Workload
+
+__all__ = ["finish_load", "steps_in_order"]
+
+_ADVICE = "load --resume calls it again"
+
+
+@asynccontextmanager
+async def steps_in_order(running: RunningJob, workload: Workload) -> AsyncIterator[None]:
+    """While the block runs the phase of a load, open each step when all workers have completed the one before it."""
+    if not isinstance(workload, ScenarioLoad) or workload.order is None:
+        yield
+        return
+    opening = asyncio.create_task(_open_steps(running, workload, workload.order))
+    try:
+        yield
+        if workload.has_written_all:
+            await opening  # other workers may still need this one to agree
+    finally:
+        opening.cancel()
+        with suppress(asyncio.CancelledError):
+            await opening
+
+
+async def _open_steps(running: RunningJob, load: ScenarioLoad, order: StepOrder) -> None:
+    await order.wait_for_clients()
+    try:
+        for kind, size in zip(load.kinds, load._ycsbpy_steps, strict=True):  # noqa: SLF001  ours
+            if running.job.command == "load":
+                running.say(f"{size.name}: {counted(size.records, 'record')} …")
+            is_complete = await order.run_step(kind)
+            if kind == load.kinds[-1]:
+                return
+            is_in_doubt = running.keeper is not None and running.keeper.is_in_doubt
+            if not await running.agree(is_complete and not is_in_doubt) and not running.stop.reason:
+                running.stop.request(INCOMPLETE_STEP)
+            if running.stop.reason:
+                return
+    finally:
+        order.open_all()
+
+
+async def finish_load(running: RunningJob, driver: DriverBase, table: Table | None, summary: Summary) -> None:
+    """If all workers have written their records, let the first one call ``after_load``. Then the load is complete."""
+    job, keeper = running.job, running.keeper
+    if not isinstance(job.workload, ScenarioLoad) or not job.workload.config.has_order:
+        return
+    has_failed = any(problem.exit_code for problem in running.problems)
+    is_written = summary.accounting.ok == summary.accounting.planned and not has_failed
+    is_first = job.settings.shard.index == 0
+    if running.stop.reason or not await running.agree(is_written):
+        is_reported = has_failed or any(problem.exit_code for problem in summary.problems)
+        if is_first and not is_reported and job.workload.config.has_after_load:
+            running.problems.append(_incomplete(running, "after_load was not called, because the load has ended early"))
+        return
+    problem = await _finish_once(running, driver, table) if is_first else None
+    if problem is not None:
+        running.problems.append(problem)
+    if await running.agree(problem is None) and isinstance(keeper, StepsKeeper):
+        await keeper.finish()
+
+
+async def _finish_once(running: RunningJob, driver: DriverBase, table: Table | None) -> Problem | None:
+    """Check the log of blocks, and call ``after_load``. Return why the load is incomplete."""
+    job, keeper = running.job, running.keeper
+    servers_lost = 0 if keeper is None else keeper.disturbances.servers_lost
+    try:
+        if isinstance(keeper, StepsKeeper) and (gone := await keeper.take_back_lost_blocks()):
+            text = f"{counted(gone, 'acknowledged record')} of the load cannot be found; load --resume goes on"
+            return _incomplete(running, text)
+        await running.stop.unless_requested(life_of(job.workload).finish_load(driver, table, running.say))
+    except (ClusterError, RunError) as error:
+        return make_problem(Kind.LOAD_INCOMPLETE, f"{error}; {_ADVICE}", error.exit_code)
+    if running.stop.reason:
+        return _incomplete(running, f"after_load was stopped; {_ADVICE}")
+    if keeper is not None and keeper.disturbances.servers_lost > servers_lost:
+        await keeper.take_back(keeper.part.end - 1)
+        return _incomplete(running, "connections broke at the end of the load; load --resume goes on")
+    return None
+
+
+def _incomplete(running: RunningJob, text: str) -> Problem:
+    exit_code = Interrupted.exit_code if running.stop.reason == INTERRUPT else RunError.exit_code
+    return make_problem(Kind.LOAD_INCOMPLETE, text, exit_code)

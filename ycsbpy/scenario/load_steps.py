@@ -1,0 +1,60 @@
+"""Numbers the records of all steps of a load in one row, so that one number says how far the load has come.
+
+Each step's records follow those of the step before it. The functions of ``after_load`` together take one last number,
+so a load is unfinished until they have ended. A step itself sees numbers that begin at 0.
+"""
+
+from __future__ import annotations
+
+from numbers import Integral
+from typing import TYPE_CHECKING, NamedTuple
+
+from ycsbpy.errors import UsageError
+from ycsbpy.scenario.definition import MOST_RECORDS
+from ycsbpy.scenario.script import file_of, located, place_of
+from ycsbpy.scenario.steps import with_parameters
+
+if TYPE_CHECKING:
+    from ycsbpy.config import Config
+    from ycsbpy.scenario.definition import Scenario, Step
+
+__all__ = ["NumberedStep", "numbered_steps"]
+
+
+class NumberedStep(NamedTuple):
+    """A load step, and the ``numbers`` of its records in the whole load."""
+
+    step: Step
+    numbers: range
+
+    def own_numbers(self, wanted: range) -> range:
+        """Those of the ``wanted`` numbers of the load that are this step's, as ``draw.number`` has them."""
+        first = self.numbers.start
+        return range(len(self.numbers))[max(0, wanted.start - first) : max(0, wanted.stop - first)]
+
+
+def numbered_steps(scenario: Scenario, config: Config) -> list[NumberedStep]:
+    """The load steps in their order. Raises ``UsageError`` if the function of a ``count`` fails."""
+    steps, first = [], 0
+    for step in scenario.load_steps:
+        end = first + _count_records(step, scenario, config)
+        steps.append(NumberedStep(step, range(first, end)))
+        first = end
+    return steps
+
+
+def _count_records(step: Step, scenario: Scenario, config: Config) -> int:
+    if step.count is None:
+        return config.integer("recordcount")
+    if isinstance(step.count, int):
+        return step.count
+    function = with_parameters(step.count, scenario, config)
+    try:
+        count = function()
+    except Exception as error:
+        reason = located(error, file_of(step.count.function))
+        raise UsageError(f"{step.name}: its count has failed: {reason}") from error
+    if not isinstance(count, Integral) or not 0 <= int(count) <= MOST_RECORDS:
+        place = place_of(step.count.function)
+        raise UsageError(f"{place}: {step.name}: count must be a whole number, 0 or more, not {count!r:.40}")
+    return int(count)

@@ -1,0 +1,103 @@
+"""The stored progress of a scenario's load that has an order: several steps, or ``after_load``.
+
+Its numbers are those of ``scenario/load_steps.py``. They mean something else after a change of the steps, so each note
+names the steps with their counts.
+"""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from typing import TYPE_CHECKING, Any
+
+from ycsbpy.config.values import printable
+from ycsbpy.errors import UsageError
+from ycsbpy.tables.load_parts import PREFIX, first_missing
+from ycsbpy.tables.load_progress import FORMAT, ProgressKeeper, stored_parts
+from ycsbpy.tables.load_proof import how_to_start_anew
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from ycsbpy.scenario.config import ScenarioConfig
+    from ycsbpy.scenario.load import ScenarioLoad
+    from ycsbpy.tables.load_parts import Part
+    from ycsbpy.tables.table import Table
+
+__all__ = ["StepsKeeper", "check_same_steps", "unfinished_steps_text"]
+
+
+class StepsKeeper(ProgressKeeper):
+    """Stops before the number of ``after_load``, until ``finish`` is called."""
+
+    has_order = True
+
+    def __init__(self, table: Table, load: ScenarioLoad) -> None:
+        super().__init__(table, load.config, load)
+        self._load = load
+        self._end_of_records = load.config.numbered_steps()[-1].numbers.stop
+
+    async def begin(self, seed: int, say: Callable[[str], None], warn: Callable[[str], None]) -> None:
+        """The progress of loads with other counts would be taken for that of this one."""
+        others = stored_parts(self._table, self._config)
+        await super().begin(seed, say, warn)
+        await self._table.delete(*(name for name, part in others.items() if part and part.end != self.part.end))
+
+    async def finish(self) -> None:
+        """Store that the load is complete."""
+        self._next = self.part.end
+        await self._write_soon()
+
+    async def take_back_lost_blocks(self) -> int:
+        """Call this when all records were acknowledged. Return how many of them the log of blocks does not have."""
+        log = await self._table.load_log() if self.has_log else None
+        missing = [] if log is None else log.missing(range(self._end_of_records))
+        if missing:
+            await self.take_back(missing[0].start)
+        return sum(map(len, missing))
+
+    def _advance(self) -> None:
+        self._next = self._load.loaded_until()
+
+    def _first_of_note(self, parts: dict[str, Part | None]) -> int:
+        return 0
+
+    def _more_of_note(self) -> dict[str, Any]:
+        return {"steps": _counts(self._load.config)}
+
+
+def _counts(config: ScenarioConfig) -> list[list[str | int]]:
+    return [[numbered.step.name, len(numbered.numbers)] for numbered in config.numbered_steps()]
+
+
+def check_same_steps(table: Table, config: ScenarioConfig) -> None:
+    """Raise ``UsageError`` unless the scenario can continue the table's load. A load that has begun with one step is
+    continued as the first step, if that has as many records."""
+    counts = _counts(config)
+    for name, part in stored_parts(table, config).items():
+        if part is None:
+            continue
+        noted = (table.note(name, FORMAT) or {}).get("steps")
+        if noted is None and (not config.has_order or part.recordcount == counts[0][1]):
+            continue
+        if noted != counts or not config.has_order:
+            raise UsageError(
+                f"--resume: the load of {table} has begun with other steps or counts than the scenario has now "
+                f"({printable(str(noted or part.recordcount), 300)}); {how_to_start_anew(table)}"
+            )
+
+
+def unfinished_steps_text(table: Table, parts: list[Part]) -> str:
+    """Say where the table's load has ended, if it has an order and is unfinished. No first part of it is of any use."""
+    notes = (table.note(name, FORMAT) or {} for name in table.notes if name.startswith(PREFIX))
+    steps = next((note["steps"] for note in notes if "steps" in note), None)
+    number = first_missing(parts, 0)
+    if steps is None or number >= max(part.end for part in parts):
+        return ""
+    place = "before the end of after_load"
+    with suppress(TypeError, ValueError):  # the note is damaged
+        for name, count in steps:
+            if number < count:
+                place = f"at record {number:,} of {count:,} of the step {printable(str(name))}"
+                break
+            number -= count
+    return f"the load is unfinished: that of {table} has ended {place}; load --resume continues it"
