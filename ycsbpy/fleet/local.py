@@ -33,7 +33,8 @@ import gc, json, sys; gc.disable(); sys.path[:], sys.argv[:], *start = json.load
 from ycsbpy.fleet.worker_process import main; main(*start)"""
 _FOR_PHASES = ("ycsbpy.runner.engine", "ycsbpy.diagnosis.phases")
 """Modules that a job imports only when it runs a phase."""
-_ONLY_FOR_PARENTS = ("ycsbpy.cli", "ycsbpy.api", "ycsbpy.experiment", "ycsbpy.commands", "ycsbpy.report")
+_FOR_DATABASES = ("ycsbpy.drivers.", "ycsbpy.tikv.", "ycsbpy.scenario.")
+"""The workers will need those modules of these packages that this process has needed."""
 
 
 @asynccontextmanager
@@ -61,7 +62,7 @@ async def local_workers(count: int) -> AsyncIterator[Sequence[Link]]:
 def _start(sockets: Sequence[int]) -> subprocess.Popen[bytes]:
     """Start the first worker. It stays in our process group, so that Ctrl-Z also pauses the load. It inherits the
     blocked Ctrl-C, which only this process handles."""
-    ours = [name for name in list(sys.modules) if name.startswith("ycsbpy.") and not name.startswith(_ONLY_FOR_PARENTS)]
+    ours = [name for name in list(sys.modules) if name.startswith(_FOR_DATABASES)]
     with OwnModules.set_aside():
         start = [[str(entry) for entry in sys.path], sys.argv, sockets, [*ours, *_FOR_PHASES]]
     blocked = signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGINT])
