@@ -176,8 +176,9 @@ cdef class Request(_Future):
 
     cdef object questions_about_types(self, bint is_in_transaction):
         cdef size_t place
-        kinds = [(self.statement.origins[place], self.parameters[place].kind) for place in range(self.parameters.size())]
-        return self.statement.types.choose(kinds, is_in_transaction)
+        cdef SqlStatement statement = self.statement
+        kinds = [(statement.origins[place], self.parameters[place].kind) for place in range(self.parameters.size())]
+        return statement.types.choose(kinds, is_in_transaction)
 
     cdef object keep(self, value):
         if self.converted is None:

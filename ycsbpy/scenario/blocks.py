@@ -90,7 +90,7 @@ class Blocks:
             for missing in self._missing_parts(db, draw.number):
                 rest = missing
                 while rest:
-                    attempt = partial(self._attempt_transaction, load_record, rest, itertools.count())
+                    attempt = partial(self._attempt_transaction, function, source, rest, itertools.count())
                     rest = await db._combined(db._committed(attempt, (), mode), 1)
 
         async def one_by_one(db: Db, draw: Draw) -> None:
@@ -110,9 +110,10 @@ class Blocks:
         return Performer(replace(step, transaction=False), load_block, table, self.seed, Phase.LOAD)
 
     async def _attempt_transaction(
-        self, load_record: Function, records: range, earlier_attempts: Iterator[int], db: Db
+        self, function: Function, source: DrawSource, records: range, earlier_attempts: Iterator[int], db: Db
     ) -> range:
-        """Load the first of these records in the transaction of ``db``, and return the others."""
+        """Load the first of these records in the transaction of ``db``, and return the others. The loop takes a
+        good part of a load's time, so it makes few calls."""
         if next(earlier_attempts):
             self._most_in_transaction = max(1, self._most_in_transaction // _SHRINK_AFTER_CONFLICT)
         transaction, count = db._calls, 0
@@ -121,8 +122,9 @@ class Blocks:
                 transaction.sql(*self.log.begin_entry(self.offset + records.start)).close()
                 transaction.end_record()
             for number in records:
-                await load_record(db, number)
-                check_calls(db)
+                await function(db, source.draw(number))
+                if db._open or db._failure or db._forgotten:
+                    check_calls(db)
                 transaction.end_record()
                 count += 1
                 if count >= self._most_in_transaction:
