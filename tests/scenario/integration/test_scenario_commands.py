@@ -107,6 +107,27 @@ def test_a_model_keeps_its_data_right_and_its_check_can_fail(model_cluster, mode
     assert "is empty" in invoke(f"verify data {where}", 3)
 
 
+@pytest.mark.real
+@pytest.mark.parametrize("driver", ["native", "python"])
+@pytest.mark.parametrize("mode", ["optimistic", "pessimistic"])
+def test_a_rollback_writes_nothing_and_frees_its_locks(tikv_clusters, driver, mode):
+    scenario = Scenario(f"rollback_{driver}_{mode}", transactions=True)
+
+    async def undo(db):
+        assert await db.get(b"key") is None
+        await db.put(b"key", b"undone")
+        raise ycsbpy.Rollback
+
+    @scenario.operation
+    async def twice(db, draw):
+        with pytest.raises(ycsbpy.Rollback):
+            await db.transaction(undo, pessimistic=mode == "pessimistic")
+        await db.transaction(undo, pessimistic=mode == "pessimistic")
+
+    with tikv_clusters.shared("txn") as cluster:
+        assert once(scenario, cluster, driver).calls["twice"].expected == {"rollback": 2}
+
+
 def test_later_commands_know_the_parameters_of_the_load(cluster):
     where = f"economy --pd {cluster.pd_address} --table described_economy"
     assert "is empty; load it first" in invoke(f"run {where}", 1)
