@@ -113,8 +113,8 @@ def main() -> int:
         own_file = f"-P {Path(__file__)} --workers 1 -p batch.size=1000"
         large, small = (peak_memory(load(own_file, options.rows // part), server) for part in (4, 40))
         within += [
-            show(f"memory of {whose} against a tenth of the size, MB", [pair], MEMORY_LIMIT)
-            for whose, *pair in zip(("the client", "a connection"), large, small, strict=True)
+            show(f"memory of {whose} against a tenth of the size, MB", [(more, less)], MEMORY_LIMIT)
+            for whose, more, less in zip(("the client", "a connection"), large, small, strict=True)
         ]
     return 0 if all(within) else 1
 
