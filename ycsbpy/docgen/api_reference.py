@@ -33,7 +33,15 @@ SECTIONS = (
             "ycsbpy.experiment.library:sweep", "ycsbpy.report.sweep_result:SweepResult",
         ),
     ),
-    ("Scenarios", ("ycsbpy.scenario.definition:Scenario", "ycsbpy.scenario.db:Db", "ycsbpy._native.workload:Draw", "ycsbpy.scenario.expected:Rollback")),
+    (
+        "Scenarios",
+        (
+            "ycsbpy.scenario.definition:Scenario",
+            "ycsbpy.scenario.db:Db",
+            "ycsbpy._native.workload:Draw",
+            "ycsbpy.scenario.expected:Rollback",
+        ),
+    ),
     (
         "What was measured",
         (
