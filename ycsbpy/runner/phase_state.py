@@ -17,7 +17,6 @@ from ycsbpy.runner.batches import BatchedWorkload, check_batches
 from ycsbpy.runner.dispenser import Dispenser
 from ycsbpy.runner.pacing import Schedule, due_times
 from ycsbpy.runner.retries import InsertRetries
-from ycsbpy.scenario.workload import ScenarioWorkload
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -102,7 +101,7 @@ class PhaseState:
 
     def draw_in_python(self, workload: Workload) -> None:
         """Let clients in Python take their operations from this workload."""
-        if self.plan.batch > 1 and not isinstance(workload, ScenarioWorkload):  # a scenario forms its own blocks
+        if self.plan.batch > 1 and workload._ycsbpy_steps is None:  # noqa: SLF001  steps form their own blocks
             check_batches(self.driver, workload)
             workload = BatchedWorkload(workload, self.plan.batch, self.plan.count)
         self.workload = workload

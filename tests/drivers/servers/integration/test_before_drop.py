@@ -172,6 +172,20 @@ def test_a_cache_that_starts_empty_can_be_dropped(server, table):
         drop(server, scenario)
 
 
+@on(TIKV, Etcd)
+def test_a_cache_of_keys_can_be_dropped(server, table):
+    scenario = ycsbpy.Scenario(table)
+
+    @scenario.operation
+    async def look_aside(db, draw):
+        if await db.get(key := b"page/%d" % draw.number) is None:
+            await db.put(key, b"text")
+
+    run(server, scenario, operationcount=5)
+    dropped = drop(server, scenario)
+    assert (dropped.deleted, dropped.kept) == (5, 0)
+
+
 COUNTER = """
 import ycsbpy
 
