@@ -46,7 +46,7 @@ def slow_syncs(server: ServerFigures) -> Blame | None:
     if server.setup.syncs is False or not server.writes:
         return None
     finding = _timed_syncs(server) if "sync_s" in server.counters.growth else _sampled_syncs(server)
-    return finding and Blame(finding)
+    return None if finding is None else Blame(finding)
 
 
 def _timed_syncs(server: ServerFigures) -> Finding | None:

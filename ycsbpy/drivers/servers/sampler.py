@@ -31,6 +31,8 @@ __all__ = ["Look", "Sampler", "Seen", "name_of_sessions"]
 _ANSWER_S = 3.0
 _LAST_ANSWER_S = 0.2
 _PAUSE_AFTER_FAILURE_S = 2.0
+_FIRST_SAMPLES, _FIRST_PAUSES_S = 10, 0.1
+"""So that a short phase has enough samples too."""
 _CHEAP_SESSIONS = 64
 """A sample of more sessions costs the server more, so the pauses grow with their number."""
 _MOST_TEXTS = 2000
@@ -117,7 +119,7 @@ class Sampler:
         return f"what the clients waited for ({self._why_failed})" if self._failures and not self._samples else ""
 
     async def _sample(self) -> None:
-        last_s, pause_s = time.monotonic(), self._pause_s
+        last_s, pause_s = time.monotonic(), min(self._pause_s, _FIRST_PAUSES_S)
         while not self._must_stop:
             await asyncio.sleep(pause_s * random.uniform(0.5, 1.5))  # noqa: S311  no secret
             look = await self._look_in_time()
@@ -126,7 +128,8 @@ class Sampler:
                 pause_s = _PAUSE_AFTER_FAILURE_S
             else:
                 self.add(look, now_s - last_s, time.time())
-                pause_s = self._pause_s * max(1.0, self._most_sessions / _CHEAP_SESSIONS)
+                pause_s = self._pause_s if self._samples >= _FIRST_SAMPLES else min(self._pause_s, _FIRST_PAUSES_S)
+                pause_s *= max(1.0, self._most_sessions / _CHEAP_SESSIONS)
             last_s = now_s
 
     async def _look_in_time(self) -> Look | None:
