@@ -145,18 +145,6 @@ def test_calls_on_keys_are_timed_by_kind_with_their_lines():
     assert all(0 < one.max_ns <= one.sum_ns for one in kinds.values())
 
 
-@pytest.mark.parametrize("sleeps_first", [False, True])
-def test_a_transaction_is_open_from_its_first_call(sleeps_first):
-    async def calls(db, draw):
-        await asyncio.sleep(0.005 if sleeps_first else 0)
-        await db.put(b"a", b"1")
-        await asyncio.sleep(0 if sleeps_first else 0.005)
-
-    counts = run_one(calls, transaction=True).calls["it"]
-    slept_ns = counts.own_ns - counts.own_in_transactions_ns if sleeps_first else counts.own_in_transactions_ns
-    assert slept_ns >= 4 * MS
-
-
 @pytest.mark.parametrize("transaction", [False, True])
 def test_events_cannot_fill_the_memory(transaction):
     async def note(db, draw):

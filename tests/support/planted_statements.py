@@ -1,9 +1,7 @@
 """Scenarios whose own statements are the cause of their speed, and servers whose sessions wait. These are further runs
 of ``planted_causes.py``: each function gets a ``Table``, and returns the summary of its run."""
 
-import asyncio
 import contextlib
-import time
 from pathlib import Path
 
 import pymongo
@@ -15,6 +13,7 @@ from slow_disk import OnSlowDisk
 from ycsbpy import Scenario
 
 MODELS = Path(__file__).parents[2] / "workloads"
+SLEEPING = Path(__file__).parents[1] / "diagnosis" / "integration" / "sleeping_scenario.py"
 ROWS = 50_000
 SECONDS = 2.5
 
@@ -160,19 +159,11 @@ def scans_of_another_program(table):
 
 
 def sleep_with_a_lock(table):
-    async def reserve(db, draw):
-        await db.sql("UPDATE item SET stock = stock + 1 WHERE id = 1")
-        await asyncio.sleep(0.02)
-
-    return perform(with_items(table), reserve, threads=8, transaction=True)
+    return without_target(with_items(table), files=SLEEPING, kind="row", threadcount=8)
 
 
 def sleep_without_a_lock(table):
-    async def browse(db, draw):
-        await view(db, draw)
-        await asyncio.sleep(0.02)
-
-    return perform(with_items(table), browse, threads=8, transaction=True)
+    return without_target(with_items(table), files=SLEEPING, kind="nothing", threadcount=8)
 
 
 def server_sleeps_with_a_lock(table):
@@ -200,12 +191,7 @@ def advisory_lock(table):
 
 
 def named_lock(table):
-    async def in_turn(db, draw):
-        await db.sql("SELECT GET_LOCK('stock', 5)")
-        await asyncio.sleep(0.005)
-        await db.sql("SELECT RELEASE_LOCK('stock')")
-
-    return perform(table, in_turn, threads=8, transaction=True)
+    return without_target(table, files=SLEEPING, kind="name", threadcount=8)
 
 
 def table_locked_by_another_program(table):
@@ -361,9 +347,9 @@ def locked_server(table):
 
     def lock():
         client.admin.command("fsync", lock=True)
-        time.sleep(0.6)
+        client.ycsb.item.find_one({"_id": 1, "$where": "sleep(600) || true"})
         client.admin.command("fsyncUnlock")
-        time.sleep(0.2)
+        client.ycsb.item.find_one({"_id": 1, "$where": "sleep(200) || true"})
 
     async def restock(db, draw):
         change = {"q": {"_id": draw.between(1, ROWS)}, "u": {"$inc": {"stock": 1}}}
@@ -375,11 +361,7 @@ def locked_server(table):
 
 
 def sleep_with_a_document(table):
-    async def reserve(db, draw):
-        await db.command({"update": "item", "updates": [{"q": {"_id": 1}, "u": {"$inc": {"stock": 1}}}]})
-        await asyncio.sleep(0.02)
-
-    return perform(with_documents(table), reserve, threads=8, transaction=True)
+    return without_target(with_documents(table), files=SLEEPING, kind="document", threadcount=8)
 
 
 # ---- calls on keys

@@ -3,6 +3,7 @@
 import asyncio
 from dataclasses import replace
 
+import pytest
 from explaining import explained, why
 from phasekit import MS
 
@@ -35,3 +36,18 @@ def test_a_scenarios_sleep_is_its_own_time():
     about_think = explained(summary, "think.max < 1ns")
     assert "own code or sleep" in why(about_think).partition(". ")[0]
     assert call_lines(about_think) == []
+
+
+@pytest.mark.parametrize("sleeps_first", [False, True])
+def test_a_transaction_is_open_from_its_first_call(sleeps_first):
+    scenario = ycsbpy.Scenario("s")
+
+    @scenario.operation(transaction=True)
+    async def write(db, draw):
+        await asyncio.sleep(0.005 if sleeps_first else 0)
+        await db.put(b"a", b"1")
+        await asyncio.sleep(0 if sleeps_first else 0.005)
+
+    counts = ycsbpy.run(scenario, driver=ycsbpy.MemoryDriver(), operationcount=1).calls["write"]
+    slept_ns = counts.own_ns - counts.own_in_transactions_ns if sleeps_first else counts.own_in_transactions_ns
+    assert slept_ns >= 4_000_000

@@ -6,6 +6,7 @@ import pymongo
 import pytest
 from pgbouncer import PgBouncer
 from planted_causes import CALM, PLANTED, READS, SLOW_DISKS, UPDATES, Table
+from planted_statements import OrdinaryUserMongoDB
 from processes import until
 from redis_servers import Twemproxy
 from serverkit import invoke, started
@@ -27,7 +28,9 @@ SAMPLED_IN_CI = {"one_branch_with_workers-postgresql-untimed", "no_index-postgre
 def is_in_ci(planted):
     if planted.run.__module__ == "planted_statements":
         return planted.name in SAMPLED_IN_CI
-    return planted.server not in (SlowMySQL, SlowPostgreSQL) or "slow_reads" in planted.name
+    if planted.server is SlowPostgreSQL:  # its slow syncs are planted in a server that does not time them
+        return planted.rule != "slow_syncs"
+    return planted.server not in (SlowMySQL, OrdinaryUserMongoDB)
 
 
 @pytest.fixture
