@@ -16,6 +16,7 @@ from ycsbpy.jobs.bench import verdict
 from ycsbpy.jobs.described_job import LoadComplete, resumed_job
 from ycsbpy.jobs.existing_table import ask, is_empty, stored_description
 from ycsbpy.jobs.job import Job
+from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.ops import Phase
 from ycsbpy.report.sweep_state import OwnTable
 from ycsbpy.tables.description import Description, is_explicit
@@ -176,15 +177,20 @@ class Tables:
         config = _for_load(self._at(config, self._mark(key, "loading")))
         if not case.job.workload.operation_names(Phase.LOAD):
             return
-        with suppress(LoadComplete):
-            if can_resume:
-                job = await asyncio.to_thread(resumed_job, database, config)
+        if can_resume:
+            try:
+                with suppress(LoadComplete):
+                    await self._perform_load(await asyncio.to_thread(resumed_job, database, config))
+            except UsageError as error:  # the table is the sweep's own, so it need not ask
+                self._say(f"its load cannot be continued, so it begins again ({error})")
+                await self._drop(case, config)
             else:
-                job = Job.of("load", database, config)
-            await self._perform_load(job)
+                return
+        await self._perform_load(Job.of("load", database, config))
 
     async def _perform_load(self, job: Job) -> None:
-        self._say(f"loading {job.settings.operations or 0:,} records into the table {job.workload.table}")
+        records = phase_plans(job, load_first=False)[-1].count or 0
+        self._say(f"loading {records:,} records into the table {job.workload.table}")
         if (error := verdict(await self._perform(job))) is not None:
             raise type(error)(f"its table was not loaded: {error}")
 

@@ -50,7 +50,7 @@ async def steps_in_order(running: RunningJob, workload: Workload) -> AsyncIterat
 async def _open_steps(running: RunningJob, load: ScenarioLoad, order: StepOrder) -> None:
     await order.wait_for_clients()
     try:
-        for kind, size in zip(load.kinds, load._ycsbpy_steps, strict=True):  # noqa: SLF001  ours
+        for kind, size in zip(load.kinds, load.sizes, strict=True):
             if running.job.command == "load":
                 running.say(f"{size.name}: {counted(size.records, 'record')} …")
             is_complete = await order.run_step(kind)

@@ -4,13 +4,9 @@
 from __future__ import annotations
 
 import asyncio
-import re
 import time
 from typing import TYPE_CHECKING
 
-from ycsbpy._native.channels import Rows
-from ycsbpy.drivers.sessions import StatementError
-from ycsbpy.scenario.db import Db
 from ycsbpy.scenario.unmeasured import call_step, unmeasured_db
 
 if TYPE_CHECKING:
@@ -23,37 +19,6 @@ __all__ = ["call_after_load"]
 
 _FIRST_PAUSE_S, _LONGEST_PAUSE_S = 5.0, 60.0
 """The pauses between the lines that show that a function still works."""
-_ONE_DEFINITION = re.compile(r"\s*(?:create|alter)\b(?![^;]*\bconcurrently\b)[^;]*[;\s]*", re.IGNORECASE)
-"""A statement that is done wholly or not at all. ``CONCURRENTLY`` can leave an index that does not work."""
-_EXISTS_IN_POSTGRES = {f"duplicate_{thing}" for thing in ("table", "object", "column", "function", "schema")}
-_EXISTS_IN_MYSQL = {
-    "table_exists_error",
-    "dup_keyname",
-    "dup_fieldname",
-    "multiple_pri_key",
-    "mysql_1826",
-    "fk_dup_name",
-}
-_EXISTS = {*_EXISTS_IN_POSTGRES, *_EXISTS_IN_MYSQL, "sp_already_exists", "trg_already_exists"}
-
-
-class _RepeatedDb(Db):
-    """Passes over a ``CREATE`` or ``ALTER`` whose work an interrupted load has done already."""
-
-    say: Callable[[str], None]
-
-    async def sql(self, text: str, /, *values: object) -> Rows:
-        failure_before = self._failure
-        try:
-            return await super().sql(text, *values)
-        except StatementError as error:
-            result = error.result
-            exists = result.error in _EXISTS or result.detail.startswith("multiple primary keys")
-            if not (exists and _ONE_DEFINITION.fullmatch(text)):
-                raise
-        self.say(f"passed over a statement: {result.detail}")
-        self._failure = failure_before
-        return Rows()
 
 
 async def call_after_load(config: ScenarioConfig, driver: DriverBase, say: Callable[[str], None]) -> None:
@@ -64,9 +29,9 @@ async def call_after_load(config: ScenarioConfig, driver: DriverBase, say: Calla
         telling = asyncio.create_task(_tell_time(name, say))
         try:
             with unmeasured_db(scenario, config, driver, only_reads=False) as db:
-                repeated = _RepeatedDb(db._table, db._calls)
-                repeated.say = say
-                await call_step(repeated if config.continues_load() else db, step, scenario, config)
+                if db._table.has_sessions and config.continues_load():
+                    db._calls.pass_over_existing(say)
+                await call_step(db, step, scenario, config)
         finally:
             telling.cancel()
 

@@ -57,7 +57,9 @@ class ScenarioLoad(ScenarioWorkload):
         self._tasks = self._plan_tasks()
         self._first_operations = [task.operations.start for task in self._tasks]
         self._by_kind = {task.kind: task for task in self._tasks}
-        self._ycsbpy_steps = tuple(StepSize(task.step.name, len(task.records), task.block) for task in self._tasks)
+        self.sizes = self._ycsbpy_steps = tuple(
+            StepSize(task.step.name, len(task.records), task.block) for task in self._tasks
+        )
         self._shard = shard = Shard.parse(config.text("shard")) if config.value("shard") else WHOLE
         self._in_flight: set[int] = set()
         self._next_operation = shard.index
@@ -85,7 +87,7 @@ class ScenarioLoad(ScenarioWorkload):
 
     @property
     def kinds(self) -> list[int]:
-        """The kinds of operation of ``_ycsbpy_steps``."""
+        """The kinds of operation of ``sizes``."""
         return list(self._by_kind)
 
     @property
@@ -93,7 +95,7 @@ class ScenarioLoad(ScenarioWorkload):
         """Whether all operations of this load generator have ended with success."""
         return self._whole_turns() == self._shard.share(sum(len(task.operations) for task in self._tasks))
 
-    def draw(self, phase: Phase, number: int) -> Operation:
+    def draw(self, phase: int, number: int) -> Operation:
         if phase != Phase.LOAD:  # explain shows a run too
             return super().draw(phase, number)
         task = self._tasks[bisect_right(self._first_operations, number) - 1]
@@ -101,7 +103,7 @@ class ScenarioLoad(ScenarioWorkload):
         self._next_operation = number + self._shard.count
         return Operation(task.records.start + (number - task.operations.start) * task.block, task.kind, b"")
 
-    def completed(self, phase: Phase, operation: Operation, result: Result) -> None:
+    def completed(self, phase: int, operation: Operation, result: Result) -> None:
         task, first_record = self._by_kind[operation.kind], operation.number
         number = task.operations.start + (first_record - task.records.start) // task.block
         self._in_flight.discard(number)
@@ -117,7 +119,7 @@ class ScenarioLoad(ScenarioWorkload):
 
     def loaded_until(self) -> int:
         """The number in the whole load before which this load generator has written all of its records."""
-        return self.records.start + records_in(self._ycsbpy_steps, self._whole_turns() * self._shard.count)
+        return self.records.start + records_in(self.sizes, self._whole_turns() * self._shard.count)
 
     def _whole_turns(self) -> int:
         """How many of its first operations this load generator has ended with success."""

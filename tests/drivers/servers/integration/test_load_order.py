@@ -70,6 +70,11 @@ async def finish(db, recordcount):
     assert await count(db, "NAME_b") == recordcount
     if is_sql:
         await db.sql("CREATE UNIQUE INDEX NAME_i ON NAME_b (id)")
+        await db.sql('''
+            ALTER TABLE NAME_a ADD PRIMARY KEY (id);
+            -- a script, as a dump has it
+            ALTER TABLE NAME_a ADD CONSTRAINT NAME_f FOREIGN KEY (id) REFERENCES NAME_b (id);
+        ''')
         await db.sql("VACUUM NAME_b" if KIND == "pg" else "OPTIMIZE TABLE NAME_b")
     await trouble("after_load")
     with open("FOLDER/finished", "a") as file:
@@ -180,3 +185,12 @@ def test_a_load_with_one_step_is_continued_as_the_first_of_several(server, table
     file.write_text(several)
     invoke(server, f"load {shop} --resume")
     assert_is_whole(server, shop, tmp_path)
+
+
+@on(PostgreSQL)
+def test_a_sweep_loads_anew_for_each_count(server, shop, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    output = said(server, f"sweep {shop} --repeat 1 --vary parents=2,3", operationcount=5, recordcount=10)
+    assert "loading 12 records" in output
+    assert "loading 13 records" in output
+    assert (tmp_path / "finished").read_text() == "once" * 2

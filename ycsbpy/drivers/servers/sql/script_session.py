@@ -14,22 +14,36 @@ from ycsbpy.drivers.sessions import StatementError
 from ycsbpy.errors import UsageError
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Sequence
+    from collections.abc import Awaitable, Callable, Sequence
 
 __all__ = ["ScriptSession"]
 
 _SETTING = re.compile(r"set\b|select\s+(pg_catalog\.)?set_config\b", re.IGNORECASE)
 _BEGIN_OR_COMMIT = re.compile(r"(begin|start\s+transaction|commit|end)\b", re.IGNORECASE)
+_DEFINITION = re.compile(r"\s*(create|alter)\b(?!.*\bconcurrently\b)", re.IGNORECASE | re.DOTALL)
+"""A statement that is done wholly or not at all. ``CONCURRENTLY`` can leave an index that does not work."""
+_EXISTS = frozenset(
+    """duplicate_table duplicate_object duplicate_column duplicate_function duplicate_schema table_exists_error
+    dup_keyname dup_fieldname multiple_pri_key fk_dup_name mysql_1826 sp_already_exists trg_already_exists""".split()  # noqa: SIM905  shorter
+)
+_EXISTS_BY_TEXT = ("multiple primary keys", "Duplicate key on write or update")
+"""For a second primary key on PostgreSQL, and a second foreign key of one name on MariaDB. Their errors are general."""
 
 
 class ScriptSession(SqlSession):
     """A script gets a connection of its own, which is closed afterwards, and its settings with it."""
 
+    _say_passed_over: Callable[[str], None] | None = None
+
+    def pass_over_existing(self, say: Callable[[str], None]) -> None:
+        self._say_passed_over = say
+
     def sql(self, text: str, values: Sequence[object] = ()) -> Awaitable[Rows]:
         syntax = self.sessions.dialect.syntax
         steps = split_script(text, syntax) if isinstance(text, str) else None
         if steps is None:
-            return super().sql(text, values)
+            answer = super().sql(text, values)
+            return answer if self._say_passed_over is None else self._unless_existing(self, text, answer)
         if values:
             raise UsageError("db.sql: a script takes no values; send the statement with the marks by itself")
         if self._channel is not None and self._channel.is_in_transaction:
@@ -53,6 +67,19 @@ class ScriptSession(SqlSession):
             self._has_committed |= session.has_committed
         return rows
 
+    async def _unless_existing(self, session: SqlSession, text: str, answer: Awaitable[Rows]) -> Rows:
+        """Await a statement. In a transaction, no error can be passed over, because it ends that on PostgreSQL."""
+        try:
+            return await answer
+        except StatementError as error:
+            result, channel = error.result, session._channel
+            exists = result.error in _EXISTS or any(words in result.detail for words in _EXISTS_BY_TEXT)
+            is_in_transaction = channel is not None and channel.is_in_transaction
+            if self._say_passed_over is None or not exists or is_in_transaction or not _DEFINITION.match(text):
+                raise
+            self._say_passed_over(f"passed over a statement: {result.detail}")
+            return Rows()
+
     async def _send(self, session: SqlSession, step: Step) -> Rows:
         """It is not prepared, and a ``$1`` in it belongs to a function."""
         statement = SqlStatement(
@@ -65,7 +92,7 @@ class ScriptSession(SqlSession):
             counts=self.sessions.statements.counts_of("a script"),
         )
         try:
-            return await session.submit(statement, ())
+            return await self._unless_existing(session, step.text, session.submit(statement, ()))
         except StatementError as error:
             detail = f"line {step.line} of the script: {error.result.detail}"
             outcome, name = error.result.outcome, error.result.error
