@@ -203,8 +203,8 @@ def test_chaos_does_not_break_pessimistic_transactions(playground_flags):
 def test_the_page_of_the_docs(cluster, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     page = (Path(__file__).parents[3] / "docs" / "scenarios.md").read_text()
-    script, use = re.findall(r"```python\n(.*?)```", page, re.DOTALL)
-    Path("shop.py").write_text(script + use)
+    script, use, steps = re.findall(r"```python\n(.*?)```", page, re.DOTALL)
+    Path("shop.py").write_text(script + steps + use)
     runpy.run_path("shop.py", run_name="__main__")
     instead = {
         "10.0.1.5:2379": cluster.pd_address,
