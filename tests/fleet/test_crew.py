@@ -312,6 +312,7 @@ def test_only_the_shipped_models_need_not_opt_in(monkeypatch, tmp_path):
         ({"clients": 8}, 4, "with --workers auto$"),
         ({"clients": 8, "target": 10}, 4, "--workers N"),
         ({"clients": 1}, 4, "--threads 4"),
+        ({"clients": 8, "allows_workers": False}, 4, "cannot divide"),
         ({"clients": 8}, 1, "more cores"),
         ({"clients": 8, "shard": Shard(1, 4)}, 4, "these 4 processes"),
     ],

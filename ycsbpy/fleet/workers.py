@@ -9,10 +9,11 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config.property_class import Section
 from ycsbpy.config.shard import MAX_SHARDS
-from ycsbpy.errors import ClusterError, NotSupportedError, UsageError
+from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.jobs.bench import perform_async, verdict
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.plans import phase_plans
+from ycsbpy.jobs.worker_limits import obstacle_to_workers
 from ycsbpy.ops import Phase
 from ycsbpy.runner.native_choice import not_native
 from ycsbpy.runner.processes import most_processes, useful_processes
@@ -67,7 +68,7 @@ def workers_for(job: Job, where: str | None) -> _Workers:
             )
         if len(where) > len(str(MAX_SHARDS)) or not 1 <= int(where) <= MAX_SHARDS:
             raise UsageError(f"--workers {where}: there can be 1 to {MAX_SHARDS}")
-    if where not in (AUTO, "1") and (obstacle := _obstacle(job)) is not None:
+    if where not in (AUTO, "1") and (obstacle := obstacle_to_workers(job)) is not None:
         raise obstacle
     return workers
 
@@ -79,21 +80,6 @@ async def check_scheduler(where: str | None) -> None:
 
         async with dask_workers(where):
             pass
-
-
-def _obstacle(job: Job) -> UsageError | None:
-    """Why workers cannot do a job."""
-    if job.driver is not None:
-        return UsageError("workers: they cannot use an open driver of this process; name a database instead")
-    if not job.settings.shard.is_whole:
-        return job.config.error("shard", "--workers divides the work itself; use only one of the two")
-    if job.outputs.history:
-        return NotSupportedError("--workers: --history must record all writes in one process; leave one of the two out")
-    if job.outputs.raw or job.outputs.write_log:
-        return NotSupportedError("--workers: single operations are not recorded; use --shard on each machine for that")
-    if job.config.number("deleteproportion") > 0:
-        return job.config.error("deleteproportion", "--workers: they would still read the deleted records; write 0")
-    return None
 
 
 @dataclass(slots=True)
@@ -161,7 +147,7 @@ class _Workers:
 def _automatic_count(running: RunningJob, database: Database) -> int:
     """The processes of ``--workers auto``."""
     job = running.job
-    if _obstacle(job) is not None or (count := _helpful_count(job, database)) == 1:
+    if obstacle_to_workers(job) is not None or (count := _helpful_count(job, database)) == 1:
         return 1
     try:
         _pack_job(job)

@@ -40,7 +40,7 @@ if TYPE_CHECKING:
     from ycsbpy.tables.table import Table
     from ycsbpy.workload.base import Workload
 
-__all__ = ["run_phases"]
+__all__ = ["finish_files", "run_phases"]
 
 
 async def run_phases(
@@ -86,7 +86,7 @@ async def run_phases(
             if keeper is not None:
                 await keeper.end(summary)
                 refused.check(summary)
-            await _finish_files(running, files, summary)
+            await finish_files(running, files, summary)
     if job.outputs.write_log and running.phases and workload.strict_data is not None:
         running.problems += map(not_written, save_log(workload, job.outputs.write_log, began_ns))
 
@@ -160,7 +160,7 @@ async def _fill_holes(
             await _run_unmeasured(running, plan, load.workload, driver, clock)
 
 
-async def _finish_files(running: RunningJob, files: Recording, summary: Summary) -> None:
+async def finish_files(running: RunningJob, files: Recording, summary: Summary) -> None:
     """Finish the files of a phase. Errors are reported at the end, after the figures. A second stop ends the wait for a
     pipe that nobody reads."""
     with running.stop.listening(lambda: files.give_up() if running.stop.forced else None):

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Protocol
 from ycsbpy.clock import SystemClock
 from ycsbpy.errors import ClusterError, DriverError, Interrupted
 from ycsbpy.jobs.existing_table import unread
-from ycsbpy.jobs.job_phases import _finish_files
+from ycsbpy.jobs.job_phases import finish_files
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.prepare_table import drop_data
 from ycsbpy.jobs.server_checks import check_server, connect
@@ -93,4 +93,4 @@ async def run_on_workers(running: RunningJob, workers: StartedWorkers, files: Re
     running.proofs += shards.proofs
     running.events += shards.events
     if running.ran:
-        await _finish_files(running, files, running.phases[-1])
+        await finish_files(running, files, running.phases[-1])

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.settings import RunSettings
+from ycsbpy.jobs.worker_limits import obstacle_to_workers
 from ycsbpy.ops import Phase
 from ycsbpy.runner.pacing import due_times
 from ycsbpy.runner.plan import PhasePlan, Retries
@@ -27,6 +28,7 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
         count=settings.operations,
         clients=shard.share(settings.threadcount),
         all_clients=0 if shard.is_whole else settings.threadcount,
+        allows_workers=obstacle_to_workers(job) is None,
         target=settings.target,
         seconds=settings.max_seconds,
         interval=settings.interval_seconds,

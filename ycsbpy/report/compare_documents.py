@@ -241,9 +241,9 @@ def _limits_of_clients(runs: Sequence[NamedDocument]) -> Iterator[str]:
         yield f"the client limited {names}: the database may do better, so a change may be the client's"
     if paths := different_paths((each.name, ClientPath.of(each)) for each in runs):
         yield f"the runs took different paths: {paths}"
-    generators = {max(1, len(each.run.load_generators)) for each in runs if each.has_figures}
+    generators = dict.fromkeys(max(1, len(each.run.load_generators)) for each in runs if each.has_figures)
     if len(generators) > 1:
-        counts = " and ".join(map(str, sorted(generators)))
+        counts = " and ".join(map(str, generators))
         yield f"the runs had {counts} processes (--workers), so a change may be the client's"
 
 

@@ -73,6 +73,8 @@ class PhasePlan:
     """Where the clients must run: ``native`` or ``python``."""
     threads: int = 0
     """Of the native engine; with 0, it chooses."""
+    allows_workers: bool = True
+    """Whether workers could run the phase. Only the advice about a slow client depends on it."""
     all_clients: int = 0
     """The clients of all shards together; 0 if there are no other shards."""
     steps: tuple[StepSize, ...] = ()

@@ -51,6 +51,8 @@ def advice_on_processes(plan: PhasePlan, *, shares_data: bool) -> str:
     """What helps if Python has delayed a phase. ``shares_data`` is False if each process has its own database."""
     if not plan.shard.is_whole:
         return f"use more than these {plan.shard.count} processes (--workers N), each with a core of its own"
+    if not plan.allows_workers:
+        return "lower the load, because --workers cannot divide this kind of run"
     if most_processes() == 1:
         return "use a machine with more cores, and --workers auto"
     if plan.clients == 1:

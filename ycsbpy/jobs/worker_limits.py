@@ -1,0 +1,29 @@
+"""What workers cannot do."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ycsbpy.errors import NotSupportedError, UsageError
+
+if TYPE_CHECKING:
+    from ycsbpy.jobs.job import Job
+
+__all__ = ["obstacle_to_workers"]
+
+
+def obstacle_to_workers(job: Job) -> UsageError | None:
+    """Why workers cannot do a job."""
+    if job.driver is not None:
+        return UsageError("workers: they cannot use an open driver of this process; name a database instead")
+    if job.preload is not None:
+        return NotSupportedError("--workers: they cannot replay a trace; use --shard")
+    if not job.settings.shard.is_whole:
+        return job.config.error("shard", "--workers divides the work itself; use only one of the two")
+    if job.outputs.history:
+        return NotSupportedError("--workers: --history must record all writes in one process; leave one of the two out")
+    if job.outputs.raw or job.outputs.write_log:
+        return NotSupportedError("--workers: single operations are not recorded; use --shard on each machine for that")
+    if job.config.number("deleteproportion") > 0:
+        return job.config.error("deleteproportion", "--workers: they would still read the deleted records; write 0")
+    return None
