@@ -53,7 +53,9 @@ def with_recovery(summary: Summary, events: Sequence[ClusterEvent]) -> Summary:
     bad = summary.accounting.failed + summary.accounting.unknown - harmless
     if not bad and not any(event.kind == "lost" for event in events):
         return summary  # without reading all windows
-    recovery = recovery_of(summary.windows, summary.started_wall_ns, events, harmless, is_steady=not summary.targets)
+    has_steps = summary.phase == "load" and len(summary.by_kind) > 1  # each has a rate of its own
+    is_steady = not summary.targets and not has_steps
+    recovery = recovery_of(summary.windows, summary.started_wall_ns, events, harmless, is_steady=is_steady)
     return replace(summary, recovery=recovery)
 
 

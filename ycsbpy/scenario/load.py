@@ -43,7 +43,7 @@ class _Task:
     operations: range
     """Their numbers in the phase."""
     loaded: int = 0
-    """The records in its successful operations."""
+    """The records that its successful operations have written."""
 
 
 class ScenarioLoad(ScenarioWorkload):
@@ -110,9 +110,16 @@ class ScenarioLoad(ScenarioWorkload):
         if result.outcome:
             self._first_failed = min(self._first_failed, number)
         else:
-            task.loaded += min(task.block, task.records.stop - first_record)
+            task.loaded += self._count_new_records(task, first_record)
         if self.order is not None:
             self.order.note_end(task.kind, is_ok=not result.outcome)
+
+    def _count_new_records(self, task: _Task, first_record: int) -> int:
+        """The records of a block, without those that an earlier load has committed."""
+        end = min(first_record + task.block, task.records.stop)
+        if self._log is None:
+            return end - first_record
+        return sum(map(len, self._log.missing(range(task.offset + first_record, task.offset + end))))
 
     def loaded_operations(self) -> int:
         return self._whole_turns() * self.config.integer("batch.size")

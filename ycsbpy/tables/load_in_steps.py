@@ -100,4 +100,4 @@ def unfinished_steps_text(table: Table, parts: list[Part]) -> str:
                 place = f"at record {number:,} of {count:,} of the step {printable(str(name))}"
                 break
             number -= count
-    return f"the load is unfinished: that of {table} has ended {place}; load --resume continues it"
+    return f"the load is unfinished: it has stopped {place}; load --resume continues it"

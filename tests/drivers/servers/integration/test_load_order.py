@@ -160,6 +160,14 @@ def test_results_count_records(server, shop, tmp_path):
 
 
 @on(PostgreSQL)
+def test_a_continued_load_counts_only_the_records_that_it_writes(server, shop, monkeypatch):
+    monkeypatch.setenv("FAIL_AT", "child 300")
+    assert "Count: 620," in said(server, f"load {shop}", 1, **{"batch.size": 10})
+    monkeypatch.delenv("FAIL_AT")
+    assert "Count: 10," in said(server, f"load {shop} --resume")
+
+
+@on(PostgreSQL)
 @pytest.mark.parametrize("change", ["count", "lost block"])
 def test_resume_refuses_what_would_break_the_order(server, table, shop, tmp_path, monkeypatch, change):
     monkeypatch.setenv("FAIL_AT", "child 300")
