@@ -1,7 +1,7 @@
 """What it costs a server that the diagnosis samples the waits of 32 clients.
 
 All clients wait for one lock, so the server has nothing else to do, and each sample has to look for the lock's holder.
-The cost is the server's CPU time with the diagnosis, minus that without. It takes about 50 s.
+The cost is the server's CPU time with the diagnosis, minus that without. It takes about 90 s.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ import ycsbpy
 if TYPE_CHECKING:
     from servers import Server
 
-CLIENTS, SECONDS, MEASURED_S = 32, 11, 8
+CLIENTS, SECONDS, MEASURED_S = 32, 18, 15
 LIMIT = 0.01
 
 

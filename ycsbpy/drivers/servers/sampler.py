@@ -31,7 +31,7 @@ __all__ = ["Look", "Sampler", "Seen", "name_of_sessions"]
 _ANSWER_S = 3.0
 _LAST_ANSWER_S = 0.2
 _PAUSE_AFTER_FAILURE_S = 2.0
-_FIRST_SAMPLES, _FIRST_PAUSES_S = 10, 0.1
+_FIRST_SAMPLES, _FIRST_PAUSES_S = 15, 0.1
 """So that a short phase has enough samples too."""
 _CHEAP_SESSIONS = 64
 """A sample of more sessions costs the server more, so the pauses grow with their number."""
@@ -94,7 +94,7 @@ class Sampler:
         self._seconds: defaultdict[tuple[str, str], float] = defaultdict(float)
         self._holders: Counter[str] = Counter()
         self._periods = [_Period()]
-        self._samples_of_period = max(1, round(0.5 / pause_s))
+        self._samples_of_period = max(2, round(1 / pause_s))
 
     def start(self) -> None:
         with logging_to(ConnectionLog()):  # what becomes of its connection says nothing about the clients

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 __all__ = ["mongodb_sampler", "sample_command"]
 
-_PAUSE_S = 0.25
+_PAUSE_S = 0.4
 
 _NOTES = "ycsbpy.tables"
 _ENDINGS = ("commitTransaction", "abortTransaction")

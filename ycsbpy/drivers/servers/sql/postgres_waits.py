@@ -17,14 +17,15 @@ if TYPE_CHECKING:
 
 __all__ = ["SAMPLE", "postgres_sampler"]
 
-_PAUSE_S = 0.1
+_PAUSE_S = 0.25
 _NO_LIMIT_S = 3600.0
 """The sampler has a limit of its own."""
 
 SAMPLE = """WITH RECURSIVE ours AS (
-SELECT pid, state, wait_event_type, wait_event, query, query_start FROM pg_catalog.pg_stat_activity
-WHERE application_name = current_setting('application_name') AND usename = session_user
-AND datname = current_database() AND backend_type = 'client backend' AND pid <> pg_backend_pid()
+SELECT pid, state, wait_event_type, wait_event, query, query_start FROM pg_catalog.pg_stat_get_activity(NULL)
+WHERE application_name = current_setting('application_name') AND pg_get_userbyid(usesysid) = session_user
+AND datid = (SELECT datid FROM pg_catalog.pg_stat_get_activity(pg_backend_pid()))
+AND backend_type = 'client backend' AND pid <> pg_backend_pid()
 ), queue (pid, depth) AS (
 (SELECT pid, 0 FROM ours WHERE wait_event_type = 'Lock' ORDER BY query_start LIMIT 1)
 UNION ALL SELECT (pg_blocking_pids(pid))[1], depth + 1 FROM queue WHERE pid IS NOT NULL AND depth < 8
@@ -34,7 +35,8 @@ FROM ours WHERE state <> 'active' OR strpos(query, 'ycsbpy_notes') = 0 GROUP BY 
 UNION ALL (SELECT state, wait_event_type, wait_event, NULL, 0 FROM queue LEFT JOIN ours USING (pid)
 WHERE depth > 0 AND pid IS NOT NULL ORDER BY depth DESC LIMIT 1)"""
 """Our sessions in groups, and then the head of the oldest queue for a lock, with the count 0. Asking for the holders of
-all locks would stop the server's lock manager for each waiting session."""
+all locks would stop the server's lock manager for each waiting session. The view ``pg_stat_activity`` has joins,
+which take longer to plan."""
 
 _BY_EVENT = {
     "lock:transactionid": Activity.ROW_LOCK,
