@@ -62,7 +62,7 @@ PROPERTIES = (
     ),
     # -- the session
     Property("pg.options", Kind.TEXT, None, "Settings of each session, such as -c synchronous_commit=off."),
-    Property("pg.application_name", Kind.TEXT, None, "The name under which the server lists the connections."),
+    Property("pg.application_name", Kind.TEXT, None, "The connections' name in the server; by default, ycsbpy TABLE."),
     Property("pg.fallback_application_name", Kind.TEXT, None, "The same, unless pg.application_name is set."),
     # -- the choice of a server
     Property("pg.service", Kind.TEXT, None, "A section of ~/.pg_service.conf or PGSERVICEFILE, with further options."),
