@@ -61,7 +61,7 @@ class ScenarioConfig(ConfigWithWorkload):
     def table_properties(self) -> Sequence[str]:
         scenario = self.scenario
         around = (*scenario.schema_steps.values(), *scenario._after_load_steps.values())  # noqa: SLF001  ours
-        return self._parameters_of([*scenario.load_steps, *_count_steps(scenario), *around])
+        return self._parameters_of([*scenario.load_steps, *_plain_steps(scenario), *around])
 
     def schema_properties(self) -> Sequence[str]:
         of_records = self._parameters_of(self.scenario.load_steps)
@@ -142,9 +142,10 @@ class ScenarioConfig(ConfigWithWorkload):
         return kind(self.scenario, self, seed, self.source if isinstance(self.source, Script) else None)
 
 
-def _count_steps(scenario: Scenario) -> list[Step]:
-    """The functions that count the records of load steps."""
-    return [step.count for step in scenario.load_steps if isinstance(step.count, Step)]
+def _plain_steps(scenario: Scenario) -> list[Step]:
+    """The functions that count the records of load steps, and the one that names the tables."""
+    functions = [*(step.count for step in scenario.load_steps), scenario._tables_function]  # noqa: SLF001  ours
+    return [function for function in functions if isinstance(function, Step)]
 
 
 def configured(files: Sequence[str | Scenario], *more: Any, extra: Sequence[Property] = (), **options: Any) -> Config:
@@ -226,12 +227,12 @@ def _check(config: Config, scenario: Scenario) -> None:
         raise config.error(WORKERS, f'"{printable(workers)}" is neither a number nor auto')
     if scenario.atomic and config.text("tikv.type") != "raw":
         raise config.error("tikv.type", "is txn, but atomic=True and compare-and-swap are only for raw data")
-    for step in (*scenario.steps, *_count_steps(scenario)):
+    for step in (*scenario.steps, *_plain_steps(scenario)):
         with_parameters(step, scenario, config)
 
 
 def _warnings(config: Config, scenario: Scenario) -> list[str]:
-    arguments = {argument.name for step in (*scenario.steps, *_count_steps(scenario)) for argument in step.arguments}
+    arguments = {argument.name for step in (*scenario.steps, *_plain_steps(scenario)) for argument in step.arguments}
     used = _USED_PROPERTIES | arguments
     has_own_counts = scenario.load_steps and all(step.count is not None for step in scenario.load_steps)
     if has_own_counts and "recordcount" not in arguments and config.origin("recordcount") != _SCENARIO_ORIGIN:
@@ -243,6 +244,6 @@ def _warnings(config: Config, scenario: Scenario) -> list[str]:
         if name not in used and "insertion_retry" not in name
     ]
     warnings = [f"the scenario does not use {', '.join(unused)}"] if unused else []
-    if scenario.schema_steps and not scenario.tables:
+    if scenario.schema_steps and not scenario.loads_in_blocks:
         warnings.append("the scenario has a schema but no tables=[…], so drop and dropdata leave its tables alone")
     return warnings

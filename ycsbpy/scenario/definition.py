@@ -5,7 +5,7 @@ from __future__ import annotations
 import inspect
 import math
 import re
-from collections.abc import Callable, Coroutine
+from collections.abc import Callable, Coroutine, Iterable
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any, Literal, TypeVar, cast, overload
 
@@ -21,7 +21,7 @@ from ycsbpy.scenario.expected import checked_names
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-__all__ = ["MOST_RECORDS", "RETRIES", "Function", "Scenario", "Step"]
+__all__ = ["MOST_RECORDS", "RETRIES", "Function", "Scenario", "Step", "checked_tables"]
 
 Function = Callable[..., Coroutine[Any, Any, Any]]
 Count = int | Callable[..., int]
@@ -75,7 +75,8 @@ class Scenario:
     ``{"threadcount": 64}``.
 
     ``tables`` names what the schema and the load create with ``db.sql`` or ``db.command``: tables, collections, or
-    prefixes of keys on Redis. ``drop`` deletes nothing else.
+    prefixes of keys on Redis. ``drop`` deletes nothing else. If the names depend on parameters, pass a function that
+    returns the names; its arguments are filled by name.
     """
 
     def __init__(
@@ -83,16 +84,16 @@ class Scenario:
         name: str,
         *,
         recordcount: int = 1000,
-        tables: Sequence[str] = (),
+        tables: Sequence[str] | Callable[..., Sequence[str]] = (),
         transactions: bool = False,
         read_timestamps: bool = True,
         atomic: bool = False,
         properties: Mapping[str, object] | None = None,
     ) -> None:
-        if isinstance(tables, str) or not all(isinstance(table, str) and table for table in tables):
-            raise UsageError(f'tables must be a list of names, such as ["account"], not {tables!r:.40}')
         self.name = name
-        self.tables = tuple(dict.fromkeys(tables))
+        self.tables = () if callable(tables) else checked_tables(tables)
+        self._tables_function = _plain_step("tables", tables) if callable(tables) else None
+        self._has_tables = bool(tables)
         self.read_timestamps = read_timestamps
         self.atomic = atomic
         self.properties = {"table": name, "recordcount": recordcount, "operationcount": 1000, **(properties or {})}
@@ -119,7 +120,7 @@ class Scenario:
     @property
     def loads_in_blocks(self) -> bool:
         """Whether an operation of the load has several records, as it has for the tables of a schema."""
-        return bool(self.schema_steps and self.tables)
+        return bool(self.schema_steps) and self._has_tables
 
     @property
     def _loads_records(self) -> bool:
@@ -334,9 +335,22 @@ def _make_count(count: Count | None, name: str) -> int | Step | None:
             f"{name}: count must be a whole number, 0 or more, or a plain function such as "
             f"lambda recordcount: recordcount // 10, not {count!r:.40}"
         )
-    arguments = inspect.signature(count).parameters.values()
+    return _plain_step(f"the count of {name}", count)
+
+
+def _plain_step(name: str, function: Callable[..., object]) -> Step:
+    """The step of a function that gets only parameters, and no ``db``."""
+    arguments = inspect.signature(function).parameters.values()
     named = (one for one in arguments if one.kind not in (one.VAR_POSITIONAL, one.VAR_KEYWORD))
-    return Step(f"the count of {name}", cast("Function", count), tuple(named))
+    return Step(name, cast("Function", function), tuple(named))
+
+
+def checked_tables(tables: object) -> tuple[str, ...]:
+    """The names of ``tables=``, each once. Raises ``UsageError`` if they are no list of names."""
+    names = list(tables) if isinstance(tables, Iterable) and not isinstance(tables, str) else [None]
+    if not all(isinstance(name, str) and name for name in names):
+        raise UsageError(f'tables must be a list of names, such as ["account"], not {tables!r:.40}')
+    return tuple(dict.fromkeys(names))
 
 
 def _add_step(steps: dict[str, Step], step: Step) -> None:

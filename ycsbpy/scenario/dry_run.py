@@ -11,7 +11,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.errors import RunError
 from ycsbpy.ops import Outcome, Phase, Result
 from ycsbpy.scenario.rehearsal import ALL_CALLS, Rehearsal, may_need_answers
-from ycsbpy.scenario.steps import taking_draw
+from ycsbpy.scenario.steps import table_names, taking_draw
 from ycsbpy.wording import counted
 
 if TYPE_CHECKING:
@@ -99,8 +99,8 @@ def _head_lines(
 ) -> Iterator[str]:
     """What the scenario declares."""
     data = "raw" if config.text("tikv.type") == "raw" else "transactional"
-    if scenario.tables:
-        yield f"tables   {printable(', '.join(scenario.tables), 400)}"
+    if tables := table_names(scenario, config):
+        yield f"tables   {printable(', '.join(tables), 400)}"
     elif "sql" in calls and calls != ALL_CALLS:
         yield f"table    {workload.table}, created by the first call on keys, if there is one"
     elif "keys" in calls:

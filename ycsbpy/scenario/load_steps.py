@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.errors import UsageError
 from ycsbpy.scenario.definition import MOST_RECORDS
-from ycsbpy.scenario.script import file_of, located, place_of
-from ycsbpy.scenario.steps import with_parameters
+from ycsbpy.scenario.script import place_of
+from ycsbpy.scenario.steps import call_plain
 
 if TYPE_CHECKING:
     from ycsbpy.config import Config
@@ -48,12 +48,7 @@ def _count_records(step: Step, scenario: Scenario, config: Config) -> int:
         return config.integer("recordcount")
     if isinstance(step.count, int):
         return step.count
-    function = with_parameters(step.count, scenario, config)
-    try:
-        count = function()
-    except Exception as error:
-        reason = located(error, file_of(step.count.function))
-        raise UsageError(f"{step.name}: its count has failed: {reason}") from error
+    count = call_plain(step.count, scenario, config)
     if not isinstance(count, Integral) or not 0 <= int(count) <= MOST_RECORDS:
         place = place_of(step.count.function)
         raise UsageError(f"{place}: {step.name}: count must be a whole number, 0 or more, not {count!r:.40}")

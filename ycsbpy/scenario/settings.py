@@ -72,7 +72,7 @@ def unused_defaults(scenario: Scenario, config: Config, capabilities: Capabiliti
 def _without_effect(scenario: Scenario, config: Config, capabilities: Capabilities) -> Iterator[str]:
     """The properties for TiKV that are set, and that another server ignores."""
     honoured = {*_NAMED_ELSEWHERE}
-    if "keys" in capabilities.scenario_calls and not scenario.tables:
+    if "keys" in capabilities.scenario_calls and not scenario._has_tables:  # noqa: SLF001  ours
         honoured.update(_FOR_KEYS)
     if capabilities.scenario_calls == {"keys"}:
         honoured.add("tikv.type")

@@ -18,6 +18,7 @@ from ycsbpy.errors import NotSupportedError, UsageError, did_you_mean
 from ycsbpy.ops import Outcome, Phase, Result
 from ycsbpy.scenario.awaits import CLIENT
 from ycsbpy.scenario.db import Db, MissingAwaitError, Table, database_failure, ends_as_expected, is_mistake
+from ycsbpy.scenario.definition import checked_tables
 from ycsbpy.scenario.expected import NOTHING_TO_ROLL_BACK, ROLLBACK, Rollback
 from ycsbpy.scenario.repeating import RepeatingDb, RepeatingTable
 from ycsbpy.scenario.script import file_of, located, place_of
@@ -31,7 +32,16 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.scenario.definition import Function, Scenario, Step
 
-__all__ = ["Performer", "counting_clients", "exception_text", "table_of", "taking_draw", "with_parameters"]
+__all__ = [
+    "Performer",
+    "call_plain",
+    "counting_clients",
+    "exception_text",
+    "table_names",
+    "table_of",
+    "taking_draw",
+    "with_parameters",
+]
 
 _DONE = Result(Outcome.OK)
 _ALL_CLIENTS = ContextVar("all_clients", default=0)
@@ -55,7 +65,7 @@ def table_of(scenario: Scenario, config: Config, driver: DriverBase) -> Table:
     )
     if not isinstance(access, Sessions):
         return table
-    access.has_own_tables = bool(scenario.tables)
+    access.has_own_tables = scenario._has_tables  # noqa: SLF001  ours
     return replace(table, seconds=access.seconds, has_sessions=True)
 
 
@@ -104,6 +114,25 @@ def taking_draw(step: Step) -> Step:
         await step.function(db, **parameters)
 
     return replace(step, function=function)
+
+
+def call_plain(step: Step, scenario: Scenario, config: Config) -> object:
+    """Call a function that gets only parameters, such as that of a ``count``. Raises ``UsageError`` if it fails."""
+    function = with_parameters(step, scenario, config)
+    try:
+        return function()
+    except Exception as error:
+        raise UsageError(f"{step.name} has failed: {located(error, file_of(step.function))}") from error
+
+
+def table_names(scenario: Scenario, config: Config) -> tuple[str, ...]:
+    """The names of ``tables=``. Raises ``UsageError`` if their function fails."""
+    function = scenario._tables_function  # noqa: SLF001  ours
+    if function is None:
+        return scenario.tables
+    if not (names := checked_tables(call_plain(function, scenario, config))):
+        raise UsageError(f"{place_of(function.function)}: the function of tables= returns no name")
+    return names
 
 
 class Performer(StepCall):

@@ -15,7 +15,7 @@ from ycsbpy.ops import KIND_NAMES, Phase
 from ycsbpy.scenario.checks import run_checks
 from ycsbpy.scenario.dry_run import dry_run_lines
 from ycsbpy.scenario.rehearsal import ALL_CALLS, Rehearsal
-from ycsbpy.scenario.steps import Performer, table_of, taking_draw, with_parameters
+from ycsbpy.scenario.steps import Performer, table_names, table_of, taking_draw, with_parameters
 from ycsbpy.scenario.unmeasured import call_once, connect_clients
 from ycsbpy.workload.base import Workload
 
@@ -50,6 +50,7 @@ class ScenarioWorkload(StepSource, Workload):
     def __init__(self, scenario: Scenario, config: ScenarioConfig, seed: int, script: Script | None = None) -> None:
         self.scenario, self.config, self.seed, self.script = scenario, config, seed, script
         self.table = config.text("table")
+        self.tables = table_names(scenario, config)
         self.weights = {name: config.number(f"weight.{name}") for name in scenario.operations}
         self._steps = [*scenario.operations.values(), *scenario.load_steps]
         self.kind_names = (*KIND_NAMES, *(step.name for step in self._steps))
@@ -104,9 +105,9 @@ class ScenarioWorkload(StepSource, Workload):
         self._calls_of_database = capabilities_of(driver).scenario_calls
         if check_command := capabilities_of(driver).check_command:
             self._check_command = partial(check_command, driver)
-        if self.scenario.tables and capabilities_of(driver).own_tables is not None:
+        if self.tables and capabilities_of(driver).own_tables is not None:
             self._calls_of_database -= {"keys"}
-        if self.scenario.tables and capabilities_of(driver).own_tables is None and driver.keeps_data:
+        if self.tables and capabilities_of(driver).own_tables is None and driver.keeps_data:
             database = "TiKV" if driver.needs_tikv else driver.name
             raise NotSupportedError(f"{database} has only calls on keys, and this scenario has tables of its own")
         for step in (*self._steps, *self.scenario._connect_steps.values()):  # noqa: SLF001  hidden from users

@@ -61,7 +61,7 @@ class ScenarioLife(Life):
     def __init__(self, workload: ScenarioWorkload) -> None:
         assert isinstance(workload.config, ScenarioConfig)
         self._workload, self._scenario, self._config = workload, workload.scenario, workload.config
-        self.tables = self._scenario.tables
+        self.tables = workload.tables
 
     def complete_intent(self, intent: Intent) -> Intent:
         transactions = [step.transaction for step in self._scenario.steps if step.transaction]
@@ -91,7 +91,8 @@ class ScenarioLife(Life):
         own = capabilities.own_tables(driver)
         drop_with = partial(drop_with_steps, self._scenario, self._config, driver)
         keeps_notes = may_note if self.tables else table.keeps_notes
-        table.catalog = kind(table.catalog, own, self.tables, drop_with, keeps_notes=keeps_notes)
+        names_vary = self._scenario._tables_function is not None  # noqa: SLF001  ours
+        table.catalog = kind(table.catalog, own, self.tables, drop_with, keeps_notes=keeps_notes, names_vary=names_vary)
         if self._scenario.loads_in_blocks:
             table.read_log = own.load_log
         return table

@@ -67,12 +67,21 @@ class ScenarioTables(Catalog):
     _ycsbpy_drops_whole = True
 
     def __init__(
-        self, catalog: Catalog, own: OwnTables, names: Sequence[str], drop_with: DropWith, *, keeps_notes: bool
+        self,
+        catalog: Catalog,
+        own: OwnTables,
+        names: Sequence[str],
+        drop_with: DropWith,
+        *,
+        keeps_notes: bool,
+        names_vary: bool = False,
     ) -> None:
         self._drop_with = drop_with
         self._catalog = catalog
         self.own = own
         self.names = names
+        self._names_vary = names_vary
+        """Whether parameters choose the names. The tables of a load with other parameters then count as named too."""
         self._keeps_notes = keeps_notes
         self._absent: Sequence[str] = ()
         """The tables that did not exist when a run without a load began."""
@@ -291,6 +300,8 @@ class ScenarioTables(Catalog):
         except (AttributeError, KeyError, TypeError, ValueError, RecursionError):
             stored, created = {}, {}
         present = await self._identities(self.names)
+        if self._names_vary:
+            present |= await self._proven_others(created)
         ours = await self._proven(created, present)
         owns_objects = bool(stored) and not stored.get("others")
         return _State(created, bool(stored.get("ready")), bool(stored.get("unfinished")), owns_objects, present, ours)
@@ -306,8 +317,12 @@ class ScenarioTables(Catalog):
 
     async def _tables_no_longer_named(self, state: _State) -> dict[str, str]:
         """The tables that an earlier form of the scenario has created, and that still exist."""
-        others = await self._identities(name for name in state.created if name not in self.names)
-        return {name: others[name] for name in await self._proven(state.created, others)}
+        return {} if self._names_vary else await self._proven_others(state.created)
+
+    async def _proven_others(self, created: Mapping[str, str]) -> dict[str, str]:
+        """The identities of the created tables that still exist, and are not among ``names``."""
+        others = await self._identities(name for name in created if name not in self.names)
+        return {name: others[name] for name in await self._proven(created, others)}
 
     async def _refusal(self, state: _State, consequence: str) -> UsageError:
         """The error for tables that are not proven to be ours. It has the statement that clears the way."""
