@@ -115,6 +115,8 @@ class ScenarioConfig(ConfigWithWorkload):
         if not self.scenario.loads_in_blocks:
             return config
         if command != "load" and not self.is_default("batch.size"):
+            if self.is_example("batch.size"):
+                return config.without("batch.size")
             return config.without("batch.size").with_warning("batch.size: has no effect: it is for the scenario's load")
         if command == "load" and not self.was_set("batch.size"):
             largest = max(len(numbered.numbers) for numbered in self.numbered_steps())
