@@ -4,41 +4,41 @@ recordcount is the number of accounts. Each 100,000 of them have a branch with 1
 -p recordcount=1000000. Every payment updates a branch: with fewer branches than clients, they wait for each other.
 """
 
+import math
+
 from ycsbpy import Db, Draw, Scenario
 
-tpcb = Scenario("tpcb", recordcount=100_000, tables=["tpcb_branches", "tpcb_tellers", "tpcb_accounts", "tpcb_history"])
+TABLES = ["tpcb_branches", "tpcb_tellers", "tpcb_accounts", "tpcb_history"]
+tpcb = Scenario("tpcb", recordcount=100_000, tables=TABLES, properties={"batch.size": 10_000})
 
 ACCOUNTS_OF_BRANCH = 100_000
 TELLERS_OF_BRANCH = 10
 
 
-def branches_for(accounts: int) -> int:
-    return (accounts + ACCOUNTS_OF_BRANCH - 1) // ACCOUNTS_OF_BRANCH
-
-
 @tpcb.schema
 async def create_tables(db: Db) -> None:
-    await db.sql("CREATE TABLE tpcb_branches (bid int PRIMARY KEY, bbalance int, filler char(88))")
-    await db.sql("CREATE TABLE tpcb_tellers (tid int PRIMARY KEY, bid int, tbalance int, filler char(84))")
-    await db.sql("CREATE TABLE tpcb_accounts (aid int PRIMARY KEY, bid int, abalance int, filler char(84))")
-    await db.sql("CREATE TABLE tpcb_history (tid int, bid int, aid int, delta int, mtime timestamp, filler char(22))")
+    await db.sql("""
+        CREATE TABLE tpcb_branches (bid int PRIMARY KEY, bbalance int, filler char(88));
+        CREATE TABLE tpcb_tellers (tid int PRIMARY KEY, bid int, tbalance int, filler char(84));
+        CREATE TABLE tpcb_accounts (aid int PRIMARY KEY, bid int, abalance int, filler char(84));
+        CREATE TABLE tpcb_history (tid int, bid int, aid int, delta int, mtime timestamp, filler char(22));
+    """)
 
 
 @tpcb.load
 async def open_account(db: Db, draw: Draw) -> None:
-    earlier_branches, place = divmod(draw.number, ACCOUNTS_OF_BRANCH)
-    branch = earlier_branches + 1
-    if place == 0:
+    """A branch is opened with its first account. A load of one step can be divided with --shard."""
+    branch = draw.number // ACCOUNTS_OF_BRANCH + 1
+    if draw.number % ACCOUNTS_OF_BRANCH == 0:
         await db.sql("INSERT INTO tpcb_branches (bid, bbalance) VALUES ($1, 0)", branch)
-        for number in range(TELLERS_OF_BRANCH):
-            teller = earlier_branches * TELLERS_OF_BRANCH + number + 1
-            await db.sql("INSERT INTO tpcb_tellers (tid, bid, tbalance) VALUES ($1, $2, 0)", teller, branch)
+        for teller in range((branch - 1) * TELLERS_OF_BRANCH, branch * TELLERS_OF_BRANCH):
+            await db.sql("INSERT INTO tpcb_tellers (tid, bid, tbalance) VALUES ($1, $2, 0)", teller + 1, branch)
     await db.sql("INSERT INTO tpcb_accounts VALUES ($1, $2, 0, '')", draw.number + 1, branch)
 
 
 @tpcb.operation(transaction=True)
 async def pay(db: Db, draw: Draw, recordcount: int) -> None:
-    branches = branches_for(recordcount)
+    branches = math.ceil(recordcount / ACCOUNTS_OF_BRANCH)
     account, branch = draw.between(1, recordcount), draw.between(1, branches)
     teller, amount = draw.between(1, branches * TELLERS_OF_BRANCH), draw.between(-5000, 5000)
     await db.sql("UPDATE tpcb_accounts SET abalance = abalance + $1 WHERE aid = $2", amount, account)
