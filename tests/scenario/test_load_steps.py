@@ -213,3 +213,11 @@ def test_each_block_is_due_with_its_first_record(sizes):
         assert records_in(steps, number) == sum(blocks[:number])
         assert times.due_ns(number) == sum(blocks[:number]) * 1_000_000
         assert times.due_before(times.due_ns(number) + 1) == number + 1
+
+
+@pytest.mark.parametrize(
+    "tables", [lambda: "item", lambda: set() - {1}, lambda: [1], lambda: 1 // 0, lambda unknown: ["item"]]
+)
+def test_a_wrong_function_for_the_tables_is_refused(tables):
+    with pytest.raises(UsageError, match="tables"):
+        ycsbpy.load(shop([], tables=tables), database="memory")

@@ -62,7 +62,7 @@ def test_the_calls(cluster, monkeypatch, driver, mode):
     )
 
 
-MODELS_ON_KEYS = [model for model in shipped_models() if not configured([model]).scenario.tables]
+MODELS_ON_KEYS = [model for model in shipped_models() if not configured([model]).make_workload(0).tables]
 DAMAGE = {
     "economy": (b"account0000000001", b"99999", "instead of 40,000"),
     "filesystem": (b"A" + bytes(8) + b"Dorphan", b"Amissing!", "does not exist"),

@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 from click.testing import CliRunner
+from mysql_family import MySQL
 from pgbouncer import PgBouncer
 from processes import until
 from scenariokit import answer_of
@@ -26,11 +27,64 @@ DAMAGE = {
 @pytest.mark.parametrize("model", DAMAGE)
 def test_a_model_keeps_its_check_under_contention(server, model):
     invoke(server, f"load -P {model}", recordcount=30, dropdata=True)
-    assert "acknowledged before a sync" in invoke(server, f"run -P {model} --threads 4", operationcount=40).output
+    output = invoke(server, f"run -P {model} --threads 4", operationcount=40).output
+    assert "acknowledged before a sync" in output
+    assert "batch.size" not in output
     assert "holds" in invoke(server, f"verify data -P {model}").output
     answer_of(server, lambda db: db.sql(DAMAGE[model]))
     assert "does not hold" in invoke(server, f"verify data -P {model}", 3).output
     invoke(server, f"drop --yes -P {model}")
+
+
+@on(MariaDB, PostgreSQL)
+@pytest.mark.in_ci_with(server=[PostgreSQL])
+def test_the_tables_of_oltp_follow_its_parameter(server):
+    def tables():
+        sql = "SELECT table_name FROM information_schema.tables WHERE table_name LIKE 'oltp%' ORDER BY 1"
+        return [name for (name,) in answer_of(server, lambda db: db.sql(sql))]
+
+    invoke(server, "load -P oltp", recordcount=10, tables=3, dropdata=True)
+    assert "all 30 rows" in invoke(server, "run -P oltp --check", operationcount=10).output
+    invoke(server, "load -P oltp", recordcount=10, tables=2, dropdata=True)
+    assert tables() == ["oltp_rows", "oltp_rows2"]
+    invoke(server, "drop --yes -P oltp")
+    assert tables() == []
+
+
+@on(PostgreSQL)
+@pytest.mark.parametrize("model", DAMAGE)
+def test_the_released_models_are_loaded_in_shards(server, model):
+    invoke(server, f"drop --yes -P {model}")
+    for shard in ("0/2", "1/2"):
+        invoke(server, f"load -P {model} --shard {shard} --seed 1", recordcount=30, **{"batch.size": 4})
+    invoke(server, f"verify data -P {model}")
+    invoke(server, f"drop --yes -P {model}")
+
+
+TPCC_DAMAGE = {  # the conditions that each statement breaks; $1 is 1 for the damage, and -1 for its repair
+    "UPDATE tpcc_warehouse SET w_ytd = w_ytd + $1": {1, 8},
+    "UPDATE tpcc_district SET d_next_o_id = d_next_o_id + $1": {2},
+    "UPDATE tpcc_new_order SET no_o_id = no_o_id + $1 * 1000 WHERE no_o_id % 1000 = 10": {2, 3, 5},
+    "UPDATE tpcc_orders SET o_ol_cnt = o_ol_cnt + $1": {4, 6},
+    "UPDATE tpcc_orders SET o_carrier_id = NULLIF($1, 1) WHERE o_id = 1": {5, 7},
+    "UPDATE tpcc_history SET h_amount = h_amount + $1": {8, 9, 10},
+    "UPDATE tpcc_customer SET c_delivery_cnt = c_delivery_cnt + $1, c_ytd_payment = c_ytd_payment + $1": {11, 12},
+}
+
+
+@on(MariaDB, MySQL, PostgreSQL)
+@pytest.mark.in_ci_with(server=[MariaDB, PostgreSQL])
+def test_tpcc_keeps_its_conditions_and_notices_each_broken_one(server):
+    invoke(server, "load -P tpcc --threads 2", warehouses=2, items=50, customers=10, dropdata=True)
+    for damage, conditions in TPCC_DAMAGE.items():
+        answer_of(server, lambda db, damage=damage: db.sql(damage, 1))
+        output = invoke(server, "verify data -P tpcc", 3).output
+        assert set(map(int, re.findall(r"condition (\d+) fails", output))) == conditions
+        answer_of(server, lambda db, damage=damage: db.sql(damage, -1))
+    invoke(server, "run -P tpcc --threads 4 --check --seed 1", operationcount=200, diagnosis=False)
+    [(deliveries,)] = answer_of(server, lambda db: db.sql("SELECT SUM(c_delivery_cnt) FROM tpcc_customer"))
+    assert deliveries > 0
+    invoke(server, "drop --yes -P tpcc")
 
 
 def use_tpcb(server):

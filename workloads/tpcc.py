@@ -1,0 +1,434 @@
+"""A wholesaler after the definition of TPC-C, for PostgreSQL and MySQL. Its figures are no TPC results.
+
+-p warehouses=N sets the size; a warehouse has about 500,000 rows. Each payment updates its warehouse, so with many
+clients for each warehouse, they wait for each other. The rate of new_order corresponds to tpmC.
+
+It departs from the definition in these ways:
+- There are no terminals, no keying and think times, and no limit of ten clients for each warehouse.
+- Transactions are drawn by their weights, and have the server's default isolation. Deliveries are not queued.
+- The constants of NURand are fixed, and so is the permutation that gives each loaded order its customer.
+- The server enforces no foreign keys.
+- Condition 11 holds only before the first delivery, so its check adds the deliveries.
+"""
+# ruff: noqa: S608  only constants are pasted into statements
+
+from collections.abc import Iterable
+from datetime import UTC, datetime
+from decimal import Decimal
+from functools import cache
+from typing import NamedTuple
+
+from ycsbpy import Db, Draw, Rollback, Scenario
+
+
+def address_columns(prefix: str) -> str:
+    return (
+        f"{prefix}_street_1 varchar(20), {prefix}_street_2 varchar(20), {prefix}_city varchar(20), "
+        f"{prefix}_state char(2), {prefix}_zip char(9)"
+    )
+
+
+DISTRICTS = 10
+DISTRICT_INFOS = [f"s_dist_{district:02}" for district in range(1, DISTRICTS + 1)]
+TABLES = {
+    "tpcc_item": "i_id int PRIMARY KEY, i_im_id int, i_name varchar(24), i_price decimal(5, 2), i_data varchar(50)",
+    "tpcc_warehouse": f"""w_id int PRIMARY KEY, w_name varchar(10), {address_columns("w")},
+        w_tax decimal(4, 4), w_ytd decimal(14, 2)""",
+    "tpcc_stock": f"""s_w_id int, s_i_id int, s_quantity int, {" char(24), ".join(DISTRICT_INFOS)} char(24),
+        s_ytd int, s_order_cnt int, s_remote_cnt int, s_data varchar(50), PRIMARY KEY (s_w_id, s_i_id)""",
+    "tpcc_district": f"""d_w_id int, d_id int, d_name varchar(10), {address_columns("d")},
+        d_tax decimal(4, 4), d_ytd decimal(14, 2), d_next_o_id int, PRIMARY KEY (d_w_id, d_id)""",
+    "tpcc_customer": f"""c_w_id int, c_d_id int, c_id int, c_first varchar(16), c_middle char(2), c_last varchar(16),
+        {address_columns("c")}, c_phone char(16), c_since timestamp NULL, c_credit char(2), c_credit_lim decimal(12, 2),
+        c_discount decimal(4, 4), c_balance decimal(12, 2), c_ytd_payment decimal(12, 2), c_payment_cnt int,
+        c_delivery_cnt int, c_data varchar(500), PRIMARY KEY (c_w_id, c_d_id, c_id)""",
+    "tpcc_history": """h_c_w_id int, h_c_d_id int, h_c_id int, h_w_id int, h_d_id int, h_date timestamp NULL,
+        h_amount decimal(6, 2), h_data varchar(24)""",
+    "tpcc_orders": """o_w_id int, o_d_id int, o_id int, o_c_id int, o_entry_d timestamp NULL, o_carrier_id int,
+        o_ol_cnt int, o_all_local int, PRIMARY KEY (o_w_id, o_d_id, o_id)""",
+    "tpcc_new_order": "no_w_id int, no_d_id int, no_o_id int, PRIMARY KEY (no_w_id, no_d_id, no_o_id)",
+    "tpcc_order_line": """ol_w_id int, ol_d_id int, ol_o_id int, ol_number int, ol_i_id int, ol_supply_w_id int,
+        ol_delivery_d timestamp NULL, ol_quantity int, ol_amount decimal(6, 2), ol_dist_info char(24),
+        PRIMARY KEY (ol_w_id, ol_d_id, ol_o_id, ol_number)""",
+}
+
+tpcc = Scenario("tpcc", tables=list(TABLES))
+tpcc.parameter("warehouses", 1, "The number of warehouses.", minimum=1)
+tpcc.parameter("items", 100_000, "The number of items; fewer are for quick trials.", minimum=1, maximum=100_000)
+tpcc.parameter("customers", 3000, "The customers of a district; fewer are for quick trials.", minimum=1, maximum=3000)
+
+
+# ---- values
+
+SYLLABLES = ("BAR", "OUGHT", "ABLE", "PRI", "PRES", "ESE", "ANTI", "CALLY", "ATION", "EING")
+LAST_NAMES = [first + second + third for first in SYLLABLES for second in SYLLABLES for third in SYLLABLES]
+CENT = Decimal("0.01")
+FIRST_PAYMENT = 10
+
+
+def skewed(draw: Draw, mask: int, shift: int, count: int) -> int:
+    """A number from 1 to count, of which some are far more popular than others. The definition calls it NURand."""
+    return ((draw.between(0, mask) | draw.uniform(count)) + shift) % count + 1
+
+
+def text(draw: Draw, shortest: int, longest: int) -> str:
+    return draw.text(draw.between(shortest, longest))
+
+
+def description(draw: Draw) -> str:
+    """The description of an item or its stock. A tenth of them mention an original brand."""
+    words = text(draw, 26, 50)
+    if draw.chance(0.1):
+        place = draw.between(0, len(words) - 8)
+        return words[:place] + "ORIGINAL" + words[place + 8 :]
+    return words
+
+
+def address(draw: Draw) -> tuple[str, ...]:
+    return text(draw, 10, 20), text(draw, 10, 20), text(draw, 10, 20), draw.text(2), f"{draw.uniform(10_000):04}11111"
+
+
+def rate(draw: Draw, most_percent: int) -> Decimal:
+    return draw.between(0, most_percent * 100) * Decimal("0.0001")
+
+
+@cache
+def insert_text(table: str, columns: int, rows: int) -> str:
+    marks = [[f"${row * columns + column + 1}" for column in range(columns)] for row in range(rows)]
+    return f"INSERT INTO {table} VALUES " + ", ".join(f"({', '.join(row)})" for row in marks)
+
+
+async def insert(db: Db, table: str, *rows: tuple[object, ...]) -> None:
+    await db.sql(insert_text(table, len(rows[0]), len(rows)), *(value for row in rows for value in row))
+
+
+# ---- the load
+
+
+def place_in_district(number: int, customers: int) -> tuple[int, int, int]:
+    """The warehouse, the district and the id of the customer or the order with this number in the load."""
+    earlier_districts, place = divmod(number, customers)
+    return earlier_districts // DISTRICTS + 1, earlier_districts % DISTRICTS + 1, place + 1
+
+
+def delivered_orders(customers: int) -> int:
+    """How many orders of a district are delivered at the start. A district has one order for each customer."""
+    return customers * 7 // 10
+
+
+@tpcc.schema
+async def create_tables(db: Db) -> None:
+    for table, columns in TABLES.items():
+        await db.sql(f"CREATE TABLE {table} ({columns})")
+
+
+@tpcc.load(count=lambda items: items)
+async def add_item(db: Db, draw: Draw) -> None:
+    image, price = draw.between(1, 10_000), draw.between(100, 10_000) * CENT
+    await insert(db, "tpcc_item", (draw.number + 1, image, text(draw, 14, 24), price, description(draw)))
+
+
+@tpcc.load(count=lambda warehouses: warehouses)
+async def add_warehouse(db: Db, draw: Draw, customers: int) -> None:
+    warehouse, paid = draw.number + 1, customers * FIRST_PAYMENT
+    await insert(db, "tpcc_warehouse", (warehouse, text(draw, 6, 10), *address(draw), rate(draw, 20), DISTRICTS * paid))
+    for district in range(1, DISTRICTS + 1):
+        row = (warehouse, district, text(draw, 6, 10), *address(draw), rate(draw, 20), paid, customers + 1)
+        await insert(db, "tpcc_district", row)
+
+
+@tpcc.load(count=lambda warehouses, items: warehouses * items)
+async def add_stock(db: Db, draw: Draw, items: int) -> None:
+    warehouse, item = draw.number // items + 1, draw.number % items + 1
+    infos = [draw.text(24) for _ in range(DISTRICTS)]
+    await insert(db, "tpcc_stock", (warehouse, item, draw.between(10, 100), *infos, 0, 0, 0, description(draw)))
+
+
+@tpcc.load(count=lambda warehouses, customers: warehouses * DISTRICTS * customers)
+async def add_customer(db: Db, draw: Draw, customers: int) -> None:
+    warehouse, district, customer = key = place_in_district(draw.number, customers)
+    name_number = customer if customer <= len(LAST_NAMES) else skewed(draw, 255, 157, len(LAST_NAMES))
+    name = (text(draw, 8, 16), "OE", LAST_NAMES[name_number - 1])
+    phone, now = f"{draw.uniform(10**16):016}", datetime.now(UTC)
+    credit = ("BC" if draw.chance(0.1) else "GC", 50_000, rate(draw, 50))
+    account = (-FIRST_PAYMENT, FIRST_PAYMENT, 1, 0, text(draw, 300, 500))
+    await insert(db, "tpcc_customer", (*key, *name, *address(draw), phone, now, *credit, *account))
+    await insert(db, "tpcc_history", (*key, warehouse, district, now, FIRST_PAYMENT, text(draw, 12, 24)))
+
+
+@tpcc.load(count=lambda warehouses, customers: warehouses * DISTRICTS * customers)
+async def add_order(db: Db, draw: Draw, items: int, customers: int) -> None:
+    warehouse, _, order = key = place_in_district(draw.number, customers)
+    customer = order * 7919 % customers + 1  # a prime above the number of customers, so each has one order
+    is_delivered = order <= delivered_orders(customers)
+    now, line_count = datetime.now(UTC), draw.between(5, 15)
+    carrier, delivered_at = (draw.between(1, 10), now) if is_delivered else (None, None)
+    await insert(db, "tpcc_orders", (*key, customer, now, carrier, line_count, 1))
+    if not is_delivered:
+        await insert(db, "tpcc_new_order", key)
+    for number in range(1, line_count + 1):
+        item, amount = draw.between(1, items), 0 if is_delivered else draw.between(1, 999_999)
+        row = (*key, number, item, warehouse, delivered_at, 5, amount * CENT, draw.text(24))
+        await insert(db, "tpcc_order_line", row)
+
+
+@tpcc.after_load
+async def add_indexes(db: Db) -> None:
+    await db.sql("CREATE INDEX tpcc_customer_names ON tpcc_customer (c_w_id, c_d_id, c_last, c_first)")
+    await db.sql("CREATE INDEX tpcc_customer_orders ON tpcc_orders (o_w_id, o_d_id, o_c_id, o_id)")
+
+
+# ---- the five transactions
+
+THE_DISTRICT = "d_w_id = $1 AND d_id = $2"
+THE_CUSTOMER = "c_w_id = $1 AND c_d_id = $2 AND c_id = $3"
+THE_ORDER = "o_w_id = $1 AND o_d_id = $2 AND o_id = $3"
+ITS_LINES = "ol_w_id = $1 AND ol_d_id = $2 AND ol_o_id = $3"
+DISTRICT_INFO = " ".join(f"WHEN {district} THEN {column}" for district, column in enumerate(DISTRICT_INFOS, 1))
+
+
+class Line(NamedTuple):
+    """A line of a new order. Sorted lines lock their stock in the same order in all clients, without deadlocks."""
+
+    supplier: int
+    item: int
+    quantity: int
+
+
+def home_warehouse(db: Db, draw: Draw, warehouses: int, clients: int) -> int:
+    """The warehouse of this client. With fewer clients than warehouses, a client has several, and draws one."""
+    return draw.choice(range(db.client % warehouses, warehouses, clients)) + 1
+
+
+def sometimes_remote(draw: Draw, probability: float, home: int, warehouses: int) -> int:
+    if warehouses > 1 and draw.chance(probability):
+        return (home + draw.uniform(warehouses - 1)) % warehouses + 1
+    return home
+
+
+async def find_customer(db: Db, draw: Draw, warehouse: int, district: int, customers: int) -> int:
+    """Most customers give their last name, and the middle one of that name is taken. The others give their id."""
+    if not draw.chance(0.6):
+        return skewed(draw, 1023, 259, customers)
+    name = LAST_NAMES[skewed(draw, 255, 223, min(customers, len(LAST_NAMES))) - 1]
+    namesakes = await db.sql(
+        "SELECT c_id FROM tpcc_customer WHERE c_w_id = $1 AND c_d_id = $2 AND c_last = $3 ORDER BY c_first",
+        *(warehouse, district, name),
+    )
+    return int(namesakes[(len(namesakes) - 1) // 2][0])
+
+
+async def look_up_offers(db: Db, district: int, lines: Iterable[Line]) -> dict[tuple[int, int], tuple[Decimal, str]]:
+    """The price and the district's information for each supplier and item that exists."""
+    offers = {}
+    for supplier in {line.supplier for line in lines}:
+        rows = await db.sql(
+            f"""SELECT i_id, i_price, CASE $1 {DISTRICT_INFO} END, i_name, i_data, s_quantity, s_data
+                FROM tpcc_item JOIN tpcc_stock ON s_i_id = i_id WHERE s_w_id = $2 AND i_id IN ($3)""",
+            *(district, supplier, [line.item for line in lines if line.supplier == supplier]),
+        )
+        offers.update({(supplier, item): (price, info) for item, price, info, *_ in rows})
+    return offers
+
+
+@tpcc.operation(weight=45, transaction=True)
+async def new_order(db: Db, draw: Draw, warehouses: int, items: int, customers: int, threadcount: int) -> None:
+    warehouse, district = home_warehouse(db, draw, warehouses, threadcount), draw.between(1, DISTRICTS)
+    customer = skewed(draw, 1023, 259, customers)
+    lines = sorted(
+        Line(sometimes_remote(draw, 0.01, warehouse, warehouses), skewed(draw, 8191, 7911, items), draw.between(1, 10))
+        for _ in range(draw.between(5, 15))
+    )
+    if draw.chance(0.01):  # a typing error
+        lines[-1] = lines[-1]._replace(item=items + 1)
+
+    await db.sql(
+        f"""SELECT w_tax, c_discount, c_last, c_credit
+            FROM tpcc_customer JOIN tpcc_warehouse ON w_id = c_w_id WHERE {THE_CUSTOMER}""",
+        *(warehouse, district, customer),
+    )
+    await db.sql(f"UPDATE tpcc_district SET d_next_o_id = d_next_o_id + 1 WHERE {THE_DISTRICT}", warehouse, district)
+    [(order, _tax)] = await db.sql(
+        f"SELECT d_next_o_id - 1, d_tax FROM tpcc_district WHERE {THE_DISTRICT}", warehouse, district
+    )
+    key = (warehouse, district, order)
+    is_local = all(line.supplier == warehouse for line in lines)
+    await insert(db, "tpcc_orders", (*key, customer, datetime.now(UTC), None, len(lines), int(is_local)))
+    await insert(db, "tpcc_new_order", key)
+
+    offers = await look_up_offers(db, district, lines)
+    rows = []
+    for number, (supplier, item, quantity) in enumerate(lines, 1):
+        if (supplier, item) not in offers:
+            raise Rollback
+        price, info = offers[supplier, item]
+        await db.sql(
+            """UPDATE tpcc_stock SET s_quantity = s_quantity - $3 + CASE WHEN s_quantity - $3 < 10 THEN 91 ELSE 0 END,
+                s_ytd = s_ytd + $3, s_order_cnt = s_order_cnt + 1, s_remote_cnt = s_remote_cnt + $4
+                WHERE s_w_id = $1 AND s_i_id = $2""",
+            *(supplier, item, quantity, int(supplier != warehouse)),
+        )
+        rows.append((*key, number, item, supplier, None, quantity, quantity * price, info))
+    await insert(db, "tpcc_order_line", *rows)
+
+
+@tpcc.operation(weight=43, transaction=True)
+async def payment(db: Db, draw: Draw, warehouses: int, customers: int, threadcount: int) -> None:
+    warehouse, district = home_warehouse(db, draw, warehouses, threadcount), draw.between(1, DISTRICTS)
+    amount = draw.between(100, 500_000) * CENT
+    await db.sql("UPDATE tpcc_warehouse SET w_ytd = w_ytd + $2 WHERE w_id = $1", warehouse, amount)
+    await db.sql(f"UPDATE tpcc_district SET d_ytd = d_ytd + $3 WHERE {THE_DISTRICT}", warehouse, district, amount)
+    [(warehouse_name, district_name, *_addresses)] = await db.sql(
+        f"""SELECT w_name, d_name, w_street_1, w_street_2, w_city, w_state, w_zip, d_street_1, d_street_2, d_city,
+            d_state, d_zip FROM tpcc_district JOIN tpcc_warehouse ON w_id = d_w_id WHERE {THE_DISTRICT}""",
+        *(warehouse, district),
+    )
+
+    payer_warehouse = sometimes_remote(draw, 0.15, warehouse, warehouses)
+    payer_district = district if payer_warehouse == warehouse else draw.between(1, DISTRICTS)
+    payer = (payer_warehouse, payer_district, await find_customer(db, draw, payer_warehouse, payer_district, customers))
+    await db.sql(
+        f"""UPDATE tpcc_customer SET c_balance = c_balance - $4, c_ytd_payment = c_ytd_payment + $4,
+            c_payment_cnt = c_payment_cnt + 1 WHERE {THE_CUSTOMER}""",
+        *(*payer, amount),
+    )
+    [(credit, *_details)] = await db.sql(
+        f"""SELECT c_credit, c_first, c_middle, c_last, c_street_1, c_street_2, c_city, c_state, c_zip, c_phone,
+            c_since, c_credit_lim, c_discount, c_balance FROM tpcc_customer WHERE {THE_CUSTOMER}""",
+        *payer,
+    )
+    if credit == "BC":  # bad credit
+        [(notes,)] = await db.sql(f"SELECT c_data FROM tpcc_customer WHERE {THE_CUSTOMER}", *payer)
+        notes = " ".join(map(str, (*payer, warehouse, district, amount, notes)))
+        await db.sql(f"UPDATE tpcc_customer SET c_data = $4 WHERE {THE_CUSTOMER}", *payer, notes[:500])
+    place = f"{warehouse_name}    {district_name}"
+    await insert(db, "tpcc_history", (*payer, warehouse, district, datetime.now(UTC), amount, place))
+
+
+@tpcc.operation(weight=4, transaction=True)
+async def order_status(db: Db, draw: Draw, warehouses: int, customers: int, threadcount: int) -> None:
+    warehouse, district = home_warehouse(db, draw, warehouses, threadcount), draw.between(1, DISTRICTS)
+    customer = (warehouse, district, await find_customer(db, draw, warehouse, district, customers))
+    await db.sql(f"SELECT c_balance, c_first, c_middle, c_last FROM tpcc_customer WHERE {THE_CUSTOMER}", *customer)
+    [(order, _entered_at, _carrier)] = await db.sql(
+        """SELECT o_id, o_entry_d, o_carrier_id FROM tpcc_orders WHERE o_w_id = $1 AND o_d_id = $2 AND o_c_id = $3
+            ORDER BY o_id DESC LIMIT 1""",
+        *customer,
+    )
+    await db.sql(
+        f"SELECT ol_i_id, ol_supply_w_id, ol_quantity, ol_amount, ol_delivery_d FROM tpcc_order_line WHERE {ITS_LINES}",
+        *(warehouse, district, order),
+    )
+
+
+@tpcc.operation(weight=4, transaction=True)
+async def delivery(db: Db, draw: Draw, warehouses: int, threadcount: int) -> None:
+    warehouse, carrier = home_warehouse(db, draw, warehouses, threadcount), draw.between(1, 10)
+    for district in range(1, DISTRICTS + 1):
+        oldest = await db.sql(
+            """SELECT no_o_id FROM tpcc_new_order WHERE no_w_id = $1 AND no_d_id = $2
+                ORDER BY no_o_id LIMIT 1 FOR UPDATE""",
+            *(warehouse, district),
+        )
+        if not oldest:
+            db.count("districts without an order to deliver")
+            continue
+        order = (warehouse, district, oldest[0][0])
+        await db.sql("DELETE FROM tpcc_new_order WHERE no_w_id = $1 AND no_d_id = $2 AND no_o_id = $3", *order)
+        await db.sql(f"UPDATE tpcc_orders SET o_carrier_id = $4 WHERE {THE_ORDER}", *order, carrier)
+        await db.sql(f"UPDATE tpcc_order_line SET ol_delivery_d = $4 WHERE {ITS_LINES}", *order, datetime.now(UTC))
+        await db.sql(
+            f"""UPDATE tpcc_customer SET c_delivery_cnt = c_delivery_cnt + 1,
+                c_balance = c_balance + (SELECT SUM(ol_amount) FROM tpcc_order_line WHERE {ITS_LINES})
+                WHERE c_w_id = $1 AND c_d_id = $2 AND c_id = (SELECT o_c_id FROM tpcc_orders WHERE {THE_ORDER})""",
+            *order,
+        )
+
+
+@tpcc.operation(weight=4, transaction=True)
+async def stock_level(db: Db, draw: Draw, warehouses: int, threadcount: int) -> None:
+    warehouse, district = home_warehouse(db, draw, warehouses, threadcount), db.client // warehouses % DISTRICTS + 1
+    [(next_order,)] = await db.sql(f"SELECT d_next_o_id FROM tpcc_district WHERE {THE_DISTRICT}", warehouse, district)
+    await db.sql(
+        """SELECT COUNT(DISTINCT s_i_id) FROM tpcc_order_line JOIN tpcc_stock ON s_w_id = ol_w_id AND s_i_id = ol_i_id
+            WHERE ol_w_id = $1 AND ol_d_id = $2 AND ol_o_id BETWEEN $3 AND $4 AND s_quantity < $5""",
+        *(warehouse, district, next_order - 20, next_order - 1, draw.between(10, 20)),
+    )
+
+
+# ---- the checks
+
+ORDERS_OF_DISTRICT = "FROM tpcc_orders WHERE o_w_id = d_w_id AND o_d_id = d_id"
+NEW_ORDERS_OF_DISTRICT = "FROM tpcc_new_order WHERE no_w_id = d_w_id AND no_d_id = d_id"
+LINE_OF_ORDER = "ol_w_id = o_w_id AND ol_d_id = o_d_id AND ol_o_id = o_id"
+DELIVERED_TO_CUSTOMER = f"""(SELECT COALESCE(SUM(ol_amount), 0) FROM tpcc_orders JOIN tpcc_order_line ON {LINE_OF_ORDER}
+    WHERE o_w_id = c_w_id AND o_d_id = c_d_id AND o_c_id = c_id AND ol_delivery_d IS NOT NULL)"""
+CONDITIONS = {  # the rows that each condition is about, and what must be true of each row
+    1: ("tpcc_warehouse", "w_ytd = (SELECT SUM(d_ytd) FROM tpcc_district WHERE d_w_id = w_id)"),
+    2: (
+        "tpcc_district",
+        f"""d_next_o_id - 1 = (SELECT MAX(o_id) {ORDERS_OF_DISTRICT})
+            AND d_next_o_id - 1 = COALESCE((SELECT MAX(no_o_id) {NEW_ORDERS_OF_DISTRICT}), d_next_o_id - 1)""",
+    ),
+    3: ("tpcc_district", f"(SELECT COUNT(*) = COALESCE(MAX(no_o_id) - MIN(no_o_id) + 1, 0) {NEW_ORDERS_OF_DISTRICT})"),
+    4: (
+        "tpcc_district",
+        f"""(SELECT SUM(o_ol_cnt) {ORDERS_OF_DISTRICT})
+            = (SELECT COUNT(*) FROM tpcc_order_line WHERE ol_w_id = d_w_id AND ol_d_id = d_id)""",
+    ),
+    5: (
+        "tpcc_orders LEFT JOIN tpcc_new_order ON no_w_id = o_w_id AND no_d_id = o_d_id AND no_o_id = o_id",
+        "(o_carrier_id IS NULL) = (no_o_id IS NOT NULL)",
+    ),
+    6: ("tpcc_orders", f"o_ol_cnt = (SELECT COUNT(*) FROM tpcc_order_line WHERE {LINE_OF_ORDER})"),
+    7: (f"tpcc_order_line JOIN tpcc_orders ON {LINE_OF_ORDER}", "(ol_delivery_d IS NULL) = (o_carrier_id IS NULL)"),
+    8: (
+        """tpcc_warehouse LEFT JOIN (SELECT h_w_id, SUM(h_amount) AS paid FROM tpcc_history GROUP BY h_w_id) AS history
+            ON h_w_id = w_id""",
+        "w_ytd = paid",
+    ),
+    9: (
+        """tpcc_district LEFT JOIN (SELECT h_w_id, h_d_id, SUM(h_amount) AS paid FROM tpcc_history
+            GROUP BY h_w_id, h_d_id) AS history ON h_w_id = d_w_id AND h_d_id = d_id""",
+        "d_ytd = paid",
+    ),
+    10: (
+        """tpcc_customer LEFT JOIN (SELECT h_c_w_id, h_c_d_id, h_c_id, SUM(h_amount) AS paid FROM tpcc_history
+            GROUP BY h_c_w_id, h_c_d_id, h_c_id) AS history
+            ON h_c_w_id = c_w_id AND h_c_d_id = c_d_id AND h_c_id = c_id""",
+        f"c_balance = {DELIVERED_TO_CUSTOMER} - paid",
+    ),
+    11: (
+        "tpcc_district",
+        f"""(SELECT COUNT(*) {ORDERS_OF_DISTRICT}) - (SELECT COUNT(*) {NEW_ORDERS_OF_DISTRICT})
+            = $1 + (SELECT SUM(c_delivery_cnt) FROM tpcc_customer WHERE c_w_id = d_w_id AND c_d_id = d_id)""",
+    ),
+    12: ("tpcc_customer", f"c_balance + c_ytd_payment = {DELIVERED_TO_CUSTOMER}"),
+}
+
+
+@tpcc.check
+async def tables_are_whole(db: Db, warehouses: int, items: int, customers: int) -> None:
+    sizes = {
+        "tpcc_item": items,
+        "tpcc_warehouse": warehouses,
+        "tpcc_stock": warehouses * items,
+        "tpcc_district": warehouses * DISTRICTS,
+        "tpcc_customer": warehouses * DISTRICTS * customers,
+    }
+    for table, size in sizes.items():
+        [(rows,)] = await db.sql(f"SELECT COUNT(*) FROM {table}")
+        assert rows == size, f"{table} has {rows:,} rows instead of {size:,}"
+
+
+@tpcc.check
+async def data_are_consistent(db: Db, customers: int) -> str:
+    """Each condition is one statement, which sees one moment, so this holds during a run too."""
+    broken = []
+    for number, (rows, condition) in CONDITIONS.items():
+        values = [delivered_orders(customers)] if "$1" in condition else []
+        [(wrong,)] = await db.sql(f"SELECT COUNT(*) FROM {rows} WHERE ({condition}) IS NOT TRUE", *values)
+        if wrong:
+            broken.append(f"condition {number} fails for {wrong:,} rows")
+    assert not broken, ", ".join(broken)
+    return f"all {len(CONDITIONS)} conditions of the definition"
