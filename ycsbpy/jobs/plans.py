@@ -28,7 +28,7 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
         count=settings.operations,
         clients=shard.share(settings.threadcount),
         all_clients=0 if shard.is_whole else settings.threadcount,
-        allows_workers=obstacle_to_workers(job) is None,
+        allows_workers=obstacle_to_workers(job) is None and job.preload is None,  # replay has no --workers
         target=settings.target,
         seconds=settings.max_seconds,
         interval=settings.interval_seconds,

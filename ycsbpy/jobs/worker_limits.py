@@ -16,8 +16,6 @@ def obstacle_to_workers(job: Job) -> UsageError | None:
     """Why workers cannot do a job."""
     if job.driver is not None:
         return UsageError("workers: they cannot use an open driver of this process; name a database instead")
-    if job.preload is not None:
-        return NotSupportedError("--workers: they cannot replay a trace; use --shard")
     if not job.settings.shard.is_whole:
         return job.config.error("shard", "--workers divides the work itself; use only one of the two")
     if job.outputs.history:
