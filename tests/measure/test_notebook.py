@@ -16,6 +16,7 @@ from phasekit import SECOND
 import ycsbpy
 from ycsbpy.drivers.memory import MemoryDriver
 from ycsbpy.measure import notebook
+from ycsbpy.measure.summary import ErrorCount
 from ycsbpy.measure.windows import Window
 
 
@@ -75,6 +76,12 @@ def test_a_summary_is_shown_as_a_table() -> None:
     texts = Cells(summary._repr_html_()).texts
     assert {"READ", "UPDATE", "p99 over time", "0 errors"} <= {text.strip() for text in texts}
     assert repr(summary).startswith("<run of ")
+
+
+def test_the_message_of_an_error_is_shown_as_text() -> None:
+    error = ErrorCount("look", "FAILED", "undefined_column", 7, "shop.py:5: column <b>nme</b> does not exist")
+    texts = Cells(replace(small_run(), errors=(error,))._repr_html_()).texts
+    assert any(error.example in text for text in texts)
 
 
 def test_percentiles_have_names() -> None:

@@ -7,7 +7,7 @@ from datetime import UTC, datetime
 import pytest
 import reportkit
 
-from ycsbpy.measure.call_counts import CallCounts
+from ycsbpy.measure.call_counts import CallCounts, StatementCounts
 from ycsbpy.measure.diagnosis import Diagnosis, Finding
 from ycsbpy.measure.problems import Problem
 from ycsbpy.measure.server_facts import Setup
@@ -203,15 +203,40 @@ def test_the_page_says_what_was_run() -> None:
 
 
 def test_the_hit_ratio_and_the_megabytes_of_a_scenario_are_shown() -> None:
-    calls = {"get": CallCounts(keys_found=9999, keys_absent=1, bytes_read=75_000_000, bytes_written=3_000_000)}
+    calls = {"get": CallCounts(keys_found=9999, keys_absent=1, bytes_read=75_000_000, bytes_written=9_000_000)}
     report = measured(1, calls=calls, elapsed_ns=6 * 10**9)
-    text = "hit ratio 99.9%, 12.5 MB/s read, 0.5 MB/s written"
+    text = "hit ratio 99.9%, 12.5 MB/s read, 1.5 MB/s written"
     assert ("Data", f"get: {text}") in details(report.run)
     assert all(cell in run_report(report.document) for cell in (">hit ratio<", ">99.9%<", ">MB/s read<", ">12.5<"))
     sweep = swept(report, report, measured(1, value=9))
     assert f"threadcount=8: {text}" in words(sweep)
     assert sweep_report(sweep).count(text) == 1
-    assert ",0.9999,12.5,0.5" in sweep.to_csv()
+    assert ",0.9999,12.5,1.5" in sweep.to_csv()
+
+
+@pytest.mark.parametrize(
+    ("statement", "key_calls", "has_keys"),
+    [
+        ("SELECT 1", [], False),
+        ("find post by _id", [], False),
+        ("OBJECT FREQ", [], True),
+        ("SELECT 1", ["db.get"], True),
+    ],
+)
+def test_only_keys_have_a_hit_ratio_and_few_megabytes_are_left_out(statement, key_calls, has_keys) -> None:
+    sent = StatementCounts(4, 0, 4000, 1000)
+    counts = CallCounts(
+        keys_found=3,
+        keys_absent=1,
+        bytes_read=900,
+        statements={statement: sent},
+        key_calls=dict.fromkeys(key_calls, sent),
+    )
+    report = measured(1, calls={"get": counts})
+    assert dict(details(report.run)).get("Data") == ("get: hit ratio 75.0%" if has_keys else None)
+    page = run_report(report.document)
+    assert (">keys found<" in page) == (">hit ratio<" in page) == (">rows returned<" not in page) == has_keys
+    assert "MB/s" not in page
 
 
 def on_server(rate, database, server, setup):

@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from ycsbpy.config import Rank
+from ycsbpy.config.config import IN_URL
 from ycsbpy.config.property_class import Section
 from ycsbpy.config.shipped_workloads import shipped_models
 from ycsbpy.drivers.capabilities import capabilities_of
@@ -91,6 +92,7 @@ def _verify_command(job: Job, document: Document) -> str:
             words += ["-P", models.get(file, file.removeprefix(f"{Path.cwd()}/"))]
     for name, text in config.non_default().items():
         is_for_runs = config.properties[name].section in _NOT_FOR_CHECKS or name.startswith("weight.")
-        if config.rank(name) >= Rank.OPTION and not is_for_runs and not config.origin(name).startswith("the "):
+        is_derived = config.origin(name).startswith("the ") and config.origin(name) != IN_URL
+        if config.rank(name) >= Rank.OPTION and not is_for_runs and not is_derived:
             words += ["-p", f"{name}={text}"]
     return shlex.join(words)

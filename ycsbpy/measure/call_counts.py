@@ -2,18 +2,20 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field, fields
 from typing import Any
 
 from ycsbpy.measure.windows import added
 
-__all__ = ["OTHER_STATEMENTS", "CallCounts", "StatementCounts", "timed_calls"]
+__all__ = ["OTHER_STATEMENTS", "CallCounts", "StatementCounts", "reads_rows", "timed_calls"]
 
 OTHER_STATEMENTS = "(all others)"
 """The name of the statements of an operation that has too many different ones."""
 
 _BEGINNINGS = ("BEGIN", "START TRANSACTION", "SET TRANSACTION")
+_REDIS_COMMAND = re.compile(r"[A-Z_.]+( [A-Z_…-]+)?")
 
 
 @dataclass(frozen=True, slots=True)
@@ -78,6 +80,12 @@ class CallCounts:
             ours, theirs = getattr(self, one.name), getattr(other, one.name)
             sums[one.name] = added((ours, theirs)) if isinstance(ours, Mapping) else ours + theirs
         return CallCounts(**sums)
+
+
+def reads_rows(counts: CallCounts) -> bool:
+    """Whether ``keys_found`` counts the rows of SQL or the documents of MongoDB, and ``keys_absent`` empty results.
+    These give no hit ratio. It is told from the statements, so that it holds for stored reports too."""
+    return not counts.key_calls and not all(map(_REDIS_COMMAND.fullmatch, counts.statements))
 
 
 def timed_calls(counts: CallCounts) -> dict[str, StatementCounts]:

@@ -24,17 +24,20 @@ _CELL = 'style="text-align:right;padding:2px 14px 2px 0"'
 _LEFT = 'style="text-align:left;padding:2px 14px 2px 0"'
 
 
-def html(problems: Sequence[str], total: Glance, rows: Sequence[Glance]) -> str:
-    """Return the table that a notebook shows. It uses the page's text colours, so it works in light and dark themes."""
-    figures = f"{total.rate:,.0f} ops/s", f"p50 {total.time(total.p50_ns)}", f"p99 {total.time(total.p99_ns)}"
+def html(problems: Sequence[str], total: Glance, rows: Sequence[Glance], remarks: Sequence[str] = ()) -> str:
+    """Return the table that a notebook shows, with the remarks below it. It uses the page's text colours, so it works
+    in light and dark themes."""
+    rate = f"{total.unit}/s"
+    figures = f"{total.rate:,.0f} {rate}", f"p50 {total.time(total.p50_ns)}", f"p99 {total.time(total.p99_ns)}"
     head = "&emsp;".join([f"<b>{figure}</b>" for figure in figures] + [counted(total.failed, "error")])
-    titles = "".join(f"<th {_CELL}>{title}</th>" for title in ("ops/s", "p50", "p99", "p99.9", "max", "errors"))
+    titles = "".join(f"<th {_CELL}>{title}</th>" for title in (rate, "p50", "p99", "p99.9", "max", "errors"))
     titles = f"<tr><th></th>{titles}<th {_LEFT}>p99 over time</th></tr>"
     return (
         "".join(f'<div style="color:#d1242f"><b>{escape(problem)}</b></div>' for problem in problems)
         + f'<div style="margin:4px 0">{head}</div><table><thead>{titles}</thead><tbody>'
         + "".join(map(_row, rows))
         + "</tbody></table>"
+        + "".join(f'<div style="margin:4px 0">{escape(remark)}</div>' for remark in remarks)
     )
 
 

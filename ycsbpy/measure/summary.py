@@ -51,12 +51,14 @@ __all__ = [
     "LostStore",
     "Series",
     "Summary",
+    "error_text",
     "merge_errors",
     "series_name",
     "with_inner",
 ]
 
 PERCENTILES = (50.0, 90.0, 95.0, 99.0, 99.9, 99.99)
+_LONGEST_EXAMPLE = 160
 _WHOLE = OpKind.READ_MODIFY_WRITE.name
 INTENDED = "Intended-"
 """Prefix for series of response times in lists that also have service times, as in Java YCSB."""
@@ -268,6 +270,16 @@ class ErrorCount:
     example: str = ""
 
 
+def error_text(error: ErrorCount) -> str:
+    """``7 x look failed: undefined_column (shop.py:5: column "nme" does not exist)``"""
+    example = " ".join(error.example.split())
+    if len(example) > _LONGEST_EXAMPLE:
+        example = f"{example[:_LONGEST_EXAMPLE]}…"
+    ending = "with an unknown outcome" if error.outcome == Outcome.UNKNOWN.name else "failed"
+    text = f"{error.count:,} x {error.kind} {ending}: {error.error}"
+    return f"{text} ({example})" if example else text
+
+
 @dataclass(frozen=True, slots=True)
 class Interval:
     """One interval of a run: its times in nanoseconds since the phase began, the series of the interval (``window``),
@@ -463,7 +475,9 @@ class Summary:
         return f"<{self.phase} of {self.seconds:.1f} s: {self.glance().text()}>"
 
     def _repr_html_(self) -> str:
-        return notebook.html([str(problem) for problem in self.problems], self.glance(), self.glances(over_time=True))
+        problems = [str(problem) for problem in self.problems]
+        remarks = [*(f"Errors: {error_text(error)}" for error in self.errors), *map(str, self.findings)]
+        return notebook.html(problems, self.glance(), self.glances(over_time=True), remarks)
 
     def _p99_over_time(self, names: Collection[str], *, service: bool) -> dict[str, tuple[int | None, ...]]:
         values: dict[str, list[int | None]] = {name: [] for name in names}

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
-from ycsbpy.measure.call_counts import OTHER_STATEMENTS
+from ycsbpy.measure.call_counts import OTHER_STATEMENTS, reads_rows
 from ycsbpy.measure.series_names import kind_of
 from ycsbpy.report.why import shown_breakdowns
 from ycsbpy.wording import counted, duration, per_second
@@ -22,9 +22,11 @@ _NOTABLE_SHARE = 0.05
 """Fewer lost swaps or repeated transactions get no line."""
 _NOTABLE_OWN_SHARE = 0.2
 _NOTABLE_OWN_NS = 1_000_000
-_LEAST_MB = 0.001
+_NOTABLE_MB_S = 1.0
+"""Fewer megabytes a second limit neither a network nor a disk."""
 _SHOWN_EVENTS = 5
-_FLOW_TITLES = {"hit_ratio": "hit ratio", "read_mb_s": "MB/s read", "written_mb_s": "MB/s written"}
+_HIT_RATIO = "hit ratio"
+_FLOW_TITLES = {"hit_ratio": _HIT_RATIO, "read_mb_s": "MB/s read", "written_mb_s": "MB/s written"}
 
 
 def call_lines(summary: Summary) -> list[tuple[str, str]]:
@@ -50,10 +52,13 @@ def call_rows(summary: Summary) -> list[list[str]]:
     """A table with its head, and a row for each operation. Columns that would have only zeros are left out."""
     names = sorted(summary.calls)
     counts = [summary.calls[name] for name in names]
+    found, absent = "keys found", "keys absent"
+    if any(map(reads_rows, counts)):
+        found, absent = "rows returned", "empty results"
     sums = {
         "calls": [one.calls for one in counts],
-        "keys found": [one.keys_found for one in counts],
-        "keys absent": [one.keys_absent for one in counts],
+        found: [one.keys_found for one in counts],
+        absent: [one.keys_absent for one in counts],
         "bytes read": [one.bytes_read for one in counts],
         "bytes written": [one.bytes_written for one in counts],
         "transactions": [one.transactions for one in counts],
@@ -97,15 +102,22 @@ def statement_rows(summary: Summary) -> list[list[str]]:
 
 
 def flow_lines(summary: Summary) -> list[tuple[str, str]]:
-    """A title and the ``flow_text`` of each operation that has one."""
-    texts = {name: flow_text(counts, summary.seconds) for name, counts in sorted(summary.calls.items())}
-    return [("Data", f"{name}: {text}") for name, text in texts.items() if text]
+    """A title and the ``flow_text`` of each operation that has one, without a hit ratio of 100 %."""
+    lines = []
+    for name, counts in sorted(summary.calls.items()):
+        cells = _flow_cells(counts, summary.seconds)
+        if not counts.keys_absent:
+            cells.pop(_HIT_RATIO, None)
+        if cells:
+            lines.append(("Data", f"{name}: {_in_words(cells)}"))
+    return lines
 
 
 def flow_figures(counts: CallCounts, seconds: float) -> dict[str, float]:
     """The share of the keys that reads have found, and the megabytes a second; only those that apply."""
     figures = {}
-    if asked := counts.keys_found + counts.keys_absent:
+    asked = counts.keys_found + counts.keys_absent
+    if asked and not reads_rows(counts):
         figures["hit_ratio"] = counts.keys_found / asked
     for name, size in (("read_mb_s", counts.bytes_read), ("written_mb_s", counts.bytes_written)):
         if size and seconds:
@@ -114,25 +126,27 @@ def flow_figures(counts: CallCounts, seconds: float) -> dict[str, float]:
 
 
 def flow_text(counts: CallCounts, seconds: float) -> str:
-    """The ``flow_figures`` in words: ``hit ratio 93.1%, 12.5 MB/s read, 0.84 MB/s written``."""
-    cells = _flow_cells(counts, seconds).items()
-    return ", ".join(f"{title} {cell}" if title == "hit ratio" else f"{cell} {title}" for title, cell in cells)
+    """The ``flow_figures`` that are large enough to matter, in words: ``hit ratio 93.1%, 12.5 MB/s read``."""
+    return _in_words(_flow_cells(counts, seconds))
+
+
+def _in_words(cells: dict[str, str]) -> str:
+    return ", ".join(f"{title} {cell}" if title == _HIT_RATIO else f"{cell} {title}" for title, cell in cells.items())
 
 
 def _flow_cells(counts: CallCounts, seconds: float) -> dict[str, str]:
     cells = {}
     for name, value in flow_figures(counts, seconds).items():
         if name == "hit_ratio":  # rounded down, so that only a run without a miss has 100 %
-            text = f"{1000 * counts.keys_found // (counts.keys_found + counts.keys_absent) / 10:.1f}%"
-        else:
-            text = per_second(value) if value >= _LEAST_MB else f"<{_LEAST_MB}"
-        cells[_FLOW_TITLES[name]] = text
+            cells[_HIT_RATIO] = f"{1000 * counts.keys_found // (counts.keys_found + counts.keys_absent) / 10:.1f}%"
+        elif value >= _NOTABLE_MB_S:
+            cells[_FLOW_TITLES[name]] = per_second(value)
     return cells
 
 
 def _remarks(summary: Summary, name: str, counts: CallCounts) -> Iterator[str]:
     if counts.finds_nothing and counts.bytes_written and summary.phase != "load":  # without writes, it is a problem
-        yield "no read found its key"
+        yield "no query returned a row" if reads_rows(counts) else "no read found its key"
     if counts.lost_swaps > _NOTABLE_SHARE * counts.swaps > 0:
         yield f"{counts.lost_swaps / counts.swaps:.0%} of {counted(counts.swaps, 'swap')} found another value"
     if counts.repeated_transactions > _NOTABLE_SHARE * counts.transactions:

@@ -7,8 +7,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import Latency
 from ycsbpy.measure.problems import Kind, has_problem
-from ycsbpy.measure.summary import TOTAL, LatencyStats
-from ycsbpy.ops import Outcome
+from ycsbpy.measure.summary import TOTAL, LatencyStats, error_text
 from ycsbpy.report.call_counts import call_lines, flow_lines
 from ycsbpy.report.why import is_too_short
 from ycsbpy.report.write_cost import layout_text, setup_of, write_text
@@ -20,7 +19,6 @@ if TYPE_CHECKING:
 
 __all__ = ["details", "notes"]
 
-_LONGEST_EXAMPLE = 160
 _FEW_MISSES = 0.001
 
 
@@ -33,13 +31,7 @@ def details(summary: Summary, show: Latency = Latency.BOTH) -> list[tuple[str, s
         answered = reads.ok + reads.not_found
         found = f"{reads.ok:,} of {counted(answered, 'read')} found a record"
         lines.append(("Hit ratio", f"{reads.ok / answered:.1%}: {found}"))
-    for error in summary.errors:
-        example = " ".join(error.example.split())
-        if len(example) > _LONGEST_EXAMPLE:
-            example = f"{example[:_LONGEST_EXAMPLE]}…"
-        ending = "with an unknown outcome" if error.outcome == Outcome.UNKNOWN.name else "failed"
-        text = f"{error.count:,} x {error.kind} {ending}: {error.error}"
-        lines.append(("Errors", f"{text} ({example})" if example else text))
+    lines += [("Errors", error_text(error)) for error in summary.errors]
     if summary.integrity_violations:
         wrong = counted(summary.integrity_violations, "read")
         lines.append(("Wrong data", f"{wrong} returned wrong data, first: {summary.integrity_example}"))

@@ -13,6 +13,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.access import CONFLICTS
 from ycsbpy.errors import DataIntegrityError, Interrupted, RunError
+from ycsbpy.measure.call_counts import reads_rows
 from ycsbpy.measure.diagnosis import FEW_CLIENTS
 from ycsbpy.measure.problems import (
     EVENT_KINDS,
@@ -162,11 +163,10 @@ def _nothing_found(summary: Summary) -> Problem | None:
     names = sorted(name for name, counts in succeeded.items() if counts.finds_nothing and not counts.bytes_written)
     if not names:
         return None
-    return make_problem(
-        Kind.NOTHING_FOUND,
-        f"in {', '.join(names)}, no read found its key, so the figures are those of absent keys; --dry-run shows the "
-        "keys",
-    )
+    what = "no read found its key, so the figures are those of absent keys; --dry-run shows the keys"
+    if any(reads_rows(succeeded[name]) for name in names):
+        what = "no query returned a row, so the figures are those of empty results; --dry-run shows the values"
+    return make_problem(Kind.NOTHING_FOUND, f"in {', '.join(names)}, {what}")
 
 
 def failed_operations(
