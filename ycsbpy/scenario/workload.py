@@ -14,6 +14,7 @@ from ycsbpy.errors import NotSupportedError
 from ycsbpy.ops import KIND_NAMES, Phase
 from ycsbpy.scenario.checks import run_checks
 from ycsbpy.scenario.dry_run import dry_run_lines
+from ycsbpy.scenario.fitting_databases import advise_databases
 from ycsbpy.scenario.rehearsal import ALL_CALLS, Rehearsal
 from ycsbpy.scenario.steps import Performer, table_names, table_of, taking_draw, with_parameters
 from ycsbpy.scenario.unmeasured import call_once, connect_clients
@@ -109,7 +110,8 @@ class ScenarioWorkload(StepSource, Workload):
             self._calls_of_database -= {"keys"}
         if self.tables and capabilities_of(driver).own_tables is None and driver.keeps_data:
             database = "TiKV" if driver.needs_tikv else driver.name
-            raise NotSupportedError(f"{database} has only calls on keys, and this scenario has tables of its own")
+            advice = advise_databases(self.script, self.config)
+            raise NotSupportedError(f"{database} has only calls on keys, and this scenario has tables; {advice}")
         for step in (*self._steps, *self.scenario._connect_steps.values()):  # noqa: SLF001  hidden from users
             with_parameters(step, self.scenario, self.config)
 

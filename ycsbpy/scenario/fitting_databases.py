@@ -1,0 +1,53 @@
+"""Tells a user who has named the wrong database which ones can run a scenario with tables of its own."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Mapping
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from ycsbpy.config.shipped_workloads import shipped_models
+from ycsbpy.ops import Phase
+from ycsbpy.scenario.rehearsal import Rehearsal
+
+if TYPE_CHECKING:
+    from ycsbpy.config import Config
+    from ycsbpy.scenario.definition import Scenario
+    from ycsbpy.scenario.script import Script
+
+__all__ = ["advise_databases"]
+
+_SQL = "PostgreSQL or MySQL", "postgres://USER@HOST/DATABASE"
+_REDIS = "Redis", "redis://HOST"
+_MONGODB = "MongoDB", "mongodb://HOST/DATABASE"
+_ANY = "it needs PostgreSQL, MySQL, Redis or MongoDB"
+
+
+def advise_databases(script: Script | None, config: Config) -> str:
+    """Name the databases that have the scenario's first statement or command, with a command line for one of them.
+    Only a script is tried, because it can be run a second time."""
+    if script is None:
+        return _ANY
+    scenario = script.run()
+    fitting = _find_fitting(scenario, config)
+    if fitting is None:
+        return _ANY
+    databases, url = fitting
+    models = {path: name for name, path in shipped_models().items()}
+    file = models.get(Path(script.path)) or shlex.quote(script.path.removeprefix(f"{Path.cwd()}/"))
+    command = "load" if scenario.load_steps else "run"
+    return f"it needs {databases}, as in: ycsbpy {command} {url} -P {file}"
+
+
+def _find_fitting(scenario: Scenario, config: Config) -> tuple[str, str] | None:
+    rehearsal = Rehearsal(scenario, config, seed=0)
+    for step in (*scenario.schema_steps.values(), *scenario.load_steps, *scenario.operations.values()):
+        (done,) = rehearsal.perform(step, Phase.LOAD, [0])
+        for call in done.calls:
+            if call.name == "sql":
+                return _SQL
+            if call.name == "command":
+                (words,) = call.arguments
+                return _MONGODB if words and isinstance(words[0], Mapping) else _REDIS
+    return None
