@@ -347,8 +347,8 @@ def _plain_step(name: str, function: Callable[..., object]) -> Step:
 
 def checked_tables(tables: object) -> tuple[str, ...]:
     """The names of ``tables=``, each once. Raises ``UsageError`` if they are no list of names."""
-    names = list(tables) if isinstance(tables, Iterable) and not isinstance(tables, str) else [None]
-    if not all(isinstance(name, str) and name for name in names):
+    names = list(tables) if isinstance(tables, Iterable) and not isinstance(tables, str) else None
+    if names is None or not all(isinstance(name, str) and name for name in names):
         raise UsageError(f'tables must be a list of names, such as ["account"], not {tables!r:.40}')
     return tuple(dict.fromkeys(names))
 
