@@ -1,11 +1,12 @@
-"""Compares the models ``tpcb`` and ``oltp`` with pgbench and sysbench, which must be installed.
+"""Compares the models ``tpcb``, ``oltp`` and ``tpcc`` with pgbench, sysbench and go-tpc, which must be installed.
 
     python bench/bench_own_sql.py                     # about 10 minutes
     python bench/bench_own_sql.py --only tpcb --rows 100000
 
-Each pair loads a million rows into a server of its own, and then takes turns with 32 clients. All use prepared
-statements, one process and loopback. The CPU time of a transaction is that of a whole command, less that of the same
-command with one transaction for each client. The tables show medians, and a ratio is that of two runs in one round.
+Each pair loads a million rows into a server of its own, which are two warehouses, and then takes turns with 32 clients.
+All use prepared statements, one process and loopback. go-tpc has one thread for Go's code, its cheapest setting. The
+CPU time of a transaction is that of a whole command, less that of the same command with one transaction for each
+client. The tables show medians, and a ratio is that of two runs in one round.
 
 The exit code is 1 if a ratio is above its limit.
 """
@@ -36,6 +37,7 @@ if TYPE_CHECKING:
     from servers import Server
 
 CLIENTS = 32
+ROWS_OF_WAREHOUSE = 500_000
 SERVER_LIMIT, LOAD_LIMIT = 1.2, 2.0
 
 
@@ -57,8 +59,9 @@ def ycsbpy(server: Server, model: str, rows: int) -> Commands:
     def command(words: str, **properties: object) -> list[str]:
         return [sys.executable, "-m", "ycsbpy", *arguments(server, f"{words} -P {model} --no-diagnosis", properties)]
 
-    load = command("load", recordcount=rows, threadcount=4)
-    return Commands(load, lambda count: command("run", operationcount=count, threadcount=CLIENTS))
+    size = {"warehouses": max(1, rows // ROWS_OF_WAREHOUSE)} if model == "tpcc" else {"recordcount": rows}
+    load = command("load", threadcount=4, **size)
+    return Commands(load, lambda count: command("run --workers 1", operationcount=count, threadcount=CLIENTS))
 
 
 def pgbench(server: Server, rows: int) -> Commands:
@@ -77,6 +80,14 @@ def sysbench(server: Server, rows: int) -> Commands:
     return Commands([*start, "prepare"], lambda count: [*run, f"--events={count}", "run"])
 
 
+def go_tpc(server: Server, rows: int) -> Commands:
+    start = ["go-tpc", "tpcc", f"--port={server.port}", f"--warehouses={max(1, rows // ROWS_OF_WAREHOUSE)}"]
+    if server.database != "mysql":
+        start += ["--driver=postgres", "--db=postgres", "--conn-params=sslmode=disable"]
+    run = [*start, "run", f"--threads={CLIENTS}", "--max-procs=1", "--ignore-error"]
+    return Commands([*start, "prepare", "--no-check", "--threads=4"], lambda count: [*run, f"--count={count}"])
+
+
 @dataclass(frozen=True)
 class Pair:
     model: str
@@ -90,6 +101,8 @@ PAIRS = (
     Pair("tpcb", PostgreSQL, pgbench, transactions=16_000, client_limit=2.0),
     Pair("oltp", PostgreSQL, sysbench, transactions=4800, client_limit=1.0),
     Pair("oltp", MariaDB, sysbench, transactions=4800, client_limit=1.0),
+    Pair("tpcc", PostgreSQL, go_tpc, transactions=4800, client_limit=1.0),
+    Pair("tpcc", MariaDB, go_tpc, transactions=4800, client_limit=1.0),
 )
 
 
@@ -134,14 +147,14 @@ def compare(pair: Pair, rows: int, rounds: int) -> bool:
         "client CPU, µs": ([(our.client * 1e6, their.client * 1e6) for our, their in turns], pair.client_limit),
         "server CPU, µs": ([(our.server * 1e6, their.server * 1e6) for our, their in turns], SERVER_LIMIT),
     }
-    if pair.original is sysbench:  # pgbench sends no statements, but streams its rows with COPY
+    if pair.original is not pgbench:  # bench_own_load.py measures that load
         figures["load, s"] = ([(our_load.wall, their_load.wall)], LOAD_LIMIT)
     is_within = True
     for title, (rounds_of_both, limit) in figures.items():
         our, their = map(median, zip(*rounds_of_both, strict=True))
         ratios = [our / their for our, their in rounds_of_both]
         spread = f"{min(ratios):.2f} … {max(ratios):.2f}"
-        names = f"{pair.model} and {pair.original.__name__}, on {pair.kind.name}"
+        names = f"{pair.model} and {pair.original.__name__.replace('_', '-')}, on {pair.kind.name}"
         print(
             f"| {names} | {title} | {our:,.0f} | {their:,.0f} | {median(ratios):.2f} | {spread} | {limit:g} |",
             flush=True,
@@ -152,7 +165,7 @@ def compare(pair: Pair, rows: int, rounds: int) -> bool:
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--only", choices=("tpcb", "oltp"), help="default: both")
+    parser.add_argument("--only", choices=("tpcb", "oltp", "tpcc"), help="default: all")
     parser.add_argument("--rows", type=int, default=1_000_000, help="a multiple of 100,000 (default: 1,000,000)")
     parser.add_argument("--rounds", type=int, default=3, help="default: 3")
     options = parser.parse_args()
