@@ -9,9 +9,12 @@ from planted_causes import recorded
 
 from ycsbpy.diagnosis.conclusion import diagnose_again
 from ycsbpy.measure.diagnosis import counters_of, subject_in
+from ycsbpy.measure.problems import Cause
 from ycsbpy.report.page.why_section import why_section
 from ycsbpy.report.statement_changes import Side, largest_change
 from ycsbpy.report.why import why_lines
+from ycsbpy.runner.client_estimate import _needs_diagnosis
+from ycsbpy.runner.run_problems import _find_missed_target
 
 ONE_BRANCH = "one_branch-postgresql-untimed"
 
@@ -39,6 +42,13 @@ def test_on_redis_the_cause_is_named_and_not_its_victim():
     assert times["get"]["GET"].sum_ns > times["find"]["KEYS"].sum_ns
     assert subject_in(summary.diagnosis).operation == "find"
     assert why_lines(summary)[0][1].startswith("find takes")
+
+
+@pytest.mark.parametrize("name", ["no_index_with_a_target", "one_branch_with_a_target"])
+def test_a_missed_target_advises_no_clients_against_a_measured_cause(name):
+    summary = diagnosed(f"{name}-postgresql-untimed")
+    assert _find_missed_target(summary).cause == Cause.CLUSTER
+    assert _needs_diagnosis(summary)  # so there is no early warning either
 
 
 def test_a_few_samples_prove_nothing():

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 __all__ = ["Figures", "Host", "Served", "Time", "pool_size"]
 
 _STALL_NS = 100_000_000
-_NOTABLE_OPERATION = 0.1
+_NOTABLE_OPERATION = 0.05
 
 
 class Time(NamedTuple):

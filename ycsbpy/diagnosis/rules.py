@@ -15,7 +15,7 @@ from ycsbpy.diagnosis.calls import Blame
 from ycsbpy.diagnosis.causes import FEWER_WRITERS, NOTABLE, misses_in_cache, other_clients, share_text, slow_disk
 from ycsbpy.diagnosis.figures import pool_size
 from ycsbpy.diagnosis.metrics import POOLS, READS, SLOW_SYNC_S
-from ycsbpy.measure.diagnosis import FEW_CLIENTS, Finding
+from ycsbpy.measure.diagnosis import CALL_RULES, FEW_CLIENTS, Finding
 from ycsbpy.measure.problems import BUSY_MACHINE, Kind, has_problem
 from ycsbpy.measure.silences import has_outage
 from ycsbpy.runner.client_estimate import too_few_clients
@@ -40,9 +40,8 @@ _MIB = 1 << 20
 _QUEUES = ("read_queue", "scheduler", "raft_queue", "apply_queue", "grpc")
 _LARGE = 0.4
 """A cause with this share of all time is what limits the rate."""
-_OF_CALLS = ("full_scan", "wide_reads", "slow_statement", "slow_command", "large_results", "round_trips")
-_MEASURED = (*_OF_CALLS, "conflicts", "slow_syncs", "slow_replicas", "slow_commits", "full_pooler")
-_AGAINST_MORE_CLIENTS = (*_OF_CALLS, "client_cpu", "full_host", "one_stream", "full_pooler")
+_MEASURED = (*CALL_RULES, "conflicts", "slow_syncs", "slow_replicas", "slow_commits", "full_pooler")
+_AGAINST_MORE_CLIENTS = (*CALL_RULES, "client_cpu", "full_host", "one_stream", "full_pooler")
 _SAME_TIME = {
     *((symptom, "full_scan") for symptom in ("cache_misses", "round_trips", "large_results")),
     *(("round_trips", cause) for cause in ("conflicts", "full_pooler", "slow_statement", "slow_command")),

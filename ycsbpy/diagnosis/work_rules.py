@@ -31,8 +31,8 @@ _MANY_ROWS = 500
 """For one call. Fewer take less time than the call itself."""
 _WASTEFUL = 10
 """Rows that are read for each one that is returned or changed."""
-_LEAST_SCANNED_NS, _LEAST_ROW_NS = 5, 40
-"""No server is faster with a row: in a parallel scan, and by an index or in InnoDB."""
+_LEAST_SCANNED_NS, _LEAST_ROW_NS = 15, 40
+"""No server is faster with a row: in a scan, and by an index or in InnoDB."""
 _HIDDEN_BY_FULL_MACHINE = 10
 """A sample gets a core mostly when our sessions have none, and their answers then wait for the client's turn."""
 _MOST_ROW_NS = 5000
@@ -111,7 +111,7 @@ def _fits(server: ServerFigures, call: Call, reads: _Reads) -> bool:
     if call.is_commit or reads.rows < _MANY_ROWS * count:
         return False
     if server.waits.samples:
-        working_ns = server.sampled_ns(call, *_WORKING)
+        working_ns = server.sampled_ns(call, *_WORKING) * (2 if server.is_machine_full else 1)
         if reads.scans is None:
             return working_ns >= reads.rows * _LEAST_ROW_NS
         return reads.scans >= _MOSTLY * count and working_ns >= reads.rows * count / reads.scans * _LEAST_SCANNED_NS

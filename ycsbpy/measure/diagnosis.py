@@ -20,6 +20,9 @@ FEW_CLIENTS = "few_clients"
 RESTART, EVICTIONS = "restart", "evictions"
 """The rules whose findings are also problems of their phase."""
 
+CALL_RULES = ("full_scan", "wide_reads", "slow_statement", "slow_command", "large_results", "round_trips")
+"""The rules that find the cause in a statement, a command or a call on keys."""
+
 SHORTEST_S = 0.95
 """A phase must last this many seconds to show what limited it."""
 

@@ -14,7 +14,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.drivers.access import CONFLICTS
 from ycsbpy.errors import DataIntegrityError, Interrupted, RunError
 from ycsbpy.measure.call_counts import reads_rows
-from ycsbpy.measure.diagnosis import FEW_CLIENTS
+from ycsbpy.measure.diagnosis import CALL_RULES, FEW_CLIENTS
 from ycsbpy.measure.problems import (
     EVENT_KINDS,
     Cause,
@@ -356,12 +356,15 @@ def _cause_and_reason(summary: Summary, late_ns: float) -> tuple[Cause, str]:
     """Return why the clients fell behind: too little CPU time, contention, too few clients, or the cluster."""
     if silent_ns(summary) >= min(late_ns, summary.elapsed_ns) / 4 and (silence := no_answers(summary)):
         return Cause.NO_ANSWERS, f"the cluster was the limit: {silence.text}"
+    if summary.findings and (first := summary.findings[0]).rule in CALL_RULES:
+        return Cause.CLUSTER, f'the calls were the limit: see "{first.title}" under "Why"'
     if _is_delayed_by_python(summary):
         return Cause.PYTHON, "Python was the limit"
     latencies = [series.service for name, series in summary.series.items() if name != TOTAL]
     all_ns = sum(counts.sum_ns for counts in latencies)
     late_by_themselves = all_ns / summary.clients < late_ns / 2  # for longer than they waited for the cluster
-    if client_is_limit(summary):
+    waited_for_locks = bool(summary.findings) and summary.findings[0].rule == "conflicts"
+    if client_is_limit(summary) and not waited_for_locks:
         return Cause.CLIENT_CPU, f"this client's CPU was the limit: give it {cpu_advice(summary)}"
     if late_by_themselves:
         why = "it began late, was paused, or lacked a free core"
