@@ -356,15 +356,13 @@ def _cause_and_reason(summary: Summary, late_ns: float) -> tuple[Cause, str]:
     """Return why the clients fell behind: too little CPU time, contention, too few clients, or the cluster."""
     if silent_ns(summary) >= min(late_ns, summary.elapsed_ns) / 4 and (silence := no_answers(summary)):
         return Cause.NO_ANSWERS, f"the cluster was the limit: {silence.text}"
-    if summary.findings and (first := summary.findings[0]).rule in CALL_RULES:
-        return Cause.CLUSTER, f'the calls were the limit: see "{first.title}" under "Why"'
-    if _is_delayed_by_python(summary):
+    has_measured_cause = bool(summary.findings) and summary.findings[0].rule in (*CALL_RULES, "conflicts")
+    if _is_delayed_by_python(summary) and not has_measured_cause:
         return Cause.PYTHON, "Python was the limit"
     latencies = [series.service for name, series in summary.series.items() if name != TOTAL]
     all_ns = sum(counts.sum_ns for counts in latencies)
     late_by_themselves = all_ns / summary.clients < late_ns / 2  # for longer than they waited for the cluster
-    waited_for_locks = bool(summary.findings) and summary.findings[0].rule == "conflicts"
-    if client_is_limit(summary) and not waited_for_locks:
+    if client_is_limit(summary) and not has_measured_cause:
         return Cause.CLIENT_CPU, f"this client's CPU was the limit: give it {cpu_advice(summary)}"
     if late_by_themselves:
         why = "it began late, was paused, or lacked a free core"
@@ -384,6 +382,8 @@ def _clients_or_cluster(summary: Summary, latencies: Sequence[LatencyCounts]) ->
     if advice is not None:
         reason = f"the clients are too few: {advice.evidence}. {advice.advice}{_busy_machine(summary)}"
         return Cause.FEW_CLIENTS, reason
+    if summary.findings and summary.findings[0].rule in CALL_RULES:
+        return Cause.CLUSTER, f'the calls were the limit: see "{summary.findings[0].title}" under "Why"'
     mean = duration(sum(counts.sum_ns for counts in latencies) / sum(counts.total for counts in latencies))
     if summary.findings or is_unsteady(summary):
         slowest = duration(max(counts.max_ns for counts in latencies))
