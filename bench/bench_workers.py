@@ -1,6 +1,6 @@
 """Measures what it costs to share a run among processes.
 
-    python bench/bench_workers.py                # about four minutes
+    python bench/bench_workers.py                # about six minutes
     python bench/bench_workers.py --rounds 1 --only tiny parent
 
 Requirements (exit code 1 if one is not met):
@@ -12,7 +12,7 @@ Requirements (exit code 1 if one is not met):
 5. inserts: a shard of a workload that inserts needs at most 20 ns for each operation of another shard.
 
 Each run is a new command on TiKV's null stores. The commands of a ratio take turns, and the result is the median of
-the rounds. The first requirement needs two idle cores.
+the rounds. It needs two idle cores: with less CPU time, what each process needs each second weighs more.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ from ycsbpy.workload.core import CoreWorkload
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-SECONDS = 5
+SECONDS = 10
 DRAWN = 1_000_000
 SHARDS = 8
 
@@ -106,11 +106,13 @@ def tiny_ratio(commands: Commands) -> float:
 
 
 def parent_cores(commands: Commands) -> float:
-    """From the second to the seventh line of figures. With a target, each operation has two latencies."""
-    with commands.start(f"--duration {SECONDS + 3} --threads 256 --target 3200 --interval 1 --workers 64") as process:
+    """Between the second line of figures and the last but one. With a target, each operation has two latencies."""
+    with commands.start(f"--duration {SECONDS} --threads 256 --target 3200 --interval 1 --workers 64") as process:
         assert process.stderr is not None
         parent = psutil.Process(process.pid)
         looks = [(time.monotonic(), sum(parent.cpu_times()[:2])) for line in process.stderr if " ops/s " in line]
+    if len(looks) < SECONDS // 2:
+        raise RuntimeError("the workers have shown too few seconds; the machine is too busy")
     (began_s, cpu_before_s), (ended_s, cpu_after_s) = looks[1], looks[-2]
     return float((cpu_after_s - cpu_before_s) / (ended_s - began_s))
 
@@ -148,7 +150,7 @@ FIGURES = {
 def main() -> int:
     """Run all rounds and print the result."""
     parser = argparse.ArgumentParser()
-    parser.add_argument("--rounds", type=int, default=5)
+    parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--only", nargs="+", choices=FIGURES, default=[*FIGURES])
     arguments = parser.parse_args()
     print("\n".join(machine()), "\n\n| figure | median | rounds | required |\n| --- | --: | --: | --: |")

@@ -27,7 +27,7 @@ __all__ = ["AUTO", "WORKERS", "ScenarioConfig", "configured", "workers_of"]
 
 AUTO = "auto"
 WORKERS = "workers"
-"""A property of each scenario, unless the scenario has a parameter of this name."""
+"""A property of each scenario, unless a parameter or a driver's property has this name."""
 _ABOUT_WORKERS = "The processes that run the scenario without --workers: a number or auto."
 _SCENARIO_ORIGIN = "the scenario"
 """The origin of the values that a scenario sets."""
@@ -163,7 +163,7 @@ def configured(files: Sequence[str | Scenario], *more: Any, extra: Sequence[Prop
     source = Script.read(named[0]) if isinstance(named[0], str) else named[0]
     scenario = scenario_in(source) if isinstance(source, Script) else source
     extra = [*extra, *_properties(scenario, source.checksum if isinstance(source, Script) else None)]
-    if WORKERS not in scenario.parameters:
+    if all(entry.name != WORKERS for entry in extra):
         extra.append(_workers_property(source))
     config = _with_defaults(load_config(others, *more, extra=extra, **options), scenario, extra)
     _check(config, scenario)
