@@ -87,8 +87,7 @@ PGBENCH_TABLE = "CREATE TABLE pgbench_accounts AS SELECT aid, 0 AS abalance FROM
 
 ELSEWHERE = {
     "docs/databases.md": "it needs database servers; tests/drivers/servers/integration starts them",
-    "docs/scenarios.md": "tests/scenario/integration/test_scenario_commands.py runs them",
-    "docs/own-statements.md": "tests/drivers/servers/integration/test_own_sql_models.py runs them",
+    "docs/scenarios.md": "test_own_sql_models.py runs the lesson, and test_scenario_commands.py the commands on TiKV",
     "docs/kubernetes.md": "it needs a Kubernetes cluster",
     "docs/machines.md": "it needs machines; tests/fleet/integration/test_workers.py has a scheduler and workers",
 }
@@ -228,7 +227,7 @@ def shorter(text):
     return text
 
 
-@pytest.mark.parametrize("page", sorted({block.page for block in WITH_URLS} - {"docs/own-statements.md"}))
+@pytest.mark.parametrize("page", sorted({block.page for block in WITH_URLS} - {"docs/scenarios.md"}))
 def test_commands_on_database_servers(page, shared_servers, folder):
     to_save = re.compile(r"Save\sthis\sas\s`(\w+\.py)`:\n\n```python\n(.*?)^```$", re.MULTILINE | re.DOTALL)
     for name, source in to_save.findall((PROJECT / page).read_text()):

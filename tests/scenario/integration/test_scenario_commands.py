@@ -202,9 +202,9 @@ def test_chaos_does_not_break_pessimistic_transactions(playground_flags):
 @pytest.mark.long
 def test_the_page_of_the_docs(cluster, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    page = (Path(__file__).parents[3] / "docs" / "scenarios.md").read_text()
-    script, use, steps = re.findall(r"```python\n(.*?)```", page, re.DOTALL)
-    Path("shop.py").write_text(script + steps + use)
+    page = (Path(__file__).parents[3] / "docs" / "scenarios.md").read_text().partition("## On TiKV")[2]
+    script, use = re.findall(r"```python\n(.*?)```", page, re.DOTALL)
+    Path("shop.py").write_text(script + use)
     runpy.run_path("shop.py", run_name="__main__")
     instead = {
         "10.0.1.5:2379": cluster.pd_address,
@@ -215,6 +215,7 @@ def test_the_page_of_the_docs(cluster, tmp_path, monkeypatch):
     }
     for written, smaller in instead.items():
         page = page.replace(written, smaller)
-    outputs = [invoke(line) for line in re.findall(r"^ycsbpy (.*)", page, re.MULTILINE)]
+    (commands,) = re.findall(r"```sh\n(.*?)```", page, re.DOTALL)
+    outputs = [invoke(line.removeprefix("ycsbpy ")) for line in commands.splitlines()]
     assert "buy.p99" in Path("capacity.html").read_text()
     assert "nothing_is_lost holds" in outputs[-2]

@@ -16,7 +16,7 @@ from shared_servers import on
 
 from ycsbpy.cli.app import app
 
-MANUAL = Path(__file__).parents[4] / "docs" / "own-statements.md"
+MANUAL = Path(__file__).parents[4] / "docs" / "scenarios.md"
 DAMAGE = {
     "tpcb": "UPDATE tpcb_tellers SET tbalance = tbalance + 1 WHERE tid = 1",
     "oltp": "DELETE FROM oltp_rows WHERE id = 7",
@@ -125,15 +125,27 @@ def test_a_killed_server_leaves_the_books_in_order(kind):
 
 
 @on(PostgreSQL)
-def test_the_example_of_the_manual(server, tmp_path, monkeypatch):
+def test_the_lesson_of_the_manual(server, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    text = MANUAL.read_text()
-    Path("bank.py").write_text(re.findall(r"```python\n(.*?)```", text, re.DOTALL)[0].replace("100_000", "300"))
-    commands = re.findall(r"```sh\n(.*?)```", text, re.DOTALL)[0]
-    commands = commands.replace("bench@db1/test", f"root@{server.address}/postgres").replace(
-        "--threads 32", "--threads 2"
-    )
-    for line in commands.replace("--duration 1m", "-p operationcount=50").splitlines():
-        result = CliRunner().invoke(app, shlex.split(line)[1:], catch_exceptions=False)
-        assert result.exit_code == 0, result.output
-    assert "SELECT balance FROM account WHERE id = $1" in Path("bank.html").read_text()
+    lesson = MANUAL.read_text().partition("## The parts of a scenario")[0]
+    instead = {
+        "10_000": "30",
+        "bench@db1/test": f"root@{server.address}/postgres",
+        "--threads 8 --duration 30s": "--threads 2 -p operationcount=50",
+        "ycsbpy capacity": "ycsbpy capacity --help",  # checks the flags; the page's search on TiKV is run
+    }
+    for written, smaller in instead.items():
+        lesson = lesson.replace(written, smaller)
+    script, said = Path("store.py"), ""
+    script.touch()
+    for language, block in re.findall(r"```(python|sh)\n(.*?)```", lesson, re.DOTALL):
+        if language == "python":
+            script.write_text(script.read_text() + block)
+            continue
+        for line in block.splitlines():
+            result = CliRunner().invoke(app, shlex.split(line)[1:], catch_exceptions=False)
+            assert result.exit_code == 0, result.output
+            said += result.output
+    assert "books_agree holds" in said
+    ((number, statement),) = re.findall(r"average.*\n +\(store.py:(\d+)\):\n +(.*)", lesson)
+    assert statement in script.read_text().splitlines()[int(number) - 1]
