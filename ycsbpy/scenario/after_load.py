@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from ycsbpy.drivers.base import DriverBase
-    from ycsbpy.scenario.config import ScenarioConfig
+    from ycsbpy.scenario.load_config import LoadConfig
 
 __all__ = ["call_after_load"]
 
@@ -21,7 +21,7 @@ _FIRST_PAUSE_S, _LONGEST_PAUSE_S = 5.0, 60.0
 """The pauses between the lines that show that a function still works."""
 
 
-async def call_after_load(config: ScenarioConfig, driver: DriverBase, say: Callable[[str], None]) -> None:
+async def call_after_load(config: LoadConfig, driver: DriverBase, say: Callable[[str], None]) -> None:
     """Raises ``RunError`` for a mistake of the scenario, and ``ClusterError`` if the database fails."""
     scenario = config.scenario
     for name, step in scenario._after_load_steps.items():

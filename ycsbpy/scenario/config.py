@@ -12,15 +12,14 @@ from ycsbpy.config.shipped_workloads import shipped_models
 from ycsbpy.config.values import Kind, printable, shown
 from ycsbpy.errors import PropertyError, UsageError
 from ycsbpy.scenario.definition import RETRIES, Step
+from ycsbpy.scenario.load_config import DEFAULT_BLOCKS, LoadConfig
 from ycsbpy.scenario.script import Script, check_no_script_is_loading, is_script, scenario_in
-from ycsbpy.workload.registry import ConfigWithWorkload
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
     from ycsbpy.config import Command
     from ycsbpy.scenario.definition import Scenario
-    from ycsbpy.scenario.load_steps import NumberedStep
     from ycsbpy.scenario.workload import ScenarioWorkload
 
 __all__ = ["AUTO", "WORKERS", "ScenarioConfig", "configured", "workers_of"]
@@ -31,8 +30,6 @@ WORKERS = "workers"
 _ABOUT_WORKERS = "The processes that run the scenario without --workers: a number or auto."
 _SCENARIO_ORIGIN = "the scenario"
 """The origin of the values that a scenario sets."""
-_DEFAULT_BLOCKS = "the size of the load"
-_RESUME = "--resume"
 _REFUSED_PROPERTIES = {
     "workload": "the scenario is the workload",
     "batch.size": "a scenario makes its own batches, with get_many and put_many",
@@ -45,18 +42,11 @@ _USED_PROPERTIES = {"workload", "table", "seed", "profile", "ignoremanifest", "p
 
 
 @dataclass(frozen=True, kw_only=True)
-class ScenarioConfig(ConfigWithWorkload):
+class ScenarioConfig(LoadConfig):
     """A configuration that carries a scenario, and has its parameters and weights as further properties."""
 
-    source: Script | Scenario
-    is_of_load: bool = False
-
-    @property
-    def scenario(self) -> Scenario:
-        return scenario_in(self.source) if isinstance(self.source, Script) else self.source
-
     def is_example(self, name: str) -> bool:
-        return self.origin(name) in (_SCENARIO_ORIGIN, _DEFAULT_BLOCKS)
+        return self.origin(name) in (_SCENARIO_ORIGIN, DEFAULT_BLOCKS)
 
     def table_properties(self) -> Sequence[str]:
         scenario = self.scenario
@@ -71,47 +61,12 @@ class ScenarioConfig(ConfigWithWorkload):
         names = dict.fromkeys(argument.name for step in steps for argument in step.arguments)
         return [name for name in names if name in self.scenario.parameters]
 
-    def numbered_steps(self) -> list[NumberedStep]:
-        """The load steps in their order. Raises ``UsageError`` if the function of a ``count`` fails."""
-        from ycsbpy.scenario.load_steps import numbered_steps
-
-        return numbered_steps(self.scenario, self)
-
-    @property
-    def has_after_load(self) -> bool:
-        return bool(self.scenario._after_load_steps)  # noqa: SLF001  ours
-
-    @property
-    def has_order(self) -> bool:
-        """Whether a part of the load has to wait for another."""
-        return len(self.scenario.load_steps) > 1 or self.has_after_load
-
-    def has_chosen_blocks(self) -> bool:
-        """Whether the user or the scenario's properties have set ``batch.size``."""
-        return self.origin("batch.size") not in (_DEFAULT_BLOCKS, _RESUME)
-
-    def continues_load(self) -> bool:
-        return self.origin("insertstart") == _RESUME
-
-    def _place_in_load(self, number: int) -> str:
-        if not self.has_order:
-            return super()._place_in_load(number)
-        for step, numbers in self.numbered_steps():
-            if number in numbers:
-                return f"record {number - numbers.start:,} of {step.name}"
-        return "after_load"
-
-    def _end_of_load(self) -> int:
-        if not (steps := self.numbered_steps()):
-            return super()._end_of_load()
-        return steps[-1].numbers.stop + int(self.has_after_load)
-
     def for_command(self, command: Command) -> Config:
         from ycsbpy.scenario.blocks import block_size
 
         config = replace(self, is_of_load=command == "load")
         if command == "load":
-            self._check_load()
+            self.check_load()
         if not self.scenario.loads_in_blocks:
             return config
         if command != "load" and not self.is_default("batch.size"):
@@ -120,21 +75,8 @@ class ScenarioConfig(ConfigWithWorkload):
             return config.without("batch.size").with_warning("batch.size: has no effect: it is for the scenario's load")
         if command == "load" and not self.was_set("batch.size"):
             largest = max(len(numbered.numbers) for numbered in self.numbered_steps())
-            return config.with_value("batch.size", str(block_size(largest)), _DEFAULT_BLOCKS)
+            return config.with_value("batch.size", str(block_size(largest)), DEFAULT_BLOCKS)
         return config
-
-    def _check_load(self) -> None:
-        """Raise ``UsageError`` for a part of a load that has an order. Only workers can wait for each other."""
-        if self.integer("recordcount") and not self._end_of_load():
-            raise UsageError("each load step has the count 0, so there is nothing to load")
-        if not self.has_order:
-            return
-        reason = "the parts of this load would not wait for each other, which its steps and after_load need"
-        if self.value("shard") not in (None, "0/1") and self.origin("shard") != "--workers":
-            raise self.error("shard", f"{reason}; use --workers")
-        for name in ("insertstart", "insertcount"):
-            if not self.is_default(name) and not self.origin(name).startswith(_RESUME):
-                raise self.error(name, f"{reason}; load all of it, or use --resume")
 
     def make_workload(self, seed: int) -> ScenarioWorkload:
         from ycsbpy.scenario.load import ScenarioLoad

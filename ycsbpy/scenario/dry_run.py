@@ -17,8 +17,8 @@ from ycsbpy.wording import counted
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Iterator, Sequence
 
-    from ycsbpy.scenario.config import ScenarioConfig
     from ycsbpy.scenario.definition import Scenario
+    from ycsbpy.scenario.load_config import LoadConfig
     from ycsbpy.scenario.rehearsal import Call, CommandCheck, Rehearsed
     from ycsbpy.workload.base import Workload
 
@@ -38,7 +38,7 @@ _EACH_CONNECTION, _BEFORE_RUN, _BEFORE_DROP = "each connection", "once before th
 
 def dry_run_lines(
     scenario: Scenario,
-    config: ScenarioConfig,
+    config: LoadConfig,
     workload: Workload,
     records: range,
     commands: Collection[str],
@@ -75,7 +75,7 @@ def dry_run_lines(
 
 
 def _rehearse_load(
-    rehearsal: Rehearsal, config: ScenarioConfig, records: range, *, is_for_run: bool
+    rehearsal: Rehearsal, config: LoadConfig, records: range, *, is_for_run: bool
 ) -> list[tuple[str, list[Rehearsed]]]:
     """The first records of each load step, and ``after_load``; each with the part of the work that it stands for."""
     steps = config.numbered_steps()
@@ -94,9 +94,7 @@ def _rehearse_load(
     return parts
 
 
-def _head_lines(
-    scenario: Scenario, config: ScenarioConfig, workload: Workload, calls: Collection[str]
-) -> Iterator[str]:
+def _head_lines(scenario: Scenario, config: LoadConfig, workload: Workload, calls: Collection[str]) -> Iterator[str]:
     """What the scenario declares."""
     data = "raw" if config.text("tikv.type") == "raw" else "transactional"
     if tables := table_names(scenario, config):

@@ -23,8 +23,8 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.drivers.own_tables import LoadLog
     from ycsbpy.ops import Result
-    from ycsbpy.scenario.config import ScenarioConfig
     from ycsbpy.scenario.definition import Scenario, Step
+    from ycsbpy.scenario.load_config import LoadConfig
     from ycsbpy.scenario.script import Script
 
 __all__ = ["ScenarioLoad"]
@@ -52,7 +52,7 @@ class ScenarioLoad(ScenarioWorkload):
     _log: LoadLog | None = None
     _can_repeat: Callable[[object], bool] | None = None
 
-    def __init__(self, scenario: Scenario, config: ScenarioConfig, seed: int, script: Script | None = None) -> None:
+    def __init__(self, scenario: Scenario, config: LoadConfig, seed: int, script: Script | None = None) -> None:
         super().__init__(scenario, config, seed, script)
         self._tasks = self._plan_tasks()
         self._first_operations = [task.operations.start for task in self._tasks]

@@ -26,8 +26,8 @@ if TYPE_CHECKING:
 
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.ops import Operation, Result
-    from ycsbpy.scenario.config import ScenarioConfig
     from ycsbpy.scenario.definition import Scenario
+    from ycsbpy.scenario.load_config import LoadConfig
     from ycsbpy.scenario.rehearsal import CommandCheck, Rehearsed
     from ycsbpy.scenario.script import Script
 
@@ -48,7 +48,7 @@ class ScenarioWorkload(StepSource, Workload):
     """The kinds of call that a dry run accepts; all of them until the database is known."""
     _check_command: CommandCheck | None = None
 
-    def __init__(self, scenario: Scenario, config: ScenarioConfig, seed: int, script: Script | None = None) -> None:
+    def __init__(self, scenario: Scenario, config: LoadConfig, seed: int, script: Script | None = None) -> None:
         self.scenario, self.config, self.seed, self.script = scenario, config, seed, script
         self.table = config.text("table")
         self.tables = table_names(scenario, config)

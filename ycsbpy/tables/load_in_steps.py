@@ -18,8 +18,8 @@ from ycsbpy.tables.load_proof import how_to_start_anew
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from ycsbpy.scenario.config import ScenarioConfig
     from ycsbpy.scenario.load import ScenarioLoad
+    from ycsbpy.scenario.load_config import LoadConfig
     from ycsbpy.tables.load_parts import Part
     from ycsbpy.tables.table import Table
 
@@ -65,11 +65,11 @@ class StepsKeeper(ProgressKeeper):
         return {"steps": _counts(self._load.config)}
 
 
-def _counts(config: ScenarioConfig) -> list[list[str | int]]:
+def _counts(config: LoadConfig) -> list[list[str | int]]:
     return [[numbered.step.name, len(numbered.numbers)] for numbered in config.numbered_steps()]
 
 
-def check_same_steps(table: Table, config: ScenarioConfig) -> None:
+def check_same_steps(table: Table, config: LoadConfig) -> None:
     """Raise ``UsageError`` unless the scenario can continue the table's load. A load that has begun with one step is
     continued as the first step, if that has as many records."""
     counts = _counts(config)

@@ -1,0 +1,80 @@
+"""What the configuration of a scenario says about its load: the steps, their records, and which part is to write."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from ycsbpy.errors import UsageError
+from ycsbpy.scenario.script import Script, scenario_in
+from ycsbpy.workload.registry import ConfigWithWorkload
+
+if TYPE_CHECKING:
+    from ycsbpy.scenario.definition import Scenario
+    from ycsbpy.scenario.load_steps import NumberedStep
+
+__all__ = ["DEFAULT_BLOCKS", "LoadConfig"]
+
+DEFAULT_BLOCKS = "the size of the load"
+"""The origin of a ``batch.size`` that nobody has chosen."""
+_RESUME = "--resume"
+
+
+@dataclass(frozen=True, kw_only=True)
+class LoadConfig(ConfigWithWorkload):
+    """The part of ``ScenarioConfig`` that its workloads read."""
+
+    source: Script | Scenario
+    is_of_load: bool = False
+
+    @property
+    def scenario(self) -> Scenario:
+        return scenario_in(self.source) if isinstance(self.source, Script) else self.source
+
+    def numbered_steps(self) -> list[NumberedStep]:
+        """The load steps in their order. Raises ``UsageError`` if the function of a ``count`` fails."""
+        from ycsbpy.scenario.load_steps import numbered_steps
+
+        return numbered_steps(self.scenario, self)
+
+    @property
+    def has_after_load(self) -> bool:
+        return bool(self.scenario._after_load_steps)  # noqa: SLF001  ours
+
+    @property
+    def has_order(self) -> bool:
+        """Whether a part of the load has to wait for another."""
+        return len(self.scenario.load_steps) > 1 or self.has_after_load
+
+    def has_chosen_blocks(self) -> bool:
+        """Whether the user or the scenario's properties have set ``batch.size``."""
+        return self.origin("batch.size") not in (DEFAULT_BLOCKS, _RESUME)
+
+    def continues_load(self) -> bool:
+        return self.origin("insertstart") == _RESUME
+
+    def _place_in_load(self, number: int) -> str:
+        if not self.has_order:
+            return super()._place_in_load(number)
+        for step, numbers in self.numbered_steps():
+            if number in numbers:
+                return f"record {number - numbers.start:,} of {step.name}"
+        return "after_load"
+
+    def _end_of_load(self) -> int:
+        if not (steps := self.numbered_steps()):
+            return super()._end_of_load()
+        return steps[-1].numbers.stop + int(self.has_after_load)
+
+    def check_load(self) -> None:
+        """Raise ``UsageError`` for a part of a load that has an order. Only workers can wait for each other."""
+        if self.integer("recordcount") and not self._end_of_load():
+            raise UsageError("each load step has the count 0, so there is nothing to load")
+        if not self.has_order:
+            return
+        reason = "the parts of this load would not wait for each other, which its steps and after_load need"
+        if self.value("shard") not in (None, "0/1") and self.origin("shard") != "--workers":
+            raise self.error("shard", f"{reason}; use --workers")
+        for name in ("insertstart", "insertcount"):
+            if not self.is_default(name) and not self.origin(name).startswith(_RESUME):
+                raise self.error(name, f"{reason}; load all of it, or use --resume")
