@@ -51,6 +51,11 @@ def test_a_missed_target_advises_no_clients_against_a_measured_cause(name):
     assert _needs_diagnosis(summary)  # so there is no early warning either
 
 
+def test_the_long_statements_of_a_load_are_no_cause():
+    load = replace(recorded("computing_statement-postgresql-untimed"), phase="load")
+    assert "slow_statement" not in [finding.rule for finding in diagnose_again(load, load.diagnosis).findings]
+
+
 def test_a_few_samples_prove_nothing():
     waits = counters_of(recorded(ONE_BRANCH).diagnosis).waits.waits
     rare = tuple(replace(wait, hits=1) for wait in waits)

@@ -172,6 +172,8 @@ def _sampled_scan(server: ServerFigures, call: Call) -> Blame | None:
 def _slow_statement(server: ServerFigures, call: Call) -> Blame | None:
     """A statement is slow by itself: even the fastest operation is, which has hardly waited for a core."""
     ns = server.sampled_ns(call, *_WORKING) if server.waits.samples else _working_ns(server, call)
+    if server.run.summary.phase == "load":  # a statement inserts a whole block
+        return None
     slow_ns = max(_SLOW_NS, _ROUND_TRIPS * server.counters.round_trip_s * NS_PER_SECOND)
     if not call.text or ns < _MOSTLY * call.operation_ns or ns / call.counts.count < slow_ns:
         return None
