@@ -8,6 +8,7 @@ from click.testing import CliRunner
 import ycsbpy
 from ycsbpy.cli.app import app
 from ycsbpy.drivers.database_names import split_database
+from ycsbpy.drivers.registry import driver_properties
 from ycsbpy.errors import UsageError
 from ycsbpy.jobs.checks_after import with_hint_for_checks
 from ycsbpy.jobs.job import Job
@@ -108,10 +109,11 @@ def test_the_hint_has_what_finds_the_data_and_what_the_checks_need():
 def test_the_hint_names_the_server_of_a_url():
     ycsbpy.run("counter.py", database="memory", operationcount=1, save="run.json")
     database, flags = split_database("postgres://ann:secret@127.0.0.1:1/shop")
-    job = Job.of("run", database, configured(["counter.py"], flags=flags))
+    job = Job.of("run", database, configured(["counter.py"], flags=flags, extra=driver_properties(database, "")))
     hint = with_hint_for_checks(job, ycsbpy.read_document("run.json")).unchecked
     assert {"pg.port=1", "pg.user=ann", "pg.db=shop"} <= set(shlex.split(hint))
     assert "secret" not in hint
+    assert hint.endswith("# add pg.password")
 
 
 def test_a_dry_run_shows_the_reset_and_the_cleaning():

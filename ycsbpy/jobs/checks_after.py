@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config import Rank
 from ycsbpy.config.config import IN_URL
+from ycsbpy.config.masking import MASK
 from ycsbpy.config.property_class import Section
 from ycsbpy.config.shipped_workloads import shipped_models
 from ycsbpy.drivers.capabilities import capabilities_of
@@ -90,9 +91,15 @@ def _verify_command(job: Job, document: Document) -> str:
     for file in config.files:
         if file not in of_user:  # each command reads the user's own file
             words += ["-P", models.get(file, file.removeprefix(f"{Path.cwd()}/"))]
+    secrets = []
     for name, text in config.non_default().items():
         is_for_runs = config.properties[name].section in _NOT_FOR_CHECKS or name.startswith("weight.")
         is_derived = config.origin(name).startswith("the ") and config.origin(name) != IN_URL
-        if config.rank(name) >= Rank.OPTION and not is_for_runs and not is_derived:
+        if config.rank(name) < Rank.OPTION or is_for_runs or is_derived:
+            continue
+        if text == MASK:
+            secrets.append(name)
+        else:
             words += ["-p", f"{name}={text}"]
-    return shlex.join(words)
+    command = shlex.join(words)
+    return f"{command} # add {' and '.join(secrets)}" if secrets else command
