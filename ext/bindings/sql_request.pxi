@@ -81,6 +81,8 @@ cdef class SqlStatement:
         if self.shapes is not None and has_rare_value(values) and (shaped := self.shapes.fit(values)) is not None:
             request = (<SqlStatement?> shaped[0]).request(shaped[1], limit_ns, guard)
             request.origin = self
+            if self.shapes.must_ask:
+                request.unfitted = values
             return request
         request = Request.__new__(Request)
         cdef size_t place
@@ -103,6 +105,7 @@ cdef class Request(_Future):
     cdef vector[Parameter] parameters
     cdef tuple values  # the parameters point into these objects, so the request keeps them alive
     cdef list converted  # the same for values that were converted first, such as dates
+    cdef tuple unfitted  # the caller's values, while their statement's shape depends on a question to the server
     cdef size_t size  # of the text and the data
     cdef int64_t limit_ns
     cdef Guard guard
@@ -158,6 +161,8 @@ cdef class Request(_Future):
 
     cdef bint take_types(self) except -1:
         """Give the parameters the types that were chosen for PostgreSQL. Returns whether all have one."""
+        if self.unfitted is not None:
+            return self.fit_again()
         cdef SqlStatement statement = self.statement
         cdef Parameter* parameter
         cdef size_t place
@@ -174,7 +179,19 @@ cdef class Request(_Future):
                 self.set_text(parameter, self.keep(text))
         return is_complete
 
+    cdef bint fit_again(self) except -1:
+        """Shape the statement anew, if MySQL has answered the question about its columns. Returns whether it has."""
+        if self.origin.shapes.must_ask:
+            return False
+        cdef Request fitted = self.origin.request(self.unfitted, self.limit_ns, self.guard)
+        self.statement, self.values, self.converted = fitted.statement, fitted.values, fitted.converted
+        self.parameters.swap(fitted.parameters)
+        self.unfitted = None
+        return True
+
     cdef object questions_about_types(self, bint is_in_transaction):
+        if self.unfitted is not None:
+            return self.origin.shapes.ask_about_columns()
         cdef size_t place
         cdef SqlStatement statement = self.statement
         kinds = [(statement.origins[place], self.parameters[place].kind) for place in range(self.parameters.size())]

@@ -115,19 +115,22 @@ def test_times_can_be_added_and_subtracted(server):
 
 
 @on_all
-def test_a_moment_stays_the_same_in_a_session_with_another_zone(server, table):
+def test_a_session_with_another_zone_keeps_a_moment_and_stores_utc_where_there_is_no_zone(server, table):
     is_mysql = server.database == "mysql"
     moment = NOON.replace(tzinfo=dt.timezone(dt.timedelta(hours=5)))
     columns = "moment timestamp, clock datetime" if is_mysql else "moment timestamptz, clock timestamp"
     seconds = "UNIX_TIMESTAMP(moment)" if is_mysql else "extract(epoch FROM moment)::bigint"
+    conditions = "moment = $1 AND $2 = t.clock AND clock BETWEEN $3 AND $4 AND moment IN ($5) AND clock IN ($6)"
     *_, rows = answers(
         server,
         ("SET time_zone = '+02:00'" if is_mysql else "SET timezone = 'Etc/GMT-2'",),
         (f"CREATE TABLE {table} ({columns})",),
         (f"INSERT INTO {table} VALUES ($1, $2)", moment, moment),
-        (f"SELECT {seconds}, clock FROM {table} WHERE moment = $1 AND moment IN ($2)", moment, [moment, moment]),
+        (f"INSERT INTO {table} (clock, moment) VALUES (NULL, $1), ($2, $3)", moment, moment, moment),
+        (f"UPDATE {table} SET clock = $1 WHERE clock IS NULL", moment),
+        (f"SELECT {seconds}, clock FROM {table} t WHERE {conditions}", *[moment] * 4, [moment], [moment, moment]),
     )
-    assert rows == [(moment.timestamp(), "2024-02-29 09:00:00")]
+    assert rows == [(moment.timestamp(), "2024-02-29 07:00:00")] * 3
 
 
 @on_all

@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Target", "TargetColumn", "find_in_mysql", "find_in_postgres"]
 
-_POSTGRES_TABLE = """SELECT oid::text, current_setting('TimeZone') FROM pg_class
+_POSTGRES_TABLE = """SELECT oid::text FROM pg_class
     WHERE oid = to_regclass($1) AND relkind IN ('r', 'p') AND NOT relhasrules AND NOT relrowsecurity
     AND NOT EXISTS (SELECT FROM pg_trigger WHERE tgrelid = pg_class.oid AND NOT tgisinternal)"""
 _POSTGRES_PARENTS = "SELECT confrelid::text FROM pg_constraint WHERE conrelid = $1::oid AND contype = 'f'"
@@ -41,8 +41,6 @@ class Target(NamedTuple):
     """The tables to which its foreign keys refer."""
     columns: Sequence[TargetColumn] = ()
     """Only on a server that takes ``COPY``."""
-    is_in_utc: bool = False
-    """Whether that is the zone of the session."""
 
 
 async def find_in_postgres(query: Query, name: str) -> Target | None:
@@ -50,10 +48,10 @@ async def find_in_postgres(query: Query, name: str) -> Target | None:
     [(version,)] = await query("SELECT version()")
     if not re.match(r"PostgreSQL \d\d(?!.*-YB-)", version):
         return None
-    for table, zone in await query(_POSTGRES_TABLE, name):
+    for (table,) in await query(_POSTGRES_TABLE, name):
         parents = frozenset(parent for (parent,) in await query(_POSTGRES_PARENTS, table))
         columns = [TargetColumn(*row) for row in await query(_POSTGRES_COLUMNS, table)]
-        return Target(table, parents, columns, is_in_utc=zone.removeprefix("Etc/") in ("UTC", "GMT"))
+        return Target(table, parents, columns)
     return None
 
 

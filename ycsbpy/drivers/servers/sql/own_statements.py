@@ -15,6 +15,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
 
 __all__ = [
+    "COMPARISONS",
     "MOST_VALUES",
     "MYSQL",
     "POSTGRES",
@@ -27,6 +28,7 @@ __all__ = [
     "find_marks",
     "parse",
     "refuse_unsupported",
+    "split_pieces",
 ]
 
 
@@ -97,7 +99,7 @@ _EFFECTS = {
 MOST_VALUES = 65_535
 _MARK_OR_WORD = r"\$(?P<mark>[0-9]+)|(?P<word>[^\W0-9][\w$]*)|(?P<end>;)"
 _SIGN = re.compile(r"[<>=!]+|\S")
-_COMPARISONS = ("=", "<", ">", "<=", ">=", "<>", "!=")
+COMPARISONS = ("=", "<", ">", "<=", ">=", "<>", "!=")
 _BEFORE_CONDITIONS = ("where", "and", "or", "not", "on", "having", "when", "select", "row", "(", ",")
 _FUNCTIONS_WITH_INTERVALS = ("date_add", "date_sub", "adddate", "subdate")
 _FARTHEST_OPENING = 200
@@ -137,7 +139,7 @@ def _words(text: str, syntax: Syntax) -> Iterator[str]:
 
 def find_marks(text: str, syntax: Syntax) -> list[Mark]:
     """The marks of a statement, with what their neighbours say about them."""
-    pieces = list(_pieces(text, syntax))
+    pieces = list(split_pieces(text, syntax))
     names = [piece[0].lower() for piece in pieces]
     marks = []
     for at, piece in enumerate(pieces):
@@ -150,7 +152,7 @@ def find_marks(text: str, syntax: Syntax) -> list[Mark]:
     return marks
 
 
-def _pieces(text: str, syntax: Syntax) -> Iterator[re.Match[str]]:
+def split_pieces(text: str, syntax: Syntax) -> Iterator[re.Match[str]]:
     """The tokens and the signs between them, without comments."""
     end = 0
     for token in syntax.tokens.finditer(text):
@@ -168,10 +170,10 @@ def _place(names: Sequence[str], at: int) -> Place:
     if (second, before, after) == ("in", "(", ")"):
         return Place.NOT_IN if third == "not" else Place.IN
     ends_operand = after in ("", ")", ",", ";") or after.isalpha()
-    if (before in ("+", "-") and (ends_operand or after in ("+", "-", *_COMPARISONS))) or after == "+":
+    if (before in ("+", "-") and (ends_operand or after in ("+", "-", *COMPARISONS))) or after == "+":
         return Place.IN_SUM
-    is_right_side = ends_operand and (before in (*_COMPARISONS, "between") or (third, before) == ("between", "and"))
-    is_left_side = before in _BEFORE_CONDITIONS and after in _COMPARISONS
+    is_right_side = ends_operand and (before in (*COMPARISONS, "between") or (third, before) == ("between", "and"))
+    is_left_side = before in _BEFORE_CONDITIONS and after in COMPARISONS
     is_item = before in ("(", ",") and after in (",", ")")
     before_list = names[max(0, _opening(names, at) - 1)] if is_item else ""
     if is_right_side or is_left_side or before_list == "in":

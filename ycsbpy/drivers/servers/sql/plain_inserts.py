@@ -11,7 +11,7 @@ from __future__ import annotations
 import datetime as dt
 import re
 from decimal import Decimal
-from functools import lru_cache, partial
+from functools import lru_cache
 from typing import TYPE_CHECKING, Any, NamedTuple
 from uuid import UUID
 
@@ -57,7 +57,6 @@ _MOST_ROWS = 256
 _MOST_VALUES = 4096
 """In one statement. The server keeps about a kilobyte for each value of a prepared statement."""
 _FEWEST_ROWS_TO_COPY = 8
-_WITH_ZONE, _WITHOUT_ZONE = "timestamp with time zone", "timestamp without time zone"
 
 
 class _Parts(NamedTuple):
@@ -114,7 +113,7 @@ class PlainInsert(Insert):
             return
         self.table, self.follows = target.table, target.parents | {target.table}
         columns = _named_columns(self.parts.columns, target.columns)
-        fields = _fields_to_copy(self.parts.row, columns, is_in_utc=target.is_in_utc)
+        fields = _fields_to_copy(self.parts.row, columns)
         if fields and (self.parts.columns is None or len(fields) == len(columns)):
             names = ", ".join('"' + column.name.replace('"', '""') + '"' for column in columns[: len(fields)])
             statement = SqlStatement(
@@ -164,7 +163,7 @@ def _named_columns(names: str | None, columns: Sequence[TargetColumn]) -> Sequen
     return [by_name[name] for name in wanted] if by_name.keys() >= set(wanted) else []
 
 
-def _fields_to_copy(row: str, columns: Sequence[TargetColumn], *, is_in_utc: bool) -> list[_Field]:
+def _fields_to_copy(row: str, columns: Sequence[TargetColumn]) -> list[_Field]:
     """Empty if ``COPY`` cannot do what the row says. It would also fill a column that refuses an ``INSERT``."""
     fields, start = [], 1
     for column in columns:
@@ -173,7 +172,7 @@ def _fields_to_copy(row: str, columns: Sequence[TargetColumn], *, is_in_utc: boo
         found = _FIELD.match(row, start)
         if found is None or column.is_always_generated or (found["now"] and not column.type.startswith("timestamp")):
             return []
-        writers = _writers(column.type, is_in_utc=is_in_utc)
+        writers = _writers(column.type)
         fields.append(
             _Field(int(found["mark"]) - 1, None, writers) if found["mark"] else _Field(-1, _constant(found), writers)
         )
@@ -192,25 +191,23 @@ def _constant(field: re.Match[str]) -> object:
     return "now" if field["now"] else field["text"]
 
 
-def _writers(column_type: str, *, is_in_utc: bool) -> Writers:
+def _writers(column_type: str) -> Writers:
     """The values that need no conversion for such a column, besides ``None``, ``int`` and ``str``."""
     match column_type:
         case "numeric" | "real" | "double precision":
-            return {float: repr, Decimal: str}
+            return {float: lambda number: repr(number).removesuffix(".0"), Decimal: str}
         case "text" | "character varying" | "character":
             return {bytes: bytes, UUID: str}
         case "bytea":
             return {bytes: lambda data: "\\x" + data.hex()}
         case "json" | "jsonb":
             return {dict: json_text, list: json_text}
-    if column_type in (_WITH_ZONE, _WITHOUT_ZONE):
-        return {dt.datetime: partial(_time_text, has_zone=column_type == _WITH_ZONE, is_in_utc=is_in_utc)}
+        case "timestamp with time zone" | "timestamp without time zone":
+            return {dt.datetime: _time_text}
     writers: dict[str, Writers] = {"boolean": {bool: str}, "date": {dt.date: str}, "uuid": {UUID: str}}
     return writers.get(column_type, {})
 
 
-def _time_text(moment: dt.datetime, *, has_zone: bool, is_in_utc: bool) -> str | None:
-    """A column without a zone ignores that of a text, but must get the time in the session's zone."""
-    if moment.utcoffset() is None:
-        return str(moment)
-    return str(moment.astimezone(dt.UTC)) if has_zone or is_in_utc else None
+def _time_text(moment: dt.datetime) -> str:
+    """A column without a zone ignores that of a text, so it gets the time in UTC."""
+    return str(moment if moment.utcoffset() is None else moment.astimezone(dt.UTC))

@@ -61,7 +61,7 @@ _OWN_TYPES = {
 _WRONG_INFERENCES = {
     Kind.DATE: (_INTERVAL, *_NUMBERS),
     Kind.DATETIME: (_INTERVAL, *_NUMBERS),
-    Kind.MOMENT: (_INTERVAL, *_NUMBERS, _TIMESTAMP),  # a timestamp would ignore the zone
+    Kind.MOMENT: (_INTERVAL, *_NUMBERS),
 }
 _WRITTEN_BY_TYPE = (Kind.BOOLEAN, Kind.LIST, Kind.LIST_OF_INTEGERS, Kind.LIST_OF_FLOATS)
 """Their texts depend on the type, so that cannot be left to the server."""

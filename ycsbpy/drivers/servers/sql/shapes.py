@@ -2,7 +2,8 @@
 
 - A list in ``IN ($1)`` gets a mark for each item.
 - MySQL has no type for an interval, so ``now() - $1`` gets ``INTERVAL $1 MICROSECOND``.
-- MySQL reads each time in the session's zone, so a ``datetime`` with a zone gets a conversion from UTC.
+- MySQL reads each time in the session's zone, so a ``datetime`` with a zone gets a conversion from UTC, unless it
+  meets a column without a zone.
 """
 
 from __future__ import annotations
@@ -13,11 +14,12 @@ from decimal import Decimal
 from enum import Enum, auto
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from ycsbpy.drivers.servers.sql.mysql_zones import find_marks_in_utc
 from ycsbpy.drivers.servers.sql.own_statements import MOST_VALUES, Place
 from ycsbpy.drivers.servers.sql.values import MICROSECOND
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
+    from collections.abc import Callable, Generator, Sequence
 
     from ycsbpy._native.channels import SqlStatement
     from ycsbpy.drivers.servers.sql.own_statements import Mark, Syntax
@@ -59,6 +61,14 @@ class Shapes:
         self._text, self._marks, self._is_mysql, self._make, self._rows = text, marks, syntax.is_mysql, make, rows
         self._widths = {mark.value: mark.width for mark in marks if mark.width}
         self._known: dict[tuple[Shape, ...], _Shaped] = {}
+        self._marks_in_utc: set[int] | None = None
+        self.must_ask = False
+        """Whether the connection must run ``ask_about_columns``, and fit the values again, before it sends them."""
+
+    def ask_about_columns(self) -> Generator[Any, Any, None]:
+        self._marks_in_utc = yield from find_marks_in_utc(self._text)
+        self._known.clear()
+        self.must_ask = False
 
     def fit(self, values: Sequence[Any]) -> tuple[SqlStatement, tuple[object, ...]] | None:
         """The statement and its values, or ``None`` if the statement stays as it is. Raises ``TypeError``."""
@@ -118,6 +128,10 @@ class Shapes:
         for mark in self._marks:
             shape = shapes[mark.value]
             use, forms = _use_at(mark, shape)
+            if self._marks_in_utc is None:
+                self.must_ask |= _MOMENT in forms
+            elif mark.start in self._marks_in_utc:
+                forms = [_PLAIN if form == _MOMENT else form for form in forms]
             if (mark.value, use) not in first_marks:
                 first_marks[mark.value, use] = count
                 count += len(forms)
