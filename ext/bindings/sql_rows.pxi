@@ -98,16 +98,14 @@ cdef class WaitingRows:
     def end_record(self):
         cdef Insert insert
         cdef Batch batch
-        cdef Py_ssize_t last_place = 0  # of this record's rows
         self.record += 1
         for insert, values in self.of_record:
             batch = self.last_batches.get(insert)
-            if batch is None or not self.may_overtake(batch, last_place):
+            if batch is None or not self.may_overtake(batch):
                 batch = self.new_batch(insert)
             batch.values.extend(values)
             batch.rows += 1
             batch.record = self.record
-            last_place = max(last_place, batch.place)
         del self.of_record[:]
 
     def take_batches(self):
@@ -116,15 +114,17 @@ cdef class WaitingRows:
         self.size = 0
         return batches
 
-    cdef bint may_overtake(self, Batch batch, Py_ssize_t last_place) except -1:
-        """Whether a row in this batch may be sent before the rows of its record that are in later batches."""
+    cdef bint may_overtake(self, Batch batch) except -1:
+        """Whether a row in this batch may be sent before the rows in later batches."""
         cdef Batch later
         cdef Py_ssize_t place
-        for place in range(batch.place + 1, last_place + 1):
+        for place in range(batch.place + 1, len(self.batches)):
             later = self.batches[place]
+            if later.insert.table is None:  # its trigger or default may ask for the last id, also of another record
+                return False
             if later.record != self.record:
                 continue
-            if batch.insert.table is None or later.insert.table is None or later.insert.table in batch.insert.follows:
+            if batch.insert.table is None or later.insert.table in batch.insert.follows:
                 return False
         return True
 

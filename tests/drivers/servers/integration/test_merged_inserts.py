@@ -85,6 +85,23 @@ def test_a_trigger_sees_the_earlier_rows_of_its_record(server, table):
     assert rows(server, f"SELECT n FROM {seeing} ORDER BY n") == [(0,), (1,), (2,)]
 
 
+@on(PostgreSQL)
+@pytest.mark.parametrize("default", ["lastval()", "{table}()"])
+def test_a_default_sees_its_own_record_as_the_last_one(server, table, default):
+    parent, child = f"{table}_p", f"{table}_c"
+    more = [
+        f"CREATE FUNCTION {table}() RETURNS int LANGUAGE sql AS 'SELECT max(id) FROM {parent}'",
+        f"ALTER TABLE {child} ALTER id SET DEFAULT {default.format(table=table)}",
+    ]
+
+    async def record(db, draw):
+        for name in (parent, child):
+            await db.sql(f"INSERT INTO {name} VALUES ($1)", draw.number)
+
+    loaded(server, {parent: "n int, id serial", child: "n int, id int"}, record, records=9, more=more)
+    assert rows(server, f"SELECT COUNT(*) FROM {parent} JOIN {child} USING (n, id)") == [(9,)]
+
+
 COPIED = [
     ("text", "a\t\\N\r\n\\.ä"),
     ("varchar(9)", b"\\x41"),

@@ -15,13 +15,21 @@ __all__ = ["Target", "TargetColumn", "find_in_mysql", "find_in_postgres"]
 
 _POSTGRES_TABLE = """SELECT oid::text FROM pg_class
     WHERE oid = to_regclass($1) AND relkind IN ('r', 'p') AND NOT relhasrules AND NOT relrowsecurity
-    AND NOT EXISTS (SELECT FROM pg_trigger WHERE tgrelid = pg_class.oid AND NOT tgisinternal)"""
+    AND NOT EXISTS (SELECT FROM pg_trigger WHERE tgrelid = pg_class.oid AND NOT tgisinternal)
+    AND NOT EXISTS (SELECT FROM pg_attrdef WHERE adrelid = pg_class.oid AND (
+        pg_get_expr(adbin, adrelid) ~ 'currval|lastval' OR EXISTS (
+            SELECT FROM pg_depend JOIN pg_proc ON pg_proc.oid = refobjid AND refclassid = 'pg_proc'::regclass
+            WHERE classid = 'pg_attrdef'::regclass AND objid = pg_attrdef.oid AND provolatile <> 'i' AND probin IS NULL
+        )))"""
+"""A default may read other rows if it calls a user's function that is not written in C."""
 _POSTGRES_PARENTS = "SELECT confrelid::text FROM pg_constraint WHERE conrelid = $1::oid AND contype = 'f'"
 _POSTGRES_COLUMNS = """SELECT attname, format_type(atttypid, NULL), attidentity = 'a' FROM pg_attribute
     WHERE attrelid = $1::oid AND attnum > 0 AND NOT attisdropped ORDER BY attnum"""
 _MYSQL_TABLE = """SELECT 1 FROM information_schema.tables
     WHERE table_schema = $1 AND table_name = $2 AND table_type = 'BASE TABLE' AND NOT EXISTS (
-        SELECT 1 FROM information_schema.triggers WHERE event_object_schema = $1 AND event_object_table = $2)"""
+        SELECT 1 FROM information_schema.triggers WHERE event_object_schema = $1 AND event_object_table = $2
+    ) AND NOT EXISTS (SELECT 1 FROM information_schema.columns
+        WHERE table_schema = $1 AND table_name = $2 AND column_default LIKE '%lastval(%')"""
 _MYSQL_PARENTS = """SELECT referenced_table_name FROM information_schema.key_column_usage
     WHERE table_schema = $1 AND table_name = $2 AND referenced_table_name IS NOT NULL"""
 
@@ -33,7 +41,8 @@ class TargetColumn(NamedTuple):
 
 
 class Target(NamedTuple):
-    """A table in which an insert does nothing but store its row. It has no triggers or rules, and is no view."""
+    """A table in which an insert does nothing but store its row. It is no view, and has no triggers, no rules and no
+    default that reads."""
 
     table: str
     """The same for all ways to write its name."""

@@ -2,7 +2,8 @@
 
 The rows of one text wait in a batch, and batches are sent in the order in which they began. A row joins the last batch
 of its text even if it thereby overtakes earlier rows of its record, but only if nothing can notice that: the tables
-differ, have no triggers, and no foreign key needs the earlier row. Otherwise it begins a new batch.
+differ, have no triggers, and no foreign key needs the earlier row. Nor does it overtake another record's row for a
+table with triggers, or with defaults that read. Otherwise it begins a new batch.
 
 Before any other statement, the record's own inserts are sent one by one, so that ``LAST_INSERT_ID()`` and ``lastval()``
 are those of this record.
