@@ -216,3 +216,11 @@ def test_workers_share_one_reset_and_one_verdict(server, table, tmp_path):
     assert server.cli("GET", f"{table}:resets") == "1"
     assert "use --workers" in said(server, f"run {file} --shard 1/2 --seed 1", 2)
     invoke(server, f"drop --yes {file}")
+
+
+@on(PostgreSQL)
+def test_a_materialized_view_without_data_does_not_stop_the_next_load(server, table):
+    schema = ["CREATE TABLE NAME (id int)", "CREATE MATERIALIZED VIEW NAME_view AS SELECT 1 WITH NO DATA"]
+    for _ in range(2):
+        load(server, scenario_of(table, schema, []))
+    assert server.sql(f"SELECT ispopulated FROM pg_matviews WHERE matviewname = '{table}_view'") == "f"

@@ -140,6 +140,10 @@ class PostgresTables(_SqlTables):
             return f"the table {printable(part.decode(errors='replace'))} is unlogged or foreign"
         return ""
 
+    async def is_empty(self, name: str) -> bool:
+        """A materialized view cannot be read before its first refresh, and a dump creates it so."""
+        return await self._column_of_class("relispopulated", name) == b"false" or await super().is_empty(name)
+
     async def identity(self, name: str) -> str | None:
         number = await self._column_of_class("oid", name)
         return None if number is None else number.decode()
