@@ -151,7 +151,8 @@ async def drop_with_steps(
             say(f"skipped in before_drop: {reason}")
         if db.blocked:
             raise RunError(
-                f"the tables are dropped, but before_drop has failed: {db.blocked[0].reason}; repeat the drop"
+                f"the tables are dropped, but before_drop has failed: {db.blocked[0].reason}; "
+                "let before_drop remove those objects too, and repeat the drop"
             )
 
 

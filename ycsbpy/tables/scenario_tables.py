@@ -189,7 +189,10 @@ class ScenarioTables(Catalog):
             await self._claim_leftovers(table, kept, _RESTART_S if isinstance(error, ClusterError) else 0)
             raise
         if missing := await asyncio.shield(self._claim(table, kept, is_ready=True)):
-            raise RunError(f"tables= names {self._names_text(missing)}, which the scenario's schema does not create")
+            raise RunError(
+                f"tables= names {self._names_text(missing)}, which the scenario's schema does not create; "
+                "write each name as in the schema, also with its quotes"
+            )
 
     async def wait_until_created(self, table: str, say: Callable[[str], None]) -> None:
         """Wait until the first part of the load has created the tables. The other parts call this."""
