@@ -26,6 +26,8 @@ class ConnectionLog:
     def __init__(self) -> None:
         self.listeners: list[Callable[[], None]] = []
         """Called at each sign that a server has restarted or was replaced, so that it may have lost writes."""
+        self.pooler_with_settings = ""
+        """The place of a pooler whose connections a scenario has set up."""
         self.clear()
 
     def clear(self) -> None:
@@ -81,6 +83,12 @@ class ConnectionLog:
         for (place, advice), count in self._displaced.items():
             text = f"{count:,} made room for others on {place}, and preparing is part of the latency; {advice}"
             yield Problem("Statements not kept", text)
+        if self.pooler_with_settings:
+            yield Problem(
+                "Settings not kept",
+                f"{self.pooler_with_settings} is a pooler; in transaction mode, what on_connect sets reaches only some "
+                "calls, and other applications too; write SET LOCAL in each transaction, or use session mode",
+            )
 
 
 _LOG: ContextVar[ConnectionLog | None] = ContextVar("connection log", default=None)

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any, Self, cast
 
 from ycsbpy._native.channels import Guard, SqlSender, SqlStatement
 from ycsbpy.drivers.access import ISOLATION_LEVELS, AccessError, refusal
+from ycsbpy.drivers.connection_log import connection_log
 from ycsbpy.drivers.servers.calls import take_connection
 from ycsbpy.drivers.servers.connections import Pool
 from ycsbpy.drivers.servers.sql.own_statements import Effect, parse
@@ -117,6 +118,8 @@ class SqlSessions(Sessions):
             self.pool.close()
 
     async def connect(self, clients: int) -> None:
+        if self.dialect.has_pooler and self._channels.set_up is not None:
+            connection_log().pooler_with_settings = self.dialect.place
         await self.pool.fill(self.dialect.connections_for(clients))
         self.pool.size = max(self.pool.size, 2 * clients)  # an operation may use a transaction beside its own calls
 
