@@ -75,6 +75,7 @@ async def finish(db, recordcount):
             -- a script, as a dump has it
             ALTER TABLE NAME_a ADD CONSTRAINT NAME_f FOREIGN KEY (id) REFERENCES NAME_b (id);
         ''')
+        await db.sql("ALTER TABLE NAME_a ADD UNIQUE (id)")
         await db.sql("VACUUM NAME_b" if KIND == "pg" else "OPTIMIZE TABLE NAME_b")
     await trouble("after_load")
     with open("FOLDER/finished", "a") as file:
@@ -121,7 +122,7 @@ def test_resume_goes_on_after_a_failure_in_each_part(server, shop, tmp_path, mon
         invoke(server, f"load {shop} {flag} --threads 4", 1)
         assert_is_unfinished(server, shop)
     monkeypatch.delenv("FAIL_AT")
-    invoke(server, f"load {shop} --resume")
+    assert said(server, f"load {shop} --resume").count("there twice") == (server.database in ("pg", "mysql"))
     assert_is_whole(server, shop, tmp_path)
 
 

@@ -7,6 +7,7 @@ import re
 from typing import TYPE_CHECKING
 
 from ycsbpy._native.channels import Rows, SqlStatement
+from ycsbpy.config.values import printable
 from ycsbpy.drivers.servers.sql.own_statements import Effect, refuse_unsupported
 from ycsbpy.drivers.servers.sql.scripts import Step, split_script
 from ycsbpy.drivers.servers.sql.sessions import SqlSession
@@ -22,6 +23,12 @@ _SETTING = re.compile(r"set\b|select\s+(pg_catalog\.)?set_config\b", re.IGNORECA
 _BEGIN_OR_COMMIT = re.compile(r"(begin|start\s+transaction|commit|end)\b", re.IGNORECASE)
 _DEFINITION = re.compile(r"\s*(create|alter)\b(?!.*\bconcurrently\b)", re.IGNORECASE | re.DOTALL)
 """A statement that is done wholly or not at all. ``CONCURRENTLY`` can leave an index that does not work."""
+_WITHOUT_NAME = re.compile(
+    r"\s*(create\s+(unique\s+)?index\s+(concurrently\s+)?on\s"
+    r"|alter\s.*\badd\s+(foreign\s+key|unique|(unique\s+)?(index|key)|check)\s*\()",
+    re.IGNORECASE | re.DOTALL,
+)
+"""An index or a constraint that the server names, and so makes a second time without an error."""
 _EXISTS = frozenset(
     """duplicate_table duplicate_object duplicate_column duplicate_function duplicate_schema table_exists_error
     dup_keyname dup_fieldname multiple_pri_key fk_dup_name mysql_1826 sp_already_exists trg_already_exists""".split()  # noqa: SIM905  shorter
@@ -70,7 +77,7 @@ class ScriptSession(SqlSession):
     async def _unless_existing(self, session: SqlSession, text: str, answer: Awaitable[Rows]) -> Rows:
         """Await a statement. In a transaction, no error can be passed over, because it ends that on PostgreSQL."""
         try:
-            return await answer
+            rows = await answer
         except StatementError as error:
             result, channel = error.result, session._channel
             exists = result.error in _EXISTS or any(words in result.detail for words in _EXISTS_BY_TEXT)
@@ -79,6 +86,10 @@ class ScriptSession(SqlSession):
                 raise
             self._say_passed_over(f"passed over a statement: {result.detail}")
             return Rows()
+        if self._say_passed_over is not None and _WITHOUT_NAME.match(text):
+            statement = printable(" ".join(text.split()), 200)
+            self._say_passed_over(f"warning: has no name, so it is there twice if after_load ran before: {statement}")
+        return rows
 
     async def _send(self, session: SqlSession, step: Step) -> Rows:
         """It is not prepared, and a ``$1`` in it belongs to a function."""
