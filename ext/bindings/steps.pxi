@@ -7,46 +7,21 @@ from cpython.contextvars cimport get_value
 cdef class StepSource:
     cdef DrawSource _choices
     cdef int _first_kind
-    cdef int _load_kind
-    cdef object _first
-    cdef object _next
-    cdef object _first_failed
-    cdef set _loading
 
-    def __init__(self, seed, weights, int first_kind, int load_kind, first_record):
+    def __init__(self, seed, weights, int first_kind):
         self._choices = DrawSource(seed, DOMAIN_RUN, weights)
         self._first_kind = first_kind
-        self._load_kind = load_kind
-        self._first = self._next = first_record
-        self._first_failed = INFINITY
-        self._loading = set()
 
     def draw(self, int phase, uint64_t number):
         cdef Domain domain = domain_of(phase)
         cdef CxxDraws draws
         cdef Operation operation = Operation.__new__(Operation)
+        assert domain != Domain.load, "only ScenarioLoad draws the operations of a load"
+        draws.start(self._choices._seed, domain, number)
         operation.key = b""
-        if domain == Domain.load:
-            record = self._first + number
-            self._loading.add(record)
-            self._next = record + 1
-            operation.number = record
-            operation.kind = self._load_kind
-        else:
-            draws.start(self._choices._seed, domain, number)
-            operation.number = number
-            operation.kind = self._first_kind + draws.weighted(self._choices._sums)
+        operation.number = number
+        operation.kind = self._first_kind + draws.weighted(self._choices._sums)
         return operation
-
-    def completed(self, int phase, Operation operation not None, result):
-        if domain_of(phase) == Domain.load:
-            record = <object> operation.number
-            self._loading.discard(record)
-            if result.outcome:
-                self._first_failed = min(self._first_failed, record)
-
-    def _loaded_records(self):
-        return min(self._loading | {self._next, self._first_failed}) - self._first
 
 
 @cython.final

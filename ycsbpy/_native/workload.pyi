@@ -392,16 +392,10 @@ class ClientLoop:
         answers without waiting (``memory``) would block the progress display and Ctrl-C."""
 
 class StepSource:
-    """The operations of a scenario. Those of a run have the kinds from ``first_kind`` on, by their ``weights``. Those
-    of a load are numbered from ``first_record``."""
+    """The operations of a scenario's run. They have the kinds from ``first_kind`` on, by their ``weights``."""
 
-    def __init__(
-        self, seed: int, weights: Iterable[float], first_kind: int, load_kind: int, first_record: int
-    ) -> None: ...
+    def __init__(self, seed: int, weights: Iterable[float], first_kind: int) -> None: ...
     def draw(self, phase: int, number: int) -> Operation: ...
-    def completed(self, phase: int, operation: Operation, result: Any) -> None: ...
-    def _loaded_records(self) -> int:
-        """How many records come before the first one that may be missing."""
 
 @final
 class Tally:

@@ -56,8 +56,7 @@ class ScenarioWorkload(StepSource, Workload):
         self._steps = [*scenario.operations.values(), *scenario.load_steps]
         self.kind_names = (*KIND_NAMES, *(step.name for step in self._steps))
         weights = list(self.weights.values()) if any(self.weights.values()) else [1]
-        self._first = config.integer("insertstart")
-        super().__init__(seed, weights, _FIRST_KIND, len(self.kind_names) - 1, self._first)
+        super().__init__(seed, weights, _FIRST_KIND)
         self.needs_load = scenario.load_step is not None
         self._lookup_results: dict[str, object] = {}
         """The results of the functions of ``before_run``. Workloads with other seeds share them."""
@@ -144,8 +143,8 @@ class ScenarioWorkload(StepSource, Workload):
     @property
     def records(self) -> range:
         """The numbers that a load has to write, as ``load_steps`` counts them."""
-        count = self.config.optional_integer("insertcount")
-        return range(self._first, self._first + count if count else self.config._end_of_load())  # noqa: SLF001  ours
+        first, count = self.config.integer("insertstart"), self.config.optional_integer("insertcount")
+        return range(first, first + count if count else self.config._end_of_load())  # noqa: SLF001  ours
 
     @property
     def loads_keys(self) -> bool:
