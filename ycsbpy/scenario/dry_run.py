@@ -11,7 +11,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.errors import RunError
 from ycsbpy.ops import Outcome, Phase, Result
 from ycsbpy.scenario.rehearsal import ALL_CALLS, Rehearsal, may_need_answers
-from ycsbpy.scenario.steps import table_names, taking_draw
+from ycsbpy.scenario.steps import table_names
 from ycsbpy.wording import counted
 
 if TYPE_CHECKING:
@@ -27,13 +27,11 @@ __all__ = ["dry_run_lines"]
 _MOST_LOADED_RECORDS = 10_000
 _MOST_SEARCHED_OPERATIONS = 100_000
 _FIRST_OPERATIONS = 3
-_AFTER_LOAD = "after the load"
 _SHOWN_CALLS = 20
 _SHOWN_KEYS = 5
 _KEY_BYTES = 64
 _VALUE_BYTES = 20
 _TEXT_WIDTH = 66
-_EACH_CONNECTION, _BEFORE_RUN, _BEFORE_DROP = "each connection", "once before the run", "before a drop"
 
 
 def dry_run_lines(
@@ -51,26 +49,26 @@ def dry_run_lines(
     yield from _head_lines(scenario, config, workload, calls)
     rehearsal, shown = Rehearsal(scenario, config, workload.seed or 0, calls, check_command), []
     for step in scenario.schema_steps.values():
-        created = rehearsal.perform(step, Phase.LOAD, [0])
-        shown += [(one, "the schema") for one in created if "load" in commands or one.result.outcome]
-    for step in scenario._connect_steps.values() if "sql" in calls else ():  # noqa: SLF001  hidden from users
-        shown += [(one, _EACH_CONNECTION) for one in rehearsal.perform(step, Phase.LOAD, [0])]
+        created = rehearsal.perform_once(step)
+        if "load" in commands or created.result.outcome:
+            shown.append((created, "the schema"))
+    if "sql" in calls:
+        shown += [(rehearsal.perform_once(step), "each connection") for step in scenario._connect_steps.values()]  # noqa: SLF001
     loaded = _rehearse_load(rehearsal, config, records, is_for_run="run" in commands)
     for part, operations in loaded:
         wanted = _FIRST_OPERATIONS if "load" in commands else 0
         shown += [(one, part) for place, one in enumerate(operations) if place < wanted or one.result.outcome]
-    in_memory = [one for part, operations in loaded if part != _AFTER_LOAD for one in operations]
+    in_memory = [one for _, operations in loaded for one in operations if one.number is not None]
     if "run" in commands and any(one.written for one in in_memory):
         planned = len(records) - int(config.has_after_load)
         yield f"answers  from memory, with {len(in_memory):,} of {counted(planned, 'record')}"
     if "run" in commands:
-        for step in scenario._resets:  # noqa: SLF001
-            shown += [(one, _BEFORE_RUN) for one in rehearsal.perform(taking_draw(step), Phase.LOAD, [0])]
+        shown += [(rehearsal.perform_once(step), "once before the run") for step in scenario._resets]  # noqa: SLF001
         for number, name in _examples(workload):
             share = f"{100 * weights[name] / sum(weights.values()):.3g}% of the run"
             shown += [(one, share) for one in rehearsal.perform(scenario.operations[name], Phase.RUN, [number])]
-    for step in scenario._drop_steps.values() if "load" in commands else ():  # noqa: SLF001
-        shown += [(one, _BEFORE_DROP) for one in rehearsal.perform(taking_draw(step), Phase.LOAD, [0])]
+    if "load" in commands:
+        shown += [(rehearsal.perform_once(step), "before a drop") for step in scenario._drop_steps.values()]  # noqa: SLF001
     yield from _example_lines(shown)
 
 
@@ -78,20 +76,28 @@ def _rehearse_load(
     rehearsal: Rehearsal, config: LoadConfig, records: range, *, is_for_run: bool
 ) -> list[tuple[str, list[Rehearsed]]]:
     """The first records of each load step, and ``after_load``; each with the part of the work that it stands for."""
-    steps = config.numbered_steps()
     most = _MOST_LOADED_RECORDS if is_for_run or config.has_order else _FIRST_OPERATIONS
-    work = [(numbered.step, numbered.own_numbers(records), "the load") for numbered in steps]
-    work += [(taking_draw(step), range(1), _AFTER_LOAD) for step in config.scenario._after_load_steps.values()]  # noqa: SLF001
     parts, lacks_records = [], False
-    for step, numbers, part in work:
+    for numbered in config.numbered_steps():
+        step, numbers = numbered.step, numbered.own_numbers(records)
         done = rehearsal.perform(step, Phase.LOAD, numbers[:_FIRST_OPERATIONS])
         if len(done) < len(numbers) and any(one.written for one in done) and not done[-1].result.outcome:
             done += rehearsal.perform(step, Phase.LOAD, numbers[len(done) : most])  # later calls may read them
-        if lacks_records and done and may_need_answers(done[-1]):
-            done[-1] = done[-1]._replace(result=Result(Outcome.OK), needs_server=True)
+        if lacks_records and done:
+            done[-1] = _excuse_failure(done[-1])
         lacks_records |= len(done) < len(numbers)
-        parts.append((part, done))
+        parts.append(("the load", done))
+    for step in config.scenario._after_load_steps.values():  # noqa: SLF001  hidden from users
+        called = rehearsal.perform_once(step)
+        parts.append(("after the load", [_excuse_failure(called) if lacks_records else called]))
     return parts
+
+
+def _excuse_failure(operation: Rehearsed) -> Rehearsed:
+    """Take back a failure that may be due to records which the dry run has not loaded."""
+    if may_need_answers(operation):
+        return operation._replace(result=Result(Outcome.OK), needs_server=True)
+    return operation
 
 
 def _head_lines(scenario: Scenario, config: LoadConfig, workload: Workload, calls: Collection[str]) -> Iterator[str]:
@@ -121,11 +127,7 @@ def _example_lines(shown: list[tuple[Rehearsed, str]]) -> Iterator[str]:
     """The lines for operations, each with the part of the work that it stands for. After the last line, raises
     ``RunError`` if one has failed."""
     for operation, part in shown:
-        number_text = (
-            ""
-            if part in ("the schema", _EACH_CONNECTION, _AFTER_LOAD, _BEFORE_RUN, _BEFORE_DROP)
-            else f", number {operation.number}"
-        )
+        number_text = "" if operation.number is None else f", number {operation.number}"
         yield f"\n{operation.name} ({part}){number_text}"
         yield from _operation_lines(operation)
     yield ""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import shlex
 from collections.abc import Mapping
+from itertools import chain
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -42,8 +43,8 @@ def advise_databases(script: Script | None, config: Config) -> str:
 
 def _find_fitting(scenario: Scenario, config: Config) -> tuple[str, str] | None:
     rehearsal = Rehearsal(scenario, config, seed=0)
-    for step in (*scenario.schema_steps.values(), *scenario.load_steps, *scenario.operations.values()):
-        (done,) = rehearsal.perform(step, Phase.LOAD, [0])
+    operations = (rehearsal.perform(step, Phase.LOAD, [0])[0] for step in scenario.operations.values())
+    for done in chain(rehearsal.sample_load(), operations):
         for call in done.calls:
             if call.name == "sql":
                 return _SQL

@@ -9,7 +9,7 @@ import asyncio
 import time
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
-from functools import partial
+from functools import partial, wraps
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy._native.channels import Rows
@@ -17,16 +17,15 @@ from ycsbpy.drivers.access import refusal
 from ycsbpy.drivers.memory import MemoryDriver
 from ycsbpy.drivers.sessions import NO_KEYS_BESIDE_TABLES
 from ycsbpy.errors import NotSupportedError
-from ycsbpy.ops import Operation, Outcome, Result
+from ycsbpy.ops import Operation, Outcome, Phase, Result
 from ycsbpy.scenario.awaits import noticing_awaits
 from ycsbpy.scenario.steps import Performer, table_of, with_parameters
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Iterable, Mapping
+    from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 
     from ycsbpy.config import Config
-    from ycsbpy.ops import Phase
-    from ycsbpy.scenario.definition import Function, Scenario, Step
+    from ycsbpy.scenario.definition import Scenario, Step
 
     CommandCheck = Callable[[tuple[object, ...]], list[str] | None]
 
@@ -53,7 +52,8 @@ class Rehearsed(NamedTuple):
     """An operation that was done in memory, with its calls and its result."""
 
     name: str
-    number: int
+    number: int | None
+    """``None`` for a function that is called only once."""
     calls: list[Call]
     result: Result
     needs_server: bool = False
@@ -102,10 +102,26 @@ class Rehearsal:
         with ThreadPoolExecutor(1) as thread:  # this thread may run an event loop already
             return thread.submit(asyncio.run, self._perform(step, phase, numbers)).result()
 
+    def perform_once(self, step: Step) -> Rehearsed:
+        """Call a function that takes no ``draw``, such as one of the schema."""
+
+        @wraps(step.function)
+        async def function(db: object, _draw: object, **parameters: object) -> None:
+            await step.function(db, **parameters)
+
+        (done,) = self.perform(replace(step, function=function), Phase.LOAD, [0])
+        return done._replace(number=None)
+
+    def sample_load(self) -> Iterator[Rehearsed]:
+        """Call the schema, each load step for its first record, and ``after_load``."""
+        scenario = self._scenario
+        yield from map(self.perform_once, scenario.schema_steps.values())
+        for step in scenario.load_steps:
+            yield from self.perform(step, Phase.LOAD, [0])
+        yield from map(self.perform_once, scenario._after_load_steps.values())  # noqa: SLF001  hidden from users
+
     async def _perform(self, step: Step, phase: Phase, numbers: Iterable[int]) -> list[Rehearsed]:
         function = with_parameters(step, self._scenario, self._config)
-        if step in (*self._scenario.schema_steps.values(), *self._scenario._connect_steps.values()):  # noqa: SLF001
-            function = partial(_without_draw, function)
         seed = self._scenario._seed_of(step, self._seed)  # noqa: SLF001  hidden from users
         performer = Performer(step, function, self._table, seed, phase)
         has_lookups = any(argument.name in self._scenario.lookups for argument in step.arguments)
@@ -128,10 +144,6 @@ class Rehearsal:
             if result.outcome or size > _MOST_BYTES or time.monotonic() > deadline:
                 break
         return done
-
-
-async def _without_draw(function: Function, db: object, _draw: object) -> None:
-    await function(db)
 
 
 @dataclass

@@ -5,7 +5,7 @@ from __future__ import annotations
 from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import replace
-from functools import partial, wraps
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -39,7 +39,6 @@ __all__ = [
     "exception_text",
     "table_names",
     "table_of",
-    "taking_draw",
     "with_parameters",
 ]
 
@@ -104,16 +103,6 @@ def with_parameters(
         if name == "threadcount" and _ALL_CLIENTS.get():
             values[name] = _ALL_CLIENTS.get()
     return partial(step.function, **values) if values else step.function
-
-
-def taking_draw(step: Step) -> Step:
-    """A step that takes no ``draw``, in the form of an operation, so that it can be rehearsed."""
-
-    @wraps(step.function)
-    async def function(db: Db, _draw: object, **parameters: object) -> None:
-        await step.function(db, **parameters)
-
-    return replace(step, function=function)
 
 
 def call_plain(step: Step, scenario: Scenario, config: Config) -> object:

@@ -16,7 +16,7 @@ from ycsbpy.scenario.checks import run_checks
 from ycsbpy.scenario.dry_run import dry_run_lines
 from ycsbpy.scenario.fitting_databases import advise_databases
 from ycsbpy.scenario.rehearsal import ALL_CALLS, Rehearsal
-from ycsbpy.scenario.steps import Performer, table_names, table_of, taking_draw, with_parameters
+from ycsbpy.scenario.steps import Performer, table_names, table_of, with_parameters
 from ycsbpy.scenario.unmeasured import call_once, connect_clients
 from ycsbpy.workload.base import Workload
 
@@ -118,13 +118,10 @@ class ScenarioWorkload(StepSource, Workload):
         """Raise ``NotSupportedError`` if the load of a script begins with a call that the database lacks."""
         if self.script is None:
             return
-        scenario = self._stand_in
-        rehearsal = Rehearsal(scenario, self.config, self.seed, self._calls_of_database, self._check_command)
-        after_load = map(taking_draw, scenario._after_load_steps.values())  # noqa: SLF001  hidden from users
-        for step in (*scenario.schema_steps.values(), *scenario.load_steps, *after_load):
-            for done in rehearsal.perform(step, Phase.LOAD, [0]):
-                if done.result.error == "raised_NotSupportedError":
-                    raise NotSupportedError(done.result.detail)
+        rehearsal = Rehearsal(self._stand_in, self.config, self.seed, self._calls_of_database, self._check_command)
+        for done in rehearsal.sample_load():
+            if done.result.error == "raised_NotSupportedError":
+                raise NotSupportedError(done.result.detail)
 
     async def check_table(self, driver: DriverBase, say: Callable[[str], None]) -> str:
         return await run_checks(self.scenario, self.config, driver, say)

@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING
 from ycsbpy.ops import Phase
 from ycsbpy.scenario.rehearsal import Rehearsal
 from ycsbpy.scenario.script import Script
-from ycsbpy.scenario.steps import taking_draw
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection
@@ -49,16 +48,13 @@ def key_pattern(config: ScenarioConfig, *, of_load: bool = False) -> Callable[[b
 
 def _examples(config: ScenarioConfig, *, of_load: bool) -> set[bytes]:
     scenario = config.scenario
-    rehearsal, done = Rehearsal(scenario, config, 0), []
-    for step in scenario.schema_steps.values():
-        done += rehearsal.perform(step, Phase.LOAD, range(1))
+    rehearsal = Rehearsal(scenario, config, 0)
+    done = [*map(rehearsal.perform_once, scenario.schema_steps.values())]
     for step, numbers in config.numbered_steps():
         done += rehearsal.perform(step, Phase.LOAD, range(min(_EXAMPLES, len(numbers))))
-    for step in scenario._after_load_steps.values():  # noqa: SLF001  hidden from users
-        done += rehearsal.perform(taking_draw(step), Phase.LOAD, range(1))
+    done += map(rehearsal.perform_once, scenario._after_load_steps.values())  # noqa: SLF001  hidden from users
     if not of_load:
-        for step in scenario._resets:  # noqa: SLF001  hidden from users
-            done += rehearsal.perform(taking_draw(step), Phase.LOAD, range(1))
+        done += map(rehearsal.perform_once, scenario._resets)  # noqa: SLF001  hidden from users
         for step in scenario.operations.values():
             done += rehearsal.perform(step, Phase.RUN, range(_EXAMPLES))
     return {key for operation in done for key in operation.written}
