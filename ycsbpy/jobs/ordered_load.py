@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING
 from ycsbpy.errors import ClusterError, Interrupted, RunError
 from ycsbpy.measure.problems import Kind, make_problem
 from ycsbpy.runner.stop import INCOMPLETE_STEP, INTERRUPT
-from ycsbpy.scenario.load import ScenarioLoad
 from ycsbpy.tables.load_in_steps import StepsKeeper
 from ycsbpy.tables.scenario_life import life_of
 from ycsbpy.wording import counted
@@ -21,6 +20,7 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.measure.problems import Problem
     from ycsbpy.measure.summary import Summary
+    from ycsbpy.scenario.load import ScenarioLoad
     from ycsbpy.scenario.step_order import StepOrder
     from ycsbpy.tables.table import Table
     from ycsbpy.workload.base import Workload
@@ -33,13 +33,14 @@ _ADVICE = "load --resume calls it again"
 @asynccontextmanager
 async def steps_in_order(running: RunningJob, workload: Workload) -> AsyncIterator[None]:
     """While the block runs the phase of a load, open each step when all workers have completed the one before it."""
-    if not isinstance(workload, ScenarioLoad) or workload.order is None:
+    load = life_of(workload).ordered_load
+    if load is None or load.order is None:
         yield
         return
-    opening = asyncio.create_task(_open_steps(running, workload, workload.order))
+    opening = asyncio.create_task(_open_steps(running, load, load.order))
     try:
         yield
-        if workload.has_written_all:
+        if load.has_written_all:
             await opening  # other workers may still need this one to agree
     finally:
         opening.cancel()
@@ -68,14 +69,15 @@ async def _open_steps(running: RunningJob, load: ScenarioLoad, order: StepOrder)
 async def finish_load(running: RunningJob, driver: DriverBase, table: Table | None, summary: Summary) -> None:
     """If all workers have written their records, let the first one call ``after_load``. Then the load is complete."""
     job, keeper = running.job, running.keeper
-    if not isinstance(job.workload, ScenarioLoad) or not job.workload.config.has_order:
+    load = life_of(job.workload).ordered_load
+    if load is None:
         return
     has_failed = any(problem.exit_code for problem in running.problems)
     is_written = summary.accounting.ok == summary.accounting.planned and not has_failed
     is_first = job.settings.shard.index == 0
     if running.stop.reason or not await running.agree(is_written):
         is_reported = has_failed or any(problem.exit_code for problem in summary.problems)
-        if is_first and not is_reported and job.workload.config.has_after_load:
+        if is_first and not is_reported and load.config.has_after_load:
             running.problems.append(_incomplete(running, "after_load was not called, because the load has ended early"))
         return
     problem = await _finish_once(running, driver, table) if is_first else None

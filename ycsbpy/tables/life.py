@@ -22,6 +22,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.drivers.capabilities import Capabilities, Intent
     from ycsbpy.drivers.catalog import Selection
+    from ycsbpy.scenario.load import ScenarioLoad
     from ycsbpy.tables.load_proof import Rest
     from ycsbpy.tables.work import Share, Work
 
@@ -35,6 +36,8 @@ class Life:
     """The tables that the workload names itself, whatever the property ``table`` is."""
     needs_proof = False
     """Whether its records cannot be looked up, so that a load has to prove that it is complete (``load_proof``)."""
+    ordered_load: ScenarioLoad | None = None
+    """The workload, if it is a load whose parts have to wait for each other."""
 
     # -- plan
 

@@ -62,6 +62,8 @@ class ScenarioLife(Life):
         assert isinstance(workload.config, ScenarioConfig)
         self._workload, self._scenario, self._config = workload, workload.scenario, workload.config
         self.tables = workload.tables
+        if isinstance(workload, ScenarioLoad) and workload.config.has_order:
+            self.ordered_load = workload
 
     def complete_intent(self, intent: Intent) -> Intent:
         transactions = [step.transaction for step in self._scenario.steps if step.transaction]
@@ -130,8 +132,8 @@ class ScenarioLife(Life):
             await own.wait_until_created(self._workload.table, say)
 
     def progress_keeper(self, job: Work, table: Table) -> ProgressKeeper:
-        if self._config.has_order and isinstance(self._workload, ScenarioLoad):
-            return StepsKeeper(table, self._workload)
+        if self.ordered_load is not None:
+            return StepsKeeper(table, self.ordered_load)
         return super().progress_keeper(job, table)
 
     async def finish_load(self, driver: DriverBase, table: Table | None, say: Callable[[str], None]) -> None:
