@@ -83,7 +83,7 @@ class ScenarioConfig(LoadConfig):
         from ycsbpy.scenario.workload import ScenarioWorkload
 
         kind = ScenarioLoad if self.is_of_load else ScenarioWorkload
-        return kind(self.scenario, self, seed, self.source if isinstance(self.source, Script) else None)
+        return kind(self.scenario, self, seed)
 
 
 def _plain_steps(scenario: Scenario) -> list[Step]:

@@ -25,7 +25,6 @@ if TYPE_CHECKING:
     from ycsbpy.ops import Result
     from ycsbpy.scenario.definition import Scenario, Step
     from ycsbpy.scenario.load_config import LoadConfig
-    from ycsbpy.scenario.script import Script
 
 __all__ = ["ScenarioLoad"]
 
@@ -52,8 +51,8 @@ class ScenarioLoad(ScenarioWorkload):
     _log: LoadLog | None = None
     _can_repeat: Callable[[object], bool] | None = None
 
-    def __init__(self, scenario: Scenario, config: LoadConfig, seed: int, script: Script | None = None) -> None:
-        super().__init__(scenario, config, seed, script)
+    def __init__(self, scenario: Scenario, config: LoadConfig, seed: int) -> None:
+        super().__init__(scenario, config, seed)
         self._tasks = self._plan_tasks()
         self._first_operations = [task.operations.start for task in self._tasks]
         self._by_kind = {task.kind: task for task in self._tasks}

@@ -16,6 +16,7 @@ from ycsbpy.scenario.checks import run_checks
 from ycsbpy.scenario.dry_run import dry_run_lines
 from ycsbpy.scenario.fitting_databases import advise_databases
 from ycsbpy.scenario.rehearsal import ALL_CALLS, Rehearsal
+from ycsbpy.scenario.script import Script
 from ycsbpy.scenario.steps import Performer, table_names, table_of, with_parameters
 from ycsbpy.scenario.unmeasured import call_once, connect_clients
 from ycsbpy.workload.base import Workload
@@ -29,7 +30,6 @@ if TYPE_CHECKING:
     from ycsbpy.scenario.definition import Scenario
     from ycsbpy.scenario.load_config import LoadConfig
     from ycsbpy.scenario.rehearsal import CommandCheck, Rehearsed
-    from ycsbpy.scenario.script import Script
 
 __all__ = ["ScenarioWorkload"]
 
@@ -48,8 +48,9 @@ class ScenarioWorkload(StepSource, Workload):
     """The kinds of call that a dry run accepts; all of them until the database is known."""
     _check_command: CommandCheck | None = None
 
-    def __init__(self, scenario: Scenario, config: LoadConfig, seed: int, script: Script | None = None) -> None:
-        self.scenario, self.config, self.seed, self.script = scenario, config, seed, script
+    def __init__(self, scenario: Scenario, config: LoadConfig, seed: int) -> None:
+        self.scenario, self.config, self.seed = scenario, config, seed
+        self.script = config.source if isinstance(config.source, Script) else None
         self.table = config.text("table")
         self.tables = table_names(scenario, config)
         self.weights = {name: config.number(f"weight.{name}") for name in scenario.operations}
@@ -133,7 +134,7 @@ class ScenarioWorkload(StepSource, Workload):
         )
 
     def with_seed(self, seed: int) -> Self:
-        other = type(self)(self.scenario, self.config, seed, self.script)
+        other = type(self)(self.scenario, self.config, seed)
         other._lookup_results = self._lookup_results  # noqa: SLF001  of the same class
         return other
 
