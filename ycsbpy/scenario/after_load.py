@@ -3,10 +3,9 @@
 
 from __future__ import annotations
 
-import asyncio
-import time
 from typing import TYPE_CHECKING
 
+from ycsbpy.measure.long_work import telling_time
 from ycsbpy.scenario.unmeasured import call_step, unmeasured_db
 
 if TYPE_CHECKING:
@@ -17,8 +16,8 @@ if TYPE_CHECKING:
 
 __all__ = ["call_after_load"]
 
-_FIRST_PAUSE_S, _LONGEST_PAUSE_S = 5.0, 60.0
-"""The pauses between the lines that show that a function still works."""
+_FIRST_PAUSE_S = 5.0
+"""The pause before the first line that shows that a function still works."""
 
 
 async def call_after_load(config: LoadConfig, driver: DriverBase, say: Callable[[str], None]) -> None:
@@ -26,19 +25,10 @@ async def call_after_load(config: LoadConfig, driver: DriverBase, say: Callable[
     scenario = config.scenario
     for name, step in scenario._after_load_steps.items():
         say(f"after the load: {name} …")
-        telling = asyncio.create_task(_tell_time(name, say))
-        try:
-            with unmeasured_db(scenario, config, driver, only_reads=False) as db:
-                if db._table.has_sessions and config.continues_load():
-                    db._calls.pass_over_existing(say)
-                await call_step(db, step, scenario, config)
-        finally:
-            telling.cancel()
-
-
-async def _tell_time(name: str, say: Callable[[str], None]) -> None:
-    began_s, pause_s = time.monotonic(), _FIRST_PAUSE_S
-    while True:
-        await asyncio.sleep(pause_s)
-        say(f"after the load: {name}, {time.monotonic() - began_s:.0f} s so far …")
-        pause_s = min(2 * pause_s, _LONGEST_PAUSE_S)
+        with (
+            telling_time(say, f"after the load: {name},", _FIRST_PAUSE_S),
+            unmeasured_db(scenario, config, driver, only_reads=False) as db,
+        ):
+            if db._table.has_sessions and config.continues_load():
+                db._calls.pass_over_existing(say)
+            await call_step(db, step, scenario, config)

@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-import asyncio
-import time
 from typing import TYPE_CHECKING
 
 from ycsbpy.errors import ClusterError
+from ycsbpy.measure.long_work import telling_time
 from ycsbpy.tables.load_parts import Part, first_missing
 from ycsbpy.tables.load_progress import stored_parts
 
@@ -18,8 +17,8 @@ if TYPE_CHECKING:
 
 __all__ = ["analyze"]
 
-_FIRST_S, _LONGEST_S = 2.0, 60.0
-"""The pauses between the lines about the wait."""
+_FIRST_S = 2.0
+"""The pause before the first line about the wait."""
 
 
 async def analyze(table: Table, config: Config, say: Callable[[str], None], warn: Callable[[str], None]) -> None:
@@ -28,19 +27,8 @@ async def analyze(table: Table, config: Config, say: Callable[[str], None], warn
     try:
         if table.is_lost or await _others_are_loading(table, config):
             return
-        began_s, pause_s = time.monotonic(), _FIRST_S
-        work = asyncio.ensure_future(table.catalog.analyze(table.name))
-        try:
-            while True:
-                done, _ = await asyncio.wait([work], timeout=pause_s)
-                if done:
-                    break
-                waited = f"{time.monotonic() - began_s:.0f} s"
-                say(f"updating the statistics of {table}, which may wait for a lock: {waited} so far …")
-                pause_s = min(2 * pause_s, _LONGEST_S)
-        finally:
-            work.cancel()
-        work.result()
+        with telling_time(say, f"updating the statistics of {table}, which may wait for a lock:", _FIRST_S):
+            await table.catalog.analyze(table.name)
     except ClusterError as error:
         warn(f"the statistics of {table} were not updated: {error}")
 
