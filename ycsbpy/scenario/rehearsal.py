@@ -95,7 +95,11 @@ class Rehearsal:
         table = table_of(scenario, config, MemoryDriver())
         noting = _NotingAccess(table.access, self._calls, table.is_raw, calls, check_command)
         has_own_calls = any(call in calls for call in _OWN_CALLS)
-        self._table = replace(table, access=noting, database="this database", is_rehearsal=has_own_calls)
+        # Only databases without own calls have raw data. An unknown database gets what the scenario can run on.
+        may_be_raw = scenario.has_transactions if calls == ALL_CALLS else not has_own_calls
+        is_raw = table.is_raw and may_be_raw
+        self._table = replace(table, access=noting, is_raw=is_raw, database="this database", is_rehearsal=has_own_calls)
+        self._loads_in_transactions = scenario.loads_in_blocks and "sql" in calls
 
     def perform(self, step: Step, phase: Phase, numbers: Iterable[int]) -> list[Rehearsed]:
         """Do operations one after another. This ends early at a failure, after 2 seconds, or after 64 MiB."""
@@ -123,7 +127,9 @@ class Rehearsal:
     async def _perform(self, step: Step, phase: Phase, numbers: Iterable[int]) -> list[Rehearsed]:
         function = with_parameters(step, self._scenario, self._config)
         seed = self._scenario._seed_of(step, self._seed)  # noqa: SLF001  hidden from users
-        performer = Performer(step, function, self._table, seed, phase)
+        is_block = self._loads_in_transactions and step in self._scenario.load_steps
+        table = replace(self._table, access=replace(self._table.access, is_block=is_block))
+        performer = Performer(step, function, table, seed, phase)
         has_lookups = any(argument.name in self._scenario.lookups for argument in step.arguments)
         done, size, deadline = [], 0, time.monotonic() + _SECONDS
         for number in numbers:
@@ -156,12 +162,16 @@ class _NotingAccess:
     own_calls: Collection[str]
     check_command: CommandCheck | None
     locks: bool = False
+    is_block: bool = False
+    """Whether it stands for the transaction of a block of a load, which ``Db`` knows by its ``end_record``."""
 
     def begin(self, *, pessimistic: bool) -> _NotingAccess:
         self.calls.append(Call("begin", (), {"pessimistic": pessimistic}))
         return replace(self, target=self.target.begin(pessimistic=pessimistic), locks=pessimistic)
 
     def __getattr__(self, name: str) -> Any:
+        if name == "end_record" and not self.is_block:
+            raise AttributeError(name)
         if name not in _OWN_CALLS:
             if "keys" not in self.own_calls and name.startswith(("get", "put", "delete", "scan", "compare")):
                 if "sql" in self.own_calls:
