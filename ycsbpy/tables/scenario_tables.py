@@ -123,6 +123,7 @@ class ScenarioTables(Catalog):
         state = await self._read_state(table)
         if state.foreign:
             raise await self._refusal(state, "so nothing is dropped")
+        self._owns_objects = state.owns_objects  # for the note about the tables that are kept
         await self._drop_ours(state, selection.say)
         await self.own.clear_load_log(table)
         self._kept = await self._tables_no_longer_named(state)

@@ -87,6 +87,19 @@ def test_objects_of_somebody_else_stay(server, table):
 
 
 @on(PostgreSQL)
+def test_objects_of_somebody_else_stay_after_a_drop_has_kept_a_table(server, table):
+    scenario = scenario_of(table, ["CREATE VIEW NAME_view AS SELECT 1", *CHAIN], UNCHAIN)
+    server.sql(CHAIN[0].replace("NAME", table))
+    with pytest.raises(RunError, match="already exists"):
+        load(server, scenario)
+    without_view = scenario_of(table, CHAIN, UNCHAIN)
+    without_view.tables = (table,)
+    assert "kept" in str(drop(server, without_view))
+    drop(server, scenario)
+    assert objects(server, table) == 1
+
+
+@on(PostgreSQL)
 def test_a_drop_can_be_repeated_when_the_obstacle_has_gone(server, table):
     scenario = scenario_of(table, CHAIN, UNCHAIN)
     load(server, scenario)
