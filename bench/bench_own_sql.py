@@ -147,7 +147,7 @@ def compare(pair: Pair, rows: int, rounds: int) -> bool:
         "client CPU, µs": ([(our.client * 1e6, their.client * 1e6) for our, their in turns], pair.client_limit),
         "server CPU, µs": ([(our.server * 1e6, their.server * 1e6) for our, their in turns], SERVER_LIMIT),
     }
-    if pair.original is not pgbench:  # bench_own_load.py measures that load
+    if pair.original is sysbench:  # bench_own_load.py measures the load of tpcb
         figures["load, s"] = ([(our_load.wall, their_load.wall)], LOAD_LIMIT)
     is_within = True
     for title, (rounds_of_both, limit) in figures.items():

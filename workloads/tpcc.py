@@ -10,12 +10,13 @@ It departs from the definition in these ways:
 - The server enforces no foreign keys.
 - Condition 11 holds only before the first delivery, so its check adds the deliveries.
 """
-# ruff: noqa: S608  only constants are pasted into statements
+# ruff: noqa: S608, DTZ005  only constants are pasted into statements, and the tables have local times
 
 from collections.abc import Iterable
-from datetime import UTC, datetime
+from datetime import datetime
 from decimal import Decimal
 from functools import cache
+from itertools import chain
 from typing import NamedTuple
 
 from ycsbpy import Db, Draw, Rollback, Scenario
@@ -99,7 +100,7 @@ def insert_text(table: str, columns: int, rows: int) -> str:
 
 
 async def insert(db: Db, table: str, *rows: tuple[object, ...]) -> None:
-    await db.sql(insert_text(table, len(rows[0]), len(rows)), *(value for row in rows for value in row))
+    await db.sql(insert_text(table, len(rows[0]), len(rows)), *chain(*rows))
 
 
 # ---- the load
@@ -149,7 +150,7 @@ async def add_customer(db: Db, draw: Draw, customers: int) -> None:
     warehouse, district, customer = key = place_in_district(draw.number, customers)
     name_number = customer if customer <= len(LAST_NAMES) else skewed(draw, 255, 157, len(LAST_NAMES))
     name = (text(draw, 8, 16), "OE", LAST_NAMES[name_number - 1])
-    phone, now = f"{draw.uniform(10**16):016}", datetime.now(UTC)
+    phone, now = f"{draw.uniform(10**16):016}", datetime.now()
     credit = ("BC" if draw.chance(0.1) else "GC", 50_000, rate(draw, 50))
     account = (-FIRST_PAYMENT, FIRST_PAYMENT, 1, 0, text(draw, 300, 500))
     await insert(db, "tpcc_customer", (*key, *name, *address(draw), phone, now, *credit, *account))
@@ -161,7 +162,7 @@ async def add_order(db: Db, draw: Draw, items: int, customers: int) -> None:
     warehouse, _, order = key = place_in_district(draw.number, customers)
     customer = order * 7919 % customers + 1  # a prime above the number of customers, so each has one order
     is_delivered = order <= delivered_orders(customers)
-    now, line_count = datetime.now(UTC), draw.between(5, 15)
+    now, line_count = datetime.now(), draw.between(5, 15)
     carrier, delivered_at = (draw.between(1, 10), now) if is_delivered else (None, None)
     await insert(db, "tpcc_orders", (*key, customer, now, carrier, line_count, 1))
     if not is_delivered:
@@ -253,7 +254,7 @@ async def new_order(db: Db, draw: Draw, warehouses: int, items: int, customers: 
     )
     key = (warehouse, district, order)
     is_local = all(line.supplier == warehouse for line in lines)
-    await insert(db, "tpcc_orders", (*key, customer, datetime.now(UTC), None, len(lines), int(is_local)))
+    await insert(db, "tpcc_orders", (*key, customer, datetime.now(), None, len(lines), int(is_local)))
     await insert(db, "tpcc_new_order", key)
 
     offers = await look_up_offers(db, district, lines)
@@ -302,7 +303,7 @@ async def payment(db: Db, draw: Draw, warehouses: int, customers: int, threadcou
         notes = " ".join(map(str, (*payer, warehouse, district, amount, notes)))
         await db.sql(f"UPDATE tpcc_customer SET c_data = $4 WHERE {THE_CUSTOMER}", *payer, notes[:500])
     place = f"{warehouse_name}    {district_name}"
-    await insert(db, "tpcc_history", (*payer, warehouse, district, datetime.now(UTC), amount, place))
+    await insert(db, "tpcc_history", (*payer, warehouse, district, datetime.now(), amount, place))
 
 
 @tpcc.operation(weight=4, transaction=True)
@@ -336,7 +337,7 @@ async def delivery(db: Db, draw: Draw, warehouses: int, threadcount: int) -> Non
         order = (warehouse, district, oldest[0][0])
         await db.sql("DELETE FROM tpcc_new_order WHERE no_w_id = $1 AND no_d_id = $2 AND no_o_id = $3", *order)
         await db.sql(f"UPDATE tpcc_orders SET o_carrier_id = $4 WHERE {THE_ORDER}", *order, carrier)
-        await db.sql(f"UPDATE tpcc_order_line SET ol_delivery_d = $4 WHERE {ITS_LINES}", *order, datetime.now(UTC))
+        await db.sql(f"UPDATE tpcc_order_line SET ol_delivery_d = CURRENT_TIMESTAMP WHERE {ITS_LINES}", *order)
         await db.sql(
             f"""UPDATE tpcc_customer SET c_delivery_cnt = c_delivery_cnt + 1,
                 c_balance = c_balance + (SELECT SUM(ol_amount) FROM tpcc_order_line WHERE {ITS_LINES})
