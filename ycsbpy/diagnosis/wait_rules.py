@@ -196,8 +196,13 @@ def _own_time_with_locks(server: ServerFigures) -> str:
     name, counts = max(summary.calls.items(), key=lambda item: item[1].own_in_transactions_ns)
     attempts = max(1, counts.transactions + counts.repeated_transactions)
     own_ns = counts.own_in_transactions_ns / max(1, counts.transactions)
-    fastest_ns = min((call.fastest_operation_ns for call in server.run.calls if call.operation == name), default=0)
+    calls = [call for call in server.run.calls if call.operation == name]
+    fastest_ns = min((call.fastest_operation_ns for call in calls), default=0)
     if own_ns < max(_LONG_OWN_NS, _MOSTLY * fastest_ns) or counts.own_in_transactions_ns < attempts * _LONG_OWN_NS / 4:
+        return ""
+    quickest_call_ns = min((call.mean_ns for call in calls), default=0)
+    calls_of_attempt = sum(call.counts.count for call in calls) / attempts
+    if own_ns < calls_of_attempt * quickest_call_ns:  # its calls hold the locks for longer than its own code
         return ""
     return f"{name} keeps its transaction open for {duration(own_ns)} of its own code or sleep"
 
