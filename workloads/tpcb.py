@@ -27,7 +27,7 @@ async def create_tables(db: Db) -> None:
 
 @tpcb.load
 async def open_account(db: Db, draw: Draw) -> None:
-    """A branch is opened with its first account. A load of one step can be divided with --shard."""
+    """A branch is opened with its first account, because --shard cannot divide a load with several steps."""
     branch = draw.number // ACCOUNTS_OF_BRANCH + 1
     if draw.number % ACCOUNTS_OF_BRANCH == 0:
         await db.sql("INSERT INTO tpcb_branches (bid, bbalance) VALUES ($1, 0)", branch)

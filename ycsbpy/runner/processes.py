@@ -22,7 +22,7 @@ _RATE_EACH = 1000
 _OPERATIONS_EACH = 10_000
 _RECORDS_IN_BLOCKS_EACH = 100_000
 _LEAST_S = 3.0
-"""With less work than these, the start of a process takes longer than the process saves."""
+"""With fewer operations, records or seconds than these, starting a process costs more time than it saves."""
 
 
 def most_processes() -> int:
