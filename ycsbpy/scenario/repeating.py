@@ -17,6 +17,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Coroutine, Iterable, Mapping
 
     from ycsbpy._native.channels import Rows
+    from ycsbpy.drivers.access import Pair
 
 __all__ = ["CHANGES_KEY", "NOT_REPEATABLE", "REPEATS", "RepeatingDb", "RepeatingTable"]
 
@@ -46,7 +47,12 @@ class RepeatingDb(Db):
 
     def __init__(self, table: object, calls: object) -> None:
         """The native base class has taken the arguments already."""
-        self._values_read: dict[bytes, bytes] = {}
+        self._reads: dict[bytes, bytes] = {}
+
+    @property
+    def _values_read(self) -> dict[bytes, bytes]:
+        """What the record has read, inside and outside of its transactions."""
+        return self._outer._reads if isinstance(self._outer, RepeatingDb) else self._reads  # noqa: SLF001  this class
 
     async def get(self, key: bytes, *, lock: bool = True) -> bytes | None:
         value = await super().get(key, lock=lock)
@@ -56,8 +62,14 @@ class RepeatingDb(Db):
 
     async def get_many(self, keys: Iterable[bytes], *, lock: bool = True) -> dict[bytes, bytes]:
         found = await super().get_many(keys, lock=lock)
-        self._values_read |= found
+        self._values_read.update(found)
         return found
+
+    async def scan(self, *bounds: Any, keys_only: bool = False, **options: Any) -> list[Pair]:
+        pairs = await super().scan(*bounds, keys_only=keys_only, **options)
+        if not keys_only:
+            self._values_read.update(pairs)
+        return pairs
 
     def put(self, key: bytes, value: bytes, *, ttl: int | None = None) -> Coroutine[Any, Any, None]:
         self._check_unchanged(self._values_read.get(key), value)
