@@ -23,6 +23,7 @@ if TYPE_CHECKING:
     from ycsbpy.errors import NotSupportedError
 
 __all__ = [
+    "CANNOT_WRITE",
     "MOST_RESULT_BYTES",
     "NO_KEYS_BESIDE_TABLES",
     "UNMEASURED_S",
@@ -32,6 +33,7 @@ __all__ = [
     "StatementTally",
 ]
 
+CANNOT_WRITE = "a check cannot write, and neither can a function of before_run without writes=True"
 NO_KEYS_BESIDE_TABLES = "a scenario with tables= has no calls on keys and values; write db.sql(…), or leave out tables="
 MOST_RESULT_BYTES = 256 << 20
 """In the answer to one call."""

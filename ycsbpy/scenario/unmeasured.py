@@ -7,6 +7,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any
 
+from ycsbpy.drivers.sessions import CANNOT_WRITE
 from ycsbpy.errors import ClusterError, RunError, UsageError
 from ycsbpy.scenario.awaits import noticing_awaits
 from ycsbpy.scenario.db import Db, Table, check_calls, database_failure, is_mistake
@@ -110,5 +111,5 @@ class _ReadOnly:
 
     def __getattr__(self, name: str) -> Any:
         if name.startswith(("put", "delete", "compare")):
-            raise UsageError("a check cannot write, and neither can a function of before_run without writes=True")
+            raise UsageError(CANNOT_WRITE)
         return getattr(self.target, name)

@@ -1,5 +1,7 @@
 """The load of a scenario is complete only if that is proven, and ``--resume`` writes nothing twice."""
 
+from types import SimpleNamespace
+
 import pytest
 from scenariokit import answer_of, load
 from servers import Etcd, MariaDB, MongoDB, PostgreSQL, Redis, RedisCluster
@@ -15,9 +17,9 @@ RECORDS = 12
 class Load:
     """A scenario whose step calls ``write(db, number)``. Its ``faults`` happen once, after the record's writes."""
 
-    def __init__(self, server, name, write, *, tables=(), schema=()):
+    def __init__(self, server, name, write, *, schema=(), **options):
         self.server, self.faults, self.written = server, {}, []
-        self.scenario = ycsbpy.Scenario(name, recordcount=RECORDS, tables=tables)
+        self.scenario = ycsbpy.Scenario(name, recordcount=RECORDS, **options)
 
         @self.scenario.load
         async def record(db, draw):
@@ -137,6 +139,64 @@ def test_resume_refuses_what_would_be_done_twice_and_its_advice_works(server, ta
         assert not has_failed(harmful.command())
     assert count() == RECORDS
     assert harmful.is_complete()
+
+
+async def count_by_scan(db, _number):
+    await db.put(b"count", dict(await db.scan(prefix=b"count", limit=1)).get(b"count", b"") + b"+")
+
+
+async def count_by_iteration(db, _number):
+    await db.put(b"count", b"".join([value async for _, value in db.iterate()]) + b"+")
+
+
+async def count_with_write_in_transaction(db, _number):
+    marks = await db.get(b"count") or b""
+    await db.transaction(lambda inner: inner.put(b"count", marks + b"+"))
+
+
+async def count_with_read_in_transaction(db, _number):
+    await db.put(b"count", (await db.transaction(lambda inner: inner.get(b"count")) or b"") + b"+")
+
+
+@pytest.fixture
+def transactional(server, tikv_clusters):
+    """The server, but for TiKV a cluster without raw data."""
+    if server.database != "tikv":
+        yield server
+        return
+    with tikv_clusters.shared("txn") as cluster:
+        yield SimpleNamespace(database="tikv", properties={"tikv.pd": cluster.pd_address})
+
+
+@on(TIKV, MariaDB, PostgreSQL, Etcd)
+@pytest.mark.parametrize(
+    "write", [count_by_scan, count_by_iteration, count_with_write_in_transaction, count_with_read_in_transaction]
+)
+@pytest.mark.each_value_once
+def test_resume_refuses_a_counter_however_the_record_reads_it(transactional, table, write):
+    counter = Load(transactional, table, write, transactions=True)
+    counter.with_fault(fail)
+    with pytest.raises(UsageError, match="ycsbpy drop"):
+        counter.command(resume=True)
+    assert counter.written == []
+
+
+@on(MongoDB)
+def test_documents_without_an_id_are_continued_and_are_repeated_only_by_force(server, table):
+    def documents():
+        return answer_of(server, lambda db: db.command({"count": table}))["n"]
+
+    plain = Load(server, table, lambda db, _: db.command({"insert": table, "documents": [{}]}), tables=[table])
+    plain.command(target=10, maxexecutiontime="0.15s")
+    assert documents() < RECORDS
+    plain.command(resume=True)
+    assert documents() == RECORDS
+    plain.with_fault(lose_connection, dropdata=True)
+    with pytest.raises(UsageError, match="dropdata=true"):
+        plain.command(resume=True)
+    assert documents() == RECORDS
+    plain.command(resume=True, force=True)
+    assert documents() == 2 * RECORDS
 
 
 @on(Redis)

@@ -27,7 +27,7 @@ from ycsbpy.drivers.servers.mongodb.checks import check_isolation
 from ycsbpy.drivers.servers.mongodb.merged_inserts import MergedInserts
 from ycsbpy.drivers.servers.mongodb.own_commands import Command, Effect, command_of, error_in_answer, error_of
 from ycsbpy.drivers.servers.mongodb.sessions import failure, refusal
-from ycsbpy.drivers.sessions import UNMEASURED_S, Session, Sessions, StatementError, StatementTally
+from ycsbpy.drivers.sessions import CANNOT_WRITE, UNMEASURED_S, Session, Sessions, StatementError, StatementTally
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.ops import Outcome, Result
 
@@ -121,7 +121,7 @@ class _MongoSession(Session):
     def command(self, words: Sequence[object]) -> Awaitable[Document]:
         command = command_of(words)
         if self._sessions.only_reads and command.effect is Effect.WRITES:
-            raise UsageError("a check cannot write, and neither can a function of before_run")
+            raise UsageError(CANNOT_WRITE)
         if self._merged is None:
             return self._perform(command)
         caller = sys._getframe(2)  # noqa: SLF001  an error comes when the caller has long returned
@@ -147,8 +147,8 @@ class _MongoSession(Session):
         return await self._perform(command)
 
     def _perform(self, command: Command) -> Awaitable[Document]:
-        if self._sessions.resumes_load and command.name == "insert":
-            return self._insert_missing(command, _ids_of(command))
+        if self._sessions.resumes_load and command.name == "insert" and (ids := _ids_of(command)):
+            return self._insert_missing(command, ids)
         return self._send(command)
 
     async def _insert_missing(self, command: Command, ids: list[object]) -> Document:
@@ -382,10 +382,8 @@ async def _as_answer(answer: Document) -> Document:
 
 
 def _ids_of(insert: Command) -> list[object]:
+    """Empty unless each document has an ``_id``. A load that repeats records refuses such an insert earlier."""
     try:
         return [document["_id"] for document in insert.document["documents"]]
     except (KeyError, TypeError):
-        raise UsageError(
-            "--resume would write documents without an _id twice; take the _id from draw.number, and load anew with "
-            "-p dropdata=true"
-        ) from None
+        return []

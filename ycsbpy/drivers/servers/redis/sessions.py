@@ -21,7 +21,7 @@ from ycsbpy.drivers.servers.calls import take_connection
 from ycsbpy.drivers.servers.redis.channels import Lane, failure_of
 from ycsbpy.drivers.servers.redis.own_commands import ATOMIC_ADVICE, CommandTable, check_multi, check_words
 from ycsbpy.drivers.servers.redis.router import refusal, slot_of
-from ycsbpy.drivers.sessions import UNMEASURED_S, Session, Sessions, StatementError, StatementTally
+from ycsbpy.drivers.sessions import CANNOT_WRITE, UNMEASURED_S, Session, Sessions, StatementError, StatementTally
 from ycsbpy.errors import ClusterError, NotSupportedError, UsageError
 from ycsbpy.ops import Outcome
 
@@ -135,7 +135,7 @@ class RedisSessions(Sessions):
         info = self.table.find(words)
         if self.only_reads and not info.only_reads:
             advice = f"write {info.name}_RO" if info.is_script else f"{info.name} is not known to only read"
-            raise UsageError(f"a check cannot write, and neither can a function of before_run; {advice}")
+            raise UsageError(f"{CANNOT_WRITE}; {advice}")
         reads_key = info.only_reads and info.key_place > 0 and not info.is_script
         command = _Command(info, self.statements.counts_of(info.name), int(not info.only_reads), reads_key)
         if info.name in ("MULTI", "EXEC"):

@@ -20,6 +20,7 @@ from ycsbpy.drivers.servers.connections import Pool
 from ycsbpy.drivers.servers.sql.own_statements import Effect, parse
 from ycsbpy.drivers.servers.sql.preparation import Preparation
 from ycsbpy.drivers.sessions import (
+    CANNOT_WRITE,
     NO_KEYS_BESIDE_TABLES,
     UNMEASURED_S,
     Session,
@@ -142,7 +143,7 @@ class SqlSessions(Sessions):
         syntax = self.dialect.syntax
         parsed = parse(text, syntax)
         if self.only_reads and parsed.effect in (Effect.WRITES, Effect.UNKNOWN):
-            raise UsageError("a check cannot write, and neither can a function of before_run")
+            raise UsageError(CANNOT_WRITE)
         if len(self.known) >= _MOST_TEXTS:
             self.known.clear()
             self.merged.clear()
