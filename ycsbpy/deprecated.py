@@ -71,6 +71,7 @@ _MEMBERS = {
 _FLAGS = {
     "explain": ("interval", "allow_errors", "verbose", "exporter", "hlog", "hgrm"),
     "data": ("allow_errors", "exporter"),
+    "capacity": ("duration",),
 }
 OLD_DRIVERS = {"tikv-python": "python"}
 

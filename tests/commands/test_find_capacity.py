@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 import pytest
 from phasekit import OK, SECOND, Numbered, Scripted
 
-from ycsbpy.commands.find_capacity import RateSearch, capacity_search, check_objectives
+from ycsbpy.commands.find_capacity import RateSearch, capacity_search, check_objectives, search_job
 from ycsbpy.config import make_config
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.jobs.job import Job
@@ -76,6 +76,24 @@ def search(
         return summary
 
     return found, clock.run(with_interrupt())
+
+
+@pytest.mark.parametrize(
+    "setting",
+    [
+        {},
+        {"maxexecutiontime": 5},
+        {"operationcount": 50},
+        {"target": 100},
+        {"stages": "10s:100"},
+        {"catchup": "none"},
+        {"slo.abort": 5},
+    ],
+    ids=str,
+)
+def test_a_search_names_the_settings_that_it_replaces(setting):
+    job = search_job("memory", make_config({"recordcount": 10, "slo": "p99<5ms", **setting}), minutes=1)
+    assert [warning.split(": ")[1] for warning in job.warnings] == list(setting)
 
 
 def test_finds_the_highest_rate_of_a_database() -> None:

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.baseline import Baseline
 
 _ONLY_FOR_RUNS = {"target", "stages", "catchup", "interval", "slo_abort", "shard", "start_at", "exporter", "hlog",
-                  "hgrm"}  # fmt: skip
+                  "hgrm", "duration"}  # fmt: skip
 """Flags that make no sense for a search."""
 
 
@@ -52,6 +52,6 @@ def capacity(
 without_options(capacity, *_ONLY_FOR_RUNS)
 set_help(
     capacity,
-    threads="Least number of concurrent clients. Higher rates get more. [default: 64]",
+    threads="Concurrent clients at the start, if more than 64. Higher rates get more.",
     arrivals="Start operations at random (poisson) or at equal distances (uniform). [default: poisson]",
 )

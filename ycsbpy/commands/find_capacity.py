@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.config.config import Rank
 from ycsbpy.config.stages import MAX_RATE
 from ycsbpy.config.values import AllowedErrors
 from ycsbpy.diagnosis.conclusion import diagnose_again
@@ -65,6 +66,13 @@ _WIDE = 1.12
 """An interval whose ends have a larger ratio gets a warning."""
 _LONGEST_LIMIT_NS = NS_PER_SECOND
 """In an overloaded cluster, the waiting time grows during the whole step. It has to exceed the limit soon."""
+_CHOSEN_BY_SEARCH = {
+    **dict.fromkeys(("maxexecutiontime", "operationcount"), "--minutes limits its length"),
+    **dict.fromkeys(("target", "stages"), "--max-rate limits its rates"),
+    "catchup": "late operations are always sent",
+    "slo.abort": "it has to try rates that miss the objectives",
+}
+"""The properties of a run that a search replaces, each with the reason or the flag to use."""
 _NOTHING_TESTED = make_problem(Kind.INTERRUPTED, "no rate was tested to its end", Interrupted.exit_code)
 
 
@@ -87,6 +95,10 @@ def search_job(
     """Like ``Job.of``, for a search. Raises ``UsageError``."""
     if not 0 < minutes < math.inf:
         raise UsageError(f"minutes: {minutes} is no time for a search; write for example 3")
+    for name, advice in _CHOSEN_BY_SEARCH.items():
+        is_usual = name == "operationcount" and config.rank(name) <= Rank.FILE  # each workload's file has one
+        if not config.is_default(name) and not is_usual:
+            config = config.with_warning(f"{config.origin(name)}: {name}: has no effect in a search; {advice}")
     config = config.with_value("maxexecutiontime", str(60 * minutes), "--minutes")
     if not config.was_set("arrivals"):
         config = config.with_value("arrivals", "poisson", "capacity")  # users do not arrive at equal distances
