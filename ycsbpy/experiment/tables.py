@@ -92,6 +92,8 @@ class Tables:
             if key not in self._told:
                 self._told.add(key)
                 self._say(_using_line(config))
+                if self._options.reload == "always":
+                    self._say("warning: --reload always has no effect on tables that you have loaded; drop them first")
             return config
         if self._keeps_its_table(config):
             await self._load_class_table(case, config)

@@ -193,7 +193,9 @@ def test_a_sweep_replaces_its_own_tables_and_keeps_those_of_the_user(server, tab
         assert "using your" not in invoke(server, f"{sweep} --vary {varied}", recordcount=4).output
     assert tables_like(server, table) == []
     invoke(server, f"load {shop()}", recordcount=5)
-    assert f"using your {table}_line, " in invoke(server, f"{sweep} --vary threadcount=1,2").output
+    output = invoke(server, f"{sweep} --vary threadcount=1,2 --reload always").output
+    assert f"using your {table}_line, " in output
+    assert output.count("warning: --reload always") == 1
     assert count(server, f"{table}_order") == 5
 
 
