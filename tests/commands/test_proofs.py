@@ -32,7 +32,7 @@ def test_what_was_proven_and_what_was_not() -> None:
     assert "Not proven: a store is missing" in map(str, document.headlines)
     assert ("Proven", "after 1 fault, nothing is lost") in notes(document)
     assert from_json(to_json(document)).proofs == ("after 1 fault, nothing is lost",)
-    assert run_report(document).count("After 1 fault, nothing is lost") == 1
+    assert run_report(document).count("Proven: after 1 fault, nothing is lost") == 1
     assert with_proofs(checks[:2], reportkit.document()).exit_code == 4
 
 

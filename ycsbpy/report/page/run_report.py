@@ -104,7 +104,7 @@ def verdict(document: Document, title: str) -> str:
     if document.is_embedded:
         lines.append(("warn", "The stores were embedded ones: these figures are not a benchmark of TiKV"))
     failures = sum(kind == "bad" for kind, _ in lines)
-    lines[failures:failures] = [("good", proof[:1].upper() + proof[1:]) for proof in document.proofs]
+    lines[failures:failures] = [("good", f"Proven: {proof}") for proof in document.proofs]
     for summary in document.phases:
         lines += [("good", objective.text) for objective in summary.objectives if objective.met]
         ended = summary.accounting
