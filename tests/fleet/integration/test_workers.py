@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 from hdrh.histogram import HdrHistogram
+from processes import until
 
 import ycsbpy
 from ycsbpy.config import make_config
@@ -144,6 +145,18 @@ def test_the_due_operations_of_a_dead_worker_count_as_dropped(stores: NullCluste
     assert ended.dropped >= 1000
     missed = next(problem for problem in document.headlines if problem.title == "Target missed")
     assert missed.text.endswith("a lost worker did not send its share")
+
+
+@pytest.mark.release
+def test_the_workers_are_free_again_after_their_client_is_killed(stores, dask):
+    """A worker has one thread, so the second run can begin only when the tasks of the first have ended."""
+    words = f"run -P workloadc --pd {stores.endpoint} --duration 1h --target 3000 --threads 12 --workers {dask.address}"
+    before = stores.counts()["commands"]
+    with subprocess.Popen([sys.executable, "-m", "ycsbpy", *words.split()], stdout=subprocess.DEVNULL) as client:
+        has_begun = until(lambda: stores.counts()["commands"] > before + 2000, WITHIN_S)
+        client.kill()
+    assert has_begun
+    assert run(stores, dask.address, operationcount=300).phases[0].accounting.ok == 300
 
 
 def test_what_was_measured_is_reported_if_the_scheduler_dies(stores: NullCluster, dask: DaskCluster) -> None:
