@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import threading
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 import pytest
@@ -12,10 +13,10 @@ from ycsbpy.config.stages import parse_stages
 from ycsbpy.config.values import AllowedErrors
 from ycsbpy.measure.summary import Accounting, ErrorCount, LostStore
 from ycsbpy.ops import OpKind, Outcome, Phase, Result
-from ycsbpy.runner.client_estimate import _reach
+from ycsbpy.runner.client_estimate import _reach, is_unsteady
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.runner.run_monitor import Watch
-from ycsbpy.runner.run_problems import commonest_error
+from ycsbpy.runner.run_problems import commonest_error, problems_of
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.testing import VirtualClock
 
@@ -161,6 +162,30 @@ def test_a_missed_target_says_how_many_clients_are_needed() -> None:
         "1,000 of 5,000 a second; the clients are too few: 2 clients at 2.0 ms an operation can reach 1,000 a second. "
         "Try --threads 22"
     )
+
+
+@pytest.mark.parametrize(("block_ms", "causes"), [(9, []), (15, ["few_clients"])])
+def test_the_target_of_a_load_is_judged_by_the_real_sizes_of_its_blocks(block_ms, causes):
+    """100 blocks are due in a second. Half of them have 10 records, and the others 190."""
+    clock, plan = VirtualClock(), PhasePlan(Phase.RUN, 1000, target=100)
+    blocks = go(clock, plan, taking(clock, block_ms * MS))
+    steps = {"customers": 500 * 10, "purchases": 500 * 190}
+    load = replace(blocks, target=10_000, batch=190, short_batch=500 * 180, records_by_kind=steps, problems=())
+    problems = problems_of(plan, load)
+    assert [problem.cause for problem in problems] == causes
+    assert all("a batch of 100 can reach 6,667" in problem.text for problem in problems)
+
+
+def test_a_slower_step_of_a_load_does_not_show_that_the_cluster_has_become_slower():
+    clock = VirtualClock()
+
+    async def answer(number):
+        await clock.sleep_ns((2 if number < 200 else 20) * MS)
+        return OK
+
+    one_step = go(clock, PhasePlan(Phase.LOAD, 1000, target=100), answer)
+    steps = {"customers": Accounting(planned=200, ok=200), "purchases": Accounting(planned=800, ok=800)}
+    assert (is_unsteady(one_step), is_unsteady(replace(one_step, by_kind=steps))) == (True, False)
 
 
 def test_the_reach_of_clients_with_batches_names_their_size() -> None:

@@ -37,7 +37,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.windows import Window
     from ycsbpy.runner.plan import PhasePlan
 
-__all__ = ["ClientEstimate", "has_slow_writes", "is_unsteady", "needed", "too_few_clients"]
+__all__ = ["ClientEstimate", "has_slow_writes", "is_unsteady", "needed", "records_per_call", "too_few_clients"]
 
 _ENOUGH = 20
 """Operations in a window from which its mean service time is used."""
@@ -71,6 +71,12 @@ def needed(rate: float, service_ns: float) -> int:
     return math.ceil(busy + 3 * math.sqrt(busy) + 2)
 
 
+def records_per_call(summary: Summary) -> float:
+    """The size of a batch. The steps of a scenario's load have blocks of different sizes, so there it is their mean."""
+    loaded = sum(summary.records_by_kind.values())
+    return loaded / summary.accounting.ok if loaded and summary.accounting.ok else summary.batch
+
+
 def too_few_clients(
     summary: Summary, stores: int = 1, *, has_room: bool | None = None, knows_writes: bool = False
 ) -> Finding | None:
@@ -91,7 +97,7 @@ def too_few_clients(
     if silent_ns(summary) >= _NOTABLE_SILENCE * summary.elapsed_ns > 0:
         return None
     enough = max(needed(rate, mean_ns), summary.clients + 1) if rate else _WITHOUT_TARGET * summary.clients
-    evidence = _reach(summary.clients, mean_ns, summary.batch)
+    evidence = _reach(summary.clients, mean_ns, records_per_call(summary))
     return Finding(FEW_CLIENTS, TOO_FEW_CLIENTS, evidence, f"Try --threads {enough}")
 
 
@@ -125,6 +131,8 @@ def is_unsteady(summary: Summary) -> bool:
         return True
     if max(counts.max_ns for counts in latencies) >= _STALL_NS and mean_ns > 2 * usual_ns:
         return True
+    if summary.phase == "load" and len(summary.by_kind) > 1:  # a later step does other work than the first
+        return False
     early_ns = next(filter(None, map(_steady_mean_ns, islice(summary.windows, _EARLY_WINDOWS))), math.inf)
     return mean_ns > _SLOWER * early_ns
 
@@ -151,12 +159,11 @@ class ClientEstimate:
     def _problem(self, service_ns: float) -> Problem | None:
         plan, shards = self._plan, self._plan.shard.count  # the user sets the clients of all load generators
         highest = max([rate for _, rate in plan.target_points], default=plan.own_target or 0.0)
-        rate = highest / plan.batch
+        batch = records_per_call(self._so_far()) if plan.steps else plan.batch
+        rate = highest / batch
         enough = f"{per_second(highest * shards)} a second need {needed(rate, service_ns) * shards:,} (--threads)"
         if rate * service_ns > plan.clients * NS_PER_SECOND:
-            return make_problem(
-                Kind.TOO_FEW_CLIENTS, f"{_reach(plan.clients * shards, service_ns, plan.batch)}; {enough}"
-            )
+            return make_problem(Kind.TOO_FEW_CLIENTS, f"{_reach(plan.clients * shards, service_ns, batch)}; {enough}")
         if plan.arrival_seed is not None and plan.clients < needed(rate, service_ns):
             text = f"at {duration(service_ns)} an operation, there will not always be a free client for random arrivals"
             return make_problem(Kind.FEW_CLIENTS, f"{text}; {enough}")
@@ -183,9 +190,9 @@ def _needs_diagnosis(summary: Summary) -> bool:
     return has_own_statements or max(counts.calls, counts.keys_found) >= _MANY_CALLS * summary.accounting.done
 
 
-def _reach(clients: int, service_ns: float, batch: int) -> str:
+def _reach(clients: int, service_ns: float, batch: float) -> str:
     most = per_second(clients * batch * NS_PER_SECOND / service_ns)
-    unit = "an operation" if batch == 1 else f"a batch of {batch:,}"
+    unit = "an operation" if batch == 1 else f"a batch of {batch:,.0f}"
     return f"{counted(clients, 'client')} at {duration(service_ns)} {unit} can reach {most} a second"
 
 
@@ -231,4 +238,4 @@ def _is_mostly_own(summary: Summary) -> bool:
 
 def _highest_rate(summary: Summary) -> float:
     """The most calls that were due in a second; 0 without a target."""
-    return max((rate for _, rate in summary.targets), default=summary.target or 0.0) / summary.batch
+    return max((rate for _, rate in summary.targets), default=summary.target or 0.0) / records_per_call(summary)

@@ -28,7 +28,7 @@ from ycsbpy.measure.silences import no_answers, silent_ns
 from ycsbpy.measure.summary import TOTAL, Accounting
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.runner.calls import INTERRUPTED
-from ycsbpy.runner.client_estimate import has_slow_writes, is_unsteady, too_few_clients
+from ycsbpy.runner.client_estimate import has_slow_writes, is_unsteady, records_per_call, too_few_clients
 from ycsbpy.runner.contention import contention
 from ycsbpy.runner.stop import INCOMPLETE_STEP, INTERRUPT, NO_PROGRESS
 from ycsbpy.wording import counted, duration, per_second
@@ -314,11 +314,11 @@ def _find_missed_target(summary: Summary, seen: Sequence[Problem] = ()) -> Probl
     ended, total = summary.accounting, summary.series.get(TOTAL)
     if not summary.target or not summary.due_rate or total is None or not summary.elapsed_ns:
         return None
-    calls_a_second = summary.due_rate / summary.batch
+    record_ns = NS_PER_SECOND / summary.due_rate
     if ended.dropped:
-        late_ns = ended.dropped / calls_a_second * NS_PER_SECOND
+        late_ns = ended.dropped * summary.batch * record_ns
     else:
-        late_ns = summary.elapsed_ns - ended.done / calls_a_second * NS_PER_SECOND - summary.last_service_ns
+        late_ns = summary.elapsed_ns - ended.done * records_per_call(summary) * record_ns - summary.last_service_ns
     if late_ns < max(LATE_NS, LATE_SHARE * summary.elapsed_ns):
         return None
     if absent := next((_ABSENT[problem.kind] for problem in seen if problem.kind in _ABSENT), ""):
