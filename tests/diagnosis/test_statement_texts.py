@@ -7,7 +7,9 @@ from dataclasses import replace
 import pytest
 from planted_causes import recorded
 
+from ycsbpy.diagnosis.calls import Call, subject_of
 from ycsbpy.diagnosis.conclusion import diagnose_again
+from ycsbpy.measure.call_counts import StatementCounts
 from ycsbpy.measure.diagnosis import counters_of, subject_in
 from ycsbpy.measure.problems import Cause
 from ycsbpy.report.page.why_section import why_section
@@ -99,3 +101,10 @@ def test_the_statement_whose_time_differs_most(old, new, ending):
     text = largest_change([Side.of("before", [recorded(old)]), Side.of("now", [recorded(new)])], least_factor=1.5)
     assert text.endswith(ending)
     assert bool(text) == bool(ending)
+
+
+@pytest.mark.parametrize(("table", "is_named"), [("purchase", True), ('"ycsbpy_notes"', False)])
+def test_the_log_of_a_load_is_not_named_as_its_slowest_statement(table, is_named):
+    text, counts = f"INSERT INTO {table} VALUES ($1)", StatementCounts(1, sum_ns=50)
+    call = Call("add", text, counts, ns=50, operations=1, operation_ns=100, fastest_operation_ns=100)
+    assert (subject_of([call], None, ["add"]) is not None) == is_named

@@ -19,6 +19,8 @@ if TYPE_CHECKING:
 __all__ = ["Blame", "Call", "calls_of", "subject_of"]
 
 _LOCKING = re.compile(r"LOCK TABLES? |(SELECT|DO) GET_LOCK\(", re.IGNORECASE)
+_OUR_NOTES = "ycsbpy_notes"
+"""A load logs its blocks in this table. The user has not written those statements, and cannot change them."""
 _LEAST_NAMED_SHARE = 0.2
 _SHORT_TEXT = 40
 
@@ -109,7 +111,7 @@ def subject_of(calls: Sequence[Call], blame: Blame | None, operations: Collectio
     else:
         candidates = (call for call in calls if call.operation in operations or TOTAL in operations)
         call, server_share = next(candidates, None), 0.0  # type: ignore[assignment]
-        if call is None or call.share < _LEAST_NAMED_SHARE:
+        if call is None or call.share < _LEAST_NAMED_SHARE or _OUR_NOTES in call.text:
             return None
     if not call.text:
         return None
