@@ -6,14 +6,14 @@
 It starts the servers of the tests (``.ci/install-servers``), one at a time. Workloads C and A have 10,000 records of
 1 kB and uniform keys; a load begins without a table. All programs make the same number of operations, on the same
 number of connections, and take turns. Only ``redis-shared`` differs: there, go-ycsb keeps a connection for each client.
-``contestants.py`` says how they are counted. The table shows medians; a ratio is that of two runs in one round. The
-servers share the machine, so rates say little.
+``contestants.py`` says how they are counted. The table shows medians. "Times less" is a program's CPU time divided by
+ycsbpy's in the same round. The servers share the machine, so rates say little.
 
 In workload C, all programs read the same rows: also sysbench, pgbench and redis-benchmark, if they are in ``PATH``.
 "Bare TCP" is ``echo.cpp``, the floor for any client. In workload A, each program has its own table. go-ycsb's update in
 etcd replaces the record by one field, so the server's time has no limit there.
 
-The exit code is 1 if a ratio is above its limit, or if the runs are too short to tell.
+The exit code is 1 if ycsbpy misses a budget against go-ycsb, or if the runs are too short to tell.
 """
 
 from __future__ import annotations
@@ -34,6 +34,7 @@ sys.path.insert(0, str(Path(__file__).parents[1] / "tests" / "support"))
 from contestants import Result, bare_tcp, build_echo, go_ycsb, without_start, ycsbpy
 from database_tools import DATABASES, LOADED, READ_KEYS, READ_TABLE, RECORDS, Database
 from harness import machine
+from rounds import times_less, with_range
 
 WORKLOADS = ("C", "A", "load")
 """In this order, because a load removes the tables of the others."""
@@ -44,8 +45,8 @@ TRIAL = 4096
 LEAST_EACH = 50
 """Operations of each client, so that they outweigh its login."""
 HEAD = """\
-| Server | Workload | Clients | Program | Client, µs | Ratio | min … max | Limit | Server, µs | Ratio | ops/s |
-| --- | --- | --: | --- | --: | --: | --: | --: | --: | --: | --: |"""
+| Server | Workload | Clients | Program | Client, µs | Times less | Budget | Server, µs | Times less | ops/s |
+| --- | --- | --: | --- | --: | --: | --: | --: | --: | --: |"""
 
 
 class Comparison:
@@ -108,26 +109,24 @@ class Comparison:
         return result
 
     def show(self, workload: str, clients: int, results: dict[str, list[Result]]) -> None:
-        place = f"{self.name} | {workload} | {clients}"
-        self.paths |= {run.path for run in results[OURS]}
+        ours, case = results[OURS], f"{self.name}, {workload}, {clients} clients"
+        self.paths |= {run.path for run in ours}
+        if not any(run.is_precise for run in ours):
+            self.missed.append(f"{case}: too short to judge; raise --seconds")
         for program, runs in results.items():
-            pairs = list(zip(runs, results[GO], strict=True))
-            ratios = [run.cpu_us / rival.cpu_us for run, rival in pairs]
-            of_server = median(run.server_us / max(rival.server_us, 0.1) for run, rival in pairs)
-            limit = self.database.limits.get(workload, 0) if program == OURS else 0
-            cells = [place, program, f"{median(run.cpu_us for run in runs):.1f}", f"{median(ratios):.2f}"]
-            cells += [f"{min(ratios):.2f} … {max(ratios):.2f}", f"{limit:.2f}" if limit else ""]
-            if program == FLOOR:
-                cells += ["", ""]
-            else:
-                cells += [f"{median(run.server_us for run in runs):.1f}", f"{of_server:.2f}"]
+            client_us, server_us = [run.cpu_us for run in runs], [run.server_us for run in runs]
+            of_client = times_less((run.cpu_us for run in ours), client_us)
+            of_server = times_less((max(run.server_us, 0.1) for run in ours), server_us)
+            budget = self.database.budgets.get(workload, 0) if program == GO else 0
+            cells = [self.name, workload, str(clients), program, with_range(client_us, 1)]
+            cells += ["" if program == OURS else with_range(of_client), f"{budget:g}" if budget else ""]
+            cells.append("" if program == FLOOR else f"{median(server_us):.1f}")
+            cells.append("" if program in (OURS, FLOOR) else with_range(of_server))
             print(f"| {' | '.join(cells)} | {median(run.rate for run in runs):,.0f} |", flush=True)
-            if program == OURS and not any(run.is_precise for run in runs):
-                self.missed.append(f"{self.name}, {workload}, {clients} clients: too short to judge; raise --seconds")
-            if 0 < limit < median(ratios):
-                self.missed.append(f"{self.name}, {workload}, {clients} clients: the client")
-            if program == OURS and of_server > SERVER_LIMIT and (self.name, workload) != ("etcd", "A"):
-                self.missed.append(f"{self.name}, {workload}, {clients} clients: the server")
+            if median(of_client) < budget:
+                self.missed.append(f"{case}: the client")
+            if program == GO and median(of_server) < 1 / SERVER_LIMIT and (self.name, workload) != ("etcd", "A"):
+                self.missed.append(f"{case}: the server")
 
 
 def loopback_bytes() -> int:

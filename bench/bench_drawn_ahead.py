@@ -25,6 +25,7 @@ from typing import TYPE_CHECKING
 sys.path.insert(0, str(Path(__file__).parents[1] / "tests" / "support"))
 
 from harness import machine
+from rounds import with_range
 from servers import Etcd, MariaDB, MongoDB, PostgreSQL, Redis
 
 import ycsbpy
@@ -88,8 +89,8 @@ def main() -> int:
     parser.add_argument("--rounds", type=int, default=5, help="runs of each source (default: 5)")
     options, missed = parser.parse_args(), []
     look_ahead._HEAD_START_S = 0  # noqa: SLF001  or the phase would not pay for its first draws
-    print(*machine(), "", "| Server | Source | Client, µs | More than built-in | min … max |", sep="\n")
-    print("| --- | --- | --: | --: | --: |", flush=True)
+    print(*machine(), "", "| Server | Source | Client, µs | More than built-in |", sep="\n")
+    print("| --- | --- | --: | --: |", flush=True)
     with tempfile.TemporaryDirectory() as folder:
         write_trace(trace := Path(folder, "reads.jsonl"), options.operations)
         for name in options.only:
@@ -97,8 +98,8 @@ def main() -> int:
                 times = measure(server, trace, options)
             for source, rounds in times.items():
                 more = [own - built_in for own, built_in in zip(rounds, times[BUILT_IN], strict=True)]
-                difference = " | " if source == BUILT_IN else f"{median(more):.1f} | {min(more):.1f} … {max(more):.1f}"
-                print(f"| {name} | {source} | {median(rounds):.1f} | {difference} |", flush=True)
+                difference = "" if source == BUILT_IN else with_range(more, 1)
+                print(f"| {name} | {source} | {with_range(rounds, 1)} | {difference} |", flush=True)
                 if median(more) > LIMIT_US:
                     missed.append(f"{name}, {source}")
     if missed:

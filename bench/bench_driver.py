@@ -43,6 +43,7 @@ from typing import NamedTuple
 from awake import processors_awake
 from contestants import PHASES, Result, bare_tcp, build_echo, go_ycsb, ycsbpy
 from harness import machine
+from rounds import times_less, with_range
 
 from ycsbpy.minicluster import NullCluster
 
@@ -203,6 +204,11 @@ def middle(results: list[Result], figure: str) -> float:
     return float(statistics.median(getattr(result, figure) for result in results))
 
 
+def saving(runs: dict[str, list[Result]], other: str) -> list[float]:
+    """How many times less CPU the native driver has needed than another contestant, in each round."""
+    return times_less((run.cpu_us for run in runs[NATIVE]), (run.cpu_us for run in runs[other]))
+
+
 def names(results: Results) -> list[str]:
     """The contestants: native first, bare TCP last."""
     return list(next(iter(results.values())))
@@ -216,17 +222,16 @@ def table(results: Results, traffic: dict[Cell, Traffic]) -> list[str]:
         "case",
         *(f"ops/s {name}" for name in who),
         *(f"CPU us/op {name}" for name in who),
-        *(f"{name}'s CPU / native's" for name in others),
+        *(f"times less CPU than {name}" for name in others),
         "commands a message",
     ]
     lines = [f"| {' | '.join(head)} |", f"| --- |{' --: |' * (len(head) - 1)}"]
     for cell, runs in results.items():
-        native = middle(runs[NATIVE], "cpu_us") if NATIVE in runs else 0.0
         cells = [
             cell.label,
             *(f"{middle(runs[name], 'rate'):,.0f}" for name in who),
-            *(f"{middle(runs[name], 'cpu_us'):.2f}" for name in who),
-            *(f"{middle(runs[name], 'cpu_us') / native:.1f}" if native else "" for name in others),
+            *(with_range([run.cpu_us for run in runs[name]]) for name in who),
+            *(with_range(saving(runs, name), 1) if NATIVE in runs else "" for name in others),
             f"{traffic[cell].batch:.1f}" if cell in traffic else "",
         ]
         lines.append(f"| {' | '.join(cells)} |")
@@ -262,10 +267,9 @@ def bars(checks: Judged) -> list[str]:
 
 def judged_cpu(cell: Cell, by: dict[str, list[Result]], of_go_ycsb: float) -> Judged:
     """The requirements for the CPU time of the native driver in one case of workload A."""
-    cpu = middle(by[NATIVE], "cpu_us")
     checks: Judged = []
     for other in by.keys() - {NATIVE, FLOOR}:
-        ratio = middle(by[other], "cpu_us") / cpu
+        ratio = statistics.median(saving(by, other))
         least = of_go_ycsb if other == GO and cell.clients >= 64 else 20.0
         checks.append((f"{other}'s CPU as a multiple of native's, {cell.label}", ratio, least, False))
     return checks

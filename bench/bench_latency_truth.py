@@ -20,6 +20,7 @@ from typing import NamedTuple
 from bench_python import SCENARIO
 from contestants import ycsbpy
 from harness import machine
+from rounds import with_range
 
 from ycsbpy.minicluster import NullCluster
 
@@ -98,11 +99,11 @@ def main() -> int:
     missed = []
     for cell, rows in measured.items():
         store_p50, p50, store_p99, p99 = (statistics.median(column) for column in zip(*rows, strict=True))
-        more = statistics.median(row.p50 - row.store_p50 for row in rows)
-        tail = statistics.median(row.p99 / row.store_p99 - 1 for row in rows)
-        print(f"| {cell.label} | {store_p50:,.0f} | {p50:,.0f} | {more:,.0f} us ", end="")
-        print(f"| {store_p99:,.0f} | {p99:,.0f} | {tail:.1%} |")
-        if not -1 <= more <= MEDIAN_BAR_US or not -0.002 <= tail <= TAIL_BAR:
+        more_us = [row.p50 - row.store_p50 for row in rows]
+        tails = [row.p99 / row.store_p99 - 1 for row in rows]
+        print(f"| {cell.label} | {store_p50:,.0f} | {p50:,.0f} | {with_range(more_us, 0)} us ", end="")
+        print(f"| {store_p99:,.0f} | {p99:,.0f} | {with_range([100 * tail for tail in tails], 1)} % |")
+        if not -1 <= statistics.median(more_us) <= MEDIAN_BAR_US or not -0.002 <= statistics.median(tails) <= TAIL_BAR:
             missed.append(cell.label)
     if missed:
         print(f"\nmissed: {', '.join(missed)}", file=sys.stderr)

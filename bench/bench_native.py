@@ -6,7 +6,7 @@
 
 Each measurement is a new process: ``ycsbpy load`` or ``run`` with a driver, or go-ycsb with its best settings and as
 many rows, counted as ``contestants.py`` says. The contestants take turns within a round, and the tables show the median
-of the rounds. The last column is the CPU time per operation as a multiple of the native driver's.
+of the rounds. The last column says how many times less CPU the native driver has needed in the same round.
 
 On the mini-cluster, the client and the servers share the machine. So the operations per second mainly depend on the
 servers, and on the CPU time that the client leaves them. The CPU time per operation is that of the client only.
@@ -23,6 +23,7 @@ from typing import TYPE_CHECKING
 
 from contestants import PHASES, Result, go_ycsb, ycsbpy
 from harness import machine
+from rounds import times_less, with_range
 
 from ycsbpy.minicluster import MiniCluster
 
@@ -30,7 +31,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
 TABLE = "benchnative"
-HEAD = """| driver | ops/s | client CPU us/op | p50 us | p99 us | x native's CPU |
+HEAD = """| driver | ops/s | client CPU us/op | p50 us | p99 us | native: times less CPU |
 |---|--:|--:|--:|--:|--:|"""
 DRIVERS = ("native", "tikv-client", "python")
 
@@ -97,23 +98,16 @@ def cluster(pd: str | None) -> Iterator[str]:
         yield started.pd_address
 
 
-def row(name: str, results: list[Result], native: float) -> tuple[str, float]:
-    """Return a row of the table and the median CPU time."""
-    cpu = statistics.median(result.cpu_us for result in results)
-    rate = statistics.median(result.rate for result in results)
-    p50 = statistics.median(result.p50_us for result in results)
-    p99 = statistics.median(result.p99_us for result in results)
-    ratio = f"{cpu / native:.1f}" if native else "1"
-    return f"| {name:11} | {rate:,.0f} | {cpu:.2f} | {p50:,.0f} | {p99:,.0f} | {ratio} |", cpu
-
-
 def show(results: dict[str, list[Result]]) -> None:
-    """Print one table. If the native driver took part, it is first."""
-    native = 0.0
+    """Print the rows of one table."""
+    native_us = [run.cpu_us for run in results.get("native", ())]
     for name, runs in results.items():
-        line, cpu = row(name, runs, native)
-        native = native or (cpu if name == "native" else 0.0)
-        print(line, flush=True)
+        cpu_us = [run.cpu_us for run in runs]
+        rate = statistics.median(run.rate for run in runs)
+        p50 = statistics.median(run.p50_us for run in runs)
+        p99 = statistics.median(run.p99_us for run in runs)
+        saving = with_range(times_less(native_us, cpu_us), 1) if native_us and name != "native" else ""
+        print(f"| {name:11} | {rate:,.0f} | {with_range(cpu_us, 1)} | {p50:,.0f} | {p99:,.0f} | {saving} |", flush=True)
 
 
 def main() -> None:

@@ -3,11 +3,11 @@
     python bench/bench_own_load.py                     # about 3 minutes
     python bench/bench_own_load.py --rows 200000
 
-The model ``tpcb`` and pgbench take turns on one server, with whole commands. The table shows medians, and a ratio is
-that of two loads in one round. Memory is the peak of the client and of the server's largest connection, without shared
-memory. The scenario for that is this file: its records alternate between two tables, and have NULLs.
+The model ``tpcb`` and pgbench take turns on one server, with whole commands. The table is like that of
+``bench_own_sql.py``. Memory is the peak of the client and of the server's largest connection, without shared memory.
+The scenario for that is this file: its records alternate between two tables, and have NULLs.
 
-The exit code is 1 if a ratio is above its limit.
+The exit code is 1 if the time misses its budget, or if the memory grows by more than a tenth.
 """
 
 from __future__ import annotations
@@ -18,7 +18,6 @@ import subprocess
 import sys
 import time
 from pathlib import Path
-from statistics import median
 from typing import TYPE_CHECKING
 
 import psutil
@@ -28,7 +27,7 @@ import ycsbpy
 if TYPE_CHECKING:
     from servers import Server
 
-TIME_LIMIT, MEMORY_LIMIT = 2.0, 1.1
+MEMORY_LIMIT = 1.1
 CLIENTS = 4
 
 shop = ycsbpy.Scenario("shop", tables=["shop_order", "shop_line"])
@@ -76,46 +75,38 @@ def peak_memory(command: list[str], server: Server) -> tuple[float, float]:
     return client_peak / 1e6, server_peak / 1e6
 
 
-def show(title: str, pairs: list[tuple[float, float]], limit: float | None = None) -> bool:
-    """Print a row, and return whether it is within its limit."""
-    ours, other = map(median, zip(*pairs, strict=True))
-    ratios = [one / another for one, another in pairs]
-    spread = f"{min(ratios):.2f} … {max(ratios):.2f}"
-    print(f"| {title} | {ours:.1f} | {other:.1f} | {median(ratios):.2f} | {spread} | {limit or ''} |", flush=True)
-    return limit is None or median(ratios) <= limit
-
-
 def main() -> int:
-    from bench_own_sql import cost_of, pgbench
+    from bench_own_sql import HEAD, LOAD_BUDGET, pgbench, show
+    from contestants import usage
+    from database_tools import DATABASES
     from harness import machine
     from serverkit import arguments
-    from servers import PostgreSQL
 
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--rows", type=int, default=2_000_000, help="a multiple of 100,000 (default: 2,000,000)")
     parser.add_argument("--rounds", type=int, default=3, help="default: 3")
     options = parser.parse_args()
-    print(*machine(), "", "| Figure | ycsbpy | Against | Ratio | min … max | Limit |", sep="\n")
-    print("| --- | --: | --: | --: | --: | --: |", flush=True)
-    with PostgreSQL() as server:
+    print(*machine(), "", HEAD, sep="\n", flush=True)
+    kind = DATABASES["postgresql"]
+    with kind.kind() as server:
 
         def load(words: str, records: int) -> list[str]:
             properties = {"recordcount": records, "threadcount": CLIENTS, "dropdata": "true"}
-            return [sys.executable, "-m", "ycsbpy", *arguments(server, f"load {words} --no-diagnosis", properties)]
+            return [sys.executable, "-m", "ycsbpy", *arguments(server, f"load {words}", properties)]
 
         commands = (load("-P tpcb", options.rows), pgbench(server, options.rows).load)
-        turns = [[cost_of(command, server) for command in commands] for _ in range(options.rounds)]
+        turns = [[usage(command, kind(server)) for command in commands] for _ in range(options.rounds)]
         within = [
-            show("tpcb against pgbench -i, s", [(our.wall, their.wall) for our, their in turns], TIME_LIMIT),
-            show("its client's CPU, s", [(our.client, their.client) for our, their in turns]),
-            show("its server's CPU, s", [(our.server, their.server) for our, their in turns]),
+            show("tpcb against pgbench -i, s", [(our.seconds, their.seconds) for our, their in turns], LOAD_BUDGET),
+            show("its client's CPU, s", [(our.client_s, their.client_s) for our, their in turns]),
+            show("its server's CPU, s", [(our.server_s, their.server_s) for our, their in turns]),
         ]
         own_file = f"-P {Path(__file__)} --workers 1 -p batch.size=1000"
         large, small = (peak_memory(load(own_file, options.rows // part), server) for part in (4, 40))
-        within += [
-            show(f"memory of {whose} against a tenth of the size, MB", [(more, less)], MEMORY_LIMIT)
-            for whose, more, less in zip(("the client", "a connection"), large, small, strict=True)
-        ]
+    print()
+    for whose, more, less in zip(("the client", "a connection"), large, small, strict=True):
+        print(f"memory of {whose}: {more:.1f} MB, and {less:.1f} MB for a tenth of the size")
+        within.append(more <= MEMORY_LIMIT * less)
     return 0 if all(within) else 1
 
 

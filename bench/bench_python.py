@@ -6,8 +6,8 @@
 Each measurement is a new process with 64 clients on null stores. The cases take turns, and the table shows the medians.
 ``contestants.py`` says how they are counted. The floor is a coroutine that does nothing but wait for a future.
 
-The exit code is 1 if a case needs more than its share of the CPU of go-ycsb's read, or if a run that is ten times as
-long needs 5 MiB more.
+The exit code is 1 if a case misses its budget against go-ycsb's read, or if a run that is ten times as long needs 5 MiB
+more.
 """
 
 from __future__ import annotations
@@ -26,12 +26,14 @@ import uvloop
 from bar_chart import bar_chart
 from contestants import go_ycsb, ycsbpy
 from harness import machine
+from rounds import times_less, with_range
 
 from ycsbpy.minicluster import NullCluster
 
 SCENARIO = str(Path(__file__).resolve().with_name("python_workloads.py"))
-DRAWN_SHARE, GET_SHARE, TRANSACTION_SHARE = 1 / 16, 1 / 5, 0.6
-"""The budgets. Those of scenarios only guard against a loss, because their coroutines cannot cost much less."""
+DRAWN_BUDGET, GET_BUDGET, TRANSACTION_BUDGET = 16, 5, 1.67
+"""Times less CPU than go-ycsb's read. The budgets of scenarios only guard against a loss, because their coroutines
+cannot cost much less."""
 GROWTH_MIB = 5
 GO_YCSB = "go-ycsb: read"
 
@@ -41,17 +43,17 @@ class Case(NamedTuple):
     file: str
     properties: dict[str, object]
     operations: int
-    share: float = 0
-    """Its budget; 0 if it has none."""
+    budget: float = 0
+    """0 if the case has none."""
 
 
 CASES = [
     Case("built-in workload: read", "workloadc", {}, 1_500_000),
-    Case("scenario: get", SCENARIO, {"weight.get": 1, "tikv.type": "raw"}, 400_000, GET_SHARE),
+    Case("scenario: get", SCENARIO, {"weight.get": 1, "tikv.type": "raw"}, 400_000, GET_BUDGET),
     Case("scenario: put", SCENARIO, {"weight.put": 1, "tikv.type": "raw"}, 400_000),
-    Case("Workload class: read", "workloadc", {"workload": "python_workloads:Reads"}, 400_000, DRAWN_SHARE),
+    Case("Workload class: read", "workloadc", {"workload": "python_workloads:Reads"}, 400_000, DRAWN_BUDGET),
     Case("Workload class: insert", "workloadc", {"workload": "python_workloads:Inserts"}, 400_000),
-    Case("transaction: read 2 keys, write 3", SCENARIO, {"weight.change": 1}, 100_000, TRANSACTION_SHARE),
+    Case("transaction: read 2 keys, write 3", SCENARIO, {"weight.change": 1}, 100_000, TRANSACTION_BUDGET),
     Case("the same, pessimistic", SCENARIO, {"weight.change": 1, "tikv.pessimistic": "true"}, 100_000),
 ]
 
@@ -110,16 +112,15 @@ def main() -> int:
             if options.memory
         ]
     print(*machine(), f"{options.rounds} rounds", "", sep="\n")
-    print("| case | CPU us each | min … max | limit | x built-in |\n| --- | --: | --: | --: | --: |")
-    built_in, missed = statistics.median(runs[0]), []
-    of_go_ycsb = statistics.median(theirs) if theirs else 0
+    print("| case | CPU us each | times less than go-ycsb's read | budget |\n| --- | --: | --: | --: |")
+    missed = []
     rows = [*zip(CASES, runs, strict=True), *[(Case(GO_YCSB, "", {}, 0), theirs)] * bool(theirs)]
     for case, times in rows:
-        median, limit = statistics.median(times), case.share * of_go_ycsb
-        spread, shown_limit = f"{min(times):.1f} … {max(times):.1f}", f"{limit:.1f}" if limit else ""
-        print(f"| {case.label} | {median:.1f} | {spread} | {shown_limit} | {median / built_in:.1f} |")
-        missed += [case.label] * (0 < limit < median)
-    print(f"\nfloor: {statistics.median(floors):.1f} us")
+        saving = times_less(times, theirs) if theirs and case.label != GO_YCSB else []
+        print(f"| {case.label} | {with_range(times)} | {with_range(saving) if saving else ''} | {case.budget or ''} |")
+        if saving and statistics.median(saving) < case.budget:
+            missed.append(case.label)
+    print(f"\nfloor: {with_range(floors)} us")
     if options.chart:
         medians = {case.label: statistics.median(times) for case, times in rows}
         options.chart.write_text(bar_chart("Client CPU per operation: 64 clients, null stores", medians, GO_YCSB))

@@ -32,6 +32,7 @@ sys.path.insert(0, str(Path(__file__).parents[1] / "tests" / "support"))
 from contestants import Result, without_start, ycsbpy
 from database_tools import DATABASES, READ_KEYS, READ_TABLE, RECORDS
 from harness import machine
+from rounds import with_range
 from slow_proxy import Proxy
 
 from ycsbpy.processes.open_files import raise_file_limit
@@ -55,13 +56,13 @@ class Runs:
         flags = [word for name, value in pairs for word in ("-p", f"{name}={value}")]
         return [sys.executable, "-m", "ycsbpy", "run", self.server.database, "-P", "workloadc", *flags]
 
-    def second_thread(self) -> float:
+    def second_thread(self) -> list[float]:
         def cpu_us(threads: int) -> float:
             return self.measured(256, 2 * OPERATIONS, {"native.threads": threads}).cpu_us
 
-        return median(cpu_us(2) / cpu_us(1) for _ in range(5))
+        return [cpu_us(2) / cpu_us(1) for _ in range(5)]
 
-    def against_bare_client(self) -> float:
+    def against_bare_client(self) -> list[float]:
         with tempfile.TemporaryDirectory() as folder:
             program, source = Path(folder) / "bare_redis", Path(__file__).with_name("bare_redis.cpp")
             subprocess.run([os.environ.get("CXX", "c++"), "-std=c++20", "-O2", source, "-o", program], check=True)
@@ -73,7 +74,7 @@ class Runs:
                 bare, _ = without_start(command, 2 * OPERATIONS, 32)
                 return self.measured(32, 2 * OPERATIONS, {"native.threads": 1}).cpu_us / bare.cpu_us
 
-            return median(ratio() for _ in range(5))
+            return [ratio() for _ in range(5)]
 
     def many_clients(self) -> float:
         return self.measured(4096, 4 * OPERATIONS, {}).cpu_us / self.measured(256, 4 * OPERATIONS, {}).cpu_us
@@ -107,23 +108,24 @@ def main() -> int:
     print(*machine(), "", "| Figure | Result | Limit |", "| --- | --: | --: |", sep="\n")
     missed = []
 
-    def show(figure: str, result: float, limit: float | None = None) -> None:
-        print(f"| {figure} | {result:.2f} | {'' if limit is None else limit} |", flush=True)
-        missed.append(limit is not None and abs(result) > limit)
+    def show(figure: str, rounds: list[float], limit: float | None = None) -> None:
+        result = with_range(rounds) if len(rounds) > 1 else f"{rounds[0]:.2f}"
+        print(f"| {figure} | {result} | {'' if limit is None else limit} |", flush=True)
+        missed.append(limit is not None and abs(median(rounds)) > limit)
 
     raise_file_limit()
     with kind() as server:
         runs = Runs(server)
         show("CPU per operation with two threads, as a multiple of that with one", runs.second_thread(), 1.15)
-        show("the same with 4,096 clients, against 256", runs.many_clients())
+        show("the same with 4,096 clients, against 256", [runs.many_clients()])
         if server.database == "redis":
             show("the same with one thread, against a bare client", runs.against_bare_client(), 1.15)
         more_mib = runs.most_mib(20 * OPERATIONS) - runs.most_mib(2 * OPERATIONS)
-        show("more memory in a run that is ten times as long, MiB", more_mib, 2)
+        show("more memory in a run that is ten times as long, MiB", [more_mib], 2)
         if shutil.which("strace"):
             calls = runs.sends_and_receives(22_000) - runs.sends_and_receives(2_000)
-            show("sends and receives of an operation", calls / 20_000, 2.02)
-        show("error of the median latency through a proxy with a known delay, ms", runs.latency_error_ms(), 0.25)
+            show("sends and receives of an operation", [calls / 20_000], 2.02)
+        show("error of the median latency through a proxy with a known delay, ms", [runs.latency_error_ms()], 0.25)
     return int(any(missed))
 
 

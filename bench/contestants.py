@@ -28,7 +28,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-__all__ = ["PHASES", "Result", "ServerMeter", "bare_tcp", "build_echo", "go_ycsb", "without_start", "ycsbpy"]
+__all__ = ["PHASES", "Result", "ServerMeter", "bare_tcp", "build_echo", "go_ycsb", "usage", "without_start", "ycsbpy"]
 
 PHASES = {"load": ("load", "workloada"), "A": ("run", "workloada"), "C": ("run", "workloadc")}
 ROOT = Path(__file__).resolve().parents[1]
@@ -62,14 +62,15 @@ class ServerMeter:
         return 0.0
 
 
-class _Usage(NamedTuple):
+class Usage(NamedTuple):
     seconds: float
     client_s: float
     server_s: float
     output: str
 
 
-def _run(command: Sequence[object], server: ServerMeter) -> _Usage:
+def usage(command: Sequence[object], server: ServerMeter) -> Usage:
+    """Measure one command: its whole time, its CPU time from its first socket on, and the server's CPU time."""
     words = [str(word) for word in command]
     server.prepare()
     server_s = server.cpu_s()
@@ -84,7 +85,7 @@ def _run(command: Sequence[object], server: ServerMeter) -> _Usage:
     if process.returncode:
         raise SystemExit(f"failed: {shlex.join(words)}\n{text[-1500:]}")
     client_s = after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime - start_s
-    return _Usage(seconds, client_s, server.cpu_s() - server_s, text)
+    return Usage(seconds, client_s, server.cpu_s() - server_s, text)
 
 
 def _cpu_until_first_socket(process: subprocess.Popen[bytes]) -> float:
@@ -105,8 +106,8 @@ def without_start(
     """Run ``command(few)`` unless ``few`` is 0, and then ``command(count)``. Return their difference, and the output of
     the second."""
     server = server or ServerMeter()
-    start = _run(command(few), server) if few else _Usage(0.0, 0.0, 0.0, "")
-    whole, more = _run(command(count), server), count - few
+    start = usage(command(few), server) if few else Usage(0.0, 0.0, 0.0, "")
+    whole, more = usage(command(count), server), count - few
     client_s = whole.client_s - start.client_s
     is_precise = client_s > start.client_s
     if not is_precise:

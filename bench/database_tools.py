@@ -43,8 +43,8 @@ class Database(ServerMeter):
     """A running server. With ``is_loading``, each command begins without the table ``LOADED``."""
 
     kind: ClassVar[type[Server]]
-    limits: ClassVar[dict[str, float]]
-    """For the client's CPU, as a share of go-ycsb's."""
+    budgets: ClassVar[dict[str, float]]
+    """For each workload, how many times less CPU than go-ycsb the client should need."""
     tool: ClassVar[str] = ""
 
     def __init__(self, server: Any) -> None:
@@ -95,7 +95,7 @@ class _RoomyPostgreSQL(PostgreSQL):
 
 class _MariaDB(Database):
     kind: ClassVar[type[Server]] = _RoomyMariaDB
-    limits: ClassVar = {"C": 0.55, "A": 0.5}
+    budgets: ClassVar = {"C": 1.82, "A": 2}
     tool = "sysbench"
 
     def read_command(self, clients: int, count: int) -> list[object]:
@@ -110,7 +110,7 @@ class _MariaDB(Database):
 
 class _PostgreSQL(_MariaDB):
     kind = _RoomyPostgreSQL
-    limits: ClassVar = {"C": 0.4, "A": 0.4}
+    budgets: ClassVar = {"C": 2.5, "A": 2.5}
     tool = "pgbench"
 
     def read_command(self, clients: int, count: int) -> list[object]:
@@ -122,7 +122,7 @@ class _PostgreSQL(_MariaDB):
 
 class _Redis(Database):
     kind = Redis
-    limits: ClassVar = {"C": 0.5, "A": 0.5}
+    budgets: ClassVar = {"C": 2, "A": 2}
     tool = "redis-benchmark"
 
     def __init__(self, server: Any) -> None:
@@ -142,7 +142,7 @@ class _Redis(Database):
 class _SharedRedis(_Redis):
     """go-ycsb cannot share a connection, and keeps one for each client."""
 
-    limits: ClassVar = {"C": 1 / 12, "A": 1 / 12}
+    budgets: ClassVar = {"C": 12, "A": 12}
 
     def connections(self, clients: int) -> int:
         return 1
@@ -150,7 +150,7 @@ class _SharedRedis(_Redis):
 
 class _Etcd(Database):
     kind = Etcd
-    limits: ClassVar = {"C": 0.2, "A": 0.5}
+    budgets: ClassVar = {"C": 5, "A": 2}
 
     def connections(self, clients: int) -> int:
         return 1
@@ -162,7 +162,7 @@ class _Etcd(Database):
 
 class _MongoDB(Database):
     kind = MongoDB
-    limits: ClassVar = {"C": 0.25, "A": 0.25}
+    budgets: ClassVar = {"C": 4, "A": 4}
 
     def properties(self, clients: int) -> dict[str, object]:
         return {**super().properties(clients), "mongodb.url": f"mongodb://{self.server.address}/ycsb?w=1"}
