@@ -64,14 +64,15 @@ def model(table, name, *, during=contextlib.nullcontext, records=2000, **propert
 # ---- SQL
 
 
-def with_items(table):
+def with_items(table, rows=ROWS):
     """Only ``id`` has an index."""
-    numbers = f"generate_series(1, {ROWS}) AS seq"
+    numbers = f"generate_series(1, {rows}) AS seq"
     if table.server.database == "mysql":
         digit = "(SELECT 0 AS d" + "".join(f" UNION SELECT {digit}" for digit in range(1, 10)) + ")"
-        terms = " + ".join(f"t{place}.d * {10**place}" for place in range(5))
-        digits = ", ".join(f"{digit} AS t{place}" for place in range(5))
-        numbers = f"(SELECT 1 + {terms} AS seq FROM {digits}) AS numbers WHERE seq <= {ROWS}"
+        places = range(len(str(rows)))
+        terms = " + ".join(f"t{place}.d * {10**place}" for place in places)
+        digits = ", ".join(f"{digit} AS t{place}" for place in places)
+        numbers = f"(SELECT 1 + {terms} AS seq FROM {digits}) AS numbers WHERE seq <= {rows}"
     table.server.sql(
         "DROP TABLE IF EXISTS item; CREATE TABLE item (id int PRIMARY KEY, code int, stock int, name varchar(200)); "
         f"INSERT INTO item SELECT seq, seq, 0, repeat('name', 30) FROM {numbers}"
@@ -126,7 +127,8 @@ def no_index_with_a_target(table):
 
 
 def rare_query_without_an_index(table):
-    return perform(with_items(table), view, search)
+    """The table is larger and the run longer, so that the few scans matter and are sampled on a busy machine too."""
+    return perform(with_items(table, 8 * ROWS), view, search, duration=3 * SECONDS)
 
 
 def update_without_an_index(table):

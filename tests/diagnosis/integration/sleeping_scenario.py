@@ -18,6 +18,6 @@ async def reserve(db, draw, kind):
         await db.sql("SELECT GET_LOCK('stock', 5)")
     else:
         await db.command({"update": "item", "updates": [{"q": {"_id": 1}, "u": {"$inc": {"stock": 1}}}]})
-    await asyncio.sleep(0.02)
+    await asyncio.sleep(0.1)  # longer than its calls take on a busy machine
     if kind == "name":
         await db.sql("SELECT RELEASE_LOCK('stock')")
