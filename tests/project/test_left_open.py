@@ -91,7 +91,7 @@ def test_pymongo_leaves_no_connection_if_it_is_cancelled_as_its_handshake_ends(c
 
     with socket.create_server(("127.0.0.1", 0)) as listener, ThreadPoolExecutor(1) as thread:
         listener.settimeout(60)
-        of_server.num_tickets = 0  # it could not send them to a client that has gone
+        of_server.maximum_version = ssl.TLSVersion.TLSv1_2  # with 1.3, the client may go before its last message
         accepted = thread.submit(lambda: of_server.wrap_socket(listener.accept()[0], server_side=True))
         run_blocking(close_after_the_handshake(listener.getsockname()[1]))
         accepted.result().close()
