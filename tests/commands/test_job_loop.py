@@ -11,7 +11,8 @@ from ycsbpy.jobs.event_loop import run_blocking
 def test_a_tls_connection_whose_server_says_no_goodbye_is_cut(certificates, recwarn):
     of_server = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     of_server.load_cert_chain(certificates / "server.pem", certificates / "server-key.pem")
-    of_client = ssl.create_default_context(cafile=certificates / "ca.pem")
+    of_client = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    of_client.load_verify_locations(certificates / "ca.pem")
     ours, theirs = socket.socketpair()
 
     async def close_without_waiting():
