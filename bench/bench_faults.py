@@ -83,6 +83,10 @@ def measured(cluster: MiniCluster | RealCluster, fault: str, options: argparse.N
     victim = spread(cluster)[1]
     with Load(cluster.pd_address, rate=options.rate, clients=options.clients, timeout_s=TIMEOUT_S) as load:
         until(lambda: load.steady_from(0, for_s=2.0) is not None, GIVE_UP_S)
+        if moved_away(cluster, victim):  # the fault of a store that leads no Region would cost nothing
+            spread(cluster)
+        if moved_away(cluster, victim):
+            raise SystemExit(f"{fault}: store {victim} does not stay the leader of a Region")
         began = time.monotonic()
         knew = began
         with FAULTS[fault](cluster, victim):
