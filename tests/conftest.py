@@ -199,7 +199,9 @@ def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool 
     if _only_quick(config) and collection_path.match("test_*.py"):
         return not _is_quick(collection_path) or None
     if config.getoption("real") and collection_path.match("test_*.py"):
-        return "mark.real" not in collection_path.read_text() or None
+        source = collection_path.read_text()
+        runs_on_tikv = "shared_servers" in source and "TIKV" in source  # this parameter brings the mark with it
+        return not ("mark.real" in source or runs_on_tikv) or None
     return None
 
 
