@@ -22,6 +22,7 @@ from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.running_job import RunningJob
 from ycsbpy.measure.collector import window_of
+from ycsbpy.measure.load_steps import StepSize
 from ycsbpy.measure.objectives import Objective
 from ycsbpy.measure.problems import Kind
 from ycsbpy.measure.progress import Progress
@@ -102,6 +103,16 @@ def test_a_worker_that_died_leaves_what_it_has_sent(count, due, planned, dropped
     assert (done.planned, done.dropped, done.not_started) == (planned, dropped, not_started)
     assert (summary.series[TOTAL].count, summary.throughput, len(summary.windows)) == (3, 3.0, 1)
     assert [problem.kind for problem in summary.problems] == [Kind.WORKER_LOST]
+
+
+def test_a_worker_that_died_in_a_load_counts_each_block_with_the_size_of_its_step():
+    (_, member), live, _ = two_workers()
+    live.add(member, tick(SECOND, 4, 4, small=[5, 6, 7], large=[8]))
+    steps = (StepSize("small", 60, 10), StepSize("large", 1000, 100))
+    plan = PhasePlan(Phase.LOAD, 1060, batch=100, steps=steps, shard=member.shard)
+    summary = member.summary_of_lost(plan, started_wall_ns=0, due=0)
+    assert (summary.records_by_kind, summary.records) == ({"small": 30, "large": 100}, 130)
+    assert summary.load_generators[0].throughput == 130
 
 
 def test_the_progress_of_all_workers_is_shown_as_one():

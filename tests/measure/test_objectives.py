@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import pytest
-from phasekit import MS, OK, SECOND, Numbered, go
+from phasekit import MS, OK, SECOND, Numbered, go, taking
 
 from ycsbpy.config import Command, make_config
 from ycsbpy.errors import PropertyError, UsageError
 from ycsbpy.jobs.job import Job
+from ycsbpy.measure.load_steps import StepSize
 from ycsbpy.measure.objectives import Objective, for_operations, objectives_of
 from ycsbpy.measure.progress import Progress, Silent
 from ycsbpy.ops import OpKind, Outcome, Phase, Result
@@ -171,6 +172,17 @@ def test_seconds_in_which_nothing_is_due_miss_no_objective(target: float, batch:
     for second in range(10):
         live.window(second * SECOND, (second + 1) * SECOND, {}, {})
     assert stop.reason == reason
+
+
+def test_a_window_of_a_load_counts_each_block_with_the_size_of_its_step():
+    clock = VirtualClock()
+    five_blocks = go(clock, PhasePlan(Phase.RUN, 5), taking(clock, MS)).series["TOTAL"]
+    objectives = (Objective.parse("rate>=99%"), Objective.parse("rate>=100"))
+    steps = (StepSize("small", 1000, 10), StepSize("large", 20_000, 200))
+    plan = PhasePlan(Phase.LOAD, 21_000, batch=200, steps=steps, objectives=objectives)
+    live = LiveObjectives(plan, StopSignal(), lambda _: 125)
+    live.window(0, SECOND, {"small": five_blocks, "TOTAL": five_blocks}, {})
+    assert [(verdict.value, verdict.met) for verdict in live.verdicts] == [(40, False), (50, False)]
 
 
 def test_late_and_failed_operations_are_counted() -> None:

@@ -18,6 +18,7 @@ from tornado.httpclient import AsyncHTTPClient
 from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.errors import UsageError
 from ycsbpy.measure.call_counts import CallCounts
+from ycsbpy.measure.load_steps import StepSize
 from ycsbpy.measure.objectives import Objective
 from ycsbpy.measure.progress import Progress
 from ycsbpy.measure.windows import StoreWindow, Window, WindowSeries
@@ -100,10 +101,13 @@ def test_objectives_are_judged_until_now() -> None:
     assert shown["ycsbpy_objective_met", "READ.p50 < 10ms"] == 1
 
 
-def test_a_rate_is_that_of_records() -> None:
+@pytest.mark.parametrize(
+    ("batch", "steps"), [(50, ()), (500, (StepSize("READ", 1000, 50), StepSize("a later step", 10_000, 500)))]
+)
+def test_a_rate_is_that_of_records(batch, steps) -> None:
     """Two reads a second, of batches of 50 records."""
     metrics = Metrics([Objective.parse(text) for text in ("rate>=100%", "rate>=100", "rate>=101")])
-    metrics.progress(replace(progress(1), batch=50))
+    metrics.progress(replace(progress(1), batch=batch, steps=steps))
     shown = samples(metrics)
     assert [shown["ycsbpy_objective_met", f"rate >= {limit}"] for limit in ("100%", "100", "101")] == [1, 1, 0]
     assert shown["ycsbpy_target_operations_per_second", ""] == 2  # like ycsbpy_operations

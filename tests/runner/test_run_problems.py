@@ -11,6 +11,8 @@ from phasekit import MS, OK, SECOND, Numbered, go, taking
 
 from ycsbpy.config.stages import parse_stages
 from ycsbpy.config.values import AllowedErrors
+from ycsbpy.measure.load_steps import StepSize, with_loaded_records
+from ycsbpy.measure.problems import Kind, has_problem
 from ycsbpy.measure.summary import Accounting, ErrorCount, LostStore
 from ycsbpy.ops import OpKind, Outcome, Phase, Result
 from ycsbpy.runner.client_estimate import _reach, is_unsteady
@@ -174,6 +176,17 @@ def test_the_target_of_a_load_is_judged_by_the_real_sizes_of_its_blocks(block_ms
     problems = problems_of(plan, load)
     assert [problem.cause for problem in problems] == causes
     assert all("a batch of 100 can reach 6,667" in problem.text for problem in problems)
+
+
+@pytest.mark.parametrize(("block_us", "share", "is_missed"), [(10_020, 0.998, False), (20_000, 0.5, True)])
+def test_dropped_blocks_of_a_small_step_do_not_count_as_large_ones(block_us, share, is_missed):
+    """100 blocks of 10 records are due in a second. The time limit comes before a step with blocks of 1,000."""
+    clock, plan = VirtualClock(), PhasePlan(Phase.RUN, 5000, target=100, seconds=10)
+    blocks = go(clock, plan, taking(clock, block_us * 1000))
+    loaded = with_loaded_records(replace(blocks, target=1000, batch=1000, problems=()), [StepSize("READ", 50_000, 10)])
+    assert loaded.accounting.dropped
+    assert loaded.target_share == pytest.approx(share, abs=0.002)
+    assert has_problem(problems_of(plan, loaded), Kind.TARGET_MISSED) is is_missed
 
 
 def test_a_slower_step_of_a_load_does_not_show_that_the_cluster_has_become_slower():

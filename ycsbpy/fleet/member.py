@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.errors import RunError
 from ycsbpy.fleet.counts import SeriesSum, with_total
+from ycsbpy.measure.load_steps import with_loaded_records
 from ycsbpy.measure.problems import Kind, Problem, make_problem
 from ycsbpy.measure.summary import Accounting, LoadGenerator, Summary
 from ycsbpy.measure.totals import accounting_of
@@ -134,13 +135,12 @@ class Member:
         accounting = Accounting(
             planned, done.ok, done.not_found, done.failed, unknown, dropped, planned - begun - dropped
         )
-        rate = done.ok * plan.batch * 1e9 / figures.end_ns if figures.end_ns else 0.0
         details = ""
         if not figures.are_complete:
             details += "; its operations in flight are of unknown outcome, and those of its last second are missing"
         if dropped:
             details += f"; {dropped:,} that were due later count as dropped"
-        return Summary(
+        summary = Summary(
             phase=plan.phase.name.lower(),
             started_wall_ns=started_wall_ns,
             elapsed_ns=figures.end_ns,
@@ -155,6 +155,8 @@ class Member:
             batch=plan.batch,
             windows=figures.windows,
             calls=progress.calls if progress else {},
-            load_generators=(LoadGenerator(f"{self.shard} (lost)", self.link.host, rate, 0.0),),
             problems=(self.problem_of_loss(details),),
         )
+        summary = with_loaded_records(summary, plan.steps)
+        generator = LoadGenerator(f"{self.shard} (lost)", self.link.host, summary.throughput, 0.0)
+        return replace(summary, load_generators=(generator,))

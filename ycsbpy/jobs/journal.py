@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import RunError
+from ycsbpy.measure.load_steps import with_loaded_records
 from ycsbpy.measure.problems import Problem, worst_first
 from ycsbpy.measure.progress import Silent
 from ycsbpy.measure.summary import Accounting, Series, Summary
@@ -116,7 +117,7 @@ class Journal(Silent):
         planned = max(begun, due if progress.planned is None else progress.planned)
         dropped = max(0, min(due, planned) - begun)
         wrong = [error for error in progress.error_counts if error.error == "wrong_data"]
-        return Summary(
+        summary = Summary(
             phase=plan.phase.name.lower(),
             started_wall_ns=self._started_wall_ns,
             elapsed_ns=elapsed_ns,
@@ -137,6 +138,7 @@ class Journal(Silent):
             windows=windows,
             calls=progress.calls,
         )
+        return with_loaded_records(summary, plan.steps)
 
     def _save(self, phase: Summary, events: tuple[ClusterEvent, ...]) -> str:
         """Save in the first place that works. Return the reason if none does."""

@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Mapping, Sequence
 
-__all__ = ["StepSize", "mean_blocks", "operations_for", "records_in"]
+    from ycsbpy.measure.objectives import Timed
+    from ycsbpy.measure.summary import Summary
+
+__all__ = ["StepSize", "mean_batch", "mean_blocks", "operations_for", "records_in", "with_loaded_records"]
 
 
 class StepSize(NamedTuple):
@@ -45,3 +49,22 @@ def mean_blocks(steps: Sequence[StepSize]) -> dict[str, float]:
     if all(step.block == 1 for step in steps):
         return {}
     return {step.name: step.records / step.operations for step in steps if step.records}
+
+
+def mean_batch(series: Mapping[str, Timed], steps: Sequence[StepSize], batch: int) -> float:
+    """The average size of the successful blocks in ``series``; ``batch`` if there are none."""
+    sizes = {step.name: step.block for step in steps}
+    blocks = {name: series[name].service.total for name in sizes if name in series}
+    if not any(blocks.values()):
+        return batch
+    return sum(count * sizes[name] for name, count in blocks.items()) / sum(blocks.values())
+
+
+def with_loaded_records(summary: Summary, steps: Sequence[StepSize]) -> Summary:
+    """Add the records of each step to the result of a killed process, which has only reported its operations."""
+    if not mean_blocks(steps):
+        return summary
+    blocks = {name: ended.ok for name, ended in summary.by_kind.items()}
+    records = {step.name: min(step.records, blocks.get(step.name, 0) * step.block) for step in steps}
+    short_batch = summary.accounting.ok * summary.batch - sum(records.values())
+    return replace(summary, records_by_kind=records, short_batch=short_batch)

@@ -420,7 +420,9 @@ class Summary:
         so their mean service time does not count. ``None`` without a target."""
         if not self.due_rate or not self.elapsed_ns:
             return None
-        due = (self.accounting.done + self.accounting.dropped) * self.batch - self.short_batch
+        due: float = (self.accounting.done + self.accounting.dropped) * self.batch - self.short_batch
+        if self.records_by_kind:  # the blocks that were not loaded may be smaller than ``batch``
+            due = min(due, max(self.records, self.due_rate * self.seconds))
         last = [part.service for window in self.windows[-2:] for part in window.series.values()]
         mean_ns = sum(counts.sum_ns for counts in last) / max(1, sum(counts.total for counts in last))
         answered = max(0, (self.accounting.ok + self.accounting.not_found) * self.batch - self.short_batch)

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import UsageError
+from ycsbpy.measure.load_steps import mean_batch
 from ycsbpy.measure.objectives import PartFigures, answered
 from ycsbpy.measure.progress import Silent
 from ycsbpy.measure.series_names import is_successful
@@ -84,7 +85,8 @@ class Metrics(Silent):
         elapsed.add_metric([phase], self._last.elapsed_ns / NS_PER_SECOND)
         yield elapsed
         if self._last.target is not None:
-            target = self._last.target / self._last.batch
+            latest = self._last.window.series if self._last.window else {}
+            target = self._last.target / mean_batch(latest, self._last.steps, self._last.batch)
             yield GaugeMetricFamily("ycsbpy_target_operations_per_second", "The current target rate.", value=target)
         yield self._objective_gauges(self._last)
         yield self._operations(phase)
@@ -103,9 +105,10 @@ class Metrics(Silent):
         if successful and last.elapsed_ns:
             first, *others = successful
             total = sum(others, first)
-            records = total.count * last.batch
+            batch = mean_batch(self._series, last.steps, last.batch)
+            records = total.count * batch
             series = {**self._series, TOTAL: total}
-            share = answered(series) * last.batch / self._due if self._due else None
+            share = answered(series) * batch / self._due if self._due else None
             figures = PartFigures(series, records * NS_PER_SECOND / last.elapsed_ns, share)
             for objective in self._objectives:
                 family.add_metric([str(objective)], objective.judge(figures).met)

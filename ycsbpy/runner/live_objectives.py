@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import ObjectiveMissed
+from ycsbpy.measure.load_steps import mean_batch
 from ycsbpy.measure.objectives import PartFigures, answered
 from ycsbpy.measure.problems import Problem
 from ycsbpy.measure.stage_figures import mean_target
@@ -43,12 +44,13 @@ class LiveObjectives:
         seconds = (end_ns - start_ns) / NS_PER_SECOND
         if seconds <= 0:
             return
-        found = series[TOTAL].count * self._plan.batch if TOTAL in series else 0
-        done = answered(series) * self._plan.batch
+        batch = mean_batch(series, self._plan.steps, self._plan.batch)
+        found = series[TOTAL].count * batch if TOTAL in series else 0
+        done = answered(series) * batch
         target = self._target_at((start_ns + end_ns) // 2)
         if self._plan.stages:
             target = mean_target(self._plan.target_points, start_ns, end_ns)
-        is_due = target is None or target * seconds >= self._plan.batch
+        is_due = target is None or target * seconds >= batch
         figures = PartFigures(series, found / seconds, done / seconds / target if target and is_due else None)
         self.verdicts = tuple(objective.judge(figures) for objective in self._plan.objectives)
         # Without operations of a kind, its latency is unknown. If nothing succeeds although operations are due, the

@@ -304,7 +304,8 @@ def after_early_warning(missed: Problem, summary: Summary) -> Problem:
 
 def target_missed(summary: Summary, cause: Cause, reason: str) -> Problem:
     """The problem of a phase that has missed its target. ``reason`` explains the ``cause`` to the reader."""
-    reached = (summary.accounting.done * summary.batch - summary.short_batch) / summary.seconds
+    unsuccessful = summary.accounting.done - summary.accounting.ok
+    reached = (summary.records + unsuccessful * records_per_call(summary)) / summary.seconds
     target = f"{per_second(summary.target or 0)} a second{' on average' if summary.targets else ''}"
     return make_problem(Kind.TARGET_MISSED, f"{per_second(reached)} of {target}; {reason}", cause=cause)
 
@@ -317,6 +318,8 @@ def _find_missed_target(summary: Summary, seen: Sequence[Problem] = ()) -> Probl
     record_ns = NS_PER_SECOND / summary.due_rate
     if ended.dropped:
         late_ns = ended.dropped * summary.batch * record_ns
+        if summary.records_by_kind:  # the dropped blocks may be smaller than ``batch``
+            late_ns = min(late_ns, summary.elapsed_ns - summary.records * record_ns)
     else:
         late_ns = summary.elapsed_ns - ended.done * records_per_call(summary) * record_ns - summary.last_service_ns
     if late_ns < max(LATE_NS, LATE_SHARE * summary.elapsed_ns):
