@@ -24,6 +24,7 @@ from contestants import Result, without_start, ycsbpy
 from database_tools import DATABASES, Database
 from harness import machine
 from own_commands import KEYS, SCRIPT
+from rounds import with_range
 
 SCENARIO = str(Path(__file__).resolve().with_name("own_commands.py"))
 CLIENTS = 32
@@ -72,7 +73,7 @@ def main() -> int:
     if shutil.which(ORIGINAL) is None:
         raise SystemExit(f"{ORIGINAL} is not in PATH")
     print(*machine(), "", sep="\n")
-    print("| Operation | Program | Client, µs | Ratio | Server, µs |\n| --- | --- | --: | --: | --: |")
+    print("| Operation | Program | Client, µs | Times less CPU | Server, µs |\n| --- | --- | --: | --: | --: |")
     is_within_limit, meter = True, DATABASES["redis"]
     with meter.kind() as server:
         database = meter(server)
@@ -84,11 +85,12 @@ def main() -> int:
                     rounds.append(measure(program, case, database, options.operations))
             for program, rounds in results.items():
                 pairs = zip(rounds, results[ORIGINAL], strict=True)
-                ratio = median(result.cpu_us / original.cpu_us for result, original in pairs)
+                savings = [original.cpu_us / result.cpu_us for result, original in pairs]
                 client_us = median(result.cpu_us for result in rounds)
                 server_us = median(result.server_us for result in rounds)
-                print(f"| {case.operation} | {program} | {client_us:.1f} | {ratio:.2f} | {server_us:.1f} |", flush=True)
-                if program == SHARED and case.pipeline == 1 and ratio > 1:
+                figures = f"{client_us:.1f} | {with_range(savings)} | {server_us:.1f}"
+                print(f"| {case.operation} | {program} | {figures} |", flush=True)
+                if program == SHARED and case.pipeline == 1 and median(savings) < 1:
                     is_within_limit = False
     return 0 if is_within_limit else 1
 
