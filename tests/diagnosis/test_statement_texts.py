@@ -64,6 +64,13 @@ def test_a_few_samples_prove_nothing():
     assert "conflicts" not in [finding.rule for finding in diagnosed(ONE_BRANCH, waits=rare).findings]
 
 
+@pytest.mark.parametrize("name", ["no_index-postgresql-untimed", "find_without_an_index-mongodb"])
+def test_a_slow_statement_with_too_few_samples_counts_as_not_measured(name):
+    assert not diagnosed(name).diagnosis.gap
+    assert "search" in diagnosed(name, samples=1, waits=()).diagnosis.gap
+    assert not diagnosed(name, samples=1000, waits=()).diagnosis.gap  # the time was spent outside the server
+
+
 def test_samples_with_the_sessions_of_others_are_not_used():
     waits = counters_of(recorded(ONE_BRANCH).diagnosis).waits.waits
     summary = diagnosed(ONE_BRANCH, sessions=100, waits=tuple(replace(one, seconds=3 * one.seconds) for one in waits))

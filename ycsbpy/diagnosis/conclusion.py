@@ -13,6 +13,7 @@ from ycsbpy.diagnosis.rules import store_causes
 from ycsbpy.diagnosis.server_figures import ServerFigures
 from ycsbpy.diagnosis.server_rules import events, server_causes
 from ycsbpy.diagnosis.wait_rules import unseen
+from ycsbpy.diagnosis.work_rules import unsampled_work
 from ycsbpy.measure.diagnosis import SHORTEST_S, Diagnosis, counters_of
 from ycsbpy.measure.server_facts import Setup
 from ycsbpy.ops import TOTAL
@@ -84,7 +85,7 @@ def _subject(run: Figures, causes: Sequence[Blame]) -> Subject | None:
 
 def _with_unseen(gap: str, server: ServerFigures) -> str:
     """A gap, and what the samples could not tell. A saved gap may have that already."""
-    text = _NAMESAKES if server.has_namesakes else unseen(server)
+    text = _NAMESAKES if server.has_namesakes else unseen(server) or unsampled_work(server)
     return gap if text in gap else ", and ".join(filter(None, (gap, text)))
 
 

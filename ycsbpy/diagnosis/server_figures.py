@@ -151,6 +151,11 @@ class ServerFigures:
             return 0.0
         return min(call.ns, sum(wait.seconds * part for wait, part in found) * NS_PER_SECOND)
 
+    def is_seldom_sampled(self, call: Call) -> bool:
+        """Whether these calls were in flight so seldom that the samples cannot show what the server did for them."""
+        expected_hits = self.waits.samples * call.ns / self.run.summary.elapsed_ns
+        return 0 < expected_hits < 2 * _FEWEST_HITS and not self.sampled_ns(call, *Activity)
+
     def _parts_of(self, wait: Wait) -> list[tuple[Call, float]]:
         """The calls that may have had a wait, each with its part of it. They share it by their times."""
         calls = [call for call in self.run.calls if call.text and call.text == wait.statement]

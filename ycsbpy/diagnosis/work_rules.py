@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from ycsbpy.diagnosis.calls import Call
     from ycsbpy.diagnosis.server_figures import ServerFigures
 
-__all__ = ["slow_command", "statement_work"]
+__all__ = ["slow_command", "statement_work", "unsampled_work"]
 
 _WORKING = (Activity.RUNNING, Activity.SCAN, Activity.DISK_READ, Activity.TEMPORARY_FILE)
 _MOSTLY = 0.5
@@ -77,6 +77,15 @@ def statement_work(server: ServerFigures) -> Blame | None:
         if blame := _sampled_scan(server, call) or _slow_statement(server, call):
             return blame
     return next(filter(None, (_sleep(server, call) for call in server.run.notable_calls)), None)
+
+
+def unsampled_work(server: ServerFigures) -> str:
+    """What is not known about a slow statement that the samples have hardly met; empty if there is none."""
+    slow_calls = [call for call in server.run.notable_calls if call.text and call.mean_ns >= _SLOW_NS]
+    missed = next(filter(server.is_seldom_sampled, slow_calls), None)
+    if missed is None:
+        return ""
+    return f"what the server does for {missed.operation} (too few samples; run longer, or at a higher rate)"
 
 
 def _working_ns(server: ServerFigures, call: Call) -> float:
