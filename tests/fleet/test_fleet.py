@@ -2,6 +2,7 @@
 
 import asyncio
 import itertools
+import re
 from dataclasses import replace
 
 import pytest
@@ -28,6 +29,7 @@ from ycsbpy.measure.problems import Kind
 from ycsbpy.measure.progress import Progress
 from ycsbpy.measure.summary import TOTAL, Series
 from ycsbpy.ops import Phase
+from ycsbpy.report.text import interval_lines
 from ycsbpy.runner.phase_runner import PhaseOrder
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.runner.stop import MISSED_OBJECTIVE, StopSignal
@@ -53,11 +55,11 @@ def series(**latencies):
     return made
 
 
-def tick(end_ns, ended=1, begun=1, *, last=False, phase=Phase.RUN, **latencies):
+def tick(end_ns, ended=1, begun=1, *, last=False, phase=Phase.RUN, records=(), **latencies):
     parts = series(**latencies or {"READ": [1]})
     progress = Progress(phase, ended, 100, end_ns, None, 0, window_of(end_ns - SECOND, end_ns, parts), begun, 9.0)
     exact = ExactWindow(pack_series({**parts, **series(TOTAL=[1])}), {}, end_ns, 0, last)
-    return Tick(progress, exact if phase is Phase.RUN else None)
+    return Tick(replace(progress, records_by_kind=dict(records)), exact if phase is Phase.RUN else None)
 
 
 def two_workers(**plan):
@@ -105,14 +107,36 @@ def test_a_worker_that_died_leaves_what_it_has_sent(count, due, planned, dropped
     assert [problem.kind for problem in summary.problems] == [Kind.WORKER_LOST]
 
 
-def test_a_worker_that_died_in_a_load_counts_each_block_with_the_size_of_its_step():
+def test_a_worker_that_died_in_a_load_counts_the_records_that_it_has_written():
     (_, member), live, _ = two_workers()
-    live.add(member, tick(SECOND, 4, 4, small=[5, 6, 7], large=[8]))
-    steps = (StepSize("small", 60, 10), StepSize("large", 1000, 100))
-    plan = PhasePlan(Phase.LOAD, 1060, batch=100, steps=steps, shard=member.shard)
+    live.add(member, tick(SECOND, 4, 4, small=[5, 6, 7], large=[8], records={"small": 24, "large": 100}))
+    steps = (StepSize("small", 54, 10), StepSize("large", 1000, 100))
+    plan = PhasePlan(Phase.LOAD, 1054, batch=100, steps=steps, shard=member.shard)
     summary = member.summary_of_lost(plan, started_wall_ns=0, due=0)
-    assert (summary.records_by_kind, summary.records) == ({"small": 30, "large": 100}, 130)
-    assert summary.load_generators[0].throughput == 130
+    assert (summary.records_by_kind, summary.records) == ({"small": 24, "large": 100}, 124)
+    assert summary.load_generators[0].throughput == 124
+
+
+def test_each_second_of_a_load_shows_the_records_that_the_workers_have_written_in_it():
+    members, live, order = two_workers(batch=100, interval=1)
+    for second, records in enumerate((0, 100, 130), 1):  # a block that was there, a full one, and a short one
+        for member in members:
+            live.add(member, tick(second * SECOND, item=[5], records={"item": records}))
+        live.end()
+    windows, intervals = order.observer[::2], order.observer[1::2]
+    assert [each.window.glance(block_sizes=each.block_sizes).count for each in windows] == [0, 200, 60]
+    assert [each.glance().count for each in intervals] == [0, 200, 60]
+    assert [re.search(r"Count: (\d+)", interval_lines(each)[0])[1] for each in intervals] == ["0", "200", "260"]
+
+
+def test_a_load_before_the_run_shows_the_records_of_all_workers():
+    members, live, order = two_workers()
+    for member, size in zip(members, (100, 30), strict=True):
+        live.add(
+            member, Tick(replace(tick(SECOND, phase=Phase.LOAD, item=[5]).progress, block_sizes={"item": size}), None)
+        )
+    [shown] = order.observer
+    assert shown.window.glance(block_sizes=shown.block_sizes).count == 130
 
 
 def test_the_progress_of_all_workers_is_shown_as_one():

@@ -16,7 +16,8 @@ from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.testing import VirtualClock
 
 
-def test_a_killed_load_counts_each_block_with_the_size_of_its_step(tmp_path, monkeypatch):
+def test_a_killed_load_counts_the_records_that_it_has_written(tmp_path, monkeypatch):
+    """Two of the large blocks were there already."""
     clock, saved = VirtualClock(), SimpleQueue()
     monkeypatch.setattr(Unfinished, "save", lambda _folder, document, _windows: saved.put(document))
     five_blocks = go(clock, PhasePlan(Phase.RUN, 5), taking(clock, MS)).series["TOTAL"]
@@ -27,7 +28,8 @@ def test_a_killed_load_counts_each_block_with_the_size_of_its_step(tmp_path, mon
     journal.following(Sinks(), plan, reportkit.document(3), print)
     journal.begin(0)
     journal.window(0, 2 * SECOND, series, {})
-    journal.progress(Progress(Phase.LOAD, 10, 15, 2 * SECOND, None, 0, window_of(0, 2 * SECOND, series)))
+    written, window = {"small": 43, "large": 600}, window_of(0, 2 * SECOND, series)
+    journal.progress(Progress(Phase.LOAD, 10, 15, 2 * SECOND, None, 0, window, records_by_kind=written))
     [load] = saved.get(timeout=60).phases
     journal.remove()
-    assert (load.records_by_kind, load.records) == ({"small": 43, "large": 1000}, 1043)
+    assert (load.records_by_kind, load.records) == (written, 643)

@@ -113,6 +113,12 @@ def test_a_rate_is_that_of_records(batch, steps) -> None:
     assert shown["ycsbpy_target_operations_per_second", ""] == 2  # like ycsbpy_operations
 
 
+def test_the_rate_of_a_load_has_only_the_records_that_it_has_written():
+    metrics = Metrics([Objective.parse(text) for text in ("rate>=60", "rate>=61")])
+    metrics.progress(replace(progress(1), batch=50, records_by_kind={"READ": 60}))
+    assert [samples(metrics)["ycsbpy_objective_met", f"rate >= {limit}"] for limit in (60, 61)] == [1, 0]
+
+
 def test_each_phase_starts_from_zero() -> None:
     metrics = Metrics()
     assert {name for name, _ in samples(metrics)} == {"ycsbpy_info"}

@@ -11,7 +11,7 @@ from phasekit import MS, OK, SECOND, Numbered, go, taking
 
 from ycsbpy.config.stages import parse_stages
 from ycsbpy.config.values import AllowedErrors
-from ycsbpy.measure.load_steps import StepSize, with_loaded_records
+from ycsbpy.measure.load_steps import with_loaded_records
 from ycsbpy.measure.problems import Kind, has_problem
 from ycsbpy.measure.summary import Accounting, ErrorCount, LostStore
 from ycsbpy.ops import OpKind, Outcome, Phase, Result
@@ -183,7 +183,7 @@ def test_dropped_blocks_of_a_small_step_do_not_count_as_large_ones(block_us, sha
     """100 blocks of 10 records are due in a second. The time limit comes before a step with blocks of 1,000."""
     clock, plan = VirtualClock(), PhasePlan(Phase.RUN, 5000, target=100, seconds=10)
     blocks = go(clock, plan, taking(clock, block_us * 1000))
-    loaded = with_loaded_records(replace(blocks, target=1000, batch=1000, problems=()), [StepSize("READ", 50_000, 10)])
+    loaded = with_loaded_records(replace(blocks, target=1000, batch=1000, problems=()), {"READ": 10 * blocks.records})
     assert loaded.accounting.dropped
     assert loaded.target_share == pytest.approx(share, abs=0.002)
     assert has_problem(problems_of(plan, loaded), Kind.TARGET_MISSED) is is_missed

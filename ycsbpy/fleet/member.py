@@ -157,6 +157,6 @@ class Member:
             calls=progress.calls if progress else {},
             problems=(self.problem_of_loss(details),),
         )
-        summary = with_loaded_records(summary, plan.steps)
+        summary = with_loaded_records(summary, progress.records_by_kind if progress else {})
         generator = LoadGenerator(f"{self.shard} (lost)", self.link.host, summary.throughput, 0.0)
         return replace(summary, load_generators=(generator,))

@@ -138,7 +138,7 @@ class Journal(Silent):
             windows=windows,
             calls=progress.calls,
         )
-        return with_loaded_records(summary, plan.steps)
+        return with_loaded_records(summary, progress.records_by_kind)
 
     def _save(self, phase: Summary, events: tuple[ClusterEvent, ...]) -> str:
         """Save in the first place that works. Return the reason if none does."""

@@ -9,9 +9,17 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from ycsbpy.measure.objectives import Timed
-    from ycsbpy.measure.summary import Summary
+    from ycsbpy.measure.summary import Interval, Summary
 
-__all__ = ["StepSize", "mean_batch", "mean_blocks", "operations_for", "records_in", "with_loaded_records"]
+__all__ = [
+    "RecentBlocks",
+    "StepSize",
+    "mean_batch",
+    "mean_blocks",
+    "operations_for",
+    "records_in",
+    "with_loaded_records",
+]
 
 
 class StepSize(NamedTuple):
@@ -44,15 +52,31 @@ def operations_for(steps: Sequence[StepSize], records: int) -> int:
     return operations
 
 
-def mean_blocks(steps: Sequence[StepSize]) -> dict[str, float]:
-    """The average records in an operation of each step; empty if each record is an operation."""
-    if all(step.block == 1 for step in steps):
-        return {}
-    return {step.name: step.records / step.operations for step in steps if step.records}
+def mean_blocks(records_by_kind: Mapping[str, int], series: Mapping[str, Timed]) -> dict[str, float]:
+    """The average records in a successful operation of each step. Both arguments are of the same time."""
+    blocks = {name: part.service.total for name, part in series.items()}
+    return {name: records / (blocks.get(name) or 1) for name, records in records_by_kind.items()}
+
+
+class RecentBlocks:
+    """Tells how large the blocks of each window or interval were. The plan cannot tell that: the last block of a step
+    is short, and a continued load leaves out the records that exist."""
+
+    def __init__(self) -> None:
+        self._earlier: Mapping[str, int] = {}
+
+    def sizes(self, records_by_kind: Mapping[str, int], series: Mapping[str, Timed]) -> dict[str, float]:
+        """``records_by_kind`` counts since the load began, and ``series`` since the previous call."""
+        earlier, self._earlier = self._earlier, records_by_kind
+        return mean_blocks({name: records - earlier.get(name, 0) for name, records in records_by_kind.items()}, series)
+
+    def with_records(self, interval: Interval, records_by_kind: Mapping[str, int]) -> Interval:
+        sizes = self.sizes(records_by_kind, interval.window)
+        return replace(interval, block_sizes=sizes, records_by_kind=records_by_kind)
 
 
 def mean_batch(series: Mapping[str, Timed], steps: Sequence[StepSize], batch: int) -> float:
-    """The average size of the successful blocks in ``series``; ``batch`` if there are none."""
+    """The average planned size of the successful blocks in ``series``; ``batch`` if there are none."""
     sizes = {step.name: step.block for step in steps}
     blocks = {name: series[name].service.total for name in sizes if name in series}
     if not any(blocks.values()):
@@ -60,11 +84,9 @@ def mean_batch(series: Mapping[str, Timed], steps: Sequence[StepSize], batch: in
     return sum(count * sizes[name] for name, count in blocks.items()) / sum(blocks.values())
 
 
-def with_loaded_records(summary: Summary, steps: Sequence[StepSize]) -> Summary:
-    """Add the records of each step to the result of a killed process, which has only reported its operations."""
-    if not mean_blocks(steps):
+def with_loaded_records(summary: Summary, records_by_kind: Mapping[str, int]) -> Summary:
+    """Add the records of each step to the result of a killed process, as its last progress has reported them."""
+    if not records_by_kind:
         return summary
-    blocks = {name: ended.ok for name, ended in summary.by_kind.items()}
-    records = {step.name: min(step.records, blocks.get(step.name, 0) * step.block) for step in steps}
-    short_batch = summary.accounting.ok * summary.batch - sum(records.values())
-    return replace(summary, records_by_kind=records, short_batch=short_batch)
+    short_batch = summary.accounting.ok * summary.batch - sum(records_by_kind.values())
+    return replace(summary, records_by_kind=records_by_kind, short_batch=short_batch)

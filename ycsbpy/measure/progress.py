@@ -48,6 +48,10 @@ class Progress:
     """What the calls of a scenario's operations have done since the phase began."""
     steps: tuple[StepSize, ...] = ()
     """Those of a scenario's load, for all load generators together."""
+    records_by_kind: Mapping[str, int] = field(default_factory=dict)
+    """The records that each step of a load in blocks has written since the phase began."""
+    block_sizes: Mapping[str, float] = field(default_factory=dict)
+    """The average records in each step's blocks of the ``window``."""
 
 
 class Observer(Protocol):

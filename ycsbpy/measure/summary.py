@@ -294,7 +294,9 @@ class Interval:
     window_inner: Mapping[str, Series] = field(default_factory=dict)
     target: float | None = None
     block_sizes: Mapping[str, float] = field(default_factory=dict)
-    """As in ``Summary``."""
+    """As in ``Summary``, for the ``window``."""
+    records_by_kind: Mapping[str, int] = field(default_factory=dict)
+    """As in ``Summary``, since the start."""
 
     @property
     def seconds(self) -> float:

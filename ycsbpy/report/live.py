@@ -10,7 +10,7 @@ from datetime import datetime
 from typing import TYPE_CHECKING, TextIO
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.measure.load_steps import mean_blocks, records_in
+from ycsbpy.measure.load_steps import records_in
 from ycsbpy.wording import clock, counted, duration
 
 if TYPE_CHECKING:
@@ -111,7 +111,7 @@ def facts(progress: Progress) -> str:
     share = _share(progress)
     parts = [f"{progress.ended:,} done" if share is None else f"{share:4.0%}"]
     if progress.window is not None:
-        sizes = mean_blocks(progress.steps)
+        sizes = progress.block_sizes
         now = progress.window.glance(block_sizes=sizes)
         rate = now.rate if sizes else now.rate * progress.batch
         target = f" of {progress.target:,.0f}" if progress.target is not None else ""

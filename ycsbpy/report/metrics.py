@@ -106,7 +106,7 @@ class Metrics(Silent):
             first, *others = successful
             total = sum(others, first)
             batch = mean_batch(self._series, last.steps, last.batch)
-            records = total.count * batch
+            records = sum(last.records_by_kind.values()) if last.records_by_kind else total.count * batch
             series = {**self._series, TOTAL: total}
             share = answered(series) * batch / self._due if self._due else None
             figures = PartFigures(series, records * NS_PER_SECOND / last.elapsed_ns, share)

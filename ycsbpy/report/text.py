@@ -11,6 +11,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.masking import without_controls
 from ycsbpy.config.outputs import OutputSettings
 from ycsbpy.config.values import Latency
+from ycsbpy.measure.load_steps import mean_blocks
 from ycsbpy.measure.summary import with_inner
 from ycsbpy.report.styles import as_go_ycsb_names, rows, styled
 from ycsbpy.wording import go_duration
@@ -38,9 +39,11 @@ def interval_lines(interval: Interval, show: Latency = Latency.BOTH, settings: O
     have those of the interval. ``show`` selects the latencies of a run with a target."""
     if settings.style == "plain" or settings.as_go_ycsb:
         series, seconds = with_inner(interval.total, interval.total_inner), interval.end_ns / NS_PER_SECOND
+        block_sizes = mean_blocks(interval.records_by_kind, interval.total)
     else:
         series, seconds = with_inner(interval.window, interval.window_inner), interval.seconds
-    return _table(series, seconds, show, settings, interval.block_sizes)
+        block_sizes = dict(interval.block_sizes)
+    return _table(series, seconds, show, settings, block_sizes)
 
 
 def headlines(summary: Summary) -> list[str]:

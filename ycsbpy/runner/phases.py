@@ -18,7 +18,7 @@ from ycsbpy.drivers.base import Driver, SyncDriver
 from ycsbpy.drivers.capabilities import capabilities_of, native_path_of, unwrapped
 from ycsbpy.drivers.connection_log import connection_log, logging_to
 from ycsbpy.measure.collector import Collector
-from ycsbpy.measure.load_steps import mean_blocks
+from ycsbpy.measure.load_steps import RecentBlocks
 from ycsbpy.measure.problems import worst_first
 from ycsbpy.measure.progress import Observer, Progress, Silent
 from ycsbpy.measure.sinks import Sinks
@@ -146,6 +146,7 @@ class _PhaseRun:
         """Stores that the engine cannot reach."""
         self._stores: Mapping[int, StoreWindow] = {}
         """What the stores answered to the engine since the last window."""
+        self._window_blocks, self._interval_blocks = RecentBlocks(), RecentBlocks()
         self._keys: Sequence[tuple[bytes, int, int]] = ()
         self._times: dict[str, dict[str, int]] = {}
         self._collector = Collector(
@@ -234,9 +235,9 @@ class _PhaseRun:
             self._show(self._state.clock.now_ns())
             now = self._state.clock.now_ns()
             if next_interval is not None and now >= next_interval:
-                ended = self._collector.cut_interval()
+                ended = self._interval_blocks.with_records(self._collector.cut_interval(), self._records_by_kind())
                 target = mean_target(self._plan.target_points, ended.start_ns, ended.end_ns)
-                self._observer.interval(replace(ended, target=target, block_sizes=mean_blocks(self._plan.steps)))
+                self._observer.interval(replace(ended, target=target))
                 now = self._state.clock.now_ns()
                 next_interval += (1 + (now - next_interval) // interval) * interval
             if now >= next_window:
@@ -252,6 +253,7 @@ class _PhaseRun:
             now, self._collector.accounting(), self._dispenser.begun, self._state.errors.counts(), self._lost_stores
         )
         middle = now - self._state.origin_ns if window is None else (window.start_ns + window.end_ns) // 2
+        records_by_kind = self._records_by_kind()
         self._observer.progress(
             Progress(
                 phase=self._plan.phase,
@@ -267,11 +269,16 @@ class _PhaseRun:
                 lost_stores=tuple(self._lost_stores),
                 batch=self._plan.batch,
                 steps=self._plan.steps,
+                records_by_kind=records_by_kind,
+                block_sizes=self._window_blocks.sizes(records_by_kind, window.series),
                 keys=tuple(self._keys),
                 error_counts=self._state.errors.counts(),
                 calls=self._state.call_counts(),
             )
         )
+
+    def _records_by_kind(self) -> Mapping[str, int]:
+        return self._state.workload._ycsbpy_records_by_kind()  # noqa: SLF001  ours
 
     def _target_at(self, offset_ns: int) -> float | None:
         """The target rate at a time since the start."""
@@ -333,7 +340,7 @@ class _PhaseRun:
             times=self._times,
             calls=state.call_counts(),
             engine=self._where,
-            records_by_kind=state.workload._ycsbpy_records_by_kind(),  # noqa: SLF001  ours
+            records_by_kind=self._records_by_kind(),
         )
 
     def _summary(self, result: ClientsResult, cpu_ns: int) -> Summary:
