@@ -11,6 +11,7 @@ from phasekit import MS, OK, SECOND, Numbered, go, taking
 
 from ycsbpy.config.stages import parse_stages
 from ycsbpy.config.values import AllowedErrors
+from ycsbpy.measure.call_counts import SKIPPED_RECORDS, CallCounts
 from ycsbpy.measure.load_steps import with_loaded_records
 from ycsbpy.measure.problems import Kind, has_problem
 from ycsbpy.measure.summary import Accounting, ErrorCount, LostStore
@@ -186,6 +187,20 @@ def test_dropped_blocks_of_a_small_step_do_not_count_as_large_ones(block_us, sha
     loaded = with_loaded_records(replace(blocks, target=1000, batch=1000, problems=()), {"READ": 10 * blocks.records})
     assert loaded.accounting.dropped
     assert loaded.target_share == pytest.approx(share, abs=0.002)
+    assert has_problem(problems_of(plan, loaded), Kind.TARGET_MISSED) is is_missed
+
+
+@pytest.mark.parametrize("count", [500, 5000], ids=["to its end", "until the time limit"])
+@pytest.mark.parametrize(("block_us", "share", "is_missed"), [(10_020, 1, False), (20_000, 0.5, True)])
+def test_records_that_were_there_already_do_not_make_a_load_late(count, block_us, share, is_missed):
+    """100 blocks of 10 records are due in a second. An earlier load has committed 7 records of each."""
+    clock, plan = VirtualClock(), PhasePlan(Phase.RUN, count, target=100, seconds=11)
+    blocks = go(clock, plan, taking(clock, block_us * 1000))
+    calls = {"READ": CallCounts(events={SKIPPED_RECORDS: 7 * blocks.records})}
+    continued = replace(blocks, target=1000, batch=10, problems=(), calls=calls)
+    loaded = with_loaded_records(continued, {"READ": 3 * blocks.records})
+    assert loaded.throughput == pytest.approx(300 * share, rel=0.01)
+    assert loaded.target_share == pytest.approx(share, abs=0.005)
     assert has_problem(problems_of(plan, loaded), Kind.TARGET_MISSED) is is_missed
 
 

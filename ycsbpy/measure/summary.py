@@ -19,7 +19,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.deprecated import keep_old_names
 from ycsbpy.errors import UsageError, did_you_mean
 from ycsbpy.measure import notebook
-from ycsbpy.measure.call_counts import CallCounts  # noqa: TC001  reports are read by their annotations
+from ycsbpy.measure.call_counts import CallCounts, skipped_records
 from ycsbpy.measure.diagnosis import Diagnosis, Finding  # noqa: TC001  reports are read by their annotations
 from ycsbpy.measure.histogram import percentiles
 from ycsbpy.measure.overview import Glance, over_time
@@ -408,12 +408,17 @@ class Summary:
         return 0.0 if self.targets else self.target
 
     @property
+    def _short_in_schedule(self) -> int:
+        """The part of ``short_batch`` that was never due."""
+        return self.short_batch - skipped_records(self.calls, self.records_by_kind)
+
+    @property
     def due_rate(self) -> float | None:
         """The rate at which operations were due: the target, except for the randomness of Poisson arrivals and for
         stages that were not completed. ``None`` without a target."""
         if self.target is None or not self.scheduled_ns:
             return self.target
-        due = (self.accounting.done + self.accounting.dropped) * self.batch - self.short_batch
+        due = (self.accounting.done + self.accounting.dropped) * self.batch - self._short_in_schedule
         return due * NS_PER_SECOND / self.scheduled_ns
 
     @property
@@ -422,12 +427,12 @@ class Summary:
         so their mean service time does not count. ``None`` without a target."""
         if not self.due_rate or not self.elapsed_ns:
             return None
-        due: float = (self.accounting.done + self.accounting.dropped) * self.batch - self.short_batch
+        due: float = (self.accounting.done + self.accounting.dropped) * self.batch - self._short_in_schedule
+        answered = max(0, (self.accounting.ok + self.accounting.not_found) * self.batch - self._short_in_schedule)
         if self.records_by_kind:  # the blocks that were not loaded may be smaller than ``batch``
-            due = min(due, max(self.records, self.due_rate * self.seconds))
+            due = min(due, max(answered, self.due_rate * self.seconds))
         last = [part.service for window in self.windows[-2:] for part in window.series.values()]
         mean_ns = sum(counts.sum_ns for counts in last) / max(1, sum(counts.total for counts in last))
-        answered = max(0, (self.accounting.ok + self.accounting.not_found) * self.batch - self.short_batch)
         return answered / max(due, self.due_rate * (self.elapsed_ns - mean_ns) / NS_PER_SECOND)
 
     @property

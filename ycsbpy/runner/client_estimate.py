@@ -15,7 +15,7 @@ from itertools import islice
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.measure.call_counts import CallCounts
+from ycsbpy.measure.call_counts import CallCounts, skipped_records
 from ycsbpy.measure.diagnosis import FEW_CLIENTS, Finding
 from ycsbpy.measure.problems import (
     TOO_FEW_CLIENTS,
@@ -73,8 +73,8 @@ def needed(rate: float, service_ns: float) -> int:
 
 def records_per_call(summary: Summary) -> float:
     """The size of a batch. The steps of a scenario's load have blocks of different sizes, so there it is their mean."""
-    loaded = sum(summary.records_by_kind.values())
-    return loaded / summary.accounting.ok if loaded and summary.accounting.ok else summary.batch
+    records = sum(summary.records_by_kind.values()) + skipped_records(summary.calls, summary.records_by_kind)
+    return records / summary.accounting.ok if records and summary.accounting.ok else summary.batch
 
 
 def too_few_clients(

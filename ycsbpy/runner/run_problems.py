@@ -319,7 +319,7 @@ def _find_missed_target(summary: Summary, seen: Sequence[Problem] = ()) -> Probl
     if ended.dropped:
         late_ns = ended.dropped * summary.batch * record_ns
         if summary.records_by_kind:  # the dropped blocks may be smaller than ``batch``
-            late_ns = min(late_ns, summary.elapsed_ns - summary.records * record_ns)
+            late_ns = min(late_ns, summary.elapsed_ns - ended.ok * records_per_call(summary) * record_ns)
     else:
         late_ns = summary.elapsed_ns - ended.done * records_per_call(summary) * record_ns - summary.last_service_ns
     if late_ns < max(LATE_NS, LATE_SHARE * summary.elapsed_ns):

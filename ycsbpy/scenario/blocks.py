@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any, Protocol, runtime_checkable
 
 from ycsbpy._native.workload import DrawSource
 from ycsbpy.errors import UsageError
+from ycsbpy.measure.call_counts import SKIPPED_RECORDS
 from ycsbpy.ops import Phase
 from ycsbpy.scenario.db import check_calls
 from ycsbpy.scenario.steps import Performer
@@ -151,7 +152,7 @@ class Blocks:
         if self.log is not None:
             missing = [_moved(run, -self.offset) for run in self.log.missing(_moved(block, self.offset))]
         if skipped := len(block) - sum(map(len, missing)):
-            db.count("records that were there already", skipped)
+            db.count(SKIPPED_RECORDS, skipped)
         return missing
 
 
