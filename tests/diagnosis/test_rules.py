@@ -67,6 +67,7 @@ CASES = {
     "clients without a target": ({"clients": 5, "target": None}, ["few_clients"]),
     "clients behind their target": ({"clients": 5, "parts": {"client": 900}}, ["few_clients"]),
     "a small load": ({**LOAD, "operations": 1000}, []),
+    "a small load in short blocks": ({**LOAD, "operations": 1000, "batch": 10, "short_batch": 9000}, []),
     "a larger load": ({**LOAD, "operations": 1001}, ["few_clients"]),
     "clients that keep up": ({"clients": 5}, []),
     "clients in a queue": ({"clients": 90, "target": None, "parts": {"rest": 10}}, []),

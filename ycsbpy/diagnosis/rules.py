@@ -105,7 +105,7 @@ def few_clients(run: Figures, *, knows_writes: bool = False) -> Finding | None:
         summary.phase == "load"
         and not summary.target
         and not summary.stopped_by
-        and run.operations * summary.batch <= _SMALL_LOAD
+        and run.operations * summary.batch - summary.short_batch <= _SMALL_LOAD
     ):
         return None
     missed = {verdict.objective.figure for verdict in summary.objectives if not verdict.met}

@@ -63,7 +63,7 @@ class ServerFigures:
 
     @cached_property
     def records(self) -> int:
-        return self.run.operations * self.run.summary.batch
+        return self.run.operations * self.run.summary.batch - self.run.summary.short_batch
 
     @cached_property
     def writes(self) -> int:

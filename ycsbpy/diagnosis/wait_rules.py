@@ -130,7 +130,7 @@ def conflicts(server: ServerFigures) -> Blame | None:
         facts.append(fact)
         title, ns = "Contention" if lost else "Locks", max(ns, time.ns)
     repeated = counters.of("conflicts") * server.own_share
-    if server.writes and repeated >= max(FEWEST, NOTABLE * server.writes * run.summary.batch):
+    if server.writes and repeated >= max(FEWEST, NOTABLE * server.writes * server.records / run.operations):
         facts.append(f"{counted(server.writes, 'write')} met {repeated:,.0f} conflicts")
     if not facts:
         return None
