@@ -74,6 +74,7 @@ def rows(server, table):
 def harmless_load(server, table):
     async def write(db, number):
         if server.database == "redis":
+            await db.command("HEXISTS", f"{table}:none", number)
             await db.command([("SET", f"{table}:{number}", 1), ("ZADD", f"{table}:all", 0, number)])
         elif server.database == "mongodb":
             await db.command({"insert": table, "documents": [{"_id": number}]})

@@ -16,6 +16,7 @@ from ycsbpy.drivers.servers.redis.checks import check_can_drop, check_can_list
 from ycsbpy.drivers.servers.redis.connection import packed
 from ycsbpy.drivers.servers.redis.hashes import from_pairs
 from ycsbpy.drivers.servers.redis.layouts import notes_key, record_key
+from ycsbpy.drivers.servers.redis.own_commands import CommandTable
 from ycsbpy.errors import ClusterError
 from ycsbpy.ops import Result
 
@@ -44,6 +45,12 @@ class RedisCatalog(Catalog):
 
     def report_waits_to(self, say: Callable[[str], None]) -> None:
         self._say = say
+
+    async def commands(self) -> CommandTable:
+        """What the server says about its commands, such as which of them only read."""
+        commands = CommandTable()
+        await commands.read(self._router.masters())
+        return commands
 
     async def notes(self, table: str) -> dict[str, str]:
         key = notes_key(table)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import re
 from contextlib import aclosing
+from functools import partial
 from time import monotonic
 from typing import TYPE_CHECKING, Any
 
@@ -60,7 +61,7 @@ class RedisPrefixes(OwnTables):
         return self._catalog.is_cluster
 
     async def repeatable_calls(self) -> Callable[[Any], bool]:
-        return can_repeat
+        return partial(can_repeat, await self._catalog.commands())
 
     async def _pages(self, name: str) -> AsyncGenerator[list[bytes]]:
         """The keys with a prefix. A short one such as ``y`` does not get the notes of ycsbpy."""

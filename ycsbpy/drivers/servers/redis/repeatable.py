@@ -13,18 +13,17 @@ _SETTING = frozenset(
     """SET SETEX PSETEX SETNX MSET MSETNX SETBIT SETRANGE HSET HMSET HSETNX SADD ZADD GEOADD PFADD JSON.SET BF.ADD
     DEL UNLINK HDEL SREM ZREM EXPIRE PEXPIRE EXPIREAT PEXPIREAT HEXPIRE PERSIST MULTI EXEC""".split()  # noqa: SIM905  shorter
 )
-_COMMANDS = CommandTable()
 
 
-def can_repeat(arguments: Any) -> bool:
+def can_repeat(commands: CommandTable, arguments: Any) -> bool:
     """Judge the arguments of ``db.command``: one command, or a list of them."""
     pipeline = arguments[0] if len(arguments) == 1 and isinstance(arguments[0], list) else [arguments]
-    return all(map(_can_repeat_command, pipeline))
+    return all(_can_repeat_command(commands, words) for words in pipeline)
 
 
-def _can_repeat_command(words: Words) -> bool:
+def _can_repeat_command(commands: CommandTable, words: Words) -> bool:
     check_words(words)
-    info = _COMMANDS.find(words)
+    info = commands.find(words)
     if info.name == "ZADD":
         return all(command_word(word).upper() != b"INCR" for word in words[2:-2])
     return info.only_reads or info.name in _SETTING
