@@ -11,9 +11,10 @@ from phasekit import MS, OK, SECOND, Numbered, go, taking
 
 from ycsbpy.config.stages import parse_stages
 from ycsbpy.config.values import AllowedErrors
-from ycsbpy.measure.call_counts import SKIPPED_RECORDS, CallCounts
+from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.measure.load_steps import with_loaded_records
 from ycsbpy.measure.problems import Kind, has_problem
+from ycsbpy.measure.skipped_records import SKIPPED_RECORDS
 from ycsbpy.measure.summary import Accounting, ErrorCount, LostStore
 from ycsbpy.ops import OpKind, Outcome, Phase, Result
 from ycsbpy.runner.client_estimate import _reach, is_unsteady

@@ -3,26 +3,16 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass, field, fields
 from typing import Any
 
 from ycsbpy.measure.windows import added
 
-__all__ = [
-    "OTHER_STATEMENTS",
-    "SKIPPED_RECORDS",
-    "CallCounts",
-    "StatementCounts",
-    "reads_rows",
-    "skipped_records",
-    "timed_calls",
-]
+__all__ = ["OTHER_STATEMENTS", "CallCounts", "StatementCounts", "reads_rows", "timed_calls"]
 
 OTHER_STATEMENTS = "(all others)"
 """The name of the statements of an operation that has too many different ones."""
-SKIPPED_RECORDS = "records that were there already"
-"""The event with which a continued load counts what an earlier load has committed."""
 
 _BEGINNINGS = ("BEGIN", "START TRANSACTION", "SET TRANSACTION")
 _REDIS_COMMAND = re.compile(r"[A-Z_.]+( [A-Z_…-]+)?")
@@ -96,12 +86,6 @@ def reads_rows(counts: CallCounts) -> bool:
     """Whether ``keys_found`` counts the rows of SQL or the documents of MongoDB, and ``keys_absent`` empty results.
     These give no hit ratio. It is told from the statements, so that it holds for stored reports too."""
     return not counts.key_calls and not all(map(_REDIS_COMMAND.fullmatch, counts.statements))
-
-
-def skipped_records(calls: Mapping[str, CallCounts], steps: Iterable[str]) -> int:
-    """The records that these steps of a continued load have left out. They do not count as loaded, but each has had its
-    time in the schedule of a target."""
-    return sum(calls[step].events.get(SKIPPED_RECORDS, 0) for step in steps if step in calls)
 
 
 def timed_calls(counts: CallCounts) -> dict[str, StatementCounts]:

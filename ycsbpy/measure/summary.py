@@ -19,12 +19,13 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.deprecated import keep_old_names
 from ycsbpy.errors import UsageError, did_you_mean
 from ycsbpy.measure import notebook
-from ycsbpy.measure.call_counts import CallCounts, skipped_records
+from ycsbpy.measure.call_counts import CallCounts  # noqa: TC001  reports are read by their annotations
 from ycsbpy.measure.diagnosis import Diagnosis, Finding  # noqa: TC001  reports are read by their annotations
 from ycsbpy.measure.histogram import percentiles
 from ycsbpy.measure.overview import Glance, over_time
 from ycsbpy.measure.problems import Problem, worst_first
 from ycsbpy.measure.series_names import is_successful
+from ycsbpy.measure.skipped_records import skipped_records
 from ycsbpy.measure.stage_figures import StageFigures, stage_figures
 from ycsbpy.measure.windows import WindowSeries, added, merged_windows, without_short_end
 from ycsbpy.ops import KIND_NAMES, TOTAL, OpKind, Outcome

@@ -15,7 +15,7 @@ from itertools import islice
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.measure.call_counts import CallCounts, skipped_records
+from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.measure.diagnosis import FEW_CLIENTS, Finding
 from ycsbpy.measure.problems import (
     TOO_FEW_CLIENTS,
@@ -24,6 +24,7 @@ from ycsbpy.measure.problems import (
     make_problem,
 )
 from ycsbpy.measure.silences import silent_ns
+from ycsbpy.measure.skipped_records import skipped_records
 from ycsbpy.ops import READING_KINDS, TOTAL
 from ycsbpy.runner.contention import contention
 from ycsbpy.wording import counted, duration, per_second

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, Protocol, runtime_checkable
 
 from ycsbpy._native.workload import DrawSource
 from ycsbpy.errors import UsageError
-from ycsbpy.measure.call_counts import SKIPPED_RECORDS
+from ycsbpy.measure.skipped_records import SKIPPED_RECORDS
 from ycsbpy.ops import Phase
 from ycsbpy.scenario.db import check_calls
 from ycsbpy.scenario.steps import Performer

@@ -1,0 +1,23 @@
+"""The records that a continued load leaves out, because an earlier load has committed them.
+
+They do not count as loaded, but each of them has its time in the schedule of a target.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping
+
+    from ycsbpy.measure.call_counts import CallCounts
+
+__all__ = ["SKIPPED_RECORDS", "skipped_records"]
+
+SKIPPED_RECORDS = "records that were there already"
+"""The event that counts them."""
+
+
+def skipped_records(calls: Mapping[str, CallCounts], steps: Iterable[str]) -> int:
+    """How many records these steps have left out."""
+    return sum(calls[step].events.get(SKIPPED_RECORDS, 0) for step in steps if step in calls)
