@@ -144,7 +144,9 @@ def _merged_phase(title: str, documents: Mapping[Shard, Document]) -> Summary:
     )
     is_whole = not without and not has_problem(seen, Kind.WORKER_LOST)
     merged = replace(merged, diagnosis=diagnose_merged(merged, parts.values(), is_wanted=is_wanted, is_whole=is_whole))
-    return replace(merged, problems=problems_of(_plan(document, merged), merged, seen))
+    plan = _plan(document, merged)
+    merged = replace(merged, problems=tuple(seen))  # instead of those of each shard
+    return replace(merged, problems=problems_of(plan, merged, seen))
 
 
 def _later(part: Summary, origin_ns: int) -> Sequence[Window]:
