@@ -1,6 +1,6 @@
 """Checks how the native engine scales on a database server, and whether its latencies are true.
 
-    python bench/bench_server_engine.py                    # Redis, about two minutes
+    python bench/bench_server_engine.py                    # Redis, about five minutes
     python bench/bench_server_engine.py --server mariadb
 
 It runs workload C on a server of the tests. The exit code is 1 if a figure misses its limit:
@@ -120,12 +120,13 @@ def main() -> int:
         show("the same with 4,096 clients, against 256", [runs.many_clients()])
         if server.database == "redis":
             show("the same with one thread, against a bare client", runs.against_bare_client(), 1.15)
-        more_mib = runs.most_mib(20 * OPERATIONS) - runs.most_mib(2 * OPERATIONS)
-        show("more memory in a run that is ten times as long, MiB", [more_mib], 2)
+        more_mib = [runs.most_mib(20 * OPERATIONS) - runs.most_mib(2 * OPERATIONS) for _ in range(5)]
+        show("more memory in a run that is ten times as long, MiB", more_mib, 2)
         if shutil.which("strace"):
             calls = runs.sends_and_receives(22_000) - runs.sends_and_receives(2_000)
             show("sends and receives of an operation", [calls / 20_000], 2.02)
-        show("error of the median latency through a proxy with a known delay, ms", [runs.latency_error_ms()], 0.25)
+        errors_ms = [runs.latency_error_ms() for _ in range(5)]
+        show("error of the median latency through a proxy with a known delay, ms", errors_ms, 0.25)
     return int(any(missed))
 
 
