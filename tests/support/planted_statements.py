@@ -146,10 +146,12 @@ def large_sort(table):
 
 
 def wide_range(table):
+    """On a full machine, few samples meet such a short statement. So this run is longer than the others."""
+
     async def add_up(db, draw):
         await db.sql("SELECT sum(stock) FROM item WHERE id BETWEEN $1 AND $2", 1000, 6000)
 
-    return perform(with_items(table), add_up, threads=2)
+    return perform(with_items(table), add_up, threads=2, duration=4 * SECONDS)
 
 
 def scans_of_another_program(table):
