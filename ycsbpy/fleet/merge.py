@@ -145,7 +145,7 @@ def _merged_phase(title: str, documents: Mapping[Shard, Document]) -> Summary:
     is_whole = not without and not has_problem(seen, Kind.WORKER_LOST)
     merged = replace(merged, diagnosis=diagnose_merged(merged, parts.values(), is_wanted=is_wanted, is_whole=is_whole))
     plan = _plan(document, merged)
-    merged = replace(merged, problems=tuple(seen))  # instead of those of each shard
+    merged = replace(merged, problems=tuple(seen))  # otherwise each shard's delay would be reported again
     return replace(merged, problems=problems_of(plan, merged, seen))
 
 

@@ -53,7 +53,7 @@ def operations_for(steps: Sequence[StepSize], records: int) -> int:
 
 
 def mean_blocks(records_by_kind: Mapping[str, int], series: Mapping[str, Timed]) -> dict[str, float]:
-    """The average records in a successful operation of each step. Both arguments are of the same time."""
+    """The average records in a successful operation of each step. Both arguments must cover the same period."""
     blocks = {name: part.service.total for name, part in series.items()}
     return {name: records / (blocks.get(name) or 1) for name, records in records_by_kind.items()}
 
@@ -66,7 +66,8 @@ class RecentBlocks:
         self._earlier: Mapping[str, int] = {}
 
     def sizes(self, records_by_kind: Mapping[str, int], series: Mapping[str, Timed]) -> dict[str, float]:
-        """``records_by_kind`` counts since the load began, and ``series`` since the previous call."""
+        """Each step's average block in ``series``, which has the operations since the previous call.
+        ``records_by_kind`` counts since the load began."""
         earlier, self._earlier = self._earlier, records_by_kind
         return mean_blocks({name: records - earlier.get(name, 0) for name, records in records_by_kind.items()}, series)
 

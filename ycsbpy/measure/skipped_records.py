@@ -1,6 +1,6 @@
 """The records that a continued load leaves out, because an earlier load has committed them.
 
-They do not count as loaded, but each of them has its time in the schedule of a target.
+These records do not count as loaded. A load with a target rate still waits as long as if it wrote them.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 __all__ = ["SKIPPED_RECORDS", "skipped_records"]
 
 SKIPPED_RECORDS = "records that were there already"
-"""The event that counts them."""
+"""The name of the event that counts the skipped records."""
 
 
 def skipped_records(calls: Mapping[str, CallCounts], steps: Iterable[str]) -> int:

@@ -410,7 +410,7 @@ class Summary:
 
     @property
     def _short_in_schedule(self) -> int:
-        """The part of ``short_batch`` that was never due."""
+        """``short_batch`` without the records that a continued load has skipped, because the schedule includes them."""
         return self.short_batch - skipped_records(self.calls, self.records_by_kind)
 
     @property
