@@ -1,4 +1,4 @@
-"""What scenarios and inserts of 5c4d0ef7 have left in the database servers is run, resumed, verified and dropped."""
+"""What scenarios and inserts of releases have left in the database servers is run, resumed, verified and dropped."""
 
 import json
 import re
@@ -31,9 +31,16 @@ class SqlDatabase:
     def restore(self, dump):
         self.sql(dump)
         if self.server.database == "pg":  # the note has each table's number, which a restore changes
-            for table, number in re.findall(r'"((?:tpcb|oltp)_\w+)": "(\d+)"', dump):
+            for table, number in re.findall(r'"(\w+)": "(\d+)"', "".join(re.findall(r'"tables": \{.*?\}', dump))):
                 old, new = (f'"{table}": "{one}"' for one in (number, self.sql(f"SELECT '{table}'::regclass::oid")))
                 self.sql(f"UPDATE ycsbpy_notes SET note = replace(note, '{old}', '{new}')")
+        for mark, signs in re.findall(r"(\(ycsbpy \w+\))(/\d+/\d+)", dump):  # on MariaDB, also its time of creation
+            new = self.sql(
+                "SELECT CONCAT('/', table_id, '/', UNIX_TIMESTAMP(create_time)) FROM information_schema.tables "
+                "JOIN information_schema.innodb_sys_tables ON name = CONCAT(table_schema, '/', table_name) "
+                f"WHERE table_schema = '{self.name}' AND table_comment = '{mark}'"
+            )
+            self.sql(f"UPDATE ycsbpy_notes SET note = replace(note, '{mark}{signs}', '{mark}{new}')")
 
     def assert_is_empty(self):
         schema = "public" if self.server.database == "pg" else self.name
@@ -47,6 +54,11 @@ def files(tmp_path_factory):
     return unpacked("5c4d0ef7", "servers", tmp_path_factory.mktemp("released"))
 
 
+@pytest.fixture(scope="module")
+def later_files(tmp_path_factory):
+    return unpacked("8416b153", "servers", tmp_path_factory.mktemp("released"))
+
+
 @pytest.fixture
 def restored(shared_servers, kind, files, monkeypatch):
     """A function that restores a dump, and returns its database."""
@@ -55,8 +67,8 @@ def restored(shared_servers, kind, files, monkeypatch):
     database = SqlDatabase(server, f"released_{uuid.uuid4().hex}")
     server.sql(f"CREATE DATABASE {database.name}")
 
-    def restore(name):
-        database.restore((files / f"{server.name}.{name}.dump").read_text())
+    def restore(name, folder=files):
+        database.restore((folder / f"{server.name}.{name}.dump").read_text())
         return database
 
     yield restore
@@ -106,6 +118,44 @@ def test_a_killed_load_of_oltp_gets_the_rows_that_the_release_would_write(restor
     indexes = "SHOW INDEX FROM oltp_rows" if database.server.database == "mysql" else "SELECT * FROM pg_indexes"
     assert "oltp_rows_k" in database.sql(indexes)
     run_verify_and_drop(database.address, "oltp", "all 40 rows")
+    database.assert_is_empty()
+
+
+@on_sql
+@pytest.mark.parametrize(
+    ("model", "verdict"), [("tpcb", "agree with 15 payments"), ("oltp", "all 40 rows"), ("tpcc", "hold")]
+)
+def test_a_model_of_the_later_release(restored, later_files, model, verdict):
+    database = restored(model, later_files)
+    run_verify_and_drop(database.address, model, verdict)
+    database.assert_is_empty()
+
+
+@on_sql
+def test_a_complete_load_in_steps_runs_and_is_replaced(restored, later_files):
+    database, shop = restored("shop", later_files), later_files / "shop.py"
+    assert "an earlier load" in command(database.address, f"load -P {shop}", 2)
+    assert "warning" not in command(database.address, f"run -P {shop} -p operationcount=5")
+    command(database.address, f"load -P {shop} -p dropdata=true -p price=2")
+    run_verify_and_drop(database.address, shop, "8 customers have paid 80")
+    database.assert_is_empty()
+
+
+@on_sql
+def test_a_complete_load_in_steps_is_dropped(restored, later_files):
+    database = restored("shop", later_files)
+    run_verify_and_drop(database.address, later_files / "shop.py", "8 customers have paid 360")
+    database.assert_is_empty()
+
+
+@on_sql
+@pytest.mark.parametrize("name", ["shop-half", "shop-unindexed"])
+def test_a_killed_load_in_steps_is_resumed(restored, later_files, name):
+    database, shop = restored(name, later_files), later_files / "shop.py"
+    assert "--resume" in command(database.address, f"run -P {shop} -p operationcount=5", 1)
+    command(database.address, f"load -P {shop} --resume")
+    database.sql("INSERT INTO purchase VALUES (99, 99, 1)")  # the foreign key refuses this
+    run_verify_and_drop(database.address, shop, "8 customers have paid 360")
     database.assert_is_empty()
 
 
