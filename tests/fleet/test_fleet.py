@@ -23,11 +23,11 @@ from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.running_job import RunningJob
 from ycsbpy.measure.collector import window_of
-from ycsbpy.measure.load_steps import StepSize
 from ycsbpy.measure.objectives import Objective
+from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.problems import Kind
 from ycsbpy.measure.progress import Progress
-from ycsbpy.measure.summary import TOTAL, Series
+from ycsbpy.measure.summary import TOTAL, Accounting, Series
 from ycsbpy.ops import Phase
 from ycsbpy.report.text import interval_lines
 from ycsbpy.runner.phase_runner import PhaseOrder
@@ -57,9 +57,12 @@ def series(**latencies):
 
 def tick(end_ns, ended=1, begun=1, *, last=False, phase=Phase.RUN, records=(), **latencies):
     parts = series(**latencies or {"READ": [1]})
-    progress = Progress(phase, ended, 100, end_ns, None, 0, window_of(end_ns - SECOND, end_ns, parts), begun, 9.0)
+    failed = sum(part.count for name, part in parts.items() if name.endswith("FAILED"))
+    accounting = Accounting(ended, ended - failed, failed=failed)
+    counts = PhaseCounts(begun=begun, accounting=accounting, records_by_kind=dict(records))
+    progress = Progress(phase, ended, 100, end_ns, None, 0, window_of(end_ns - SECOND, end_ns, parts), counts, 9.0)
     exact = ExactWindow(pack_series({**parts, **series(TOTAL=[1])}), {}, end_ns, 0, last)
-    return Tick(replace(progress, records_by_kind=dict(records)), exact if phase is Phase.RUN else None)
+    return Tick(progress, exact if phase is Phase.RUN else None)
 
 
 def two_workers(**plan):
@@ -110,8 +113,7 @@ def test_a_worker_that_died_leaves_what_it_has_sent(count, due, planned, dropped
 def test_a_worker_that_died_in_a_load_counts_the_records_that_it_has_written():
     (_, member), live, _ = two_workers()
     live.add(member, tick(SECOND, 4, 4, small=[5, 6, 7], large=[8], records={"small": 24, "large": 100}))
-    steps = (StepSize("small", 54, 10), StepSize("large", 1000, 100))
-    plan = PhasePlan(Phase.LOAD, 1054, batch=100, steps=steps, shard=member.shard)
+    plan = PhasePlan(Phase.LOAD, 1054, batch=100, shard=member.shard)
     summary = member.summary_of_lost(plan, started_wall_ns=0, due=0)
     assert (summary.records_by_kind, summary.records) == ({"small": 24, "large": 100}, 124)
     assert summary.load_generators[0].throughput == 124
@@ -132,9 +134,8 @@ def test_each_second_of_a_load_shows_the_records_that_the_workers_have_written_i
 def test_a_load_before_the_run_shows_the_records_of_all_workers():
     members, live, order = two_workers()
     for member, size in zip(members, (100, 30), strict=True):
-        live.add(
-            member, Tick(replace(tick(SECOND, phase=Phase.LOAD, item=[5]).progress, block_sizes={"item": size}), None)
-        )
+        progress = tick(SECOND, phase=Phase.LOAD, item=[5]).progress
+        live.add(member, Tick(replace(progress, records_in_window={"item": size}), None))
     [shown] = order.observer
     assert shown.window.glance(block_sizes=shown.block_sizes).count == 130
 

@@ -7,9 +7,10 @@ from phasekit import MS, SECOND, go, taking
 
 from ycsbpy.jobs.journal import Journal
 from ycsbpy.measure.collector import window_of
-from ycsbpy.measure.load_steps import StepSize
+from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.progress import Progress
 from ycsbpy.measure.sinks import Sinks
+from ycsbpy.measure.summary import Accounting
 from ycsbpy.ops import Phase
 from ycsbpy.report.unfinished import Unfinished
 from ycsbpy.runner.plan import PhasePlan
@@ -22,14 +23,15 @@ def test_a_killed_load_counts_the_records_that_it_has_written(tmp_path, monkeypa
     monkeypatch.setattr(Unfinished, "save", lambda _folder, document, _windows: saved.put(document))
     five_blocks = go(clock, PhasePlan(Phase.RUN, 5), taking(clock, MS)).series["TOTAL"]
     series = {"small": five_blocks, "large": five_blocks, "TOTAL": five_blocks + five_blocks}
-    plan = PhasePlan(Phase.LOAD, 2043, batch=200, steps=(StepSize("small", 43, 10), StepSize("large", 2000, 200)))
+    plan = PhasePlan(Phase.LOAD, 2043, batch=200)
 
     journal = Journal(str(tmp_path / "load.json"))
     journal.following(Sinks(), plan, reportkit.document(3), print)
     journal.begin(0)
     journal.window(0, 2 * SECOND, series, {})
     written, window = {"small": 43, "large": 600}, window_of(0, 2 * SECOND, series)
-    journal.progress(Progress(Phase.LOAD, 10, 15, 2 * SECOND, None, 0, window, records_by_kind=written))
+    counts = PhaseCounts(accounting=Accounting(10, 10), records_by_kind=written)
+    journal.progress(Progress(Phase.LOAD, 10, 15, 2 * SECOND, None, 0, window, counts))
     [load] = saved.get(timeout=60).phases
     journal.remove()
     assert (load.records_by_kind, load.records) == (written, 643)

@@ -20,6 +20,7 @@ from ycsbpy.errors import UsageError
 from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.measure.load_steps import StepSize
 from ycsbpy.measure.objectives import Objective
+from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.progress import Progress
 from ycsbpy.measure.windows import StoreWindow, Window, WindowSeries
 from ycsbpy.ops import Phase
@@ -85,7 +86,9 @@ def test_each_count_of_a_scenario_is_a_counter() -> None:
     metrics.progress(
         replace(
             progress(1),
-            calls={"buy": CallCounts(lost_swaps=3, own_ns=MS, events={'a "b"': 2}, expected={"rollback": 1})},
+            counts=PhaseCounts(
+                calls={"buy": CallCounts(lost_swaps=3, own_ns=MS, events={'a "b"': 2}, expected={"rollback": 1})}
+            ),
         )
     )
     shown = {key: value for key, value in samples(metrics).items() if key[0].startswith("ycsbpy_scenario_")}
@@ -115,7 +118,7 @@ def test_a_rate_is_that_of_records(batch, steps) -> None:
 
 def test_the_rate_of_a_load_has_only_the_records_that_it_has_written():
     metrics = Metrics([Objective.parse(text) for text in ("rate>=60", "rate>=61")])
-    metrics.progress(replace(progress(1), batch=50, records_by_kind={"READ": 60}))
+    metrics.progress(replace(progress(1), batch=50, counts=PhaseCounts(records_by_kind={"READ": 60})))
     assert [samples(metrics)["ycsbpy_objective_met", f"rate >= {limit}"] for limit in (60, 61)] == [1, 0]
 
 

@@ -12,7 +12,7 @@ from phasekit import MS, OK, SECOND, Numbered, go, taking
 from ycsbpy.config.stages import parse_stages
 from ycsbpy.config.values import AllowedErrors
 from ycsbpy.measure.call_counts import CallCounts
-from ycsbpy.measure.load_steps import with_loaded_records
+from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.problems import Kind, has_problem
 from ycsbpy.measure.skipped_records import SKIPPED_RECORDS
 from ycsbpy.measure.summary import Accounting, ErrorCount, LostStore
@@ -178,6 +178,10 @@ def test_the_target_of_a_load_is_judged_by_the_real_sizes_of_its_blocks(block_ms
     problems = problems_of(plan, load)
     assert [problem.cause for problem in problems] == causes
     assert all("a batch of 100 can reach 6,667" in problem.text for problem in problems)
+
+
+def with_loaded_records(summary, records_by_kind):
+    return replace(PhaseCounts.of(summary), records_by_kind=records_by_kind).summary()
 
 
 @pytest.mark.parametrize(("block_us", "share", "is_missed"), [(10_020, 0.998, False), (20_000, 0.5, True)])

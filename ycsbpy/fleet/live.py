@@ -4,14 +4,16 @@ from __future__ import annotations
 
 import asyncio
 from dataclasses import replace
+from functools import reduce
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.fleet.counts import SeriesSum, with_total
+from ycsbpy.measure.adding_up import add_fields
 from ycsbpy.measure.collector import window_of
-from ycsbpy.measure.load_steps import RecentBlocks, mean_blocks
+from ycsbpy.measure.load_steps import RecentRecords
 from ycsbpy.measure.stage_figures import mean_target
-from ycsbpy.measure.summary import Interval, merge_errors
+from ycsbpy.measure.summary import Interval
 from ycsbpy.measure.windows import Window, added
 from ycsbpy.runner.live_objectives import LiveObjectives
 
@@ -46,7 +48,7 @@ class Live:
         self._stores: list[dict[int, StoreWindow]] = []
         self._shown_ns = 0
         self._interval = Interval(0, 0, {}, {})
-        self._window_blocks, self._interval_blocks = RecentBlocks(), RecentBlocks()
+        self._window_records, self._interval_records = RecentRecords(), RecentRecords()
 
     def problem(self, problem: Problem) -> None:
         """Report a problem of one worker, unless another one had it before."""
@@ -74,8 +76,7 @@ class Live:
             windows = [part.window for part in parts if part.window is not None]
             series, stores = added(one.series for one in windows), added(one.stores for one in windows)
             window = Window(windows[-1].start_ns, windows[-1].end_ns, series, stores) if windows else None
-            block_sizes = mean_blocks(added(map(_records_in_window, parts)), series)
-            self._order.observer.progress(replace(_sum_of(parts), window=window, block_sizes=block_sizes))
+            self._order.observer.progress(replace(reduce(add_fields, parts), window=window))
 
     def begin(self, started_wall_ns: int) -> None:
         """The measured phase begins."""
@@ -104,8 +105,9 @@ class Live:
         start_ns, self._shown_ns = self._shown_ns, end_ns
         series, inner, stores = self._window.series(), self._window_inner.series(), added(self._stores)
         self._window, self._window_inner, self._stores = SeriesSum(), SeriesSum(), []
-        progress = _sum_of([one.figures.progress for one in self._members if one.figures.progress is not None])
-        progress = replace(progress, block_sizes=self._window_blocks.sizes(progress.records_by_kind, series))
+        progress = reduce(add_fields, filter(None, (member.figures.progress for member in self._members)))
+        records_by_kind = progress.counts.records_by_kind
+        progress = replace(progress, records_in_window=self._window_records.take(records_by_kind))
         self._target = progress.target
         with_sum = with_total(series)
         for sink in (*self._order.sinks.windows, self.objectives):
@@ -115,7 +117,7 @@ class Live:
             replace(progress, elapsed_ns=end_ns, window=window, objectives=verdicts, batch=self._order.plan.batch)
         )
         if self._order.plan.interval:
-            self._add_to_interval(end_ns, with_sum, inner, progress.records_by_kind)
+            self._add_to_interval(end_ns, with_sum, inner, records_by_kind)
 
     def _add_to_interval(
         self, end_ns: int, series: dict[str, Series], inner: dict[str, Series], records_by_kind: Mapping[str, int]
@@ -131,28 +133,5 @@ class Live:
             target=mean_target(plan.target_points, last.start_ns, end_ns),
         )
         if interval.seconds >= plan.interval * 0.95:
-            self._order.observer.interval(self._interval_blocks.with_records(interval, records_by_kind))
+            self._order.observer.interval(self._interval_records.with_records(interval, records_by_kind))
             self._interval = replace(interval, start_ns=end_ns, window={}, window_inner={})
-
-
-def _records_in_window(progress: Progress) -> dict[str, int]:
-    window, sizes = progress.window, progress.block_sizes
-    return {} if window is None else {name: window.glance(name, block_sizes=sizes).count for name in sizes}
-
-
-def _sum_of(parts: Sequence[Progress]) -> Progress:
-    """The progress of several workers together. Only the first worker follows the events of the cluster."""
-    planned = [part.planned for part in parts if part.planned is not None]
-    targets = [part.target for part in parts if part.target is not None]
-    return replace(
-        parts[0],
-        ended=sum(part.ended for part in parts),
-        planned=sum(planned) if planned else None,
-        errors=sum(part.errors for part in parts),
-        begun=sum(part.begun for part in parts),
-        target=sum(targets) if targets else None,
-        lost_stores=tuple({store.store_id: store for part in parts for store in part.lost_stores}.values()),
-        error_counts=merge_errors(*(part.error_counts for part in parts)),
-        calls=added(part.calls for part in parts),
-        records_by_kind=added(part.records_by_kind for part in parts),
-    )

@@ -8,10 +8,9 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.errors import RunError
 from ycsbpy.fleet.counts import SeriesSum, with_total
-from ycsbpy.measure.load_steps import with_loaded_records
+from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.problems import Kind, Problem, make_problem
-from ycsbpy.measure.summary import Accounting, LoadGenerator, Summary
-from ycsbpy.measure.totals import accounting_of
+from ycsbpy.measure.summary import LoadGenerator
 from ycsbpy.measure.windows import WindowLog
 
 if TYPE_CHECKING:
@@ -21,6 +20,7 @@ if TYPE_CHECKING:
     from ycsbpy.errors import YcsbpyError
     from ycsbpy.fleet.messages import ExactWindow, Ready, Waiting
     from ycsbpy.measure.progress import Progress
+    from ycsbpy.measure.summary import Summary
     from ycsbpy.report.document import Document
     from ycsbpy.runner.plan import PhasePlan
 
@@ -125,38 +125,21 @@ class Member:
     def summary_of_lost(self, plan: PhasePlan, *, started_wall_ns: int, due: int) -> Summary:
         """The result of a worker that was lost while it measured. Its operations in flight are of unknown outcome.
         ``due`` of its operations were due until the others ended; those that it did not report count as dropped."""
-        figures, progress, series = self.figures, self.figures.progress, self.figures.series.series()
-        by_kind = accounting_of(series)
-        done = sum(by_kind.values(), Accounting())
-        begun = max(done.done, progress.begun if progress else 0)
-        planned = max(begun, plan.operations or due)
-        dropped = max(0, min(due, planned) - begun)
-        unknown = done.unknown + begun - done.done
-        accounting = Accounting(
-            planned, done.ok, done.not_found, done.failed, unknown, dropped, planned - begun - dropped
-        )
+        figures = self.figures
+        counts = replace(
+            figures.progress.counts if figures.progress else PhaseCounts(),
+            started_wall_ns=started_wall_ns,
+            elapsed_ns=figures.end_ns,
+            series=with_total(figures.series.series()),
+            inner=figures.inner.series(),
+            windows=figures.windows,
+        ).cut_off(planned=plan.operations, due=due)
         details = ""
         if not figures.are_complete:
             details += "; its operations in flight are of unknown outcome, and those of its last second are missing"
-        if dropped:
+        if dropped := counts.accounting.dropped:
             details += f"; {dropped:,} that were due later count as dropped"
-        summary = Summary(
-            phase=plan.phase.name.lower(),
-            started_wall_ns=started_wall_ns,
-            elapsed_ns=figures.end_ns,
-            cpu_ns=0,
-            clients=plan.clients,
-            target=plan.own_target,
-            accounting=accounting,
-            by_kind=by_kind,
-            series=with_total(series),
-            inner=figures.inner.series(),
-            errors=progress.error_counts if progress else (),
-            batch=plan.batch,
-            windows=figures.windows,
-            calls=progress.calls if progress else {},
-            problems=(self.problem_of_loss(details),),
-        )
-        summary = with_loaded_records(summary, progress.records_by_kind if progress else {})
-        generator = LoadGenerator(f"{self.shard} (lost)", self.link.host, summary.throughput, 0.0)
+        summary = plan.summary(replace(counts, problems=(self.problem_of_loss(details),)))
+        cpus = summary.cpu_ns / max(1, summary.elapsed_ns)
+        generator = LoadGenerator(f"{self.shard} (lost)", self.link.host, summary.throughput, cpus)
         return replace(summary, load_generators=(generator,))

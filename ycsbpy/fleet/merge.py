@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from dataclasses import replace
 from datetime import UTC, datetime
-from functools import reduce
 from itertools import chain, pairwise
 from typing import TYPE_CHECKING
 
@@ -20,8 +19,9 @@ from ycsbpy.config.values import AllowedErrors
 from ycsbpy.diagnosis.conclusion import diagnose_merged
 from ycsbpy.errors import RunError, UsageError
 from ycsbpy.measure.objectives import Objective
+from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.problems import Kind, Problem, has_problem, make_problem
-from ycsbpy.measure.summary import LoadGenerator, Summary
+from ycsbpy.measure.summary import LoadGenerator
 from ycsbpy.measure.windows import Window, WindowLog
 from ycsbpy.observe.events import with_recovery
 from ycsbpy.ops import Phase
@@ -32,6 +32,7 @@ from ycsbpy.runner.stop import INTERRUPT, NO_PROGRESS
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
+    from ycsbpy.measure.summary import Summary
     from ycsbpy.report.document import Document
 
 __all__ = ["merge_documents", "merge_shards"]
@@ -108,13 +109,11 @@ def _difference(document: Document, first: Document) -> str:
 def _merged_phase(title: str, documents: Mapping[Shard, Document]) -> Summary:
     parts = {shard: phase for shard, document in documents.items() for phase in document.phases if phase.phase == title}
     begun = [part.started_wall_ns for part in parts.values()]
-    merged = reduce(
-        Summary.merged,
-        (
-            replace(_with_generator(shard, documents[shard], part), windows=_later(part, min(begun)))
-            for shard, part in parts.items()
-        ),
+    first, *others = (
+        replace(PhaseCounts.of(_with_generator(shard, documents[shard], part)), windows=_later(part, min(begun)))
+        for shard, part in parts.items()
     )
+    merged = sum(others, first).summary()
     reasons = {part.stopped_by for part in parts.values()}
     if worst := next((reason for reason in (INTERRUPT, NO_PROGRESS) if reason in reasons), ""):
         merged = replace(merged, stopped_by=worst)  # the others may have ended at their time limit

@@ -20,7 +20,9 @@ from ycsbpy.fleet.counts import pack_series
 from ycsbpy.jobs.bench import perform_async
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.job_checks import check_job
+from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.progress import Progress, Silent
+from ycsbpy.measure.summary import Accounting
 from ycsbpy.runner.common_start import CommonStart
 from ycsbpy.runner.phase_runner import run_here
 from ycsbpy.runner.stop import INTERRUPT, StopSignal
@@ -252,8 +254,10 @@ class _Reporter(Silent):
         self._exact = replace(self._exact, is_last=True)
         done, failed = summary.accounting.done, sum(error.count for error in summary.errors)
         window = summary.windows[-1] if summary.windows else None
-        ended = Progress(plan.phase, done, plan.operations, summary.elapsed_ns, plan.seconds, failed, window, done)
-        self.progress(replace(ended, target=summary.target, error_counts=summary.errors, calls=summary.calls))
+        ended = sum(summary.by_kind.values(), Accounting())
+        counts = replace(PhaseCounts.of(summary), accounting=ended, series={}, inner={}, windows=(), problems=())
+        last = Progress(plan.phase, done, plan.operations, summary.elapsed_ns, plan.seconds, failed, window, counts)
+        self.progress(replace(last, target=summary.target))
         return summary
 
     def begin(self, started_wall_ns: int) -> None:
@@ -269,9 +273,9 @@ class _Reporter(Silent):
         )
 
     def progress(self, progress: Progress) -> None:
-        calls = {name: replace(counts, statements={}, key_calls={}) for name, counts in progress.calls.items()}
+        calls = {name: replace(each, statements={}, key_calls={}) for name, each in progress.counts.calls.items()}
         exact, self._exact = self._exact, None
-        self._tell(messages.Tick(replace(progress, keys=(), calls=calls), exact))
+        self._tell(messages.Tick(replace(progress, keys=(), counts=replace(progress.counts, calls=calls)), exact))
 
     def problem(self, problem: Problem) -> None:
         self._tell(messages.Noticed(problem))

@@ -2,18 +2,14 @@
 
 from __future__ import annotations
 
-import time
 from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import RunError
-from ycsbpy.measure.load_steps import with_loaded_records
 from ycsbpy.measure.problems import Problem, worst_first
 from ycsbpy.measure.progress import Silent
-from ycsbpy.measure.summary import Accounting, Series, Summary
-from ycsbpy.measure.totals import accounting_of
 from ycsbpy.measure.windows import WindowLog, added
 from ycsbpy.report.files import is_stream
 from ycsbpy.report.unfinished import Unfinished, places_for
@@ -22,11 +18,13 @@ from ycsbpy.runner.run_problems import FOUND_IN_FIGURES, problems_of
 from ycsbpy.wording import seconds
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping, Sequence
+    from collections.abc import Callable, Mapping
 
     from ycsbpy.measure.events import ClusterEvent
+    from ycsbpy.measure.phase_counts import PhaseCounts
     from ycsbpy.measure.progress import Progress
     from ycsbpy.measure.sinks import Sinks
+    from ycsbpy.measure.summary import Series, Summary
     from ycsbpy.measure.windows import Window
     from ycsbpy.report.document import Document
     from ycsbpy.runner.plan import PhasePlan
@@ -71,7 +69,7 @@ class Journal(Silent):
 
     def begin(self, started_wall_ns: int) -> None:
         """See ``WindowSink``."""
-        self._started_wall_ns, self._cpu_ns = started_wall_ns, time.process_time_ns()
+        self._started_wall_ns = started_wall_ns
         self._thread = ThreadPoolExecutor(1, "ycsbpy-journal")
 
     def window(self, start_ns: int, end_ns: int, series: Mapping[str, Series], inner: Mapping[str, Series]) -> None:
@@ -97,7 +95,16 @@ class Journal(Silent):
             return
         self._due_ns = progress.elapsed_ns + min(_EVERY_NS, progress.elapsed_ns * 3 // 4)
         windows, self._new_windows = self._new_windows, []
-        self._saving = self._thread.submit(self._save, self._summary(progress, windows), tuple(self._events))
+        counts = replace(
+            progress.counts,
+            started_wall_ns=self._started_wall_ns,
+            elapsed_ns=progress.window.end_ns,
+            series=self._total,
+            inner=self._inner,
+            windows=windows,
+            problems=tuple(problem for problem in self._seen if problem.kind not in FOUND_IN_FIGURES),
+        )
+        self._saving = self._thread.submit(self._save, counts, tuple(self._events))
 
     def remove(self) -> None:
         """Remove what was saved. Call this when the complete result is safe."""
@@ -106,48 +113,12 @@ class Journal(Silent):
         for folder in self._folders:
             folder.remove()
 
-    def _summary(self, progress: Progress, windows: Sequence[Window]) -> Summary:
-        """The phase as if it had been stopped at the end of the last window, without the operations in flight."""
-        plan, elapsed_ns = self._plan, windows[-1].end_ns
-        by_kind = accounting_of(self._total)
-        ended = sum(by_kind.values(), Accounting())
-        begun = max(progress.begun, ended.done)
-        times = plan.recorded or due_times(plan)
-        due = 0 if times is None else plan.shard.share(times.due_before(max(0, elapsed_ns - _ABOUT_TO_BEGIN_NS)))
-        planned = max(begun, due if progress.planned is None else progress.planned)
-        dropped = max(0, min(due, planned) - begun)
-        wrong = [error for error in progress.error_counts if error.error == "wrong_data"]
-        summary = Summary(
-            phase=plan.phase.name.lower(),
-            started_wall_ns=self._started_wall_ns,
-            elapsed_ns=elapsed_ns,
-            cpu_ns=time.process_time_ns() - self._cpu_ns if self._document.driver else 0,  # that of workers is unknown
-            clients=plan.clients,
-            target=plan.own_target,
-            targets=plan.target_points,
-            scheduled_ns=0 if times is None else elapsed_ns,
-            accounting=replace(ended, planned=planned, dropped=dropped, not_started=planned - begun - dropped),
-            by_kind=by_kind,
-            series=self._total,
-            inner=self._inner,
-            errors=progress.error_counts,
-            integrity_violations=sum(error.count for error in wrong),
-            integrity_example=wrong[0].example if wrong else "",
-            batch=plan.batch,
-            problems=tuple(problem for problem in self._seen if problem.kind not in FOUND_IN_FIGURES),
-            windows=windows,
-            calls=progress.calls,
-        )
-        return with_loaded_records(summary, progress.records_by_kind)
-
-    def _save(self, phase: Summary, events: tuple[ClusterEvent, ...]) -> str:
+    def _save(self, counts: PhaseCounts, events: tuple[ClusterEvent, ...]) -> str:
         """Save in the first place that works. Return the reason if none does."""
-        for window in phase.windows:
+        for window in counts.windows:
             self._windows.append(window)
-        document, reason = (
-            replace(self._document, phases=(_summary_of_killed_run(self._plan, phase),), events=events),
-            "",
-        )
+        document = replace(self._document, phases=(_summary_of_killed_run(self._plan, counts),), events=events)
+        reason = ""
         while self._is_open or self._places:
             try:
                 if not self._is_open:
@@ -163,13 +134,17 @@ class Journal(Silent):
         return reason
 
 
-def _summary_of_killed_run(plan: PhasePlan, phase: Summary) -> Summary:
-    """Add the problems of a phase. Its operations in flight are of unknown outcome, which is no further problem."""
+def _summary_of_killed_run(plan: PhasePlan, counts: PhaseCounts) -> Summary:
+    """The phase as if it had been killed at the end of the last window."""
+    due = 0
+    if (times := plan.recorded or due_times(plan)) is not None:
+        due = plan.shard.share(times.due_before(max(0, counts.elapsed_ns - _ABOUT_TO_BEGIN_NS)))
+        counts = replace(counts, scheduled_ns=counts.elapsed_ns)
+    phase = plan.summary(counts.cut_off(planned=plan.operations, due=due))
+    without_in_flight = replace(phase, accounting=replace(phase.accounting, unknown=counts.accounting.unknown))
     text = f"killed after {seconds(phase.seconds)} or more; later operations are missing"
     if plan.objectives:
         text += ", and objectives are not judged"
     incomplete = Problem("Incomplete", text, RunError.exit_code)
-    problems = worst_first((incomplete, *problems_of(plan, phase, phase.problems)))
-    ended = phase.accounting
-    in_flight = Accounting(unknown=ended.planned - ended.done - ended.dropped - ended.not_started)
-    return replace(phase, accounting=ended + in_flight, stopped_by="kill", problems=problems, windows=())
+    problems = worst_first((incomplete, *problems_of(plan, without_in_flight, phase.problems)))
+    return replace(phase, stopped_by="kill", problems=problems, windows=())

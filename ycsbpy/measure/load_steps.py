@@ -9,17 +9,9 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from ycsbpy.measure.objectives import Timed
-    from ycsbpy.measure.summary import Interval, Summary
+    from ycsbpy.measure.summary import Interval
 
-__all__ = [
-    "RecentBlocks",
-    "StepSize",
-    "mean_batch",
-    "mean_blocks",
-    "operations_for",
-    "records_in",
-    "with_loaded_records",
-]
+__all__ = ["RecentRecords", "StepSize", "mean_batch", "mean_blocks", "operations_for", "records_in"]
 
 
 class StepSize(NamedTuple):
@@ -58,21 +50,20 @@ def mean_blocks(records_by_kind: Mapping[str, int], series: Mapping[str, Timed])
     return {name: records / (blocks.get(name) or 1) for name, records in records_by_kind.items()}
 
 
-class RecentBlocks:
-    """Tells how large the blocks of each window or interval were. The plan cannot tell that: the last block of a step
-    is short, and a continued load leaves out the records that exist."""
+class RecentRecords:
+    """Tells how many records each window or interval has loaded. The plan cannot tell that: the last block of a step is
+    short, and a continued load leaves out the records that exist."""
 
     def __init__(self) -> None:
         self._earlier: Mapping[str, int] = {}
 
-    def sizes(self, records_by_kind: Mapping[str, int], series: Mapping[str, Timed]) -> dict[str, float]:
-        """Each step's average block in ``series``, which has the operations since the previous call.
-        ``records_by_kind`` counts since the load began."""
+    def take(self, records_by_kind: Mapping[str, int]) -> dict[str, int]:
+        """The records of each step since the previous call. ``records_by_kind`` counts since the load began."""
         earlier, self._earlier = self._earlier, records_by_kind
-        return mean_blocks({name: records - earlier.get(name, 0) for name, records in records_by_kind.items()}, series)
+        return {name: records - earlier.get(name, 0) for name, records in records_by_kind.items()}
 
     def with_records(self, interval: Interval, records_by_kind: Mapping[str, int]) -> Interval:
-        sizes = self.sizes(records_by_kind, interval.window)
+        sizes = mean_blocks(self.take(records_by_kind), interval.window)
         return replace(interval, block_sizes=sizes, records_by_kind=records_by_kind)
 
 
@@ -83,11 +74,3 @@ def mean_batch(series: Mapping[str, Timed], steps: Sequence[StepSize], batch: in
     if not any(blocks.values()):
         return batch
     return sum(count * sizes[name] for name, count in blocks.items()) / sum(blocks.values())
-
-
-def with_loaded_records(summary: Summary, records_by_kind: Mapping[str, int]) -> Summary:
-    """Add the records of each step to the result of a killed process, as its last progress has reported them."""
-    if not records_by_kind:
-        return summary
-    short_batch = summary.accounting.ok * summary.batch - sum(records_by_kind.values())
-    return replace(summary, records_by_kind=records_by_kind, short_batch=short_batch)

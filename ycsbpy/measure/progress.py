@@ -1,14 +1,20 @@
 """What a running phase tells its observers."""
 
+# ruff: noqa: RUF009  these calls make fields
+
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+import operator
+from dataclasses import dataclass
 from typing import TYPE_CHECKING, Protocol
+
+from ycsbpy.measure.adding_up import adds_up, if_both, summed, summed_by_key
+from ycsbpy.measure.load_steps import mean_blocks
+from ycsbpy.measure.phase_counts import PhaseCounts
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from ycsbpy.measure.call_counts import CallCounts
     from ycsbpy.measure.events import ClusterEvent
     from ycsbpy.measure.load_steps import StepSize
     from ycsbpy.measure.objectives import Verdict
@@ -20,38 +26,54 @@ if TYPE_CHECKING:
 __all__ = ["Observer", "Observers", "Progress", "Silent"]
 
 
+def _distinct_stores(ours: tuple[LostStore, ...], theirs: tuple[LostStore, ...]) -> tuple[LostStore, ...]:
+    return tuple({store.store_id: store for store in (*ours, *theirs)}.values())
+
+
 @dataclass(frozen=True, slots=True)
 class Progress:
     """The progress of a phase. ``planned`` is ``None`` if the number of operations has no limit. Of the ``begun``
     operations, ``ended`` have ended. Each consists of up to ``batch`` records. ``target`` is the target rate of
-    records in the middle of the last window, and ``objectives`` are judged by this window."""
+    records in the middle of the last window, and ``objectives`` are judged by this window.
+
+    In the sum of several workers, the fields without a rule are those of the first worker.
+    """
 
     phase: Phase
-    ended: int
-    planned: int | None
-    elapsed_ns: int
-    seconds: float | None
-    errors: int
-    window: Window | None
-    begun: int = 0
-    target: float | None = None
+    ended: int = summed(default=0)
+    planned: int | None = if_both(operator.add)
+    elapsed_ns: int = 0
+    seconds: float | None = None
+    errors: int = summed(default=0)
+    window: Window | None = None
+    counts: PhaseCounts = summed(default_factory=PhaseCounts)
+    """Since the phase began, and without histograms."""
+    target: float | None = if_both(operator.add)
     objectives: tuple[Verdict, ...] = ()
-    lost_stores: tuple[LostStore, ...] = ()
+    lost_stores: tuple[LostStore, ...] = adds_up(_distinct_stores, default=())
     """The stores that do not answer now."""
     events: tuple[ClusterEvent, ...] = ()
     """The latest events in the cluster, the newest last."""
     batch: int = 1
     keys: tuple[tuple[bytes, int, int], ...] = ()
     """A uniform sample of the window's requests, each with its first key, Region and store."""
-    error_counts: tuple[ErrorCount, ...] = ()
-    calls: Mapping[str, CallCounts] = field(default_factory=dict)
-    """What the calls of a scenario's operations have done since the phase began."""
     steps: tuple[StepSize, ...] = ()
     """Those of a scenario's load, for all load generators together."""
-    records_by_kind: Mapping[str, int] = field(default_factory=dict)
-    """The records that each step of a load in blocks has written since the phase began."""
-    block_sizes: Mapping[str, float] = field(default_factory=dict)
-    """The average records in each step's blocks of the ``window``."""
+    records_in_window: Mapping[str, int] = summed_by_key()
+    """What each step of a load in blocks has written in the ``window``."""
+
+    @property
+    def begun(self) -> int:
+        return self.counts.begun
+
+    @property
+    def error_counts(self) -> tuple[ErrorCount, ...]:
+        return self.counts.errors
+
+    @property
+    def block_sizes(self) -> dict[str, float]:
+        """The average records in each step's blocks of the ``window``."""
+        return mean_blocks(self.records_in_window, self.window.series if self.window else {})
 
 
 class Observer(Protocol):

@@ -22,12 +22,13 @@ from ycsbpy.measure import notebook
 from ycsbpy.measure.call_counts import CallCounts  # noqa: TC001  reports are read by their annotations
 from ycsbpy.measure.diagnosis import Diagnosis, Finding  # noqa: TC001  reports are read by their annotations
 from ycsbpy.measure.histogram import percentiles
+from ycsbpy.measure.load_steps import mean_blocks
 from ycsbpy.measure.overview import Glance, over_time
-from ycsbpy.measure.problems import Problem, worst_first
+from ycsbpy.measure.problems import Problem  # noqa: TC001  reports are read by their annotations
 from ycsbpy.measure.series_names import is_successful
 from ycsbpy.measure.skipped_records import skipped_records
 from ycsbpy.measure.stage_figures import StageFigures, stage_figures
-from ycsbpy.measure.windows import WindowSeries, added, merged_windows, without_short_end
+from ycsbpy.measure.windows import WindowSeries, added, without_short_end
 from ycsbpy.ops import KIND_NAMES, TOTAL, OpKind, Outcome
 
 if TYPE_CHECKING:
@@ -388,8 +389,7 @@ class Summary:
     @property
     def block_sizes(self) -> dict[str, float]:
         """The average records in a successful operation of each step; empty unless the phase is a load in blocks."""
-        successful = {name: ended.ok for name, ended in self.by_kind.items() if ended.ok}
-        return {name: records / successful.get(name, 1) for name, records in self.records_by_kind.items()}
+        return mean_blocks(self.records_by_kind, self.series)
 
     @property
     def throughput(self) -> float:
@@ -524,49 +524,9 @@ class Summary:
     def merged(self, other: Summary) -> Summary:
         """Merge the summaries of a phase that ran on two load generators at the same time. Counts and histograms are
         added; the longer time is used."""
-        return Summary(
-            phase=self.phase,
-            started_wall_ns=min(self.started_wall_ns, other.started_wall_ns),
-            elapsed_ns=max(self.elapsed_ns, other.elapsed_ns),
-            cpu_ns=self.cpu_ns + other.cpu_ns,
-            clients=self.clients + other.clients,
-            target=None if self.target is None or other.target is None else self.target + other.target,
-            accounting=self.accounting + other.accounting,
-            by_kind=dict(sorted(added((self.by_kind, other.by_kind)).items())),
-            series=added((self.series, other.series)),
-            windows=merged_windows(self.windows, other.windows),
-            stores={**self.stores, **other.stores},
-            inner=added((self.inner, other.inner)),
-            errors=merge_errors(self.errors, other.errors),
-            stopped_by=self.stopped_by or other.stopped_by,
-            integrity_violations=self.integrity_violations + other.integrity_violations,
-            integrity_example=self.integrity_example or other.integrity_example,
-            targets=tuple(
-                (at, rate + more) for (at, rate), (_, more) in zip(self.targets, other.targets, strict=False)
-            ),
-            scheduled_ns=max(self.scheduled_ns, other.scheduled_ns),
-            batch=max(self.batch, other.batch),
-            times={
-                kind: added(one.times.get(kind, {}) for one in (self, other)) for kind in {**self.times, **other.times}
-            },
-            calls=added((self.calls, other.calls)),
-            engine=_common_engine(self.engine, other.engine),
-            why_python=self.why_python or other.why_python,
-            records_by_kind=added((self.records_by_kind, other.records_by_kind)),
-            short_batch=self.short_batch + other.short_batch,
-            problems=worst_first((*self.problems, *other.problems)),
-            load_generators=(*self.load_generators, *other.load_generators),
-            client_load=self.client_load.merged(other.client_load)
-            if self.client_load is not None and other.client_load is not None
-            else None,
-            attempts=None if self.attempts is None or other.attempts is None else self.attempts + other.attempts,
-        )
+        from ycsbpy.measure.phase_counts import PhaseCounts
 
-
-def _common_engine(one: str, other: str) -> str:
-    if one and other and one != other:
-        return "mixed"
-    return one or other
+        return (PhaseCounts.of(self) + PhaseCounts.of(other)).summary()
 
 
 def _columns(series: Series | WindowSeries, percentiles_ns: Mapping[float, int], seconds: float) -> dict[str, float]:

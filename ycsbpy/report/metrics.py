@@ -92,8 +92,8 @@ class Metrics(Silent):
         yield self._operations(phase)
         yield from self._latencies(phase)
         yield from self._per_store(phase)
-        if self._last.calls:
-            yield from _call_counters(phase, self._last.calls)
+        if self._last.counts.calls:
+            yield from _call_counters(phase, self._last.counts.calls)
 
     def _objective_gauges(self, last: Progress) -> Metric:
         from prometheus_client.core import GaugeMetricFamily
@@ -105,8 +105,8 @@ class Metrics(Silent):
         if successful and last.elapsed_ns:
             first, *others = successful
             total = sum(others, first)
-            batch = mean_batch(self._series, last.steps, last.batch)
-            records = sum(last.records_by_kind.values()) if last.records_by_kind else total.count * batch
+            batch, loaded = mean_batch(self._series, last.steps, last.batch), last.counts.records_by_kind
+            records = sum(loaded.values()) if loaded else total.count * batch
             series = {**self._series, TOTAL: total}
             share = answered(series) * batch / self._due if self._due else None
             figures = PartFigures(series, records * NS_PER_SECOND / last.elapsed_ns, share)

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy._native.workload import ClientLoop, StepCall
 from ycsbpy.runner.calls import abandoned, checked, method_table, raised, with_own_calls
-from ycsbpy.runner.phase_state import NOT_STARTED, AnswerChecks, ClientsResult
+from ycsbpy.runner.phase_state import NOT_STARTED, ClientsResult
 from ycsbpy.runner.python_delays import DelayWatch
 from ycsbpy.runner.read_modify_write import with_inner_times
 from ycsbpy.scenario.awaits import noticing_awaits
@@ -60,21 +60,17 @@ async def run_coroutines(phase: PhaseState, driver: Driver) -> ClientsResult:
     finally:
         if watchdog is not None:
             watchdog.cancel()
-    checks = clients.checks
-    return ClientsResult(
-        clients.ended_ns, checks.violations, checks.violation_example, client_load=watch.load, delays=watch
-    )
+    return ClientsResult(clients.ended_ns, client_load=watch.load, delays=watch)
 
 
 class _Clients(ClientLoop):
     """The clients of one phase."""
 
     def __init__(self, phase: PhaseState, methods: Methods) -> None:
-        self.checks = AnswerChecks(phase.errors)
         self._phase = phase
         completed = phase.workload.completed
         does_nothing = getattr(completed, "__func__", None) is Workload.completed
-        super().__init__(phase, methods, None if does_nothing else completed, self.checks.check, NOT_STARTED)
+        super().__init__(phase, methods, None if does_nothing else completed, phase.checks.check, NOT_STARTED)
 
     async def stop_at_deadline(self) -> None:
         """Wake the waiting clients at the time limit: with a low target, the next operation may be due long after."""

@@ -94,6 +94,8 @@ class EngineCounts(NamedTuple):
     """What the engine has counted since the phase began. Latencies are in the recorders."""
 
     begun: int
+    violations: int
+    violation_example: str
     errors: Sequence[tuple[int, int, str, int, str]]
     """Kind, outcome, name, count and an example."""
     lost_stores: Sequence[LostStore]
@@ -129,7 +131,7 @@ class CountingEngine:
         """Add the latencies since the last call to the recorders, and return the other counts."""
         engine = self._engine
         engine.merge_into(recorder)
-        begun = int(engine.totals()["begun"])  # read after the latencies, so that it includes all that have ended
+        totals = engine.totals()  # read after the latencies, so that it includes all that have ended
         engine.merge_inner_into(inner_recorder)
         stores = {
             store_id: StoreWindow(CoarseCounts.unpack(service), failed)
@@ -137,7 +139,8 @@ class CountingEngine:
         }
         lost = [LostStore(*store) for store in engine.lost_stores()]
         errors = [(kind, outcome, name, count, safe_text(text)) for kind, outcome, name, count, text in engine.errors()]
-        return EngineCounts(begun, errors, lost, stores, engine.take_times(), engine.take_keys())
+        begun, violations, example = int(totals["begun"]), int(totals["violations"]), str(totals["violation"])
+        return EngineCounts(begun, violations, example, errors, lost, stores, engine.take_times(), engine.take_keys())
 
     def addresses(self) -> dict[int, str]:
         """Return the addresses of the leader stores, by their id."""
@@ -197,11 +200,8 @@ class ReadyEngine(CountingEngine):
 
 
 def _clients_result(engine: PhaseEngine, origin_ns: int) -> ClientsResult:
-    totals = engine.totals()
     return ClientsResult(
-        ended_ns=int(totals["ended_ns"]) or origin_ns,
-        violations=int(totals["violations"]),
-        violation_example=str(totals["violation"]),
+        ended_ns=int(engine.totals()["ended_ns"]) or origin_ns,
         attempts=CountingEngine(engine).attempts(),
         client_load=ClientLoad.of(engine.loads()),
     )

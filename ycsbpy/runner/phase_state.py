@@ -45,9 +45,6 @@ class ClientsResult:
 
     ended_ns: int
     """When the last operation ended; the start of the phase if there was none."""
-    violations: int = 0
-    """How many answers contained wrong data."""
-    violation_example: str = ""
     attempts: Attempts | None = None
     client_load: ClientLoad | None = None
     delays: DelayWatch | DrawingWatch | ThreadsWatch | None = None
@@ -93,6 +90,7 @@ class PhaseState:
         )
         """Records the reads and updates inside of read-modify-writes."""
         self.errors = ErrorLog(self.workload.kind_names)
+        self.checks = AnswerChecks(self.errors)
         self.tallies: dict[str, Tally] = {}
         """What the calls of a scenario's operations have done, by their names."""
         self.retries: InsertRetries | None = None
@@ -142,7 +140,8 @@ def _frozen(counts: Any, places: Iterable[str]) -> StatementCounts:
 
 
 class AnswerChecks:
-    """Checks the data of answers and counts errors, for clients that run in Python."""
+    """Checks the data of answers and counts errors, for clients that run in Python. ``violations`` are the answers
+    with wrong data, also those that the engine has found."""
 
     def __init__(self, errors: ErrorLog) -> None:
         self._errors = errors

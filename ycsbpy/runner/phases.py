@@ -18,13 +18,14 @@ from ycsbpy.drivers.base import Driver, SyncDriver
 from ycsbpy.drivers.capabilities import capabilities_of, native_path_of, unwrapped
 from ycsbpy.drivers.connection_log import connection_log, logging_to
 from ycsbpy.measure.collector import Collector
-from ycsbpy.measure.load_steps import RecentBlocks
+from ycsbpy.measure.load_steps import RecentRecords
+from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.problems import worst_first
 from ycsbpy.measure.progress import Observer, Progress, Silent
 from ycsbpy.measure.sinks import Sinks
 from ycsbpy.measure.stage_figures import mean_target
-from ycsbpy.measure.summary import Accounting, Attempts, Summary
-from ycsbpy.ops import TOTAL, Phase
+from ycsbpy.measure.summary import Accounting, Attempts
+from ycsbpy.ops import TOTAL
 from ycsbpy.runner.client_estimate import ClientEstimate
 from ycsbpy.runner.connected_clients import connected_clients
 from ycsbpy.runner.coroutines import run_coroutines
@@ -40,7 +41,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.clock import Clock
     from ycsbpy.measure.sinks import WindowSink
-    from ycsbpy.measure.summary import LostStore
+    from ycsbpy.measure.summary import LostStore, Summary
     from ycsbpy.measure.windows import StoreWindow
     from ycsbpy.runner.common_start import CommonStart
     from ycsbpy.runner.connected_clients import ConnectedClients
@@ -85,7 +86,6 @@ async def run_phase(
         state = PhaseState(plan, clients.workload, driver, clock, stop, sinks, in_engine=in_engine, origin_ns=origin_ns)
         connections.clear()
         summary = await _PhaseRun(state, observer, sinks, clients, counting).run()
-    summary = replace(summary, why_python=clients.why_python if path else "")
     if late_ns:
         summary = replace(summary, problems=worst_first((*summary.problems, started_late(late_ns))))
     return summary
@@ -140,15 +140,16 @@ class _PhaseRun:
         unreachable = driver.unreachable_stores if capabilities_of(driver).finds_unreachable else None
         self._watch = Watch(state.plan, state.stop, observer, state.origin_ns, unreachable)
         self._objectives = LiveObjectives(state.plan, state.stop, self._target_at)
-        self._clients = ClientEstimate(state.plan, observer, self._summary_so_far)
+        self._clients = ClientEstimate(state.plan, observer, lambda: self._plan.summary(self._all_counts()))
         followers: list[WindowSink] = [self._objectives] if state.plan.objectives else []
         self._lost_stores: Sequence[LostStore] = ()
         """Stores that the engine cannot reach."""
         self._stores: Mapping[int, StoreWindow] = {}
         """What the stores answered to the engine since the last window."""
-        self._window_blocks, self._interval_blocks = RecentBlocks(), RecentBlocks()
+        self._window_records, self._interval_records = RecentRecords(), RecentRecords()
         self._keys: Sequence[tuple[bytes, int, int]] = ()
         self._times: dict[str, dict[str, int]] = {}
+        self._cpu_at_start_ns = time.process_time_ns()
         self._collector = Collector(
             [state.recorder],
             state.origin_ns,
@@ -159,7 +160,6 @@ class _PhaseRun:
         )
 
     async def run(self) -> Summary:
-        cpu = time.process_time_ns()
         ticker = asyncio.create_task(self._tick())
         try:
             result = await self._run_clients()
@@ -169,7 +169,7 @@ class _PhaseRun:
                 await ticker
         self._collect_counts()
         self._collector.take(self._state.clock.now_ns(), self._dispenser.waits(), self._stores)
-        return self._summary(result, time.process_time_ns() - cpu)
+        return self._summary(result)
 
     async def _run_clients(self) -> ClientsResult:
         if self._engine is None:
@@ -213,7 +213,8 @@ class _PhaseRun:
             return
         counts = self._counting.collect_counts(self._state.recorder, self._state.inner_recorder)
         if self._engine is not None:
-            self._dispenser.begun = counts.begun
+            self._dispenser.begun, checks = counts.begun, self._state.checks
+            checks.violations, checks.violation_example = counts.violations, counts.violation_example
         for kind, outcome, name, count, example in counts.errors:
             self._state.errors.put(kind, outcome, name, count, example)
         self._lost_stores, self._stores = counts.lost_stores, counts.stores
@@ -235,7 +236,7 @@ class _PhaseRun:
             self._show(self._state.clock.now_ns())
             now = self._state.clock.now_ns()
             if next_interval is not None and now >= next_interval:
-                ended = self._interval_blocks.with_records(self._collector.cut_interval(), self._records_by_kind())
+                ended = self._interval_records.with_records(self._collector.cut_interval(), self._records_by_kind())
                 target = mean_target(self._plan.target_points, ended.start_ns, ended.end_ns)
                 self._observer.interval(replace(ended, target=target))
                 now = self._state.clock.now_ns()
@@ -249,11 +250,9 @@ class _PhaseRun:
         window = self._collector.take(now, stores=self._stores)
         if self._dispenser.schedule:
             self._clients.look(window)
-        self._watch.look(
-            now, self._collector.accounting(), self._dispenser.begun, self._state.errors.counts(), self._lost_stores
-        )
+        counts = self._counts()
+        self._watch.look(now, counts.by_kind, counts.begun, counts.errors, self._lost_stores)
         middle = now - self._state.origin_ns if window is None else (window.start_ns + window.end_ns) // 2
-        records_by_kind = self._records_by_kind()
         self._observer.progress(
             Progress(
                 phase=self._plan.phase,
@@ -263,17 +262,14 @@ class _PhaseRun:
                 seconds=self._plan.seconds,
                 errors=len(self._state.errors),
                 window=window,
-                begun=self._dispenser.begun,
+                counts=counts,
                 target=self._target_at(middle),
                 objectives=self._objectives.verdicts,
                 lost_stores=tuple(self._lost_stores),
                 batch=self._plan.batch,
                 steps=self._plan.steps,
-                records_by_kind=records_by_kind,
-                block_sizes=self._window_blocks.sizes(records_by_kind, window.series),
+                records_in_window=self._window_records.take(counts.records_by_kind),
                 keys=tuple(self._keys),
-                error_counts=self._state.errors.counts(),
-                calls=self._state.call_counts(),
             )
         )
 
@@ -309,62 +305,58 @@ class _PhaseRun:
         plan = self._plan
         return bool(plan.stages) or plan.arrival_seed is not None or plan.recorded is not None
 
-    def _short_batch(self, so_far: Summary) -> int:
+    def _short_batch(self) -> int:
         """The number of records by which the last batch was smaller than ``batch.size``; 0 if it was not sent."""
         plan = self._plan
-        if so_far.records_by_kind:  # each step has a last block, and may have smaller blocks
-            return so_far.accounting.ok * plan.batch - sum(so_far.records_by_kind.values())
         if plan.count is None or self._dispenser.begun != plan.operations:
             return 0
         last = -(-plan.count // plan.batch) - 1
         return (last + 1) * plan.batch - plan.count if last % plan.shard.count == plan.shard.index else 0
 
-    def _summary_so_far(self) -> Summary:
-        """The figures of the operations that have ended."""
+    def _counts(self) -> PhaseCounts:
+        """What the phase has counted until now, without the histograms."""
         state, by_kind = self._state, self._collector.accounting()
-        return Summary(
-            phase=Phase(self._plan.phase).name.lower(),
+        ended = sum(by_kind.values(), Accounting())
+        attempts = None if self._counting is None else self._counting.attempts()
+        return PhaseCounts(
+            begun=self._dispenser.begun,
             started_wall_ns=state.started_wall_ns,
             elapsed_ns=state.clock.now_ns() - state.origin_ns,
-            cpu_ns=0,
-            clients=self._plan.clients,
-            target=self._plan.own_target,
-            targets=self._plan.target_points,
-            accounting=sum(by_kind.values(), Accounting()),
+            cpu_ns=time.process_time_ns() - self._cpu_at_start_ns,
+            accounting=ended,
             by_kind=by_kind,
-            series=self._collector.series(),
-            inner=self._collector.inner(),
             errors=state.errors.counts(),
-            batch=self._plan.batch,
-            windows=self._collector.windows,
-            times=self._times,
+            integrity_violations=state.checks.violations,
+            integrity_example=state.checks.violation_example,
+            attempts=attempts if state.retries is None else state.retries.attempts(ended.done),
+            times={kind: dict(sums) for kind, sums in self._times.items()},
             calls=state.call_counts(),
-            engine=self._where,
             records_by_kind=self._records_by_kind(),
+            engine=self._where,
+            why_python=self._connected.why_python if self._connected.path else "",
         )
 
-    def _summary(self, result: ClientsResult, cpu_ns: int) -> Summary:
-        retries = self._state.retries
-        never = self._dispenser.not_begun()
-        so_far = self._summary_so_far()
-        done = so_far.accounting
-        accounting = replace(done, planned=never.planned, dropped=never.dropped, not_started=never.not_started)
+    def _all_counts(self) -> PhaseCounts:
+        collector = self._collector
+        return replace(self._counts(), series=collector.series(), inner=collector.inner(), windows=collector.windows)
+
+    def _summary(self, result: ClientsResult) -> Summary:
+        counts = self._all_counts()
+        accounting = replace(counts.accounting, **self._dispenser.not_begun()._asdict())
         if not accounting.adds_up:  # a bug in ycsbpy: report no wrong numbers
             raise AssertionError(f"operations do not add up: {accounting}")
-        summary = replace(
-            so_far,
+        counts = replace(
+            counts,
             elapsed_ns=self._end_ns(result.ended_ns) - self._state.origin_ns,
-            cpu_ns=cpu_ns,
             scheduled_ns=self._scheduled_ns() if self._has_own_times() else 0,
             accounting=accounting,
             stopped_by=self._dispenser.stopped_by,
-            integrity_violations=result.violations,
-            integrity_example=result.violation_example,
-            attempts=result.attempts if retries is None else retries.attempts(done.done),
+            attempts=result.attempts if self._state.retries is None else counts.attempts,
             client_load=result.client_load,
-            short_batch=self._short_batch(so_far),
+            short_batch=self._short_batch(),
             stores={} if self._counting is None else self._counting.addresses(),
         )
+        summary = self._plan.summary(counts)
         service_ns = sum(part.service.sum_ns for name, part in summary.series.items() if name != TOTAL)
         if result.delays is not None:
             advice = advice_on_processes(self._plan, shares_data=unwrapped(self._state.driver).keeps_data)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.shard import WHOLE, Shard
@@ -13,6 +13,8 @@ if TYPE_CHECKING:
     from ycsbpy.config.stages import Stage
     from ycsbpy.measure.load_steps import StepSize
     from ycsbpy.measure.objectives import Objective
+    from ycsbpy.measure.phase_counts import PhaseCounts
+    from ycsbpy.measure.summary import Summary
     from ycsbpy.ops import Phase
     from ycsbpy.runner.recorded_times import RecordedTimes
 
@@ -79,6 +81,17 @@ class PhasePlan:
     """The clients of all shards together; 0 if there are no other shards."""
     steps: tuple[StepSize, ...] = ()
     """Those of a scenario's load. ``count`` is the sum of their records, and no block is larger than ``batch``."""
+
+    def summary(self, counts: PhaseCounts) -> Summary:
+        """The summary of a phase that has followed this plan."""
+        return replace(
+            counts,
+            phase=self.phase.name.lower(),
+            clients=self.clients,
+            target=self.own_target,
+            targets=self.target_points,
+            batch=self.batch,
+        ).summary()
 
     @property
     def target_points(self) -> tuple[tuple[float, float], ...]:

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import RunError
 from ycsbpy.runner.calls import abandoned, checked, method_table, raised, with_own_calls
-from ycsbpy.runner.phase_state import NOT_STARTED, AnswerChecks, ClientsResult
+from ycsbpy.runner.phase_state import NOT_STARTED, ClientsResult
 from ycsbpy.runner.python_delays import ThreadsWatch
 from ycsbpy.runner.read_modify_write import with_inner_times
 from ycsbpy.runner.stop import INTERRUPT
@@ -70,9 +70,7 @@ async def run_threads(phase: PhaseState) -> ClientsResult:
         if not isinstance(error, Exception):  # such as SystemExit, or the outcomes of pytest
             raise error
         raise RunError(f"a client thread failed: {type(error).__name__}: {error}") from error
-    return ClientsResult(
-        shared.ended_ns, shared.checks.violations, shared.checks.violation_example, delays=shared.delays
-    )
+    return ClientsResult(shared.ended_ns, delays=shared.delays)
 
 
 class _Call(NamedTuple):
@@ -91,7 +89,7 @@ class _Shared:
     """What the threads of a phase have in common."""
 
     def __init__(self, phase: PhaseState, running: int, all_ended: Callable[[], object]) -> None:
-        self.checks = AnswerChecks(phase.errors)
+        self.checks = phase.checks
         self.delays = ThreadsWatch(phase.driver)
         self.ended_ns = phase.origin_ns
         self.lock = threading.Lock()

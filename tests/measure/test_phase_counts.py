@@ -1,0 +1,72 @@
+"""The record of a phase's counts, from which each summary is made."""
+
+from dataclasses import fields, replace
+
+import pytest
+import reportkit
+
+from ycsbpy.measure.call_counts import CallCounts
+from ycsbpy.measure.phase_counts import PhaseCounts
+from ycsbpy.measure.problems import Problem
+from ycsbpy.measure.summary import Accounting, Attempts, ClientLoad, ErrorCount, LoadGenerator, Summary
+
+RUN = reportkit.summary(3)
+READS = RUN.series["READ"]
+ONE, OTHER = LoadGenerator("0/2", "a", 1, 1), LoadGenerator("1/2", "b", 2, 2)
+WARNING, FAILURE = Problem("Slow", "a"), Problem("Failed", "b", 1)
+
+
+def timeouts(count):
+    return (ErrorCount("READ", "FAILED", "timeout", count),)
+
+
+SUMS = {
+    "phase": ("run", "run", "run"),
+    "clients": (2, 3, 5),
+    "target": (2.0, 3.0, 5.0),
+    "targets": (((0, 2),), ((0, 3),), ((0, 5),)),
+    "batch": (2, 3, 3),
+    "begun": (2, 3, 5),
+    "started_wall_ns": (3, 2, 2),
+    "elapsed_ns": (2, 3, 3),
+    "cpu_ns": (2, 3, 5),
+    "accounting": (Accounting(2, 2), Accounting(3, failed=3), Accounting(5, 2, failed=3)),
+    "by_kind": ({"READ": Accounting(2, 2)}, {"READ": Accounting(3, 3)}, {"READ": Accounting(5, 5)}),
+    "errors": (timeouts(2), timeouts(3), timeouts(5)),
+    "integrity_violations": (2, 3, 5),
+    "integrity_example": ("", "user1", "user1"),
+    "attempts": (Attempts(2), Attempts(3, {"busy": 1}), Attempts(5, {"busy": 1})),
+    "times": ({"READ": {"sent": 2}}, {"READ": {"sent": 3}, "SCAN": {}}, {"READ": {"sent": 5}, "SCAN": {}}),
+    "calls": ({"pay": CallCounts(2)}, {"pay": CallCounts(3)}, {"pay": CallCounts(5)}),
+    "records_by_kind": ({"item": 2}, {"item": 3, "shop": 1}, {"item": 5, "shop": 1}),
+    "engine": ("native", "python", "mixed"),
+    "why_python": ("", "a reason", "a reason"),
+    "series": ({"READ": READS}, {"SCAN": READS}, {"READ": READS, "SCAN": READS}),
+    "inner": ({"READ": READS}, {"UPDATE": READS}, {"READ": READS, "UPDATE": READS}),
+    "windows": ((), RUN.windows, RUN.windows),
+    "stopped_by": ("", "interrupt", "interrupt"),
+    "scheduled_ns": (2, 3, 3),
+    "short_batch": (2, 3, 5),
+    "client_load": (ClientLoad(2, 0.1, 0), ClientLoad(3, 0.5, 0), ClientLoad(5, 0.5, 0)),
+    "stores": ({1: "a"}, {2: "b"}, {1: "a", 2: "b"}),
+    "load_generators": ((ONE,), (OTHER,), (ONE, OTHER)),
+    "problems": ((WARNING,), (FAILURE,), (FAILURE, WARNING)),
+}
+"""For each field, the values of two load generators and their sum."""
+
+
+@pytest.mark.parametrize("field", fields(PhaseCounts), ids=lambda field: field.name)
+def test_each_field_adds_up(field):
+    ours, theirs, expected = (PhaseCounts(**{field.name: value}) for value in SUMS[field.name])
+    assert field.metadata, "it declares no rule"
+    assert ours + theirs == expected
+    if field.name != "begun":
+        merged = ours.summary().merged(theirs.summary())
+        assert getattr(merged, field.name) == getattr(expected.summary(), field.name)
+
+
+def test_a_summary_has_only_the_counts_and_what_is_found_in_them():
+    """So a new figure cannot be left out when summaries are merged."""
+    beside = {field.name for field in fields(Summary)} - {field.name for field in fields(PhaseCounts)}
+    assert beside == {"objectives", "recovery", "diagnosis"}
+    assert PhaseCounts.of(RUN).summary() == replace(RUN, objectives=(), recovery=None, diagnosis=None)

@@ -1,0 +1,115 @@
+"""The one record of what a phase has counted, from which each ``Summary`` is made.
+
+The runner fills the record once a second. It travels in ``Progress``, so the journal of a killed run and the parent of
+a lost worker have the same figures as a phase that ends. Each field says how the values of two load generators add up.
+"""
+
+# ruff: noqa: RUF009  these calls make fields
+
+from __future__ import annotations
+
+import operator
+from dataclasses import dataclass, fields, replace
+from typing import TYPE_CHECKING
+
+from ycsbpy.measure.adding_up import add_fields, adds_up, first_given, if_both, summed, summed_by_key
+from ycsbpy.measure.problems import worst_first
+from ycsbpy.measure.summary import Accounting, ClientLoad, Summary, merge_errors
+from ycsbpy.measure.windows import added, merged_windows
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from ycsbpy.measure.call_counts import CallCounts
+    from ycsbpy.measure.problems import Problem
+    from ycsbpy.measure.summary import Attempts, ErrorCount, LoadGenerator, Series
+    from ycsbpy.measure.windows import Window
+
+    _Points = tuple[tuple[float, float], ...]
+    _Times = Mapping[str, Mapping[str, int]]
+
+__all__ = ["PhaseCounts"]
+
+
+def _add_rates(ours: _Points, theirs: _Points) -> _Points:
+    return tuple((second, rate + more) for (second, rate), (_, more) in zip(ours, theirs, strict=False))
+
+
+def _add_times(ours: _Times, theirs: _Times) -> _Times:
+    return {kind: added((ours.get(kind, {}), theirs.get(kind, {}))) for kind in {**ours, **theirs}}
+
+
+def _common_engine(ours: str, theirs: str) -> str:
+    return "mixed" if ours and theirs and ours != theirs else ours or theirs
+
+
+@dataclass(frozen=True, slots=True)
+class PhaseCounts:
+    """What a phase has counted since it began. ``Summary`` has the same fields, and explains them."""
+
+    # From the plan: see ``PhasePlan.summary``.
+    phase: str = first_given("")
+    clients: int = summed(default=0)
+    target: float | None = if_both(operator.add)
+    targets: _Points = adds_up(_add_rates, default=())
+    batch: int = adds_up(max, default=1)
+    # Counted while the phase runs.
+    begun: int = summed(default=0)
+    """The operations that have ended or are in flight. Only this field is not in ``Summary``."""
+    started_wall_ns: int = adds_up(min, default=0)
+    elapsed_ns: int = adds_up(max, default=0)
+    cpu_ns: int = summed(default=0)
+    accounting: Accounting = summed(default=Accounting())
+    by_kind: Mapping[str, Accounting] = adds_up(lambda *both: dict(sorted(added(both).items())), default_factory=dict)
+    errors: tuple[ErrorCount, ...] = adds_up(merge_errors, default=())
+    integrity_violations: int = summed(default=0)
+    integrity_example: str = first_given("")
+    attempts: Attempts | None = if_both(operator.add)
+    times: _Times = adds_up(_add_times, default_factory=dict)
+    calls: Mapping[str, CallCounts] = summed_by_key()
+    records_by_kind: Mapping[str, int] = summed_by_key()
+    engine: str = adds_up(_common_engine, default="")
+    why_python: str = first_given("")
+    # Too large for ``Progress``. A ``WindowSink`` gets each second of them.
+    series: Mapping[str, Series] = summed_by_key()
+    inner: Mapping[str, Series] = summed_by_key()
+    windows: Sequence[Window] = adds_up(merged_windows, default=())
+    # Known when the phase has ended.
+    stopped_by: str = first_given("")
+    scheduled_ns: int = adds_up(max, default=0)
+    short_batch: int = summed(default=0)
+    client_load: ClientLoad | None = if_both(ClientLoad.merged)
+    stores: Mapping[int, str] = adds_up(operator.or_, default_factory=dict)
+    load_generators: tuple[LoadGenerator, ...] = summed(default=())
+    problems: tuple[Problem, ...] = adds_up(lambda ours, theirs: worst_first((*ours, *theirs)), default=())
+
+    def __add__(self, other: PhaseCounts) -> PhaseCounts:
+        """The counts of two load generators that ran at the same time."""
+        return add_fields(self, other)
+
+    @classmethod
+    def of(cls, summary: Summary) -> PhaseCounts:
+        """The counts that a summary was made from."""
+        return cls(begun=summary.accounting.done, **{name: getattr(summary, name) for name in _IN_SUMMARY})
+
+    def summary(self) -> Summary:
+        """Make the summary. Its objectives, recovery and diagnosis are found in it afterwards."""
+        values = {name: getattr(self, name) for name in _IN_SUMMARY}
+        if self.records_by_kind:  # each step of a load has a last block, and may have smaller blocks
+            values["short_batch"] = self.accounting.ok * self.batch - sum(self.records_by_kind.values())
+        return Summary(**values)
+
+    def cut_off(self, *, planned: int | None, due: int) -> PhaseCounts:
+        """The counts of a phase that could not end by itself. Its operations in flight are of unknown outcome.
+
+        Of the ``planned`` operations (``None`` for no limit), ``due`` were due.
+        """
+        ended = self.accounting
+        begun = max(self.begun, ended.done)
+        planned = max(begun, due if planned is None else planned)
+        dropped = max(0, min(due, planned) - begun)
+        rest = Accounting(unknown=begun - ended.done, dropped=dropped, not_started=planned - begun - dropped)
+        return replace(self, accounting=replace(ended + rest, planned=planned))
+
+
+_IN_SUMMARY = tuple(one.name for one in fields(PhaseCounts) if one.name != "begun")
