@@ -8,7 +8,16 @@ import reportkit
 from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.problems import Problem
-from ycsbpy.measure.summary import Accounting, Attempts, ClientLoad, ErrorCount, LoadGenerator, Summary
+from ycsbpy.measure.summary import (
+    Accounting,
+    Attempts,
+    ClientLoad,
+    ErrorCount,
+    LoadGenerator,
+    Summary,
+    counts_of,
+    summary_of,
+)
 
 RUN = reportkit.summary(3)
 READS = RUN.series["READ"]
@@ -61,12 +70,12 @@ def test_each_field_adds_up(field):
     assert field.metadata, "it declares no rule"
     assert ours + theirs == expected
     if field.name != "begun":
-        merged = ours.summary().merged(theirs.summary())
-        assert getattr(merged, field.name) == getattr(expected.summary(), field.name)
+        merged = summary_of(ours).merged(summary_of(theirs))
+        assert getattr(merged, field.name) == getattr(summary_of(expected), field.name)
 
 
 def test_a_summary_has_only_the_counts_and_what_is_found_in_them():
     """So a new figure cannot be left out when summaries are merged."""
     beside = {field.name for field in fields(Summary)} - {field.name for field in fields(PhaseCounts)}
     assert beside == {"objectives", "recovery", "diagnosis"}
-    assert PhaseCounts.of(RUN).summary() == replace(RUN, objectives=(), recovery=None, diagnosis=None)
+    assert summary_of(counts_of(RUN)) == replace(RUN, objectives=(), recovery=None, diagnosis=None)

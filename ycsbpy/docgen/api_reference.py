@@ -8,6 +8,7 @@ from importlib import import_module
 from typing import TYPE_CHECKING
 
 from ycsbpy.docgen.named_types import definition_of, names_in, tree_of
+from ycsbpy.measure import count_types
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -45,7 +46,8 @@ SECTIONS = (
     (
         "What was measured",
         (
-            "ycsbpy.measure.summary", "ycsbpy.measure.windows", "ycsbpy._native.recording:CoarseCounts",
+            "ycsbpy.measure.summary", *(f"ycsbpy.measure.count_types:{name}" for name in count_types.__all__),
+            "ycsbpy.measure.windows", "ycsbpy._native.recording:CoarseCounts",
             "ycsbpy.measure.overview:Glance", "ycsbpy.measure.objectives:Verdict", "ycsbpy.measure.recovery:Recovery",
             "ycsbpy.measure.problems", "ycsbpy.measure.call_counts", "ycsbpy.measure.diagnosis",
         ),

@@ -11,7 +11,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.fleet.counts import SeriesSum, with_total
 from ycsbpy.measure.adding_up import add_fields
 from ycsbpy.measure.collector import window_of
-from ycsbpy.measure.load_steps import RecentRecords
+from ycsbpy.measure.load_steps import RecentRecords, mean_blocks
 from ycsbpy.measure.stage_figures import mean_target
 from ycsbpy.measure.summary import Interval
 from ycsbpy.measure.windows import Window, added
@@ -133,5 +133,6 @@ class Live:
             target=mean_target(plan.target_points, last.start_ns, end_ns),
         )
         if interval.seconds >= plan.interval * 0.95:
-            self._order.observer.interval(self._interval_records.with_records(interval, records_by_kind))
+            sizes = mean_blocks(self._interval_records.take(records_by_kind), interval.window)
+            self._order.observer.interval(replace(interval, block_sizes=sizes, records_by_kind=records_by_kind))
             self._interval = replace(interval, start_ns=end_ns, window={}, window_inner={})

@@ -19,9 +19,8 @@ from ycsbpy.config.values import AllowedErrors
 from ycsbpy.diagnosis.conclusion import diagnose_merged
 from ycsbpy.errors import RunError, UsageError
 from ycsbpy.measure.objectives import Objective
-from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.problems import Kind, Problem, has_problem, make_problem
-from ycsbpy.measure.summary import LoadGenerator
+from ycsbpy.measure.summary import LoadGenerator, counts_of, summary_of
 from ycsbpy.measure.windows import Window, WindowLog
 from ycsbpy.observe.events import with_recovery
 from ycsbpy.ops import Phase
@@ -110,10 +109,10 @@ def _merged_phase(title: str, documents: Mapping[Shard, Document]) -> Summary:
     parts = {shard: phase for shard, document in documents.items() for phase in document.phases if phase.phase == title}
     begun = [part.started_wall_ns for part in parts.values()]
     first, *others = (
-        replace(PhaseCounts.of(_with_generator(shard, documents[shard], part)), windows=_later(part, min(begun)))
+        replace(counts_of(_with_generator(shard, documents[shard], part)), windows=_later(part, min(begun)))
         for shard, part in parts.items()
     )
-    merged = sum(others, first).summary()
+    merged = summary_of(sum(others, first))
     reasons = {part.stopped_by for part in parts.values()}
     if worst := next((reason for reason in (INTERRUPT, NO_PROGRESS) if reason in reasons), ""):
         merged = replace(merged, stopped_by=worst)  # the others may have ended at their time limit

@@ -20,9 +20,8 @@ from ycsbpy.fleet.counts import pack_series
 from ycsbpy.jobs.bench import perform_async
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.job_checks import check_job
-from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.progress import Progress, Silent
-from ycsbpy.measure.summary import Accounting
+from ycsbpy.measure.summary import Accounting, counts_of
 from ycsbpy.runner.common_start import CommonStart
 from ycsbpy.runner.phase_runner import run_here
 from ycsbpy.runner.stop import INTERRUPT, StopSignal
@@ -255,7 +254,7 @@ class _Reporter(Silent):
         done, failed = summary.accounting.done, sum(error.count for error in summary.errors)
         window = summary.windows[-1] if summary.windows else None
         ended = sum(summary.by_kind.values(), Accounting())
-        counts = replace(PhaseCounts.of(summary), accounting=ended, series={}, inner={}, windows=(), problems=())
+        counts = replace(counts_of(summary), accounting=ended, series={}, inner={}, windows=(), problems=())
         last = Progress(plan.phase, done, plan.operations, summary.elapsed_ns, plan.seconds, failed, window, counts)
         self.progress(replace(last, target=summary.target))
         return summary

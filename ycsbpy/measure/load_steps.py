@@ -2,14 +2,12 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from ycsbpy.measure.objectives import Timed
-    from ycsbpy.measure.summary import Interval
 
 __all__ = ["RecentRecords", "StepSize", "mean_batch", "mean_blocks", "operations_for", "records_in"]
 
@@ -61,10 +59,6 @@ class RecentRecords:
         """The records of each step since the previous call. ``records_by_kind`` counts since the load began."""
         earlier, self._earlier = self._earlier, records_by_kind
         return {name: records - earlier.get(name, 0) for name, records in records_by_kind.items()}
-
-    def with_records(self, interval: Interval, records_by_kind: Mapping[str, int]) -> Interval:
-        sizes = mean_blocks(self.take(records_by_kind), interval.window)
-        return replace(interval, block_sizes=sizes, records_by_kind=records_by_kind)
 
 
 def mean_batch(series: Mapping[str, Timed], steps: Sequence[StepSize], batch: int) -> float:

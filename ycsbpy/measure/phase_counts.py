@@ -1,4 +1,4 @@
-"""The one record of what a phase has counted, from which each ``Summary`` is made.
+"""The one record of what a phase has counted, from which ``summary_of`` makes each ``Summary``.
 
 The runner fills the record once a second. It travels in ``Progress``, so the journal of a killed run and the parent of
 a lost worker have the same figures as a phase that ends. Each field says how the values of two load generators add up.
@@ -9,20 +9,20 @@ a lost worker have the same figures as a phase that ends. Each field says how th
 from __future__ import annotations
 
 import operator
-from dataclasses import dataclass, fields, replace
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.measure.adding_up import add_fields, adds_up, first_given, if_both, summed, summed_by_key
+from ycsbpy.measure.count_types import Accounting, ClientLoad, merge_errors
 from ycsbpy.measure.problems import worst_first
-from ycsbpy.measure.summary import Accounting, ClientLoad, Summary, merge_errors
 from ycsbpy.measure.windows import added, merged_windows
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from ycsbpy.measure.call_counts import CallCounts
+    from ycsbpy.measure.count_types import Attempts, ErrorCount, LoadGenerator, Series
     from ycsbpy.measure.problems import Problem
-    from ycsbpy.measure.summary import Attempts, ErrorCount, LoadGenerator, Series
     from ycsbpy.measure.windows import Window
 
     _Points = tuple[tuple[float, float], ...]
@@ -87,18 +87,6 @@ class PhaseCounts:
         """The counts of two load generators that ran at the same time."""
         return add_fields(self, other)
 
-    @classmethod
-    def of(cls, summary: Summary) -> PhaseCounts:
-        """The counts that a summary was made from."""
-        return cls(begun=summary.accounting.done, **{name: getattr(summary, name) for name in _IN_SUMMARY})
-
-    def summary(self) -> Summary:
-        """Make the summary. Its objectives, recovery and diagnosis are found in it afterwards."""
-        values = {name: getattr(self, name) for name in _IN_SUMMARY}
-        if self.records_by_kind:  # each step of a load has a last block, and may have smaller blocks
-            values["short_batch"] = self.accounting.ok * self.batch - sum(self.records_by_kind.values())
-        return Summary(**values)
-
     def cut_off(self, *, planned: int | None, due: int) -> PhaseCounts:
         """The counts of a phase that could not end by itself. Its operations in flight are of unknown outcome.
 
@@ -110,6 +98,3 @@ class PhaseCounts:
         dropped = max(0, min(due, planned) - begun)
         rest = Accounting(unknown=begun - ended.done, dropped=dropped, not_started=planned - begun - dropped)
         return replace(self, accounting=replace(ended + rest, planned=planned))
-
-
-_IN_SUMMARY = tuple(one.name for one in fields(PhaseCounts) if one.name != "begun")

@@ -20,10 +20,12 @@ from ycsbpy.deprecated import keep_old_names
 from ycsbpy.errors import UsageError, did_you_mean
 from ycsbpy.measure import notebook
 from ycsbpy.measure.call_counts import CallCounts  # noqa: TC001  reports are read by their annotations
+from ycsbpy.measure.count_types import Accounting, Attempts, ClientLoad, ErrorCount, LoadGenerator, Series, merge_errors
 from ycsbpy.measure.diagnosis import Diagnosis, Finding  # noqa: TC001  reports are read by their annotations
 from ycsbpy.measure.histogram import percentiles
 from ycsbpy.measure.load_steps import mean_blocks
 from ycsbpy.measure.overview import Glance, over_time
+from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.problems import Problem  # noqa: TC001  reports are read by their annotations
 from ycsbpy.measure.series_names import is_successful
 from ycsbpy.measure.skipped_records import skipped_records
@@ -72,105 +74,6 @@ def series_name(kind: int, outcome: int, names: Sequence[str] = KIND_NAMES) -> s
     return name if outcome == Outcome.OK else f"{name}-{Outcome(outcome).name}"
 
 
-@dataclass(frozen=True, slots=True)
-class Accounting:
-    """Counts what happened to each planned operation.
-
-    ``planned = ok + not_found + failed + unknown + dropped + not_started`` holds for each phase, also if it was
-    interrupted. *dropped* operations were due before the end of the phase, but no client was free. *not_started*
-    operations were not due yet.
-    """
-
-    planned: int = 0
-    ok: int = 0
-    not_found: int = 0
-    failed: int = 0
-    unknown: int = 0
-    dropped: int = 0
-    not_started: int = 0
-
-    @property
-    def done(self) -> int:
-        """The operations that were started. Each has one of four outcomes."""
-        return self.ok + self.not_found + self.failed + self.unknown
-
-    @property
-    def adds_up(self) -> bool:
-        return self.planned == self.done + self.dropped + self.not_started
-
-    def __add__(self, other: Accounting) -> Accounting:
-        return Accounting(**{f.name: getattr(self, f.name) + getattr(other, f.name) for f in fields(self)})
-
-
-@dataclass(frozen=True, slots=True)
-class Attempts:
-    """Counts requests, including retries. An operation can need several requests, for example a read-modify-write, or a
-    scan of several Regions. ``failed`` counts failed attempts by error. An operation that succeeds after two failed
-    attempts counts twice in ``failed``, and still as ``ok``.
-    """
-
-    requests: int
-    failed: Mapping[str, int] = field(default_factory=dict)
-
-    def __add__(self, other: Attempts) -> Attempts:
-        failed = added((self.failed, other.failed))
-        return Attempts(self.requests + other.requests, dict(sorted(failed.items())))
-
-
-CLIENT_BOUND = 0.9
-"""If a thread of the client is busy for this share of its time, the client is the limit."""
-
-
-@dataclass(frozen=True, slots=True)
-class ClientLoad:
-    """How busy the busiest thread of the client was, as shares of its time from 0 to 1.
-
-    ``cpu`` is the share on a CPU. ``waiting`` is the share in which it was ready to run, but other programs used the
-    CPUs. In the remaining time the thread waited for the cluster, or for the next operation to be due.
-    """
-
-    threads: int
-    cpu: float
-    waiting: float
-
-    @classmethod
-    def of(cls, threads: Iterable[tuple[int, int, int]]) -> ClientLoad | None:
-        """Compute the load from each thread's lifetime, CPU time and waiting time in nanoseconds. ``None`` without
-        threads."""
-        shares = [(cpu / lifetime, waited / lifetime) for lifetime, cpu, waited in threads if lifetime > 0]
-        if not shares:
-            return None
-        return cls(len(shares), *max(shares, key=sum))
-
-    @property
-    def is_limit(self) -> bool:
-        """Whether the client or its machine limited the run: the busiest thread had no time left."""
-        return self.cpu + self.waiting >= CLIENT_BOUND
-
-    def merged(self, other: ClientLoad) -> ClientLoad:
-        busier = max(self, other, key=lambda load: load.cpu + load.waiting)
-        return ClientLoad(self.threads + other.threads, busier.cpu, busier.waiting)
-
-
-@dataclass(frozen=True, slots=True)
-class LoadGenerator:
-    """One of several load generators that shared a phase. ``cpu`` is the number of CPUs that it used on average."""
-
-    shard: str
-    host: str
-    throughput: float
-    cpu: float
-    load: ClientLoad | None = None
-
-    @property
-    def text(self) -> str:
-        """One line about it."""
-        where = f" on {self.host}" if self.host else ""
-        limit = ", which limited its rate" if self.load is not None and self.load.is_limit else ""
-        busy = f", busiest thread {self.load.cpu + self.load.waiting:.0%} busy{limit}" if self.load is not None else ""
-        return f"{self.shard}{where}: {self.throughput:,.0f} operations a second with {self.cpu:.2f} CPUs{busy}"
-
-
 class LostStore(NamedTuple):
     """A store that cannot be reached, since when (on the monotonic clock), and how many operations it affected."""
 
@@ -215,35 +118,6 @@ def _mean(counts: LatencyCounts) -> float:
     return counts.sum_ns / counts.total if counts.total else 0.0
 
 
-@dataclass(frozen=True, slots=True)
-class Series:
-    """The latencies of one kind of operation with one outcome (or ``TOTAL``). Only runs with a target have
-    ``response``."""
-
-    service: LatencyCounts
-    response: LatencyCounts | None = None
-    name: str = field(default="", compare=False, kw_only=True)
-    """Its key in ``Summary.series``."""
-
-    @property
-    def count(self) -> int:
-        return self.service.total
-
-    def latencies(self, *, service: bool = False) -> LatencyCounts:
-        """Return the response times in a run with a target, and the service times otherwise, or if ``service`` is
-        True."""
-        return self.service if self.response is None or service else self.response
-
-    def __add__(self, other: Series) -> Series:
-        service = self.service.copy()
-        service.add(other.service)
-        if self.response is None or other.response is None:
-            return Series(service, name=self.name)
-        response = self.response.copy()
-        response.add(other.response)
-        return Series(service, response, name=self.name)
-
-
 def with_inner(series: Mapping[str, Series], inner: Mapping[str, Series]) -> Mapping[str, Series]:
     """The series of a phase as YCSB and go-ycsb count them.
 
@@ -259,17 +133,6 @@ def with_inner(series: Mapping[str, Series], inner: Mapping[str, Series]) -> Map
     )
     total = added({TOTAL: part} for name, part in counted.items() if name != _WHOLE and is_successful(name))
     return {**counted, **total}
-
-
-@dataclass(frozen=True, slots=True)
-class ErrorCount:
-    """How often operations of one kind failed with an error. ``example`` is the message of the first failure."""
-
-    kind: str
-    outcome: str
-    error: str
-    count: int
-    example: str = ""
 
 
 def error_text(error: ErrorCount) -> str:
@@ -524,9 +387,23 @@ class Summary:
     def merged(self, other: Summary) -> Summary:
         """Merge the summaries of a phase that ran on two load generators at the same time. Counts and histograms are
         added; the longer time is used."""
-        from ycsbpy.measure.phase_counts import PhaseCounts
+        return summary_of(counts_of(self) + counts_of(other))
 
-        return (PhaseCounts.of(self) + PhaseCounts.of(other)).summary()
+
+_SHARED_FIELDS = tuple(one.name for one in fields(PhaseCounts) if one.name != "begun")
+
+
+def summary_of(counts: PhaseCounts) -> Summary:
+    """Make the summary of a phase. Its objectives, recovery and diagnosis are found in it afterwards."""
+    values = {name: getattr(counts, name) for name in _SHARED_FIELDS}
+    if counts.records_by_kind:  # each step of a load has a last block, and may have smaller blocks
+        values["short_batch"] = counts.accounting.ok * counts.batch - sum(counts.records_by_kind.values())
+    return Summary(**values)
+
+
+def counts_of(summary: Summary) -> PhaseCounts:
+    """The counts that a summary was made from."""
+    return PhaseCounts(begun=summary.accounting.done, **{name: getattr(summary, name) for name in _SHARED_FIELDS})
 
 
 def _columns(series: Series | WindowSeries, percentiles_ns: Mapping[float, int], seconds: float) -> dict[str, float]:
@@ -537,18 +414,6 @@ def _columns(series: Series | WindowSeries, percentiles_ns: Mapping[float, int],
         latencies = dict.fromkeys(latencies, math.nan)
     rate = series.count / seconds if seconds > 0 else 0.0
     return {"count": series.count, "rate": rate, **{f"{name}_ms": ns / 1e6 for name, ns in latencies.items()}}
-
-
-def merge_errors(*parts: Iterable[ErrorCount]) -> tuple[ErrorCount, ...]:
-    """Add up counts of the same kind, outcome and error; the most frequent first."""
-    merged: dict[tuple[str, str, str], ErrorCount] = {}
-    for part in parts:
-        for error in part:
-            key = (error.kind, error.outcome, error.error)
-            previous = merged.get(key)
-            count = error.count + (previous.count if previous else 0)
-            merged[key] = ErrorCount(*key, count, (previous.example if previous else "") or error.example)
-    return tuple(sorted(merged.values(), key=lambda error: (-error.count, error.kind, error.error)))
 
 
 keep_old_names(__name__)

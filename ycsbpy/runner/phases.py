@@ -18,7 +18,7 @@ from ycsbpy.drivers.base import Driver, SyncDriver
 from ycsbpy.drivers.capabilities import capabilities_of, native_path_of, unwrapped
 from ycsbpy.drivers.connection_log import connection_log, logging_to
 from ycsbpy.measure.collector import Collector
-from ycsbpy.measure.load_steps import RecentRecords
+from ycsbpy.measure.load_steps import RecentRecords, mean_blocks
 from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.problems import worst_first
 from ycsbpy.measure.progress import Observer, Progress, Silent
@@ -41,7 +41,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.clock import Clock
     from ycsbpy.measure.sinks import WindowSink
-    from ycsbpy.measure.summary import LostStore, Summary
+    from ycsbpy.measure.summary import Interval, LostStore, Summary
     from ycsbpy.measure.windows import StoreWindow
     from ycsbpy.runner.common_start import CommonStart
     from ycsbpy.runner.connected_clients import ConnectedClients
@@ -236,13 +236,17 @@ class _PhaseRun:
             self._show(self._state.clock.now_ns())
             now = self._state.clock.now_ns()
             if next_interval is not None and now >= next_interval:
-                ended = self._interval_records.with_records(self._collector.cut_interval(), self._records_by_kind())
-                target = mean_target(self._plan.target_points, ended.start_ns, ended.end_ns)
-                self._observer.interval(replace(ended, target=target))
+                self._observer.interval(self._cut_interval())
                 now = self._state.clock.now_ns()
                 next_interval += (1 + (now - next_interval) // interval) * interval
             if now >= next_window:
                 next_window += (1 + (now - next_window) // window) * window
+
+    def _cut_interval(self) -> Interval:
+        interval, records = self._collector.cut_interval(), self._records_by_kind()
+        sizes = mean_blocks(self._interval_records.take(records), interval.window)
+        target = mean_target(self._plan.target_points, interval.start_ns, interval.end_ns)
+        return replace(interval, target=target, block_sizes=sizes, records_by_kind=records)
 
     def _show(self, now: int) -> None:
         """End a window, let the watchers look at it, and report the progress."""

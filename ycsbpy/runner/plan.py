@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.shard import WHOLE, Shard
 from ycsbpy.config.stages import mean_rate
 from ycsbpy.config.values import AllowedErrors
+from ycsbpy.measure.summary import summary_of
 
 if TYPE_CHECKING:
     from ycsbpy.config.stages import Stage
@@ -84,14 +85,15 @@ class PhasePlan:
 
     def summary(self, counts: PhaseCounts) -> Summary:
         """The summary of a phase that has followed this plan."""
-        return replace(
+        planned = replace(
             counts,
             phase=self.phase.name.lower(),
             clients=self.clients,
             target=self.own_target,
             targets=self.target_points,
             batch=self.batch,
-        ).summary()
+        )
+        return summary_of(planned)
 
     @property
     def target_points(self) -> tuple[tuple[float, float], ...]:
