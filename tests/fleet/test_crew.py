@@ -15,7 +15,9 @@ from ycsbpy.config.shipped_workloads import shipped_models
 from ycsbpy.drivers.memory import MemoryDriver, MemoryTables
 from ycsbpy.errors import ClusterError, RunError, UsageError
 from ycsbpy.fleet import local, worker, workers
+from ycsbpy.fleet.crew import Crew
 from ycsbpy.fleet.member import Link
+from ycsbpy.fleet.messages import Result, unpack
 from ycsbpy.fleet.workers import on_workers
 from ycsbpy.jobs.bench import perform, perform_async
 from ycsbpy.jobs.database import database_of
@@ -214,6 +216,30 @@ def test_a_worker_that_is_lost_between_steps_is_in_the_result(links):
     document = perform(replace(job_of(), search=search), how=on_workers("2"))
     ended = document.phases[-1].accounting
     assert (document.headlines[0].kind, ended.ok, ended.not_started) == (Kind.WORKER_LOST, 30, 30)
+
+
+class Wrong(Numbered):
+    checks = True
+
+    def draw(self, phase, number):
+        self.violation = "another value" if phase == Phase.RUN else ""
+        return super().draw(phase, number)
+
+    def check(self, operation, result):
+        return self.violation
+
+
+def test_wrong_data_counts_although_its_worker_is_lost(monkeypatch):
+    def hear(crew, member, data, hear=Crew._hear):
+        if isinstance(unpack(data), Result):
+            member.link.lost("it has ended")
+        hear(crew, member, data)
+
+    monkeypatch.setattr(Crew, "_hear", hear)
+    summary = run(workload=Wrong(), workers=2)
+    assert summary.integrity_violations == 60
+    assert (summary.problems[0].kind, summary.problems[0].exit_code) == (Kind.WRONG_DATA, 3)
+    assert Kind.WORKER_LOST in [problem.kind for problem in summary.problems]
 
 
 def test_the_steps_of_a_search_insert_different_records(monkeypatch):
