@@ -95,17 +95,30 @@ def test_packed_histograms_add_up_exactly():
         assert (counts.total, counts.sum_ns, counts.min_ns, counts.max_ns) == (7, whole.sum_ns, 0, whole.max_ns)
 
 
+def lost(member, plan, *, after_s=1.0):
+    """The result of a worker that is lost at this time of a phase of 4 seconds."""
+    member.lost_s = 100 + after_s
+    return member.summary_of_lost(plan, started_wall_ns=0, started_s=100, others_ns=4 * SECOND)
+
+
 @pytest.mark.parametrize(
-    ("count", "due", "planned", "dropped", "not_started"),
-    [(200, 0, 100, 0, 93), (200, 60, 100, 53, 40), (None, 160, 160, 153, 0)],
+    ("plan", "unknown", "dropped", "not_started"),
+    [
+        ({"count": 200, "target": 20}, 11, 25, 60),  # 15 of its operations were due until it was lost
+        ({"count": 20, "target": 20}, 6, 0, 0),
+        ({"count": None, "target": 20, "seconds": 3}, 11, 15, 0),
+        ({"count": 200}, 3 + 3 * 6, 0, 75),  # each client can begin 6 operations in the half second
+        ({"count": 20}, 6, 0, 0),
+        ({"count": None}, 3, 0, 0),
+    ],
 )
-def test_a_worker_that_died_leaves_what_it_has_sent(count, due, planned, dropped, not_started):
+def test_what_a_dead_worker_may_have_sent_after_its_last_report_is_unknown(plan, unknown, dropped, not_started):
     (_, member), live, _ = two_workers()
-    live.add(member, tick(SECOND, 4, 7, READ=[5, 6, 7], READ_FAILED=[8]))
-    summary = member.summary_of_lost(PhasePlan(Phase.RUN, count, shard=member.shard), started_wall_ns=0, due=due)
+    live.add(member, tick(SECOND, 4, 7, READ=[SECOND // 10, SECOND, SECOND], READ_FAILED=[SECOND]))
+    summary = lost(member, PhasePlan(Phase.RUN, clients=3, shard=member.shard, **plan), after_s=1.5)
     done = summary.accounting
-    assert (done.ok, done.failed, done.unknown, done.adds_up) == (3, 1, 3, True)
-    assert (done.planned, done.dropped, done.not_started) == (planned, dropped, not_started)
+    assert (done.ok, done.failed, done.adds_up) == (3, 1, True)
+    assert (done.unknown, done.dropped, done.not_started) == (unknown, dropped, not_started)
     assert (summary.series[TOTAL].count, summary.throughput, len(summary.windows)) == (3, 3.0, 1)
     assert [problem.kind for problem in summary.problems] == [Kind.WORKER_LOST]
 
@@ -114,7 +127,7 @@ def test_a_worker_that_died_in_a_load_counts_the_records_that_it_has_written():
     (_, member), live, _ = two_workers()
     live.add(member, tick(SECOND, 4, 4, small=[5, 6, 7], large=[8], records={"small": 24, "large": 100}))
     plan = PhasePlan(Phase.LOAD, 1054, batch=100, shard=member.shard)
-    summary = member.summary_of_lost(plan, started_wall_ns=0, due=0)
+    summary = lost(member, plan)
     assert (summary.records_by_kind, summary.records) == ({"small": 24, "large": 100}, 124)
     assert summary.load_generators[0].throughput == 124
 

@@ -20,7 +20,6 @@ from ycsbpy.fleet.live import Live
 from ycsbpy.fleet.member import Figures, Member
 from ycsbpy.fleet.merge import merge_shards
 from ycsbpy.ops import Phase
-from ycsbpy.runner.pacing import due_times
 from ycsbpy.runner.stop import INTERRUPT
 
 if TYPE_CHECKING:
@@ -60,7 +59,7 @@ class Crew:
         self.has_started = False
         """Whether a phase has begun, perhaps a warm-up."""
         self._is_measuring = False
-        self._started_wall_ns = 0
+        self._started_wall_ns, self._started_s = 0, 0.0
         self._forced_s: float | None = None
         self._result: Document | None = None
         for member in self._members:
@@ -203,6 +202,7 @@ class Crew:
         start_ns, self.has_started = time.monotonic_ns() + lead_ns, True
         if not self._is_measuring:
             self._started_wall_ns = time.time_ns() + lead_ns
+            self._started_s = self._now_s() + lead_ns / NS_PER_SECOND
             self._is_measuring = members[0].question != messages.Ready(Phase.WARMUP)
             if self._is_measuring:
                 live.begin(self._started_wall_ns)
@@ -252,6 +252,7 @@ class Crew:
                 self._changed()
             case messages.Failed(error, is_of_step):
                 member.error, member.has_ended, member.question = error, not is_of_step, None
+                member.lost_s = member.heard_s
                 self._changed()
 
     def _lose(self, member: Member, why: str) -> None:
@@ -260,6 +261,7 @@ class Crew:
             return
         member.lost, member.has_ended, member.question = why, True, None
         member.link.give_up()
+        member.lost_s = self._now_s()
         if self._live is not None and self.has_started:
             self._live.problem(member.problem_of_loss())
         self._changed()
@@ -295,12 +297,9 @@ class Crew:
         if not self._is_measuring:  # a stop has come first
             return []
         phases = (phase for one in self._members if one.document for phase in one.document.phases)
-        ended_ns = max((phase.elapsed_ns for phase in phases), default=member.figures.end_ns)
-        if plan.seconds:
-            ended_ns = min(ended_ns, round(plan.seconds * NS_PER_SECOND))
-        times = due_times(plan)
-        due = 0 if times is None else member.shard.share(times.due_before(ended_ns))
-        return [member.summary_of_lost(_share_of(plan, member.shard), started_wall_ns=self._started_wall_ns, due=due)]
+        others_ns = max((phase.elapsed_ns for phase in phases), default=member.figures.end_ns)
+        share, wall_ns = _share_of(plan, member.shard), self._started_wall_ns
+        return [member.summary_of_lost(share, started_wall_ns=wall_ns, started_s=self._started_s, others_ns=others_ns)]
 
 
 def _send(member: Member, message: messages.ToWorker) -> None:

@@ -6,12 +6,15 @@ from abc import ABC, abstractmethod
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
+from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import RunError
 from ycsbpy.fleet.counts import SeriesSum, with_total
 from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.problems import Kind, Problem, make_problem
 from ycsbpy.measure.summary import LoadGenerator
 from ycsbpy.measure.windows import WindowLog
+from ycsbpy.runner.pacing import due_times
+from ycsbpy.wording import counted
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -104,6 +107,8 @@ class Member:
     error: YcsbpyError | None = None
     lost: str = ""
     has_ended: bool = False
+    lost_s: float = 0.0
+    """When it was given up, or has reported its error."""
 
     @property
     def is_busy(self) -> bool:
@@ -122,9 +127,12 @@ class Member:
         text = f"{self.link.name}: {self.error or self.lost}{details}"
         return make_problem(Kind.WORKER_LOST, text, RunError.exit_code)
 
-    def summary_of_lost(self, plan: PhasePlan, *, started_wall_ns: int, due: int) -> Summary:
-        """The result of a worker that was lost while it measured. Its operations in flight are of unknown outcome.
-        ``due`` of its operations were due until the others ended; those that it did not report count as dropped."""
+    def summary_of_lost(self, plan: PhasePlan, *, started_wall_ns: int, started_s: float, others_ns: int) -> Summary:
+        """The result of a worker that was lost while it measured. The other workers have run for ``others_ns``.
+
+        The operations that it may have sent after its last report are of unknown outcome. Those that were due after
+        its loss count as dropped.
+        """
         figures = self.figures
         counts = replace(
             figures.progress.counts if figures.progress else PhaseCounts(),
@@ -133,13 +141,38 @@ class Member:
             series=with_total(figures.series.series()),
             inner=figures.inner.series(),
             windows=figures.windows,
-        ).cut_off(planned=plan.operations, due=due)
+        )
+        lost_ns = round((self.lost_s - started_s) * NS_PER_SECOND)
+        if not figures.are_complete and lost_ns > 0:
+            counts = replace(counts, begun=max(counts.begun, _most_begun(plan, counts, lost_ns)))
+        reported, counts = counts.accounting, counts.cut_off(planned=plan.operations, due=_due(plan, others_ns))
         details = ""
-        if not figures.are_complete:
-            details += "; its operations in flight are of unknown outcome, and those of its last second are missing"
+        if unknown := counts.accounting.unknown - reported.unknown:
+            details += f"; it may have sent {counted(unknown, 'operation')} more, whose outcome is unknown"
+        if not figures.are_complete and plan.operations is None and plan.own_target is None:
+            details += "; the operations of its last second are missing"
         if dropped := counts.accounting.dropped:
             details += f"; {dropped:,} that were due later count as dropped"
         summary = plan.summary(replace(counts, problems=(self.problem_of_loss(details),)))
         cpus = summary.cpu_ns / max(1, summary.elapsed_ns)
         generator = LoadGenerator(f"{self.shard} (lost)", self.link.host, summary.throughput, cpus)
         return replace(summary, load_generators=(generator,))
+
+
+def _due(plan: PhasePlan, until_ns: int) -> int:
+    """How many operations of a worker's plan were due before a time; 0 without a target."""
+    if plan.seconds:
+        until_ns = min(until_ns, round(plan.seconds * NS_PER_SECOND))
+    times = due_times(plan)
+    return 0 if times is None else plan.shard.share(times.due_before(until_ns))
+
+
+def _most_begun(plan: PhasePlan, reported: PhaseCounts, lost_ns: int) -> int:
+    """How many of its planned operations a worker can have begun until it was lost: all that were due, or without a
+    target, as many as its clients can send at the fastest pace that it has reported."""
+    if plan.own_target is not None:
+        most = _due(plan, lost_ns)
+        return most if plan.operations is None else min(most, plan.operations)
+    fastest_ns = min((part.service.min_ns for part in reported.series.values()), default=1)
+    turns = 1 + (lost_ns - reported.elapsed_ns) // max(1, fastest_ns)
+    return min(reported.begun + plan.clients * turns, plan.operations or 0)

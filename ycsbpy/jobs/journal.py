@@ -141,10 +141,9 @@ def _summary_of_killed_run(plan: PhasePlan, counts: PhaseCounts) -> Summary:
         due = plan.shard.share(times.due_before(max(0, counts.elapsed_ns - _ABOUT_TO_BEGIN_NS)))
         counts = replace(counts, scheduled_ns=counts.elapsed_ns)
     phase = plan.summary(counts.cut_off(planned=plan.operations, due=due))
-    without_in_flight = replace(phase, accounting=replace(phase.accounting, unknown=counts.accounting.unknown))
     text = f"killed after {seconds(phase.seconds)} or more; later operations are missing"
     if plan.objectives:
         text += ", and objectives are not judged"
     incomplete = Problem("Incomplete", text, RunError.exit_code)
-    problems = worst_first((incomplete, *problems_of(plan, without_in_flight, phase.problems)))
+    problems = worst_first((incomplete, *problems_of(plan, phase, phase.problems)))
     return replace(phase, stopped_by="kill", problems=problems, windows=())

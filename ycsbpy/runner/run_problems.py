@@ -123,12 +123,17 @@ def problems_of(plan: PhasePlan, summary: Summary, seen: Sequence[Problem] = ())
         missing_records(plan, summary.by_kind),
         *_events(summary),
         _nothing_found(summary),
-        failed_operations(plan, summary.accounting, summary.errors),
+        failed_operations(plan, _reported(summary), summary.errors),
         silence,
         missed,
         *(verdict.problem for verdict in summary.objectives),
     )
     return worst_first([*(problem for problem in problems if problem is not None), *seen])
+
+
+def _reported(summary: Summary) -> Accounting:
+    """The operations without those that a killed or lost load generator could not report. Its loss is the problem."""
+    return replace(summary.accounting, unknown=sum(ended.unknown for ended in summary.by_kind.values()))
 
 
 def asking(by_kind: Mapping[str, Accounting]) -> Accounting:
@@ -304,7 +309,7 @@ def after_early_warning(missed: Problem, summary: Summary) -> Problem:
 
 def target_missed(summary: Summary, cause: Cause, reason: str) -> Problem:
     """The problem of a phase that has missed its target. ``reason`` explains the ``cause`` to the reader."""
-    unsuccessful = summary.accounting.done - summary.accounting.ok
+    unsuccessful = _reported(summary).done - summary.accounting.ok
     reached = (summary.records + unsuccessful * records_per_call(summary)) / summary.seconds
     target = f"{per_second(summary.target or 0)} a second{' on average' if summary.targets else ''}"
     return make_problem(Kind.TARGET_MISSED, f"{per_second(reached)} of {target}; {reason}", cause=cause)
