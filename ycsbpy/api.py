@@ -39,7 +39,7 @@ from ycsbpy.jobs.bench import perform
 from ycsbpy.jobs.conclusion import baseline_of, concluded, with_reports
 from ycsbpy.jobs.described_job import LoadComplete, job_for, resumed_job
 from ycsbpy.jobs.event_loop import run_blocking
-from ycsbpy.measure.problems import Problem
+from ycsbpy.measure.problems import Kind, make_problem
 from ycsbpy.measure.summary import Accounting, Summary
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.scenario.config import AUTO, configured
@@ -408,12 +408,12 @@ def _summary(document: Document) -> Summary:
         raise Interrupted("interrupted before the first operation")
     problems = list(document.headlines)
     if document.is_embedded:
-        problems.append(Problem("Not a benchmark", "the stores were embedded ones"))
+        problems.append(make_problem(Kind.NOT_A_BENCHMARK, "the stores were embedded ones"))
     known = set(map(str, problems))
-    problems += [Problem("Warning", text) for text in document.warnings if text not in known]
+    problems += [make_problem(Kind.WARNING, text) for text in document.warnings if text not in known]
     return replace(document.phases[-1], problems=tuple(problems))
 
 
 def _nothing_loaded() -> Summary:
-    note = Problem("Load complete", "nothing was written")
+    note = make_problem(Kind.LOAD_COMPLETE, "nothing was written")
     return Summary("load", time.time_ns(), 0, 0, 0, None, Accounting(), {}, {}, problems=(note,))

@@ -13,6 +13,5 @@ def test_each_problem_that_the_code_spells_out_is_in_the_manual():
     code = "".join(file.read_text() for file in Path(ycsbpy.__file__).parent.rglob("*.py"))
     manual = "".join(page.read_text() for page in DOCS.glob("*.md"))
     titles = set(re.findall(r'\bProblem\(\s*"([^"]+)"', code))
-    assert "Baseline kept" in titles
     titles |= {make_problem(kind, "").title for kind in Kind}
     assert {title for title in titles if title not in manual} == set()

@@ -21,7 +21,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from ycsbpy.errors import ClusterError, RunError, UsageError, YcsbpyError
 from ycsbpy.jobs.bench import perform_async
 from ycsbpy.measure.events import ClusterEvent
-from ycsbpy.measure.problems import Problem
+from ycsbpy.measure.problems import Kind, make_problem
 from ycsbpy.measure.recovery import COMPLETE
 from ycsbpy.observe.pd_http import PdHttp
 from ycsbpy.observe.snapshot import take_snapshot
@@ -121,7 +121,7 @@ def with_proofs(checks: Iterable[Callable[[], str]], document: Document) -> Docu
         except YcsbpyError as error:
             # The files to check come from the run itself, so if one cannot be used, the user's input was not wrong.
             code = RunError.exit_code if isinstance(error, UsageError) else error.exit_code
-            problems.append(Problem("Not proven", str(error), code))
+            problems.append(make_problem(Kind.NOT_PROVEN, str(error), code))
         else:
             proofs.append(f"after {faults}, {proof}")
             document = _replicated(document) if proof == REPLICATED else document

@@ -498,7 +498,7 @@ def _client_limit(step: Summary) -> Problem:
     advice = f"give it {cpu_advice(step)}"
     if not client_is_limit(step):
         advice = f"all {step.clients:,} clients were busy and no slower than at low load: use more (--threads)"
-    return Problem("This client is the limit", f"{text}; {advice}")
+    return make_problem(Kind.THIS_CLIENT_IS_THE_LIMIT, f"{text}; {advice}")
 
 
 def _problems(capacity: Capacity, answer: Answer, minutes: float, last: Summary) -> Iterator[Problem]:
@@ -523,10 +523,12 @@ def _problems(capacity: Capacity, answer: Answer, minutes: float, last: Summary)
     elif capacity.limit is Limit.CLUSTER:
         if answer.ending is Ending.NOT_HELD:
             text = "the last rate that was held missed the objectives"
-            yield Problem("Not held", f"{text}; {longer} gives more time")
+            yield make_problem(Kind.NOT_HELD, f"{text}; {longer} gives more time")
         if answer.stalls:
             stalls = counted(answer.stalls, "second")
             text = f"{stalls} with stalls decided the result, so another search can differ a lot"
-            yield Problem("Rare stalls", f"{text}; {longer} averages over more of them")
+            yield make_problem(Kind.RARE_STALLS, f"{text}; {longer} averages over more of them")
         elif answer.ending is not Ending.NOT_HELD and answer.high / answer.low > _WIDE:
-            yield Problem("Wide interval", f"the time was too short to narrow it down; {longer} gives more time")
+            yield make_problem(
+                Kind.WIDE_INTERVAL, f"the time was too short to narrow it down; {longer} gives more time"
+            )

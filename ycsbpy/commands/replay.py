@@ -19,7 +19,6 @@ from ycsbpy.jobs.job import Job
 from ycsbpy.measure.problems import (
     Cause,
     Kind,
-    Problem,
     make_problem,
     worst_first,
 )
@@ -243,17 +242,19 @@ async def _run_replay(
         if missed is not None and not has_cause:  # its own reason takes waiting clients for slow ones
             problems[problems.index(missed)] = target_missed(summary, Cause.POPULAR_KEYS, waited)
         elif waits >= _FEW_WAITS:
-            problems.append(Problem("Popular keys", f"{waited}, so fewer were in flight than there are clients"))
+            problems.append(
+                make_problem(Kind.POPULAR_KEYS, f"{waited}, so fewer were in flight than there are clients")
+            )
     reached = plan.shard.numbers(0, ended.done + ended.dropped)
     last = reached[-1] if reached else 0
     if stream.error and last >= stream.before_error:
         text = f"{stream.error}; the replay went back to the first line there"
-        problems.append(Problem("Trace damaged", text, UsageError.exit_code))
+        problems.append(make_problem(Kind.TRACE_DAMAGED, text, UsageError.exit_code))
     elif stream.error:  # the engine reads ahead
-        problems.append(Problem("Trace damaged", f"{stream.error}; the run ended before that line"))
+        problems.append(make_problem(Kind.TRACE_DAMAGED, f"{stream.error}; the run ended before that line"))
     if part is not None and last >= part:
         text = f"only the first {part:,} operations were read, and the run used more"
-        problems.append(Problem("Trace repeated", f"{text}; set operationcount instead of --duration"))
+        problems.append(make_problem(Kind.TRACE_REPEATED, f"{text}; set operationcount instead of --duration"))
     if ended.not_found:
         problems.append(
             make_problem(Kind.RECORDS_NOT_FOUND, f"{ended.not_found:,} of {ended.done:,} operations; {why_missing}")

@@ -19,7 +19,7 @@ from ycsbpy.experiment.clusters import Clusters
 from ycsbpy.experiment.folder import Folder, locked
 from ycsbpy.experiment.tables import Tables
 from ycsbpy.fleet.workers import check_scheduler, on_workers
-from ycsbpy.measure.problems import Problem
+from ycsbpy.measure.problems import Kind, make_problem
 from ycsbpy.report.capacity_curve import answer
 from ycsbpy.report.document import write_document
 from ycsbpy.report.files import write_somewhere
@@ -104,7 +104,7 @@ class _Sweep:
         except YcsbpyError as error:
             if not self._stop.reason:
                 exit_code = RunError.exit_code if isinstance(error, UsageError) else error.exit_code
-                self._folder.state.failures[run.file] = failure = Problem("Failed", str(error), exit_code)
+                self._folder.state.failures[run.file] = failure = make_problem(Kind.FAILED, str(error), exit_code)
                 self._folder.save()
                 self._detail(f"✗ {failure}")
             document = None

@@ -13,7 +13,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
 from ycsbpy.fleet.merge import merge_documents
 from ycsbpy.measure.objectives import Objective
-from ycsbpy.measure.problems import Kind, Problem, has_problem, worst_first
+from ycsbpy.measure.problems import Kind, has_problem, make_problem, worst_first
 from ycsbpy.measure.summary import Summary
 from ycsbpy.report.document import read_document
 
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 __all__ = ["merge_files"]
 
 _DAY_NS = 86_400 * NS_PER_SECOND
-_NO_TIME_LINE = Problem("No time line", "the seconds of schema 1 have no histograms, so they cannot be merged")
+_NO_TIME_LINE = make_problem(Kind.NO_TIME_LINE, "the seconds of schema 1 have no histograms, so they cannot be merged")
 
 
 def merge_files(paths: Iterable[str]) -> Document:

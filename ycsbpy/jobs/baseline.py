@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.errors import ObjectiveMissed, UsageError
-from ycsbpy.measure.problems import Kind, Problem, make_problem
+from ycsbpy.measure.problems import Kind, make_problem
 from ycsbpy.report.compare_documents import FailOn, NamedDocument, compare_documents, condition_problems
 from ycsbpy.report.compared_runs import conditions_of, name_for_failed, old_runs
 from ycsbpy.report.comparison_text import comparison_lines
@@ -69,7 +69,9 @@ class Baseline:
         if not document.exit_code or not json_file or not self._includes(json_file):
             return document, json_file
         beside = name_for_failed(json_file)
-        kept = Problem("Baseline kept", f"this run has failed, so it is saved as {beside} instead of {json_file}")
+        kept = make_problem(
+            Kind.BASELINE_KEPT, f"this run has failed, so it is saved as {beside} instead of {json_file}"
+        )
         return replace(document, problems=(*document.problems, kept)), beside
 
     def _without_false_advice(self, document: Document, comparison: Comparison) -> Document:

@@ -9,7 +9,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.access import WRITE_CONFLICT
-from ycsbpy.measure.problems import Kind, Problem, worst_first
+from ycsbpy.measure.problems import Kind, make_problem, worst_first
 
 if TYPE_CHECKING:
     from ycsbpy.jobs.job import Job
@@ -31,7 +31,7 @@ def with_conflicts_allowed(job: Job, document: Document) -> Document:
     if not conflicts or conflicts != ended.failed or ended.unknown or not ended.ok:
         return document
     advice = "txn.retries repeats such transactions, and --allow-errors 0 makes them fail the run"
-    warning = Problem("Write conflicts", f"{conflicts:,} of {ended.done:,} operations failed; {advice}")
+    warning = make_problem(Kind.WRITE_CONFLICTS, f"{conflicts:,} of {ended.done:,} operations failed; {advice}")
     problems = worst_first((warning, *(problem for problem in run.problems if problem.kind != Kind.OPERATIONS_FAILED)))
     phases = (*earlier, replace(run, problems=problems))
     return replace(document, phases=phases, warnings=(*document.warnings, str(warning)))

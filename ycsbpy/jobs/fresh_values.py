@@ -7,7 +7,7 @@ import secrets
 from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.capabilities import capabilities_of, unwrapped
-from ycsbpy.measure.problems import Problem
+from ycsbpy.measure.problems import Kind, Problem, make_problem
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.workload.base import Workload
 
@@ -42,4 +42,6 @@ def equal_values(job: Job, driver: DriverBase) -> Problem | None:
         why = "with the same seed, a repeated run of this workload may store the values that are there"
     else:
         return None
-    return Problem("Equal values", f"{why}; this database skips such writes, so updates look faster than they are")
+    return make_problem(
+        Kind.EQUAL_VALUES, f"{why}; this database skips such writes, so updates look faster than they are"
+    )

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import RunError
-from ycsbpy.measure.problems import Problem, worst_first
+from ycsbpy.measure.problems import Kind, Problem, make_problem, worst_first
 from ycsbpy.measure.progress import Silent
 from ycsbpy.measure.windows import WindowLog, added
 from ycsbpy.report.files import is_stream
@@ -144,6 +144,6 @@ def _summary_of_killed_run(plan: PhasePlan, counts: PhaseCounts) -> Summary:
     text = f"killed after {seconds(phase.seconds)} or more; later operations are missing"
     if plan.objectives:
         text += ", and objectives are not judged"
-    incomplete = Problem("Incomplete", text, RunError.exit_code)
+    incomplete = make_problem(Kind.INCOMPLETE, text, RunError.exit_code)
     problems = worst_first((incomplete, *problems_of(plan, phase, phase.problems)))
     return replace(phase, stopped_by="kill", problems=problems, windows=())

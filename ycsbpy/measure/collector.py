@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy._native.recording import LatencyCounts, Recorder
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.measure.problems import Problem
+from ycsbpy.measure.problems import Kind, Problem, make_problem
 from ycsbpy.measure.summary import (
     TOTAL,
     Accounting,
@@ -173,7 +173,7 @@ class Collector:
             return ()
         at_s = self.windows[-1].end_ns / NS_PER_SECOND if self.windows else 0
         text = f"it ends after {at_s:.0f} s, because the temporary folder cannot be written: {self.windows.problem}"
-        return (Problem("Time line incomplete", text),)
+        return (make_problem(Kind.TIME_LINE_INCOMPLETE, text),)
 
     def accounting(self) -> dict[str, Accounting]:
         """Count the operations of each kind that have ended. ``planned`` equals their number."""

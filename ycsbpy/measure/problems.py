@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from enum import StrEnum, auto
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Self
 
 from ycsbpy.config.masking import safe_text
 from ycsbpy.errors import ClusterError, DataIntegrityError, Interrupted, ObjectiveMissed, RunError, YcsbpyError
@@ -20,48 +20,110 @@ __all__ = ["FEW_CLIENTS_AT_TIMES", "PYTHON_DELAYS", "TARGET_MISSED", "TOO_FEW_CL
 
 
 class Kind(StrEnum):
-    """The kinds of problems that code decides by. Reports store these values, so never rename one."""
+    """All kinds of problems and warnings. Code decides by these, and never by a title or a text.
+
+    A row has the value, which reports store and which must never change, and the meaning. The title of the problems is
+    the value in words, unless the row has a title as its third part.
+    """
+
+    heading: str
+    """The title of the problems."""
+    meaning: str
+
+    def __new__(cls, value: str, meaning: str, heading: str = "") -> Self:
+        kind = str.__new__(cls, value)
+        kind._value_, kind.meaning, kind.heading = value, meaning, heading or value.replace("_", " ").capitalize()
+        return kind
 
     # found in the figures of a phase
-    WRONG_DATA = auto()
-    INTERRUPTED = auto()
-    GAVE_UP = auto()
-    LOAD_INCOMPLETE = auto()
-    RECORDS_NOT_FOUND = auto()
-    NOTHING_FOUND = auto()
-    OPERATIONS_FAILED = auto()
-    OUTCOME_UNKNOWN = auto()
-    NO_ANSWERS = auto()
-    TARGET_MISSED = auto()
-    OBJECTIVE_MISSED = auto()
-    SERVER_RESTARTED = auto()
-    KEYS_EVICTED = auto()
+    WRONG_DATA = "wrong_data", "A record does not have the value that was written."
+    INTERRUPTED = "interrupted", "The command received Ctrl-C or SIGTERM."
+    GAVE_UP = "gave_up", "No operation succeeded for the time of --give-up-after."
+    LOAD_INCOMPLETE = "load_incomplete", "The load ended before all its records or steps were written."
+    RECORDS_NOT_FOUND = "records_not_found", "More operations found no record than allowmisses allows."
+    NOTHING_FOUND = "nothing_found", "An operation of a scenario only reads, and never found anything."
+    OPERATIONS_FAILED = "operations_failed", "More operations failed than --allow-errors allows."
+    OUTCOME_UNKNOWN = "outcome_unknown", "More writes lost their answers than --allow-errors allows."
+    NO_ANSWERS = "no_answers", "For a second or more, operations waited and none was answered."
+    TARGET_MISSED = "target_missed", "The run was slower than its target rate."
+    OBJECTIVE_MISSED = "objective_missed", "The run misses an objective, or has nothing to judge it by."
+    SERVER_RESTARTED = "server_restarted", "The server's counters show a restart during the phase."
+    KEYS_EVICTED = "keys_evicted", "The server's counters show that it evicted keys during the phase."
+    # the course of a run
+    INCOMPLETE = "incomplete", "The run was killed, and ycsbpy report has recovered a part of it."
+    STOPPED = "stopped", "The run missed an objective for the time of --slo-abort."
+    WRITE_CONFLICTS = "write_conflicts", "Transactions had conflicts, which the link go-ycsb allows."
+    EQUAL_VALUES = "equal_values", "Updates store what is there, and the database skips such writes."
+    SLOWER_UPDATES = "slower_updates", "After a miss, updates in Redis first asked for their record."
+    NOT_A_BENCHMARK = "not_a_benchmark", "The stores were embedded ones."
+    TIME_LINE_INCOMPLETE = "time_line_incomplete", "A full temporary folder cut the time line short."
+    WARNING = "warning", "A line without a title, mostly about a setting that may not be intended."
     # the client
-    TOO_FEW_CLIENTS = auto()
-    FEW_CLIENTS = auto()
-    DELAYED_BY_PYTHON = auto()
+    TOO_FEW_CLIENTS = "too_few_clients", "The clients cannot reach the target rate."
+    FEW_CLIENTS = "few_clients", "Random arrivals will not always find a free client."
+    DELAYED_BY_PYTHON = "delayed_by_python", "Operations waited for Python's thread.", "Delayed by Python"
     # connections to a server
-    CONNECTIONS_LOST = auto()
-    CONNECTIONS_RENEWED = auto()
-    SERVER_LEFT_OUT = auto()
+    CONNECTIONS_LOST = "connections_lost", "Connections to a server broke or timed out."
+    CONNECTIONS_RENEWED = "connections_renewed", "Connections were made again after signs of a failover."
+    SERVER_LEFT_OUT = "server_left_out", "One of several servers was unreachable; the others got its load."
+    MEMBER_LEFT_OUT = "member_left_out", "A member of etcd was unreachable; the others got its load."
+    STORE_UNREACHABLE = "store_unreachable", "A store of TiKV did not answer for a while."
+    NOT_CANCELLED = "not_cancelled", "Calls that were given up may still run in the server."
+    SETTINGS_NOT_KEPT = "settings_not_kept", "A pooler may not keep what on_connect has set."
+    STATEMENTS_NOT_KEPT = "statements_not_kept", "A scenario has more SQL texts than stay prepared."
     # several load generators
-    WORKER_LOST = auto()
-    SHARD_MISSING = auto()
-    STARTED_LATE = auto()
-    ENDED_EARLY = auto()
-    NOT_TOGETHER = auto()
+    WORKER_LOST = "worker_lost", "A worker has ended without a complete result."
+    SHARD_MISSING = "shard_missing", "A shard has measured nothing."
+    STARTED_LATE = "started_late", "A load generator has missed the common start."
+    ENDED_EARLY = "ended_early", "Some load generators were stopped before the others."
+    NOT_TOGETHER = "not_together", "The load generators began more than a second apart."
     # the table
-    LOAD_UNFINISHED = auto()
-    OTHER_KEYS = auto()
-    TABLE_LOST = auto()
-    CHECK_FAILED = auto()
-    NOT_PROVEN = auto()
+    NOT_LOADED = "not_loaded", "The table lacks the records that the run needs."
+    LOAD_UNFINISHED = "load_unfinished", "The load of the table did not end."
+    LOAD_COMPLETE = "load_complete", "A continued load had nothing left to write."
+    LOAD_NOT_CHECKED = "load_not_checked", "Connections broke in a load, and its records are unchecked."
+    OTHER_KEYS = "other_keys", "The table was loaded with keys that this run does not ask for."
+    NO_DESCRIPTION = "no_description", "A cache has no description of the table."
+    NOTES_EVICTED = "notes_evicted", "A cache has evicted the notes about the table."
+    RECORDS_LOST = "records_lost", "Records that the database acknowledged to a load are gone."
+    RECORDS_IN_DOUBT = "records_in_doubt", "It is not known which records earlier runs added or deleted."
+    WRITES_LOST = "writes_lost", "The database has lost writes that it had acknowledged."
+    TABLE_LOST = "table_lost", "The table was dropped, replaced or lost during the command."
+    TABLE_EMPTIED = "table_emptied", "The run went on deleting when no record was left."
+    SHARED_TABLE = "shared_table", "Another run inserts into the table or deletes from it."
+    CHECK_FAILED = "check_failed", "A scenario's check does not hold after the run."
+    NOT_PROVEN = "not_proven", "A check after the run could not be made, or one of chaos failed."
+    # the safety of a cluster
+    CHECK_OVERRIDDEN = "check_overridden", "The command could harm the cluster, and ran with --force."
+    MIXED_DATA = "mixed_data", "The command mixes kinds of data on the user's own playground."
+    DISK_ALMOST_FULL = "disk_almost_full", "A load was stopped before a store was full."
+    # replays
+    TRACE_DAMAGED = "trace_damaged", "The trace has a line that cannot be read."
+    TRACE_REPEATED = "trace_repeated", "The part of the trace that was read had too few operations."
+    POPULAR_KEYS = "popular_keys", "Requests waited for earlier ones on the same key."
+    # searches for the capacity
+    THIS_CLIENT_IS_THE_LIMIT = "this_client_is_the_limit", "The client cannot generate a higher rate."
+    NOT_HELD = "not_held", "The last rate that was held missed the objectives."
+    RARE_STALLS = "rare_stalls", "A few seconds with stalls decided the result."
+    WIDE_INTERVAL = "wide_interval", "The search was too short to narrow the result down."
+    # sweeps
+    FAILED = "failed", "A run of the sweep could not be made, or nothing in it succeeded."
+    UNFINISHED = "unfinished", "Some runs of the sweep have not been made yet."
+    NOT_READABLE = "not_readable", "The report of a run of the sweep cannot be read."
+    LIMITED_BY_THE_CLIENT = "limited_by_the_client", "The client limited some variants."
+    BUSY_MACHINE = "busy_machine", "The machine of the client and the server had no core left."
+    UNEQUAL_WRITES = "unequal_writes", "The servers acknowledge writes with different guarantees."
+    UNEQUAL_SERVERS = "unequal_servers", "The servers differ in settings that affect the figures."
+    UNEQUAL_RUNS = "unequal_runs", "The runs differ in something that was not to vary."
+    DIFFERENT_PATHS = "different_paths", "Some variants ran in the native engine, and others in Python."
     # reports and their comparison
-    GOT_SLOWER = auto()
-    NOT_COMPARED = auto()
-    INCONCLUSIVE = auto()
-    FILE_NOT_WRITTEN = auto()
-    OLD_REPORT = auto()
+    GOT_SLOWER = "got_slower", "A change that --fail-on forbids is proven."
+    NOT_COMPARED = "not_compared", "The run cannot be compared with its baseline."
+    INCONCLUSIVE = "inconclusive", "A change that --fail-on forbids is not excluded."
+    BASELINE_KEPT = "baseline_kept", "The run failed, so it was saved beside its baseline, not over it."
+    FILE_NOT_WRITTEN = "file_not_written", "An output file could not be written."
+    OLD_REPORT = "old_report", "The report has schema 1, which lacks some figures."
+    NO_TIME_LINE = "no_time_line", "Reports of schema 1 were merged, so the result has no time line."
 
 
 class Cause(StrEnum):
@@ -82,21 +144,13 @@ class Cause(StrEnum):
 EVENT_KINDS = {RESTART: Kind.SERVER_RESTARTED, EVICTIONS: Kind.KEYS_EVICTED}
 """The rules of the diagnosis whose findings are problems too."""
 
-_TITLES = {Kind.DELAYED_BY_PYTHON: "Delayed by Python"}
-"""The titles that are not simply the name of their kind."""
-
-
-def _title_of(kind: Kind) -> str:
-    return _TITLES.get(kind) or kind.replace("_", " ").capitalize()
-
-
 # Released names for titles.
-TARGET_MISSED = _title_of(Kind.TARGET_MISSED)
-TOO_FEW_CLIENTS = _title_of(Kind.TOO_FEW_CLIENTS)
-FEW_CLIENTS_AT_TIMES = _title_of(Kind.FEW_CLIENTS)
-PYTHON_DELAYS = _title_of(Kind.DELAYED_BY_PYTHON)
+TARGET_MISSED = Kind.TARGET_MISSED.heading
+TOO_FEW_CLIENTS = Kind.TOO_FEW_CLIENTS.heading
+FEW_CLIENTS_AT_TIMES = Kind.FEW_CLIENTS.heading
+PYTHON_DELAYS = Kind.DELAYED_BY_PYTHON.heading
 
-BUSY_MACHINE = "Busy machine"
+BUSY_MACHINE = Kind.BUSY_MACHINE.heading
 """The title of the finding that the machine of the client and the servers has no core left."""
 
 _ERRORS = (DataIntegrityError, Interrupted, ClusterError, RunError, ObjectiveMissed)
@@ -137,7 +191,7 @@ class Problem:
 
 def make_problem(kind: Kind, text: str, exit_code: int = 0, *, cause: Cause | None = None) -> Problem:
     """Make a problem with the title of its kind."""
-    return Problem(_title_of(kind), text, exit_code, kind, cause or "")
+    return Problem(kind.heading, text, exit_code, kind, cause or "")
 
 
 def has_problem(problems: Iterable[Problem], kind: Kind) -> bool:

@@ -18,9 +18,9 @@ from ycsbpy.errors import Interrupted, RunError, UsageError
 from ycsbpy.measure import notebook
 from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.measure.problems import (
-    BUSY_MACHINE,
     Kind,
     Problem,
+    make_problem,
     worst_first,
 )
 from ycsbpy.report.call_counts import flow_figures, flow_text
@@ -156,7 +156,7 @@ class SweepResult:
     def _problems(self) -> Iterator[Problem]:
         if missing := sum(variant.missing for variant in self.variants):
             text = f"{len(self.points)} of {counted(len(self.points) + missing, 'run')} ended"
-            yield Problem("Unfinished", f"{text}; the same command continues", Interrupted.exit_code)
+            yield make_problem(Kind.UNFINISHED, f"{text}; the same command continues", Interrupted.exit_code)
         warned: dict[str, dict[str, Problem]] = {}
         for row in self.rows:
             for failure in worst_first(row.failures)[:1]:
@@ -176,27 +176,29 @@ class SweepResult:
         if limited := limited_by_client(self.rows):
             names = some_of(row.name for row in limited)
             text = "the database may do better; give the client more cores or a machine of its own"
-            yield Problem("Limited by the client", f"{names}: {text}")
+            yield make_problem(Kind.LIMITED_BY_THE_CLIENT, f"{names}: {text}")
         if crowded := [row.name for row in self.rows if row.limit_rule == "other_programs"]:
             names = "all variants" if len(crowded) == len(self.rows) else some_of(crowded)
             text = "the server ran on the client's machine, which had no core left, so it can do better"
-            yield Problem(BUSY_MACHINE, f"{names}: {text}")
+            yield make_problem(Kind.BUSY_MACHINE, f"{names}: {text}")
         facts = [(row.name, facts_of(point)) for row in self.rows for point in row.points]
         if unequal := unequal_writes((name, each.server) for name, each in facts if each.has_writes):
-            yield Problem("Unequal writes", unequal)
+            yield make_problem(Kind.UNEQUAL_WRITES, unequal)
         if settings := different_settings([each.server for _, each in facts]):
             listed = "; ".join(f"{name} ({', '.join(values)})" for name, values in settings.items())
-            yield Problem("Unequal servers", f"they differ in {listed}")
+            yield make_problem(Kind.UNEQUAL_SERVERS, f"they differ in {listed}")
         if paths := different_paths((row.name, facts_of(point).path) for row in self.rows for point in row.points):
-            yield Problem("Different paths", paths)
+            yield make_problem(Kind.DIFFERENT_PATHS, paths)
         found_out = differing([point.settings for point in self.points]) if self.is_sweep else []
         for setting, variables in (("recordcount", ["recordcount"]), ("cluster", ["tikv.pd", "database", SERVER])):
             if setting in found_out and {*variables, "file"}.isdisjoint(self.variants[0].values):
-                yield Problem("Unequal runs", f"they differ in {setting}, which was not to vary")
+                yield make_problem(Kind.UNEQUAL_RUNS, f"they differ in {setting}, which was not to vary")
         if self.is_sweep and len({point._made_by for point in self.points} - {()}) > 1:  # noqa: SLF001
-            yield Problem("Unequal runs", "several versions of ycsbpy made them; another --out repeats them all")
+            yield make_problem(
+                Kind.UNEQUAL_RUNS, "several versions of ycsbpy made them; another --out repeats them all"
+            )
         if any(point.is_embedded for point in self.points):
-            yield Problem("Not a benchmark", "the stores were embedded ones")
+            yield make_problem(Kind.NOT_A_BENCHMARK, "the stores were embedded ones")
 
     def _trend(self) -> Iterator[str]:
         points = [point for point in self.points if point.figures][-_EARLIER_RUNS - 1 :]
@@ -275,7 +277,9 @@ def _point(path: Path, failure: Problem | None) -> Point | None:
     try:
         return Point.of(NamedDocument(str(path), read_document(str(path))))
     except UsageError as error:
-        return Point(str(path), Problem("Not readable", f"{error}; delete it to repeat the run", RunError.exit_code))
+        return Point(
+            str(path), make_problem(Kind.NOT_READABLE, f"{error}; delete it to repeat the run", RunError.exit_code)
+        )
 
 
 def _parse_number(text: str) -> float:

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.properties import PROPERTIES
 from ycsbpy.errors import ObjectiveMissed, RunError
 from ycsbpy.measure.capacity import Limit
-from ycsbpy.measure.problems import Problem
+from ycsbpy.measure.problems import Kind, Problem, make_problem
 from ycsbpy.ops import TOTAL
 from ycsbpy.report.caveats import is_limited_by_client
 from ycsbpy.report.measured import differing
@@ -70,7 +70,7 @@ class Point:
         document, failure = named.document, named.failure
         cluster = "embedded" if document.is_embedded else document.cluster.get("pd", document.database)
         if failure is None and not named.has_figures:
-            failure = Problem("Failed", "nothing succeeded", RunError.exit_code)
+            failure = make_problem(Kind.FAILED, "nothing succeeded", RunError.exit_code)
         point = cls(
             file=named.name,
             failure=failure,

@@ -8,7 +8,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import ObjectiveMissed
 from ycsbpy.measure.load_steps import mean_batch
 from ycsbpy.measure.objectives import PartFigures, answered
-from ycsbpy.measure.problems import Problem
+from ycsbpy.measure.problems import Kind, Problem, make_problem
 from ycsbpy.measure.stage_figures import mean_target
 from ycsbpy.ops import TOTAL
 from ycsbpy.runner.stop import MISSED_OBJECTIVE
@@ -68,5 +68,5 @@ class LiveObjectives:
         if self._stop.reason:
             return
         text = f"an objective was missed for {self._plan.abort_after:g} s (--slo-abort); in the end, {verdict.text}"
-        self.problem = Problem("Stopped", text, ObjectiveMissed.exit_code)
+        self.problem = make_problem(Kind.STOPPED, text, ObjectiveMissed.exit_code)
         self._stop.request(MISSED_OBJECTIVE)

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import YcsbpyError
-from ycsbpy.measure.problems import Problem
+from ycsbpy.measure.problems import Kind, Problem, make_problem
 from ycsbpy.measure.summary import Accounting, LostStore
 from ycsbpy.runner.run_problems import failed_operations, missing_records
 from ycsbpy.runner.stop import INTERRUPT, NO_PROGRESS
@@ -155,4 +155,4 @@ def _lost(store: LostStore, now_ns: int, was: str) -> Problem:
     seconds = max(0, now_ns - store.since_ns) / NS_PER_SECOND
     operations = f"{counted(store.operations, 'operation')} affected"
     text = f"store {store.store_id} at {store.address} {was} unreachable for {seconds:.0f} s; {operations}"
-    return Problem("Store unreachable", text)
+    return make_problem(Kind.STORE_UNREACHABLE, text)

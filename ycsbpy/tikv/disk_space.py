@@ -7,7 +7,7 @@ from contextlib import asynccontextmanager, closing, suppress
 from typing import TYPE_CHECKING
 
 from ycsbpy.errors import ClusterError
-from ycsbpy.measure.problems import Problem
+from ycsbpy.measure.problems import Kind, make_problem
 from ycsbpy.measure.progress import Observers, Silent
 from ycsbpy.observe.pd_http import PdHttp, answer_or
 from ycsbpy.observe.snapshot import wanted_voters
@@ -191,7 +191,7 @@ async def _watch(running: RunningJob, directory: PdDirectory, watch: DiskWatch) 
             break
         await asyncio.sleep(POLL_S * max(1, len(disks) / _STORES_A_POLL))
     if not running.stop.reason and not running.ran:
-        running.report(Problem("Disk almost full", danger, ClusterError.exit_code))
+        running.report(make_problem(Kind.DISK_ALMOST_FULL, danger, ClusterError.exit_code))
         running.stop.request(LOW_DISK)
 
 

@@ -16,7 +16,7 @@ from ycsbpy.drivers.tikv.tikv_driver import TikvDriver
 from ycsbpy.drivers.tikv.tikv_python import new_calls
 from ycsbpy.drivers.tikv.transaction_signs import transaction_signs
 from ycsbpy.errors import ClusterError, UsageError
-from ycsbpy.measure.problems import Problem
+from ycsbpy.measure.problems import Kind, Problem, make_problem
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -60,7 +60,7 @@ class Guard:
         """Raise an error, or record that the user has overridden it."""
         if not self.is_forced:
             raise kind(f"{danger}; {advice} (--force overrides this check)")
-        self.warn(Problem("Check overridden", f"{danger} (--force)"))
+        self.warn(make_problem(Kind.CHECK_OVERRIDDEN, f"{danger} (--force)"))
 
     def check_writes(self) -> None:
         """Refuse raw writes to the column families of transactions. TiKV's resolved-ts worker takes them for parts of
@@ -91,7 +91,7 @@ class Guard:
             cause = "splitting it at raw keys makes" if splits else "raw calls can make"
             danger = f"this cluster has transactional data ({signs.found}), and {cause} them unreadable"
             if may_mix:
-                self.warn(Problem("Mixed data", f"{danger}; this is allowed only on your own playground"))
+                self.warn(make_problem(Kind.MIXED_DATA, f"{danger}; this is allowed only on your own playground"))
             else:
                 self.refuse(danger, "write -p tikv.type=txn, or use a cluster with API V2")
         elif signs.unknown and not may_mix:

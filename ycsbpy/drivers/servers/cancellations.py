@@ -17,7 +17,7 @@ from collections import defaultdict
 from contextlib import closing
 from typing import ClassVar
 
-from ycsbpy.measure.problems import Problem
+from ycsbpy.measure.problems import Kind, Problem, make_problem
 from ycsbpy.wording import counted
 
 __all__ = ["Cancellations", "CannotCancelError", "Leftover", "duplicate_socket"]
@@ -91,7 +91,7 @@ class Cancellations:
         if example is None:
             return None
         what = f"{counted(count, 'call')} that ycsbpy has given up may still run, or hold locks, on {example.place}"
-        return Problem("Not cancelled", f"{what}: {example.why_running}; {example.advice}")
+        return make_problem(Kind.NOT_CANCELLED, f"{what}: {example.why_running}; {example.advice}")
 
     async def _give_up(self) -> None:
         pending, self._pending = self._pending, {}
