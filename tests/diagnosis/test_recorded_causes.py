@@ -6,11 +6,13 @@ from dataclasses import replace
 import pytest
 from recordings import recorded
 
+from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.diagnosis.conclusion import diagnose
 from ycsbpy.diagnosis.keys import KeySamples
-from ycsbpy.measure.diagnosis import IN_STORES
+from ycsbpy.measure.diagnosis import IN_CLIENT, IN_STORES
 from ycsbpy.measure.server_facts import Setup
 from ycsbpy.measure.store_facts import differences
+from ycsbpy.measure.summary import Series
 from ycsbpy.report.compare_documents import compare_documents
 from ycsbpy.report.document import from_json, to_json
 from ycsbpy.report.measured import NamedDocument
@@ -66,6 +68,21 @@ def test_a_burst_of_our_own_between_two_scrapes_is_not_other_traffic():
         assert ("other_traffic" in [finding.rule for finding in diagnose(summary, [scraped]).findings]) == is_found
 
 
+def test_the_round_trips_to_far_stores_are_the_cause():
+    light = phase("light")
+    far = {}
+    for name, series in light.series.items():
+        far[name] = Series(LatencyCounts())
+        far[name].service.record(
+            series.service.sum_ns // series.count + (30 if name == "READ" else 60) * 10**6, series.count
+        )
+    stores = [replace(one, figures={**one.figures, "round_trip_s": 0.03}) for one in light.diagnosis.stores]
+    diagnosis = diagnose(replace(light, series=far), stores)
+    assert [round(each.of("network") / 1e6) for each in diagnosis.breakdowns] == [30, 60]
+    assert [finding.rule for finding in diagnosis.findings] == ["slow_network"]
+    assert not diagnose(light, stores).findings  # the pings were slower than the fastest operation
+
+
 def test_a_missing_metric_is_named():
     stores = phase("slow-sync").diagnosis.stores
     stores = [replace(one, figures={k: v for k, v in one.figures.items() if "sync" not in k}) for one in stores]
@@ -80,7 +97,9 @@ def with_answers(name, operation, kind, **ms):
     times |= {f"{kind}.count": count, f"{kind}.detailed": count, "timestamps_ns": 10**6 * count}
     summary = replace(phase(name), times={operation: times})
     (found,) = (each for each in diagnose(summary, summary.diagnosis.stores).breakdowns if each.operation == operation)
-    return {part: round(ns / 1e6) for part, ns in found.parts_ns.items() if ns > 5e5}
+    parts = {part: ns for part, ns in found.parts_ns.items() if part not in IN_CLIENT}
+    parts["rest"] = found.of("rest", *IN_CLIENT)
+    return {part: round(ns / 1e6) for part, ns in parts.items() if ns > 5e5}
 
 
 @pytest.mark.parametrize("sample_is_slower", [1, 3])

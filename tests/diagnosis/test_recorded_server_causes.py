@@ -6,7 +6,7 @@ import pytest
 from planted_causes import PLANTED, recorded
 
 from ycsbpy.diagnosis.conclusion import diagnose_again
-from ycsbpy.measure.diagnosis import subject_in
+from ycsbpy.measure.diagnosis import counters_of, subject_in
 
 OF_THE_CLIENT = {"few_clients", "client_cpu", "other_programs"}
 """These tell about the machine on which the runs were recorded."""
@@ -17,23 +17,56 @@ def test_only_the_planted_cause_is_named(planted):
     summary = recorded(planted.name)
     diagnosis = diagnose_again(summary, summary.diagnosis)
     assert not diagnosis.is_short
-    causes = [finding for finding in diagnosis.findings if finding.rule not in OF_THE_CLIENT]
+    causes = [finding for finding in diagnosis.findings if finding.rule not in OF_THE_CLIENT - {planted.rule}]
     assert [each.rule for each in causes if each.rule != planted.also] == ([planted.rule] if planted.rule else [])
+    for each in diagnosis.breakdowns:
+        series = [one.latencies() for name, one in summary.series.items() if name.partition("-")[0] == each.operation]
+        mean_ns = sum(one.sum_ns for one in series) / sum(one.total for one in series)
+        assert each.mean_ns == pytest.approx(mean_ns, rel=1e-3)
     if planted.rule:
+        assert diagnosis.findings[0].rule == planted.rule
         assert planted.words in str(causes[0])
     if planted.statement:
         assert subject_in(diagnosis).text.startswith(planted.statement)
-        assert not planted.rule or diagnosis.findings[0].rule == planted.rule
 
 
-@pytest.mark.parametrize(("times_as_many_calls", "is_blamed"), [(1, True), (1000, False)])
-def test_own_code_is_blamed_for_locks_only_if_it_takes_longer_than_the_calls(times_as_many_calls, is_blamed):
-    def multiplied(counts):
-        return replace(counts, count=counts.count * times_as_many_calls, sum_ns=counts.sum_ns * times_as_many_calls)
+@pytest.mark.parametrize(
+    ("name", "largest"),
+    [
+        ("blocking_code-postgresql-untimed", "python"),
+        ("starved_client-redis", "core"),
+        ("sleep_without_a_lock-postgresql-untimed", "scenario"),
+        ("far_server-etcd", "network"),
+        ("slow_trigger-mariadb", "running"),
+        ("global_read_lock-mysql", "lock_waits"),
+        ("serialization_failures-postgresql-untimed", "locks"),
+        ("slow_syncs-etcd", "log"),
+        ("slow_replica-postgresql-replicated", "replicas"),
+        ("keys_command_of_another_program-redis", "queues"),
+        ("sleep_in_the_server-mysql", "sleep"),
+    ],
+)
+def test_the_largest_part_of_the_service_time(name, largest):
+    summary = recorded(name)
+    dearest = max(diagnose_again(summary, summary.diagnosis).breakdowns, key=lambda each: each.count * each.service_ns)
+    assert max(dearest.parts_ns.keys() - {"client"}, key=dearest.parts_ns.get) == largest
 
+
+@pytest.mark.parametrize(("share_in_transactions", "is_blamed"), [(1, True), (0.001, False)])
+def test_own_code_is_blamed_for_locks_only_if_it_runs_in_the_transaction(share_in_transactions, is_blamed):
     summary = recorded("sleep_with_a_lock-postgresql-untimed")
     reserve = summary.calls["reserve"]
-    reserve = replace(reserve, statements={text: multiplied(counts) for text, counts in reserve.statements.items()})
+    reserve = replace(reserve, own_in_transactions_ns=round(reserve.own_in_transactions_ns * share_in_transactions))
     findings = diagnose_again(replace(summary, calls={"reserve": reserve}), summary.diagnosis).findings
     [locks] = [finding for finding in findings if finding.rule == "conflicts"]
     assert ("own code" in locks.evidence) == is_blamed
+
+
+def test_spreading_the_writes_is_advised_only_if_our_clients_hold_the_locks():
+    summary = recorded("one_branch-postgresql-untimed")
+    counters = counters_of(summary.diagnosis)
+    for holders, advice in (({"in_transaction": 9}, "Spread"), ({}, "Usual suspects"), ({"foreign": 9}, "End its")):
+        changed = replace(
+            summary.diagnosis, _counters=replace(counters, waits=replace(counters.waits, holders=holders))
+        )
+        assert diagnose_again(summary, changed).findings[0].advice.startswith(advice)

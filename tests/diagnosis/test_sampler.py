@@ -28,7 +28,14 @@ def result_of(summary, *looks, apart_s=0.1):
 
 
 @pytest.mark.parametrize(
-    "shown", [TELLERS, TELLERS.replace(" SET", "\n  SET"), TELLERS[:30], f"{TELLERS[:-4]}= ANY($2)"]
+    "shown",
+    [
+        TELLERS,
+        TELLERS.replace(" SET", "\n  SET"),
+        TELLERS[:30],
+        f"{TELLERS[:-4]}= ANY($2)",
+        TELLERS.replace("$1", "-4711.5").replace("$2", "'it\\'s'"),
+    ],
 )
 def test_a_statement_is_recognised_although_it_is_cut_or_rewritten(summary, shown):
     look = Look([Seen(Activity.ROW_LOCK, shown, 3), Seen(Activity.IDLE, "", 5)], holder=Activity.SYNC)
@@ -78,8 +85,8 @@ def test_a_server_that_refuses_or_hangs_costs_only_the_samples(summary, hangs):
     assert hangs or diagnosis.gap == "what the clients waited for (refused)"
 
 
-def test_only_large_tables_of_our_statements_are_named(summary):
-    scans = {"tpcb_accounts": (10, 20_000), "tpcb_tellers": (900, 9000), "payroll": (2, 5000)}
+def test_only_large_tables_that_our_statements_can_have_scanned_are_named(summary):
+    scans = {"tpcb_accounts": (10, 20_000), "tpcb_tellers": (900, 9000), "payroll": (2, 5000), "child": (900, 10**6)}
     last = {"commands:KEYS": 3, "command_s:KEYS": 0.5, "commands:SET": 0, "command_s:SET": 0}
     for table, (count, rows) in scans.items():
         last |= {f"full_scans:{table}": count, f"scanned_rows:{table}": rows}
@@ -94,5 +101,5 @@ def test_only_large_tables_of_our_statements_are_named(summary):
         return counters_of((await watcher.end(summary)).diagnosis)
 
     counters = asyncio.run(watch())
-    assert counters.by_name("scanned_rows") == {"tpcb_accounts": 20_000, "": 5000}
+    assert counters.by_name("scanned_rows") == {"tpcb_accounts": 20_000, "": 5000, "child": 10**6}
     assert counters.by_name("command_s") == {"KEYS": 0.5}

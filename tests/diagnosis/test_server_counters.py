@@ -12,8 +12,9 @@ from ycsbpy.diagnosis.conclusion import diagnose_again, diagnose_merged
 from ycsbpy.drivers.servers.watcher import Reading, Sample, ServerWatcher
 from ycsbpy.measure.diagnosis import Diagnosis, counters_of
 from ycsbpy.measure.server_facts import Counters, Setup
-from ycsbpy.measure.summary import ErrorCount
+from ycsbpy.measure.summary import Accounting, ErrorCount
 from ycsbpy.ops import OpKind, Phase
+from ycsbpy.report.why import shown_gap
 from ycsbpy.report.write_cost import write_text
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.testing import VirtualClock
@@ -113,32 +114,61 @@ def run_of(read_ms, write_ms, target=None):
     workload = Numbered(lambda number: OpKind.READ if read_ms and number % 2 else OpKind.UPDATE)
 
     def answer(number):
-        return taking(clock, MS * (read_ms if workload.kinds(number) is OpKind.READ else write_ms))(number)
+        return taking(clock, round(MS * (read_ms if workload.kinds(number) is OpKind.READ else write_ms)))(number)
 
     return go(clock, PhasePlan(Phase.RUN, None, target=target, seconds=4), answer, workload)
 
 
-def all_rules(summary, setup=None, servers=1, **growth):
-    recorded = Diagnosis(1.0, setup=setup, _counters=Counters(summary.seconds, servers, growth))
-    return {finding.rule for finding in diagnose_again(summary, recorded).findings} - {"client_cpu"}
+def diagnosed(summary, setup=None, servers=1, round_trip_s=0.0, gap="", **growth):
+    counters = Counters(summary.seconds, servers, growth, round_trip_s=round_trip_s)
+    return replace(summary, diagnosis=diagnose_again(summary, Diagnosis(1.0, gap=gap, setup=setup, _counters=counters)))
+
+
+def all_rules(summary, setup=None, **facts):
+    return {finding.rule for finding in diagnosed(summary, setup, **facts).findings} - {"client_cpu"}
 
 
 @pytest.mark.parametrize(
-    ("read_ms", "write_ms", "setup", "growth", "is_advised"),
+    ("read_ms", "write_ms", "setup", "facts", "expected"),
     [
-        (1, 20, Setup(True, 1), {}, False),
-        (0, 20, Setup(True, 1), {}, False),
-        (1, 20, Setup(None, 0), {}, False),
-        (1, 20, Setup(True, 2), {"syncs": 100, "sync_s": 0.01}, False),  # nobody times the replica
-        (1, 20, Setup(True, 1), {"syncs": 100, "sync_s": 0.01}, True),
-        (0, 20, Setup(False, 1), {}, True),
-        (20, 21, Setup(True, 1), {}, True),  # the server is far away
+        (0.2, 4.5, Setup(True, 1), {}, set()),
+        (0, 4.5, Setup(True, 1), {}, set()),
+        (0.2, 4.5, Setup(None, 0), {}, set()),
+        (0.2, 4.5, Setup(True, 2), {"syncs": 100, "sync_s": 0.01}, set()),  # nobody times the replica
+        (0.2, 4.5, Setup(True, 1), {"syncs": 100, "sync_s": 0.01}, {"few_clients"}),
+        (0, 4.5, Setup(False, 1), {}, {"few_clients"}),
+        (20, 21, Setup(True, 1), {"round_trip_s": 0.019}, {"slow_network", "few_clients"}),
+        (1, 20, Setup(False, 1), {}, {"unexplained_time"}),
     ],
 )
 def test_slow_writes_get_the_advice_of_more_clients_only_if_their_waits_were_measured(
-    read_ms, write_ms, setup, growth, is_advised
+    read_ms, write_ms, setup, facts, expected
 ):
-    assert all_rules(run_of(read_ms, write_ms), setup, **growth) == ({"few_clients"} if is_advised else set())
+    assert all_rules(run_of(read_ms, write_ms), setup, **facts) == expected
+
+
+def test_counters_of_time_divide_it_without_samples():
+    summary = run_of(0, 20)
+    seconds = summary.series["UPDATE"].service.sum_ns / 1e9
+    diagnosis = diagnosed(summary, running_s=0.2 * seconds, table_lock_s=0.7 * seconds, round_trip_s=0.001).diagnosis
+    (update,) = diagnosis.breakdowns
+    assert [round(update.of(part) / MS) for part in ("running", "lock_waits", "network", "server")] == [4, 14, 1, 20]
+    assert [finding.rule for finding in diagnosis.findings] == ["conflicts"]
+
+
+@pytest.mark.parametrize(
+    ("write_ms", "facts", "is_shown"), [(20, {}, True), (0.3, {}, False), (20, {"round_trip_s": 0.019}, False)]
+)
+def test_a_gap_is_shown_only_if_it_could_explain_the_time(write_ms, facts, is_shown):
+    assert bool(shown_gap(diagnosed(run_of(0, write_ms), gap="the counters", **facts))) == is_shown
+
+
+def test_a_run_without_a_success_gets_no_advice():
+    summary = run_of(0, 20)
+    failed = Accounting(summary.accounting.done, failed=summary.accounting.done)
+    series = {"UPDATE-FAILED": summary.series["UPDATE"]}
+    summary = replace(summary, accounting=failed, by_kind={"UPDATE": failed}, series=series)
+    assert not diagnosed(summary, round_trip_s=0.019).findings
 
 
 def test_a_target_that_slow_writes_have_missed_gets_no_guess():

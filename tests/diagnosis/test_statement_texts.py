@@ -9,7 +9,7 @@ from planted_causes import recorded
 
 from ycsbpy.diagnosis.calls import Call, subject_of
 from ycsbpy.diagnosis.conclusion import diagnose_again
-from ycsbpy.measure.call_counts import StatementCounts
+from ycsbpy.measure.call_counts import OTHER_STATEMENTS, StatementCounts
 from ycsbpy.measure.diagnosis import counters_of, subject_in
 from ycsbpy.measure.problems import Cause
 from ycsbpy.report.page.why_section import why_section
@@ -33,7 +33,10 @@ def diagnosed(name, *, is_whole=True, **changed_waits):
 @pytest.mark.parametrize("name", [ONE_BRANCH, "one_branch_with_workers-postgresql-untimed"])
 def test_why_begins_with_the_statement_and_its_line(name):
     lead, statement, finding = (text for _, text in why_lines(diagnosed(name)))
-    assert re.fullmatch(r"pay takes \d+ ms on average; \d+% of that is this statement \(tpcb.py:\d+\):", lead)
+    assert re.fullmatch(
+        r"pay takes \d+ ms on average: \d+ ms waiting in the server for locks.* is this statement \(tpcb.py:\d+\):",
+        lead,
+    )
     assert statement == "  UPDATE tpcb_tellers SET tbalance = tbalance + $1 WHERE tid = $2"
     assert finding.startswith("Locks: ")
 
@@ -64,11 +67,10 @@ def test_a_few_samples_prove_nothing():
     assert "conflicts" not in [finding.rule for finding in diagnosed(ONE_BRANCH, waits=rare).findings]
 
 
-@pytest.mark.parametrize("name", ["no_index-postgresql-untimed", "find_without_an_index-mongodb"])
-def test_a_slow_statement_with_too_few_samples_counts_as_not_measured(name):
-    assert not diagnosed(name).diagnosis.gap
-    assert "search" in diagnosed(name, samples=1, waits=()).diagnosis.gap
-    assert not diagnosed(name, samples=1000, waits=()).diagnosis.gap  # the time was spent outside the server
+def test_a_slow_statement_that_no_sample_has_met_is_not_said_to_run():
+    summary = diagnosed("computing_statement-postgresql-untimed", waits=())
+    assert [finding.rule for finding in summary.findings] == ["unexplained_time"]
+    assert not summary.diagnosis.breakdowns[0].of("running")
 
 
 def test_samples_with_the_sessions_of_others_are_not_used():
@@ -79,9 +81,9 @@ def test_samples_with_the_sessions_of_others_are_not_used():
         assert "conflicts" not in [finding.rule for finding in each.findings]
 
 
-def test_behind_a_pooler_the_unseen_share_is_told_once():
-    summary = diagnosed("more_clients_than_sessions-pgbouncer")
-    assert diagnose_again(summary, summary.diagnosis).gap.count("pooler") == 1
+def test_the_time_in_a_pooler_is_not_the_servers():
+    (wait,) = diagnosed("more_clients_than_sessions-pgbouncer").diagnosis.breakdowns
+    assert wait.of("unexplained") > 0.6 * wait.mean_ns
 
 
 def test_the_page_has_the_statement_as_text_and_the_waits_as_layers():
@@ -110,8 +112,15 @@ def test_the_statement_whose_time_differs_most(old, new, ending):
     assert bool(text) == bool(ending)
 
 
-@pytest.mark.parametrize(("table", "is_named"), [("purchase", True), ('"ycsbpy_notes"', False)])
-def test_the_log_of_a_load_is_not_named_as_its_slowest_statement(table, is_named):
-    text, counts = f"INSERT INTO {table} VALUES ($1)", StatementCounts(1, sum_ns=50)
+@pytest.mark.parametrize(
+    ("text", "is_named"),
+    [
+        ("INSERT INTO purchase VALUES ($1)", True),
+        ('INSERT INTO "ycsbpy_notes" VALUES ($1)', False),
+        (OTHER_STATEMENTS, False),
+    ],
+)
+def test_only_a_statement_that_the_user_has_written_is_named(text, is_named):
+    counts = StatementCounts(1, sum_ns=50)
     call = Call("add", text, counts, ns=50, operations=1, operation_ns=100, fastest_operation_ns=100)
     assert (subject_of([call], None, ["add"]) is not None) == is_named

@@ -21,6 +21,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 import planted_statements as own
+import planted_textbook as book
 from mongodb_clusters import SetOfOne
 from pgbouncer import PgBouncer
 from processes import until
@@ -208,7 +209,7 @@ PLANTED = [
     Planted(SmallCacheMariaDB, load_larger_than_the_cache),
     Planted(SlowPostgreSQL, load_larger_than_the_cache),
     Planted(SlowMongoDB, slow_reads_beside_a_small_cache, "cache_misses", "of READ's time"),
-    Planted(SlowMariaDB, locked_rows, "conflicts", "for locked rows"),
+    Planted(SlowMariaDB, locked_rows, "conflicts", "held by another program"),
     Planted(SlowMongoDB, writes_to_one_record, "conflicts", "conflicts"),
     *(Planted(kind, other_reader, "other_traffic", "requests a second") for kind in SLOW_DISKS),
     Planted(PgBouncer, other_writer, "other_traffic", "writes a second"),
@@ -218,53 +219,74 @@ PLANTED = [
 ]
 PG, SQL = own.UntimedPostgreSQL, (own.UntimedPostgreSQL, SlowMariaDB, SlowMySQL)
 SEARCH = "SELECT name FROM item WHERE code"
+OURS = "clients wait for locks on rows, held by other clients of this run"
 PLANTED += [
     *(Planted(kind, own.healthy_oltp) for kind in SQL),
     *(Planted(kind, own.healthy_workloadb) for kind in (PG, SlowMariaDB, SlowRedis, SlowMongoDB)),
-    Planted(PG, own.healthy_lookups, statement="SELECT name FROM item WHERE id"),
-    Planted(PG, own.one_branch, "conflicts", "of 32 clients wait for rows that other clients hold", "UPDATE tpcb_"),
-    Planted(PG, own.one_branch_with_workers, "conflicts", "of 32 clients wait for rows", "UPDATE tpcb_"),
-    Planted(PG, own.one_branch_with_a_target, "conflicts", "wait for rows", "UPDATE tpcb_"),
+    Planted(PG, own.healthy_lookups),
+    Planted(PG, own.one_branch, "conflicts", f"of 32 {OURS}", "UPDATE tpcb_"),
+    Planted(PG, own.one_branch_with_workers, "conflicts", f"of 32 {OURS}", "UPDATE tpcb_"),
+    Planted(PG, own.one_branch_with_a_target, "conflicts", "locks on rows, held by other clients", "UPDATE tpcb_"),
     Planted(PG, own.one_branch_on_a_slow_disk, "slow_syncs", also="conflicts"),
-    Planted(SlowMariaDB, own.one_branch, "conflicts", "wait for locked rows", "UPDATE tpcb_"),
-    Planted(PG, own.no_index, "full_scan", "rows of item for each row that search returns", SEARCH),
-    *(Planted(kind, own.no_index, "full_scan", "50,000 rows for each row", SEARCH) for kind in SQL[1:]),
+    *(Planted(kind, own.one_branch, "conflicts", OURS, "UPDATE tpcb_") for kind in SQL[1:]),
+    *(Planted(kind, own.no_index, "full_scan", "50,000 rows of item for each call", SEARCH) for kind in SQL),
     Planted(PG, own.no_index_with_a_target, "full_scan", "EXPLAIN", SEARCH),
-    *(Planted(kind, own.rare_query_without_an_index, "full_scan", "search", SEARCH) for kind in SQL[:2]),
-    *(Planted(kind, own.update_without_an_index, "full_scan", "restock", "UPDATE item") for kind in SQL),
+    *(Planted(kind, own.rare_query_without_an_index, "full_scan", "of item", SEARCH) for kind in SQL[:2]),
+    *(Planted(kind, own.update_without_an_index, "full_scan", "no index fits", "UPDATE item") for kind in SQL),
     *(Planted(kind, own.large_sort, "full_scan", "order", "SELECT id, name") for kind in SQL[:2]),
-    *(Planted(kind, own.wide_range, "wide_reads", "narrow its", "SELECT sum") for kind in SQL[:2]),
+    *(Planted(kind, own.wide_range, "wide_reads", "a wide range", "SELECT sum") for kind in SQL[:2]),
     *(Planted(kind, own.scans_of_another_program) for kind in SQL[:2]),
     *(Planted(kind, own.sleep_with_a_lock, "conflicts", "own code or sleep", "UPDATE item") for kind in SQL[:2]),
     Planted(PG, own.sleep_without_a_lock),
-    Planted(PG, own.server_sleeps_with_a_lock, "conflicts", "Move the sleep", "UPDATE item"),
-    Planted(PG, own.table_lock, "conflicts", "a table's lock that other clients hold", "LOCK TABLE"),
-    Planted(PG, own.advisory_lock, "conflicts", "an advisory lock", "SELECT pg_advisory"),
-    Planted(SlowMariaDB, own.named_lock, "conflicts", "for the lock that the statement", "SELECT GET_LOCK"),
-    Planted(PG, own.table_locked_by_another_program, "conflicts", "another program holds"),
+    Planted(PG, own.server_sleeps_with_a_lock, "slow_statement", "sleeps", "SELECT pg_sleep", also="conflicts"),
+    Planted(PG, own.table_lock, "conflicts", "a table's lock, which the statement", "LOCK TABLE"),
+    Planted(PG, own.advisory_lock, "conflicts", "an advisory lock, held by other clients", "SELECT pg_advisory"),
+    Planted(SlowMariaDB, own.named_lock, "conflicts", "an advisory lock", "SELECT GET_LOCK"),
+    Planted(PG, own.table_locked_by_another_program, "conflicts", "a table's lock, held by another program (pid"),
     *(Planted(kind, own.many_small_queries, "round_trips", "200 times", "SELECT name") for kind in SQL[:2]),
     *(Planted(kind, own.large_result, "large_results", "10,000 rows", "SELECT id") for kind in SQL[:2]),
     *(Planted(kind, own.computing_statement, "slow_statement", "EXPLAIN", "SELECT") for kind in SQL[:2]),
-    Planted(PG, slow_syncs, "slow_syncs", "of UPDATE's time"),
-    Planted(PG, own.slow_commit, "slow_syncs", "of sell's time", "COMMIT"),
-    Planted(SlowMariaDB, own.slow_commit, "slow_commits", "disk of the log", "COMMIT"),
+    *(Planted(kind, slow_syncs, "slow_syncs", "of UPDATE's time") for kind in SQL[:2]),
+    *(Planted(kind, own.slow_commit, "slow_syncs", "of sell's time", "COMMIT") for kind in SQL[:2]),
     Planted(own.Replicated, own.slow_replica, "slow_replicas", "for a replica", also="conflicts"),
     Planted(own.Replicated, own.quick_replica),
     Planted(PgBouncer, own.more_clients_than_sessions, "full_pooler", "3 sessions"),
-    Planted(SlowRedis, own.healthy_gets, statement="GET"),
+    Planted(SlowRedis, own.healthy_gets),
     Planted(SlowRedis, own.rare_keys_command, "slow_command", "Use SCAN", "KEYS"),
     Planted(SlowRedis, own.large_set, "slow_command", "SSCAN", "SMEMBERS"),
     Planted(SlowRedis, own.slow_script, "slow_command", "script", "EVAL"),
     Planted(SlowRedis, own.many_small_commands, "round_trips", "pipeline", "GET"),
-    Planted(SlowMongoDB, own.find_without_an_index, "full_scan", "50,000 rows for each row", "find item by code"),
+    Planted(SlowMongoDB, own.find_without_an_index, "full_scan", "50,000 rows of item", "find item by code"),
     Planted(SlowMongoDB, own.sorted_documents, "full_scan", "order", "aggregate item"),
-    Planted(own.OrdinaryUserMongoDB, own.find_without_an_index, "full_scan", "whole collection", "find item by code"),
+    Planted(own.OrdinaryUserMongoDB, own.find_without_an_index, "full_scan", "collection item", "find item by code"),
     Planted(own.OrdinaryUserMongoDB, slow_syncs, "slow_syncs", "of UPDATE's time"),
     Planted(own.OrdinaryUserMongoDB, own.healthy_workloadb),
-    Planted(SlowMongoDB, own.locked_server, "conflicts", "a table's lock"),
+    Planted(SlowMongoDB, own.locked_server, "conflicts", "the global lock"),
     Planted(SetOfOne, own.sleep_with_a_document, "conflicts", "own code or sleep"),
     Planted(SlowEtcd, own.long_scan, "large_results", "2,001 keys", "db.scan"),
     Planted(SlowEtcd, own.many_gets, "round_trips", "db.get_many", "db.get"),
+]
+PLANTED += [
+    *(Planted(kind, book.far_server, "slow_network", "round trip") for kind in (*SQL, *SLOW_DISKS[2:])),
+    Planted(PG, book.far_transactions, "slow_network", "6 round trips of 3"),
+    Planted(SlowMariaDB, book.far_hot_row, "slow_network", "round trips", also="conflicts"),
+    *(Planted(kind, book.slow_trigger, "slow_statement", "a trigger") for kind in SQL[:2]),
+    Planted(PG, book.foreign_key_without_an_index, "full_scan", "a foreign key in part", "DELETE FROM item"),
+    *(Planted(kind, book.deadlocks, "conflicts", "deadlocks") for kind in SQL),
+    Planted(PG, book.serialization_failures, "conflicts", "serialization failures"),
+    *(Planted(kind, book.rows_locked_by_another_program, "conflicts", "held by another program") for kind in SQL),
+    *(Planted(kind, book.write_lock_of_another_program, "conflicts", "a table's lock") for kind in SQL[1:]),
+    *(Planted(kind, book.global_read_lock, "conflicts", "the global lock") for kind in SQL[1:]),
+    *(Planted(kind, own.one_branch_on_a_slow_disk, "slow_syncs", also="conflicts") for kind in SQL[1:]),
+    Planted(SlowMariaDB, book.scan_that_locks_all_rows, "full_scan", "no index fits", "UPDATE item", also="conflicts"),
+    Planted(SlowMySQL, book.sleep_in_the_server, "slow_statement", "sleeps", "SELECT SLEEP"),
+    *(Planted(kind, book.large_records, "large_results", "a record has 1.00 MB") for kind in (PG, SlowRedis, SlowEtcd)),
+    Planted(SlowRedis, book.keys_command_of_another_program, "slow_command", "SLOWLOG"),
+    Planted(PG, book.blocking_code, "client_cpu", "Await instead of blocking"),
+    Planted(SlowRedis, book.starved_client, "client_cpu", "Stop other programs"),
+    Planted(book.ThreeMembers, book.scan_on_a_secondary, "full_scan", "collection item", "find item by code"),
+    *(Planted(kind, book.scan_of_a_small_table) for kind in SQL[:2]),
+    *(Planted(kind, book.healthy_workloada) for kind in (PG, SlowMySQL, SlowEtcd, SlowMongoDB)),
 ]
 
 
@@ -283,10 +305,12 @@ def recorded(name):
 def record(pattern=""):
     """Record the runs whose names match again, and keep the others."""
     with tempfile.TemporaryDirectory() as folder:
-        for planted in (each for each in PLANTED if re.search(pattern, each.name)):
-            with planted.server() as server:
-                summary = planted.run(Table(server, "usertable", Path(folder, f"{planted.name}.json")))
-            print(planted.name, [finding.rule for finding in summary.findings])
+        chosen = [each for each in PLANTED if re.search(pattern, each.name)]
+        for kind in dict.fromkeys(each.server for each in chosen):
+            with kind() as server:
+                for number, planted in enumerate(each for each in chosen if each.server is kind):
+                    summary = planted.run(Table(server, f"usertable{number}", Path(folder, f"{planted.name}.json")))
+                    print(planted.name, [finding.rule for finding in summary.findings])
         keep(Path(folder).iterdir())
 
 

@@ -9,6 +9,8 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from ycsbpy.diagnosis.client_waits import with_parts
+from ycsbpy.diagnosis.figures import pings_s, round_trip_ns
 from ycsbpy.diagnosis.metrics import READS, WRITES
 from ycsbpy.drivers.access import WRITE_CONFLICT
 from ycsbpy.measure.diagnosis import IN_STORES, PARTS, Breakdown
@@ -54,11 +56,20 @@ def breakdowns(summary: Summary, stores: Sequence[Store]) -> tuple[Breakdown, ..
     used = [kind for kind in (*READS, *WRITES) if any(each.get(f"{kind}.count") for each in sums.values())]
     current = [store for store in stores if _is_current(store, used)]
     stages = {kind: _from_metrics(kind, current, used) for kind in used}
+    trip_ns = round_trip_ns(summary, pings_s(stores))
     return tuple(
-        _breakdown(name, each, sums.get(name, {}), stages, _outside_of_calls(summary, name))
+        _with_network(
+            _breakdown(name, each, sums.get(name, {}), stages, _outside_of_calls(summary, name)),
+            trip_ns * sum(sums.get(name, {}).get(f"{kind}.count", 0) for kind in used),
+        )
         for name, each in series.items()
         if each
     )
+
+
+def _with_network(whole: Breakdown, all_round_trips_ns: float) -> Breakdown:
+    network_ns = min(whole.of("rest"), all_round_trips_ns / whole.count)
+    return with_parts(whole, {"network": network_ns, "rest": whole.of("rest") - network_ns})
 
 
 def breakdown_of(summary: Summary, name: str, known: Sequence[Breakdown]) -> Breakdown:

@@ -1,18 +1,24 @@
-"""The rules that need only the client's counts of a scenario's calls. They apply to every database."""
+"""The rules that need only what the client knows about its calls. They apply to every database."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
 from ycsbpy.diagnosis.calls import Blame
-from ycsbpy.measure.diagnosis import Finding
-from ycsbpy.wording import duration
+from ycsbpy.diagnosis.causes import FAR_NS
+from ycsbpy.measure.call_counts import CallCounts
+from ycsbpy.measure.diagnosis import SLOW_NETWORK, Finding
+from ycsbpy.ops import TOTAL
+from ycsbpy.wording import counted, duration
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
     from ycsbpy.diagnosis.calls import Call
     from ycsbpy.diagnosis.figures import Figures
+    from ycsbpy.measure.diagnosis import Breakdown
 
-__all__ = ["large_results", "round_trips"]
+__all__ = ["MANY_BYTES", "large_results", "round_trips", "slow_network"]
 
 _MOST_OF_IT = 0.5
 _MANY_CALLS = 20
@@ -20,18 +26,29 @@ _MANY_CALLS = 20
 _MANY_DIFFERENT_CALLS = 100
 _AT_ONCE = 1.5
 """Calls whose times add up to this multiple of their operation's time did not wait for each other."""
-_MANY_ROWS, _MANY_BYTES = 500, 256_000
-"""In the answer to one call."""
-_ROW_NS, _BYTE_NS = 10_000, 20
+_MANY_ROWS, MANY_BYTES = 500, 100_000
+"""In one call or its answer."""
+_ROW_NS, _BYTE_NS = 10_000, 50
 """About the most that reading, sending and decoding take, in the operation that has waited least for a core."""
 _AT_ONCE_ON_KEYS = {"db.get": "db.get_many", "db.put": "db.put_many", "db.delete": "db.delete_many"}
 
 
-def round_trips(run: Figures) -> Blame | None:
+def slow_network(run: Figures, operation: Breakdown, round_trip_ns: float) -> Blame | None:
+    """The server is far away."""
+    if round_trip_ns < FAR_NS:
+        return None
+    trips = max(1, round(operation.of("network") / round_trip_ns))
+    name = "an operation" if operation.operation == TOTAL else operation.operation
+    evidence = f"{name} waits for {counted(trips, 'round trip')} of {duration(round_trip_ns)}"
+    advice = "Run ycsbpy nearer to the server" + ", or make fewer calls" * (trips > 1 and bool(run.summary.calls))
+    return Blame(Finding(SLOW_NETWORK, "Slow network", evidence, advice, run.time_in("network").ns))
+
+
+def round_trips(run: Figures, calls: Sequence[Call]) -> Blame | None:
     """An operation makes many calls, one after the other."""
     if run.summary.phase == "load":  # an operation is a block of records
         return None
-    for call in run.notable_calls:
+    for call in calls:
         counts = run.summary.calls.get(call.operation)
         if counts is None:
             continue
@@ -63,25 +80,29 @@ def _fewer(call: Call) -> str:
     return "Let one statement handle many rows, for example with a list of keys or a join"
 
 
-def large_results(run: Figures) -> Blame | None:
-    """An operation receives so much that this can explain the time of its dearest call."""
-    for call in run.notable_calls:
-        counts = run.summary.calls.get(call.operation)
-        if counts is None or call.share < _MOST_OF_IT or call.is_commit:
+def large_results(run: Figures, calls: Sequence[Call], record_bytes: int = 0) -> Blame | None:
+    """An operation receives or sends so much that this can explain the time of its dearest call. ``record_bytes`` is
+    the size of a built-in workload's records."""
+    for call in calls:
+        of_records = CallCounts(bytes_read=record_bytes * call.operations)
+        counts = run.summary.calls.get(call.operation, of_records)
+        written = 0 if run.summary.phase == "load" else counts.bytes_written  # a load sends whole blocks
+        rows, size = counts.keys_found, max(counts.bytes_read, written)
+        has_many_rows = rows >= _MANY_ROWS * call.counts.count
+        if call.share < _MOST_OF_IT or not (has_many_rows or size >= MANY_BYTES * call.counts.count):
             continue
-        rows, size = counts.keys_found / call.counts.count, counts.bytes_read / call.counts.count
-        if rows < _MANY_ROWS and size < _MANY_BYTES:
+        if (rows * _ROW_NS + size * _BYTE_NS) / call.operations < _MOST_OF_IT * call.fastest_operation_ns:
             continue
-        most_ns = (counts.keys_found * _ROW_NS + counts.bytes_read * _BYTE_NS) / call.operations
-        if most_ns < _MOST_OF_IT * call.fastest_operation_ns:
-            continue
-        received = f"{counts.bytes_read / call.operations / 1e6:.2g} MB"
-        if rows >= _MANY_ROWS:
-            unit = "keys" if call.text.startswith("db.") else "rows"
-            received = f"{counts.keys_found / call.operations:,.0f} {unit} ({received})"
-        title, advice = "Large results", "Ask for less: fewer rows or fields, or let the server add them up"
-        if call.text == "db.scan":
+        amount = f"{size / call.operations / 1e6:,.2f} MB"
+        if has_many_rows:
+            amount = f"{rows / call.operations:,.0f} {'keys' if call.text.startswith('db.') else 'rows'} ({amount})"
+        title, evidence = "Large results", f"each {call.operation} receives {amount}"
+        advice = "Ask for less: fewer rows or fields, or let the server add them up"
+        if counts is of_records:
+            title, evidence, advice = "Large values", f"a record has {amount}", "Lower fieldlength or fieldcount"
+        elif written > counts.bytes_read and not has_many_rows:
+            title, evidence, advice = "Large values", f"each {call.operation} sends {amount}", "Write smaller values"
+        elif call.text == "db.scan":
             title, advice = "Long scans", "Give db.scan a smaller limit or range, or keys_only=True"
-        evidence = f"each {call.operation} receives {received}"
         return Blame(Finding("large_results", title, evidence, advice, call.ns / run.operations), call)
     return None

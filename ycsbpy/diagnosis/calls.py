@@ -5,9 +5,10 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.measure.call_counts import StatementCounts, timed_calls
+from ycsbpy.measure.call_counts import OTHER_STATEMENTS, StatementCounts, timed_calls
 from ycsbpy.measure.diagnosis import Subject
 from ycsbpy.measure.series_names import kind_of
+from ycsbpy.measure.waits import Activity
 from ycsbpy.ops import TOTAL
 
 if TYPE_CHECKING:
@@ -18,7 +19,10 @@ if TYPE_CHECKING:
 
 __all__ = ["Blame", "Call", "calls_of", "subject_of"]
 
-_LOCKING = re.compile(r"LOCK TABLES? |(SELECT|DO) GET_LOCK\(", re.IGNORECASE)
+_TAKING = {
+    Activity.TABLE_LOCK: re.compile(r"^(LOCK|ALTER|TRUNCATE|OPTIMIZE|REFRESH|createIndexes|collMod)\b", re.IGNORECASE),
+    Activity.GLOBAL_LOCK: re.compile(r"^(FLUSH|BACKUP|fsync)\b", re.IGNORECASE),
+}
 _OUR_NOTES = "ycsbpy_notes"
 """A load logs its blocks in this table. The user has not written those statements, and cannot change them."""
 _LEAST_NAMED_SHARE = 0.2
@@ -55,16 +59,17 @@ class Call(NamedTuple):
     def is_commit(self) -> bool:
         return self.text.lower() in ("commit", "committransaction")
 
-    @property
-    def takes_a_lock(self) -> bool:
-        """Whether the statement does nothing but take one of MySQL's locks, whose waits no counter times."""
-        return _LOCKING.match(self.text) is not None
+    def takes_lock(self, kind: Activity) -> bool:
+        """Whether the text shows that the statement locks a table or the whole server."""
+        return kind in _TAKING and _TAKING[kind].match(self.text) is not None
 
     @property
     def name(self) -> str:
         """How a finding refers to it."""
         if not self.text:
             return self.operation
+        if self.text == OTHER_STATEMENTS:
+            return f"a statement of {self.operation}"
         if len(self.text) <= _SHORT_TEXT and " " not in self.text:
             return self.text
         if self.counts.places:
@@ -74,11 +79,12 @@ class Call(NamedTuple):
 
 class Blame(NamedTuple):
     """A finding, and the call that causes it. ``server_share`` is the part of the server's time that the call takes,
-    if the finding rests on that."""
+    if the finding rests on that. ``operation`` is the kind whose time it explains, if it is about one."""
 
     finding: Finding
     call: Call | None = None
     server_share: float = 0.0
+    operation: str = ""
 
 
 def calls_of(summary: Summary) -> list[Call]:
@@ -113,7 +119,7 @@ def subject_of(calls: Sequence[Call], blame: Blame | None, operations: Collectio
         call, server_share = next(candidates, None), 0.0  # type: ignore[assignment]
         if call is None or call.share < _LEAST_NAMED_SHARE or _OUR_NOTES in call.text:
             return None
-    if not call.text:
+    if call.text in ("", OTHER_STATEMENTS):
         return None
     share, per_operation = round(call.share, 4), round(call.per_operation, 2)
     return Subject(call.operation, call.text, call.counts.places, share, per_operation, round(server_share, 4))

@@ -11,13 +11,36 @@ from ycsbpy.wording import duration
 if TYPE_CHECKING:
     from ycsbpy.diagnosis.figures import Time
 
-__all__ = ["FEWER_WRITERS", "NOTABLE", "misses_in_cache", "other_clients", "share_text", "slow_disk"]
+__all__ = [
+    "FAR_NS",
+    "FEWER_WRITERS",
+    "MEETING_OR_OTHERS",
+    "NOTABLE",
+    "misses_in_cache",
+    "other_clients",
+    "share_text",
+    "slow_disk",
+    "suspects",
+]
 
 NOTABLE = 0.25
 """A cause must explain this share of the time of one kind of operation."""
 FEWER_WRITERS = "Spread the writes over more keys, or use fewer clients"
-"""The advice for conflicts and locks."""
+"""The advice for conflicts and locks, if it is proven that our clients meet on few keys."""
+FAR_NS = 2_000_000
+"""A round trip within one data centre takes less."""
 _FEW_REQUESTS = 20
+
+
+def suspects(*causes: str, test: str) -> str:
+    """The advice if the evidence leaves several causes open. ``test`` says how to tell them apart."""
+    *others, last = causes
+    return f"Usual suspects: {', '.join(others)}, or {last}. {test}"
+
+
+MEETING_OR_OTHERS = suspects(
+    "the clients meet on a few records", "another program uses them", test="With --threads 1, only the second remains"
+)
 
 
 def share_text(time: Time) -> str:

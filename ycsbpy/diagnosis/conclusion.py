@@ -7,14 +7,15 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.diagnosis.breakdown import breakdown_of, breakdowns
 from ycsbpy.diagnosis.calls import subject_of
+from ycsbpy.diagnosis.client_waits import with_client_waits
+from ycsbpy.diagnosis.division import divided
 from ycsbpy.diagnosis.figures import Figures
 from ycsbpy.diagnosis.metrics import POOLS, READS, WRITES
 from ycsbpy.diagnosis.rules import store_causes
 from ycsbpy.diagnosis.server_figures import ServerFigures
 from ycsbpy.diagnosis.server_rules import events, server_causes
-from ycsbpy.diagnosis.wait_rules import unseen
-from ycsbpy.diagnosis.work_rules import unsampled_work
-from ycsbpy.measure.diagnosis import SHORTEST_S, Diagnosis, counters_of
+from ycsbpy.diagnosis.server_time import server_time
+from ycsbpy.measure.diagnosis import IN_CLIENT, SHORTEST_S, Diagnosis, counters_of
 from ycsbpy.measure.server_facts import Setup
 from ycsbpy.ops import TOTAL
 from ycsbpy.wording import counted
@@ -31,7 +32,7 @@ __all__ = ["diagnose", "diagnose_again", "diagnose_merged"]
 
 _FEWEST_OPERATIONS = 30
 _FEWEST_SLOW_CALLS, _LONG_WAITING_S = 3, 2.0
-"""A few calls of a scenario are enough if they have taken this long together."""
+"""A few calls are enough if they have taken this long together."""
 _SCRAPED_S = 2.0
 """A shorter phase may end before its second scrape."""
 _IDLE = 0.7
@@ -47,12 +48,12 @@ def diagnose(
     problem: str = "",
 ) -> Diagnosis:
     """``is_whole`` is false for one shard of a phase, and ``problem`` says why there are no stores."""
-    parts = breakdowns(summary, stores)
+    parts = with_client_waits(breakdowns(summary, stores), summary, "rest")
     late = _late_kinds(summary)
     missed = tuple(breakdown_of(summary, name, parts) for name in late if name != TOTAL)
     run = Figures(summary, parts, stores, keys, is_whole, () if TOTAL in late else _focus(missed))
     diagnosis = Diagnosis(summary.throughput, (), parts, tuple(stores), keys, missed=missed)
-    if _is_short(run):
+    if _is_short(run, few_slow_calls_are_enough=bool(summary.calls)):
         return replace(diagnosis, is_short=True, gap=problem or _unreachable(stores))
     causes = store_causes(run)
     found = tuple(cause.finding for cause in causes)
@@ -65,28 +66,41 @@ def diagnose_again(summary: Summary, recorded: Diagnosis, *, is_whole: bool = Tr
     counters = counters_of(recorded)
     if counters is None:
         return replace(diagnose(summary, recorded.stores, recorded.keys), gap=recorded.gap, setup=recorded.setup)
-    parts = tuple(map(_in_server, breakdowns(replace(summary, times={}), ())))
-    late = _late_kinds(summary)
+    undivided = Figures(summary, breakdowns(replace(summary, times={}), ()), is_whole=is_whole)
+    if not undivided.breakdowns or not undivided.service_ns:
+        return replace(recorded, rate=summary.throughput, findings=events(counters), is_short=True, _subject=None)
+    server = ServerFigures(undivided, counters, recorded.setup or Setup())
+    server = replace(server, spent=server_time(server))
+    parts, late = divided(server), _late_kinds(summary)
     missed = tuple(each for each in parts if each.operation in late)
-    run = Figures(summary, parts, is_whole=is_whole, focus=() if TOTAL in late else _focus(missed))
-    diagnosis = replace(recorded, rate=summary.throughput, breakdowns=parts, missed=missed, is_short=_is_short(run))
-    if diagnosis.is_short or counters.restarted:
-        return replace(diagnosis, findings=events(counters), _subject=None)
-    server = ServerFigures(run, counters, recorded.setup or Setup())
-    causes = server_causes(server)
-    found = (*events(counters), *(cause.finding for cause in causes))[:3]
-    return replace(diagnosis, findings=found, gap=_with_unseen(recorded.gap, server), _subject=_subject(run, causes))
+    run = replace(undivided, breakdowns=parts, focus=() if TOTAL in late else _focus(missed))
+    is_short = _is_short(run, few_slow_calls_are_enough=True)
+    causes = [] if is_short or counters.restarted else server_causes(replace(server, run=run))
+    gap = recorded.gap
+    if server.has_namesakes and _NAMESAKES not in gap:
+        gap = ", and ".join(filter(None, (gap, _NAMESAKES)))
+    return replace(
+        recorded,
+        rate=summary.throughput,
+        findings=(*events(counters), *(cause.finding for cause in causes))[:3],
+        breakdowns=parts,
+        missed=missed,
+        gap=gap,
+        is_short=is_short,
+        _subject=None if is_short or counters.restarted else _subject(run, causes),
+        _operation=causes[0].operation if causes else "",
+    )
 
 
 def _subject(run: Figures, causes: Sequence[Blame]) -> Subject | None:
-    dearest = max(run.breakdowns, key=lambda each: each.count * each.mean_ns).operation
-    return subject_of(run.calls, causes[0] if causes else None, run.focus or [dearest])
-
-
-def _with_unseen(gap: str, server: ServerFigures) -> str:
-    """A gap, and what the samples could not tell. A saved gap may have that already."""
-    text = _NAMESAKES if server.has_namesakes else unseen(server) or unsampled_work(server)
-    return gap if text in gap else ", and ".join(filter(None, (gap, text)))
+    """A call is named only if the time is not in the client or the network, which delay all calls alike."""
+    blame = next((cause for cause in causes if cause.call), None)
+    explained = [cause.operation for cause in causes[:1] if cause.operation] or run.focus
+    operation = max(run.breakdowns, key=lambda each: (each.operation in explained, each.count * each.mean_ns))
+    is_outside = operation.of(*IN_CLIENT, "network", "scenario") >= operation.service_ns / 2
+    if blame is None and is_outside and not any(cause.finding.rule == "conflicts" for cause in causes):
+        return None
+    return subject_of(run.calls, blame, explained or [operation.operation])
 
 
 def diagnose_merged(
@@ -119,17 +133,12 @@ def diagnose_merged(
     return replace(diagnosis, setup=first.diagnosis.setup)
 
 
-def _is_short(run: Figures) -> bool:
+def _is_short(run: Figures, *, few_slow_calls_are_enough: bool) -> bool:
     samples = max(run.operations, sum(counts.calls for counts in run.summary.calls.values()))
     if not run.breakdowns or run.summary.seconds < SHORTEST_S or not run.service_ns:
         return True
-    has_slow_calls = bool(run.summary.calls) and run.in_flight * run.summary.seconds >= _LONG_WAITING_S
+    has_slow_calls = few_slow_calls_are_enough and run.in_flight * run.summary.seconds >= _LONG_WAITING_S
     return samples < (_FEWEST_SLOW_CALLS if has_slow_calls else _FEWEST_OPERATIONS)
-
-
-def _in_server(each: Breakdown) -> Breakdown:
-    """Only TiKV tells how long it took for a request."""
-    return replace(each, parts_ns={"server" if part == "rest" else part: ns for part, ns in each.parts_ns.items()})
 
 
 def _late_kinds(summary: Summary) -> list[str]:

@@ -16,7 +16,7 @@ from ycsbpy.measure.store_facts import host_of
 from ycsbpy.measure.windows import added
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Sequence
+    from collections.abc import Callable, Collection, Iterable, Sequence
 
     from ycsbpy._native.recording import CoarseCounts
     from ycsbpy.diagnosis.calls import Call
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.store_facts import Store
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["Figures", "Host", "Served", "Time", "pool_size"]
+__all__ = ["Figures", "Host", "Served", "Time", "pings_s", "pool_size", "round_trip_ns"]
 
 _STALL_NS = 100_000_000
 _NOTABLE_OPERATION = 0.05
@@ -56,6 +56,21 @@ class Served(NamedTuple):
     latencies: CoarseCounts | None = None
 
 
+def round_trip_ns(summary: Summary, times_s: Iterable[float]) -> float:
+    """The bare round trip to the nearest server; 0 if it is not known. On a full machine, all pings can be slow, so the
+    fastest operation that has made a call is a limit."""
+    fastest_ns = (
+        summary.series[name].service.min_ns
+        for name, ended in summary.by_kind.items()
+        if name in summary.series and (name not in summary.calls or summary.calls[name].calls >= ended.done)
+    )
+    return min([min(filter(None, times_s), default=0.0) * NS_PER_SECOND, *fastest_ns])
+
+
+def pings_s(stores: Sequence[Store]) -> list[float]:
+    return [store.figures.get("round_trip_s", 0.0) for store in stores]
+
+
 def pool_size(store: Store, pool: str) -> int:
     """The number of threads of a pool; 0 if it is not known."""
     size = store.config.get(POOLS[pool].setting, "") if POOLS[pool].setting else "1"
@@ -84,6 +99,15 @@ class Figures:
         return self.time(lambda each: each.service_ns).ns
 
     @property
+    def all_ns(self) -> float:
+        """The service time of all operations together."""
+        return self.service_ns * self.operations
+
+    @property
+    def has_answers(self) -> bool:
+        return self.summary.accounting.ok + self.summary.accounting.not_found > 0
+
+    @property
     def in_flight(self) -> float:
         """How many operations waited for the cluster on average, by Little's law."""
         return (self.service_ns - self.time_in("scenario").ns) * self.operations / self.summary.elapsed_ns
@@ -100,6 +124,10 @@ class Figures:
             return [call for call in self.calls if call.operation in self.focus]
         least_ns = _NOTABLE_OPERATION * self.service_ns * self.operations
         return [call for call in self.calls if call.operation_ns >= least_ns]
+
+    @property
+    def round_trip_ns(self) -> float:
+        return round_trip_ns(self.summary, pings_s(self.stores))
 
     def time(self, part: Callable[[Breakdown], float]) -> Time:
         """The time that a function finds in each kind of operation."""

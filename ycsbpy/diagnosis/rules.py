@@ -1,4 +1,4 @@
-"""The rules. Each is a pure function of recorded figures that returns a finding or nothing.
+"""The rules for TiKV and the client. Each is a pure function of recorded figures that returns a finding or nothing.
 
 A ratio alone is no cause: a rule also needs a notable share of the time of an operation. Only too few clients, other
 traffic and compaction debt are reported without, because they say that the rate is not the cluster's lasting capacity.
@@ -10,12 +10,21 @@ from dataclasses import replace
 from statistics import fmean, median
 from typing import TYPE_CHECKING
 
-from ycsbpy.diagnosis.call_rules import large_results, round_trips
+from ycsbpy.diagnosis.call_rules import large_results, round_trips, slow_network
 from ycsbpy.diagnosis.calls import Blame
-from ycsbpy.diagnosis.causes import FEWER_WRITERS, NOTABLE, misses_in_cache, other_clients, share_text, slow_disk
+from ycsbpy.diagnosis.causes import (
+    FEWER_WRITERS,
+    MEETING_OR_OTHERS,
+    NOTABLE,
+    misses_in_cache,
+    other_clients,
+    share_text,
+    slow_disk,
+)
+from ycsbpy.diagnosis.client_waits import load_of, own_share_of_thread
 from ycsbpy.diagnosis.figures import pool_size
 from ycsbpy.diagnosis.metrics import POOLS, READS, SLOW_SYNC_S
-from ycsbpy.measure.diagnosis import CALL_RULES, FEW_CLIENTS, Finding
+from ycsbpy.measure.diagnosis import CALL_RULES, FEW_CLIENTS, IN_CLIENT, SLOW_NETWORK, Finding
 from ycsbpy.measure.problems import BUSY_MACHINE, Kind, has_problem
 from ycsbpy.measure.silences import has_outage
 from ycsbpy.runner.client_estimate import too_few_clients
@@ -29,7 +38,7 @@ if TYPE_CHECKING:
     from ycsbpy.diagnosis.figures import Figures, Host, Time
     from ycsbpy.measure.store_facts import Store
 
-__all__ = ["RULES", "client_cpu", "few_clients", "most_important", "store_causes"]
+__all__ = ["RULES", "client_cpu", "few_clients", "store_causes"]
 
 FULL = 0.8
 """Queues grow quickly in front of threads and cores that are busier than this."""
@@ -38,28 +47,33 @@ _SMALL_LOAD = 1000
 _MS = 1_000_000
 _MIB = 1 << 20
 _QUEUES = ("read_queue", "scheduler", "raft_queue", "apply_queue", "grpc")
+_STARVED = 0.6
 _LARGE = 0.4
 """A cause with this share of all time is what limits the rate."""
-_MEASURED = (*CALL_RULES, "conflicts", "slow_syncs", "slow_replicas", "slow_commits", "full_pooler")
-_AGAINST_MORE_CLIENTS = (*CALL_RULES, "client_cpu", "full_host", "one_stream", "full_pooler")
+_MEASURED = (*CALL_RULES, "conflicts", "slow_syncs")
+_AGAINST_MORE_CLIENTS = ("large_results", "round_trips", "client_cpu", "full_host", "one_stream")
 _SAME_TIME = {
-    *((symptom, "full_scan") for symptom in ("cache_misses", "round_trips", "large_results")),
-    *(("round_trips", cause) for cause in ("conflicts", "full_pooler", "slow_statement", "slow_command")),
-    *(("slow_statement", cause) for cause in ("cache_misses", "large_results")),
-    *(("large_results", cause) for cause in ("conflicts", "full_pooler", "slow_command")),
-    ("slow_commits", "slow_syncs"),
+    ("round_trips", "conflicts"),
+    ("large_results", "conflicts"),
+    (SLOW_NETWORK, "round_trips"),
+    ("slow_timestamps", SLOW_NETWORK),
 }
 """Pairs of a symptom and its cause. The symptom is left out if the cause explains half of its time."""
 
 
 def store_causes(run: Figures) -> list[Blame]:
     """The causes on TiKV."""
-    blames = [large_results(run), round_trips(run)]
+    if not run.has_answers:  # nothing can be tuned
+        return []
+    dearest = max(run.breakdowns, key=lambda each: (each.operation in run.focus, each.count * each.service_ns))
+    blames = [rule(run, run.notable_calls) for rule in (large_results, round_trips)]
+    if dearest.of("network") >= NOTABLE * dearest.service_ns:
+        blames.append(slow_network(run, dearest, run.round_trip_ns))
     findings = [rule(run) for rule in RULES]
-    return most_important([*filter(None, blames), *map(Blame, filter(None, findings))], run)
+    return _most_important([*filter(None, blames), *map(Blame, filter(None, findings))], run)
 
 
-def most_important(found: Sequence[Blame], run: Figures) -> list[Blame]:
+def _most_important(found: Sequence[Blame], run: Figures) -> list[Blame]:
     """At most three, ordered by the time that they explain."""
     causes = [one for one in found if not any(_is_symptom(one, other, run) for other in found)]
     if has_outage(run.summary):
@@ -88,7 +102,8 @@ def _follows_from(finding: Finding, other: Finding, run: Figures) -> bool:
     if finding.rule == "other_programs":  # how much time they cost is a guess, so any measured cause is preferred
         return other.rule != FEW_CLIENTS
     if finding.rule == FEW_CLIENTS:  # all clients are busy whenever something else is the limit
-        return other.rule in _AGAINST_MORE_CLIENTS or other.explains_ns >= _LARGE * run.service_ns
+        is_large = other.rule != SLOW_NETWORK and other.explains_ns >= _LARGE * run.service_ns
+        return other.rule in _AGAINST_MORE_CLIENTS or is_large
     if finding.rule == "slow_store":
         return other.stores == finding.stores and other.explains_ns >= finding.explains_ns / 2
     return finding.rule == "hot_keys" and other.rule == "conflicts"  # which names the keys
@@ -122,18 +137,24 @@ def few_clients(run: Figures, *, knows_writes: bool = False) -> Finding | None:
 
 
 def client_cpu(run: Figures) -> Finding | None:
-    """A thread of the client has no time left, so answers wait for it."""
-    if not client_is_limit(run.summary):
+    """A thread of the client has no time left, or mostly lacks a core, so answers wait for it."""
+    summary = run.summary
+    load, own_share = load_of(summary), own_share_of_thread(summary)
+    is_starved = load.waiting >= _STARVED and run.time_in("core").ns >= NOTABLE * run.service_ns
+    if not (client_is_limit(summary) or (is_starved and not run.stores)):
         return None
-    evidence = "its Python code uses a whole core"
-    if has_problem(run.summary.problems, Kind.DELAYED_BY_PYTHON):
-        waiting = "clients" if run.summary.engine == "native" else "answers"
-        evidence = f"its Python code keeps {waiting} waiting"
-    elif load := run.summary.client_load:
-        evidence = f"its busiest thread runs {load.cpu:.0%} of the time, and waits for a core {load.waiting:.0%}"
-    advice = f"Give it {cpu_advice(run.summary)}"
-    time = run.time_in("client", "scenario", "timestamps", "rest", "server")
-    return Finding("client_cpu", "Client's CPU", evidence, advice, time.ns)
+    title, advice = "Client's CPU", f"Give it {cpu_advice(summary)}"
+    evidence = f"its busiest thread runs {load.cpu:.0%} of the time, and waits for a core {load.waiting:.0%}"
+    if own_share >= max(NOTABLE, load.cpu + load.waiting) / 2 and run.time_in("scenario").ns >= _MS:
+        title, evidence = "Own code", "while it blocks or computes, the answers of all other clients wait for Python"
+        advice = "Await instead of blocking, compute less, or use --workers"
+    elif load.waiting >= load.cpu:
+        title, advice = "Client lacks a core", "Stop other programs, or give the client a machine of its own"
+    elif has_problem(summary.problems, Kind.DELAYED_BY_PYTHON):
+        evidence = f"its Python code keeps {'clients' if summary.engine == 'native' else 'answers'} waiting"
+    return Finding(
+        "client_cpu", title, evidence, advice, run.time_in("client", "scenario", "timestamps", *IN_CLIENT).ns
+    )
 
 
 def slow_timestamps(run: Figures) -> Finding | None:
@@ -174,7 +195,7 @@ def conflicts(run: Figures) -> Finding | None:
         "conflicts",
         title,
         "; ".join(filter(None, (*facts, keys))),
-        FEWER_WRITERS,
+        FEWER_WRITERS if keys else MEETING_OR_OTHERS,
         max(time.ns, min(wasted_ns, run.service_ns)),
         tuple(store for store in run.served if run.share_of_time([store]) > 0.5),
     )
@@ -368,7 +389,9 @@ def _waits_for_syncs(run: Figures) -> Time:
 
 def _needs_cpu(run: Figures) -> float:
     """The part of the mean service time that grows if the stores lack CPU."""
-    other_ns = run.time_in("scenario", "timestamps", "locks", "retries", "latch", "throttle", "block_read").ns
+    other_ns = run.time_in(
+        "scenario", "timestamps", "locks", "retries", "latch", "throttle", "block_read", "network"
+    ).ns
     return max(0.0, run.service_ns - other_ns - _waits_for_syncs(run).ns)
 
 

@@ -20,6 +20,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.diagnosis.metrics import Growth, parse
+from ycsbpy.diagnosis.store_ping import round_trip_s
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.store_facts import Store, host_of, stores_to_json
 from ycsbpy.observe.pd_http import PdHttp, ssl_context
@@ -99,6 +100,7 @@ class _Source:
     def __init__(self, store: Store, address: str, context: ssl.SSLContext | None, most_points: int) -> None:
         self.store = store
         self.size = 0
+        self.round_trip_s = 0.0
         self.timeout_s = TIMEOUT_S
         self.asked_s: float | None = None
         """Since when an answer is due."""
@@ -132,7 +134,10 @@ class _Source:
 
     def result(self, origin_s: float) -> Store:
         with self._lock:
-            return self._growth.of(replace(self.store, config=self._config, problem=self._problem), origin_s)
+            store = self._growth.of(replace(self.store, config=self._config, problem=self._problem), origin_s)
+        if store.figures and self.round_trip_s:
+            return replace(store, figures={**store.figures, "round_trip_s": round(self.round_trip_s, 6)})
+        return store
 
     def _get(self, path: str) -> Iterator[bytes]:
         """The body of an answer, in pieces. No proxy is used, and no redirection is followed."""
@@ -164,7 +169,7 @@ class Scraper:
         self._sources: dict[int, tuple[_Source, threading.Thread]] = {}
         self._begun, self._ended, self._listed = threading.Event(), threading.Event(), threading.Event()
         self._problem = "PD did not list the stores in time"
-        self._replicas = 0
+        self._replicas, self._tls = 0, tls
         threading.Thread(target=self._follow_pd, args=(pd, tls), name="stores", daemon=True).start()
 
     def begin(self) -> None:
@@ -214,7 +219,8 @@ class Scraper:
                 self._sources[store.id] = source, thread
 
     def _follow_store(self, source: _Source, place: int) -> None:
-        source.read_config()
+        if source.read_config() and not self._ended.is_set():
+            source.round_trip_s = round_trip_s(source.store.address, self._tls)
         self._begun.wait()
         pause = place * _STAGGER_S * min(1.0, len(self._sources) / 10)
         size = 0  # the second scrape comes early, because a busy store may answer the last one of a short run too late

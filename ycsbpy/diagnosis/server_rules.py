@@ -1,41 +1,82 @@
-"""The findings for the databases whose counters are read before and after a phase. A rule without its counters or
-samples finds nothing."""
+"""Explains the largest part of the time, on all databases but TiKV. Each part has its rules.
+
+A rule is asked only about its part of one kind of operation. It says whether that part is unusual, and why. A large
+part alone is no finding, because a healthy run has one too.
+"""
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from dataclasses import replace
+from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.diagnosis import wait_rules
-from ycsbpy.diagnosis.call_rules import large_results, round_trips
+from ycsbpy.diagnosis import call_rules, lock_rules, wait_rules, work_rules
 from ycsbpy.diagnosis.calls import Blame
-from ycsbpy.diagnosis.causes import NOTABLE, misses_in_cache, other_clients
-from ycsbpy.diagnosis.rules import client_cpu, few_clients, most_important
-from ycsbpy.diagnosis.server_figures import FEWEST
-from ycsbpy.diagnosis.work_rules import slow_command, statement_work
-from ycsbpy.measure.diagnosis import EVICTIONS, FEW_CLIENTS, RESTART, Finding
+from ycsbpy.diagnosis.causes import NOTABLE, other_clients
+from ycsbpy.diagnosis.client_waits import load_of
+from ycsbpy.diagnosis.rules import client_cpu, few_clients
+from ycsbpy.measure.diagnosis import EVICTIONS, IN_CLIENT, RESTART, SLOW_NETWORK, UNDIVIDED, Finding
 from ycsbpy.measure.problems import BUSY_MACHINE, Kind, has_problem
-from ycsbpy.measure.waits import Activity
+from ycsbpy.measure.silences import has_outage
+from ycsbpy.measure.waits import PART_OF
 from ycsbpy.wording import counted
 
 if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable, Sequence
+
     from ycsbpy.diagnosis.server_figures import ServerFigures
+    from ycsbpy.measure.diagnosis import Breakdown
     from ycsbpy.measure.server_facts import Counters
+
+    Rule = Callable[[ServerFigures, Breakdown], Blame | None]
 
 __all__ = ["events", "server_causes"]
 
-_COLD_PAGES = 500
-"""A server reads about so many pages of its own after a start, or for new connections."""
-_BLAMING = (
-    wait_rules.slow_syncs,
-    wait_rules.slow_replicas,
-    wait_rules.slow_commits,
-    wait_rules.conflicts,
-    wait_rules.inner_locks,
-    wait_rules.full_pooler,
-    slow_command,
-    statement_work,
-)
-"""Of two findings that explain the same time, the earlier one is the cause of the other."""
+_NOTABLE_OPERATION = 0.1
+"""Operations with a smaller share of all time are not explained."""
+
+
+def _large_results(server: ServerFigures, operation: Breakdown) -> Blame | None:
+    return call_rules.large_results(server.run, server.calls_of(operation), server.counters.record_bytes)
+
+
+def _round_trips(server: ServerFigures, operation: Breakdown) -> Blame | None:
+    return call_rules.round_trips(server.run, server.calls_of(operation))
+
+
+def _slow_network(server: ServerFigures, operation: Breakdown) -> Blame | None:
+    return call_rules.slow_network(server.run, operation, server.round_trip_ns)
+
+
+def _client_cpu(server: ServerFigures, _: Breakdown) -> Blame | None:
+    return None if (finding := client_cpu(server.run)) is None else Blame(finding)
+
+
+_LOCKS = ("lock_waits", "locks")
+_OF_CALLS = (_large_results, _round_trips)
+_OF_WORK = (work_rules.slow_command, work_rules.scans, wait_rules.untimed_cache_misses, _large_results)
+_RULES: dict[tuple[str, ...], tuple[Rule, ...]] = {
+    IN_CLIENT: (work_rules.slow_command, *_OF_CALLS, _client_cpu),
+    ("network",): (_round_trips, _slow_network),
+    ("running",): (*_OF_WORK, work_rules.slow_statement, _round_trips),
+    _LOCKS: (lock_rules.conflicts,),
+    ("log",): (wait_rules.slow_syncs, *_OF_CALLS),
+    ("replicas",): (wait_rules.slow_replicas, *_OF_CALLS),
+    ("disk",): (work_rules.scans, wait_rules.cache_misses, work_rules.slow_statement),
+    ("queues",): (work_rules.slow_command, wait_rules.inner_locks, *_OF_CALLS),
+    ("sleep",): (work_rules.sleep,),
+    ("other_waits",): (_large_results, work_rules.slow_statement),
+    UNDIVIDED: (wait_rules.full_pooler, *_OF_WORK, _round_trips),
+    ("scenario",): (),
+}
+"""The parts that are explained together, and their rules. The first one that finds something is used."""
+
+
+class _Share(NamedTuple):
+    """The time of all operations of one kind in one group of parts."""
+
+    ns: float
+    operation: Breakdown
+    parts: tuple[str, ...]
 
 
 def events(counters: Counters) -> tuple[Finding, ...]:
@@ -52,51 +93,98 @@ def events(counters: Counters) -> tuple[Finding, ...]:
 
 
 def server_causes(server: ServerFigures) -> list[Blame]:
-    """The causes, by the time that they explain."""
+    """The causes, the most important first."""
     run = server.run
-    blames = [*(rule(server) for rule in _BLAMING), large_results(run), round_trips(run)]
-    last = busy_machine(server) or few_clients(run, knows_writes=server.knows_writes)
-    findings = [cache_misses(server), other_traffic(server), client_cpu(run), last]
-    causes = [*filter(None, blames), *map(Blame, filter(None, findings))]
-    if any(cause.finding.rule in ("conflicts", "other_traffic") for cause in causes):
-        causes = [cause for cause in causes if cause.finding.rule != FEW_CLIENTS]
-    return most_important(causes, run)
+    asked = [each for each in run.breakdowns if each.operation in run.focus] or [
+        each
+        for each in run.breakdowns
+        if each.service_ns * each.count >= min(_NOTABLE_OPERATION, 1 / len(run.breakdowns)) * run.all_ns
+    ]
+    shares = [one for one in _shares(asked) if one.operation.of(*one.parts) >= NOTABLE * one.operation.service_ns]
+    if not run.has_answers:  # nothing can be tuned, but a lock may be the reason
+        return _explained([one for one in shares if one.parts == _LOCKS and one.operation.of("lock_waits")], server)[
+            -1:
+        ]
+    causes = _explained(shares, server)
+    if not any(cause.finding.rule == "conflicts" for cause in causes):
+        causes += filter(None, [lock_rules.lost_attempts_only(server)])
+    if traffic := other_traffic(server):
+        causes.append(Blame(traffic))
+    if not causes and shares and shares[0].parts == UNDIVIDED:
+        causes += filter(None, [_by_rules(shares[0], [work_rules.unexplained_time], server)])
+    if not causes or causes[0].finding.rule == SLOW_NETWORK:
+        last = None if causes else client_cpu(run) or busy_machine(server)
+        causes += map(Blame, filter(None, [last or few_clients(run, knows_writes=server.knows_writes)]))
+    return causes
 
 
-def cache_misses(server: ServerFigures) -> Finding | None:
-    """Pages are not in the cache. If nothing measures their time, every fourth record must have missed one."""
-    counters = server.counters
-    misses, time = counters.of("misses"), server.sampled(Activity.DISK_READ)
-    missed = misses / max(1.0, misses, counters.of("pages"))
-    if time is None:
-        if misses < FEWEST or missed < 0.01:
-            return None
-        if "miss_s" in counters.growth:
-            time = server.spread("miss_s", lambda _: True)
-        elif counters.waits is None and misses * server.own_share >= max(_COLD_PAGES, NOTABLE * server.records):
-            return misses_in_cache("Cache misses", "pages", missed, None, counters.cache_setting)
-    if time is None or time.share < NOTABLE:
+def _shares(operations: Iterable[Breakdown]) -> list[_Share]:
+    """The largest first."""
+    shares = (_Share(each.of(*parts) * each.count, each, parts) for each in operations for parts in _RULES)
+    return sorted(shares, key=lambda share: -share.ns)
+
+
+def _explained(shares: Sequence[_Share], server: ServerFigures) -> list[Blame]:
+    """The cause of the largest share that has one. A full client may be only the victim of a busy machine, so the
+    search goes on after that finding."""
+    causes: list[Blame] = []
+    for share in shares:
+        cause = _by_rules(share, _RULES[share.parts], server)
+        if cause is not None and cause.finding.rule != "client_cpu":
+            found = [*_cause_of_locks(share, server), cause] if share.parts == _LOCKS else [cause]
+            is_largest_part = share.operation.of(*share.parts) >= share.operation.of(*IN_CLIENT)
+            return [*found, *causes] if is_largest_part else [*causes, *found]
+        causes = causes or [*filter(None, [cause])]
+    return causes
+
+
+def _by_rules(share: _Share, rules: Sequence[Rule], server: ServerFigures) -> Blame | None:
+    cause = next(filter(None, (rule(server, share.operation) for rule in rules)), None)
+    if cause is None:
         return None
-    return misses_in_cache("Cache misses", "pages", missed if missed >= 0.01 else 0.0, time, counters.cache_setting)
+    finding = replace(cause.finding, explains_ns=share.ns / server.run.operations)
+    return cause._replace(finding=finding, operation=share.operation.operation)
+
+
+def _cause_of_locks(locks: _Share, server: ServerFigures) -> list[Blame]:
+    """Locks are held for as long as the other parts of their holders take. So the largest of these is explained."""
+    holder = server.holder
+    if lock_rules.is_held_by_others(server, locks.operation):
+        return []
+    shares = [share for share in _shares(server.run.breakdowns) if share.parts != _LOCKS]
+    if holder in PART_OF:
+        shares = [share for share in shares if PART_OF[holder] in share.parts]
+    else:
+        shares = [share for share in shares if share.operation is locks.operation]
+    largest = shares[0]
+    if largest.parts in (IN_CLIENT, UNDIVIDED):  # on a busy machine, these hide the work of a server
+        cause = _by_rules(largest, [work_rules.scans], server)
+    else:
+        cause = _by_rules(largest._replace(ns=largest.ns + locks.ns), _RULES[largest.parts], server)
+    return [] if cause is None else [cause]
 
 
 def other_traffic(server: ServerFigures) -> Finding | None:
     """The server receives more requests than we send."""
     counters, run = server.counters, server.run
+    in_server_ns = run.time_in("running", "queues", *UNDIVIDED).ns
     for counter in ("requests", "writes") if run.is_whole and counters.seconds else ():
         others, received = server.others(counter) / counters.seconds, counters.of(counter) / counters.seconds
-        if found := other_clients(others, received, f"{counter} a second to the server", run.time_in("server").ns / 2):
+        if found := other_clients(others, received, f"{counter} a second to the server", in_server_ns / 2):
             return found
     return None
 
 
 def busy_machine(server: ServerFigures) -> Finding | None:
     """The server shares the client's machine, which has no core left. More clients would not help."""
-    counters, summary = server.counters, server.run.summary
-    has_its_rate = summary.target and not has_problem(summary.problems, Kind.TARGET_MISSED)
-    if not counters.servers:  # it has not answered at the end
+    run = server.run
+    has_its_rate = run.summary.target and not has_problem(run.summary.problems, Kind.TARGET_MISSED)
+    if has_its_rate or not server.counters.servers or has_outage(run.summary):
         return None
-    if has_its_rate or not server.is_machine_full or server.run.in_flight <= 2:
+    needs_cores_ns = run.time_in(*IN_CLIENT, "running", "queues", *UNDIVIDED).ns
+    if not server.is_machine_full or run.in_flight <= 2 or needs_cores_ns < run.service_ns / 2:
         return None
     evidence = f"the server shares this machine with the client, and it is {server.machine_busy:.0%} busy"
+    if run.time_in("core").ns >= NOTABLE * run.service_ns:
+        evidence += f"; the client waits for a core {load_of(run.summary).waiting:.0%} of the time"
     return Finding("other_programs", BUSY_MACHINE, evidence, "Give the server a machine of its own")

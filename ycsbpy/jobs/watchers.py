@@ -99,6 +99,9 @@ def _with_diagnosis(summary: Summary, recorded: Diagnosis, job: Job, probes: tup
     if counters is not None:
         if type(job.workload).own_calls is not Workload.own_calls:
             counters = replace(counters, requests_per_record={})  # nobody knows how many requests its operations send
+        elif job.config.text("fieldlengthdistribution") == "constant":
+            size = job.config.integer("fieldcount") * job.config.integer("fieldlength")
+            counters = replace(counters, record_bytes=size)
         recorded = replace(recorded, _counters=replace(counters, probes=probes))
     diagnosis = diagnose_again(summary, recorded, is_whole=job.settings.shard.is_whole)
     return with_diagnosis(replace(summary, diagnosis=None), diagnosis)

@@ -20,7 +20,12 @@ FEW_CLIENTS = "few_clients"
 RESTART, EVICTIONS = "restart", "evictions"
 """The rules whose findings are also problems of their phase."""
 
-CALL_RULES = ("full_scan", "wide_reads", "slow_statement", "slow_command", "large_results", "round_trips")
+SLOW_NETWORK, UNEXPLAINED_TIME = "slow_network", "unexplained_time"
+
+CALL_RULES = (
+    *("full_scan", "wide_reads", "slow_statement", "slow_command", "large_results", "round_trips"),
+    *(SLOW_NETWORK, UNEXPLAINED_TIME),
+)
 """The rules that find the cause in a statement, a command or a call on keys."""
 
 SHORTEST_S = 0.95
@@ -43,18 +48,41 @@ IN_STORES = {
 }
 """The stages inside a store, with their names for people."""
 
+IN_CLIENT = ("python", "engine", "core")
+"""The parts in which an answer waits for a thread of the client."""
+
+WAITING_IN_SERVER = ("lock_waits", "log", "replicas", "disk", "queues", "sleep", "other_waits")
+
+UNDIVIDED = ("unexplained", "server")
+"""What is left on a server that tells how long it works, and on one that does not."""
+
 PARTS = {
-    "client": "waiting in the client",
+    "client": "waiting for a free client",
+    "python": "waiting for Python",
+    "engine": "waiting for the client's engine",
+    "core": "waiting for a core in the client",
     "scenario": "the scenario's own code or sleep",
+    "network": "round trips",
     "timestamps": "timestamps from PD",
     "locks": "locks and conflicts",
     "retries": "other retries",
     **IN_STORES,
+    "running": "running in the server",
+    "lock_waits": "waiting for locks",
+    "log": "waiting for the log",
+    "replicas": "waiting for replicas",
+    "disk": "reading from disk",
+    "queues": "queues in the server",
+    "sleep": "sleeping in the server",
+    "other_waits": "other waits in the server",
+    "unexplained": "unexplained",
     "rest": "network and unexplained",
-    "server": "the server and the network",
+    "server": "the server and unexplained",
     "calls": "waiting for its calls",
 }
 """All parts of an operation's time."""
+
+_ONCE_SERVER = (*IN_CLIENT, "network", "running", *WAITING_IN_SERVER, *UNDIVIDED)
 
 
 @dataclass(frozen=True, slots=True)
@@ -76,7 +104,9 @@ class Breakdown:
         return self.mean_ns - self.of("client")
 
     def of(self, *parts: str) -> float:
-        """The sum of some parts."""
+        """The sum of some parts. ``of("server")`` alone is all the time of the calls, as in earlier releases."""
+        if parts == ("server",) and self.parts_ns.keys().isdisjoint(("rest", *IN_STORES)):
+            parts = _ONCE_SERVER
         return sum(self.parts_ns.get(part, 0.0) for part in parts)
 
 
@@ -148,6 +178,8 @@ class Diagnosis:
     _counters: Counters | None = field(default=None, repr=False)
     """What the servers have counted. For TiKV, the ``stores`` have this."""
     _subject: Subject | None = field(default=None, repr=False)
+    _operation: str = field(default="", repr=False)
+    """The kind of operation that the first finding explains; empty if it is about all."""
 
     def to_json(self) -> dict[str, Any]:
         return {
@@ -163,6 +195,7 @@ class Diagnosis:
             "setup": plain(self.setup),
             "counters": plain(self._counters),
             "statement": plain(self._subject),
+            "operation": self._operation,
         }
 
     @classmethod
@@ -181,6 +214,7 @@ class Diagnosis:
             setup=checked(Setup | None, data.get("setup"), "setup"),
             _counters=checked(Counters | None, data.get("counters"), "counters"),
             _subject=checked(Subject | None, data.get("statement"), "statement"),
+            _operation=checked(str, data.get("operation", ""), "operation"),
         )
 
 
@@ -192,6 +226,11 @@ def counters_of(diagnosis: Diagnosis) -> Counters | None:
 def subject_in(diagnosis: Diagnosis) -> Subject | None:
     """The call that takes the time. This is not published either."""
     return diagnosis._subject  # noqa: SLF001
+
+
+def explained_operation(diagnosis: Diagnosis) -> str:
+    """The kind of operation that a diagnosis is about; empty if it is about all."""
+    return diagnosis._subject.operation if diagnosis._subject else diagnosis._operation  # noqa: SLF001
 
 
 def _with_lists(value: Any) -> Any:

@@ -59,7 +59,8 @@ class Counters:
     sends for a read, an update and so on. ``cache_setting`` names the setting of the cache's size.
     ``probes`` were sent only while no operation was answered. At the ``replaced`` addresses, another server answered
     at the end, as after an election. ``waits`` are the samples of our own sessions, if the database has any.
-    ``round_trip_s`` is the time of a trivial query, and 0 if it was not measured.
+    ``round_trip_s`` is the time of a trivial query, and 0 if it was not measured. ``record_bytes`` is the size of a
+    built-in workload's records.
     """
 
     seconds: float = 0.0
@@ -73,6 +74,7 @@ class Counters:
     replaced: tuple[str, ...] = ()
     waits: Waits | None = None
     round_trip_s: float = 0.0
+    record_bytes: int = 0
 
     def of(self, name: str) -> float:
         """The growth of a counter; 0 if there is none."""

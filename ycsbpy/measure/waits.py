@@ -6,7 +6,7 @@ from collections.abc import Mapping  # noqa: TC003  reports are read by their an
 from dataclasses import dataclass, field
 from enum import StrEnum
 
-__all__ = ["LOCKS", "NAMES", "Activity", "Wait", "Waits"]
+__all__ = ["LOCKS", "NAMES", "PART_OF", "Activity", "Wait", "Waits"]
 
 
 class Activity(StrEnum):
@@ -16,6 +16,7 @@ class Activity(StrEnum):
     SCAN = "scan"
     ROW_LOCK = "row_lock"
     TABLE_LOCK = "table_lock"
+    GLOBAL_LOCK = "global_lock"
     ADVISORY_LOCK = "advisory_lock"
     LATCH = "latch"
     SYNC = "sync"
@@ -32,13 +33,14 @@ class Activity(StrEnum):
     """The holder of a lock is not one of our sessions."""
 
 
-LOCKS = (Activity.ROW_LOCK, Activity.TABLE_LOCK, Activity.ADVISORY_LOCK)
+LOCKS = (Activity.ROW_LOCK, Activity.TABLE_LOCK, Activity.GLOBAL_LOCK, Activity.ADVISORY_LOCK)
 
 NAMES: Mapping[str, str] = {
     Activity.RUNNING: "running or waiting for a core",
     Activity.SCAN: "full scans",
     Activity.ROW_LOCK: "locks on rows",
     Activity.TABLE_LOCK: "locks on tables",
+    Activity.GLOBAL_LOCK: "the lock on the whole server",
     Activity.ADVISORY_LOCK: "advisory locks",
     Activity.LATCH: "the server's inner locks and queues",
     Activity.SYNC: "syncing the log",
@@ -52,6 +54,18 @@ NAMES: Mapping[str, str] = {
     Activity.IN_TRANSACTION: "idle in a transaction",
 }
 """The names for people, in the order of a chart."""
+
+PART_OF: Mapping[str, str] = {
+    **dict.fromkeys((Activity.RUNNING, Activity.SCAN, Activity.TEMPORARY_FILE), "running"),
+    **dict.fromkeys(LOCKS, "lock_waits"),
+    **dict.fromkeys((Activity.SYNC, Activity.LOG), "log"),
+    Activity.REPLICA: "replicas",
+    Activity.DISK_READ: "disk",
+    Activity.LATCH: "queues",
+    Activity.SLEEP: "sleep",
+    **dict.fromkeys((Activity.SENDING, Activity.OTHER), "other_waits"),
+}
+"""The part of an operation's time to which an activity belongs. In the other activities, the server has no call."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,6 +85,7 @@ class Waits:
 
     ``holders`` says how often the session at the head of a queue for locks was in each activity. ``over_time`` has the
     mean number of sessions in each activity, for each of the periods whose middles are ``times_s``.
+    ``foreign_session`` names the last holder that was not ours.
     """
 
     samples: int = 0
@@ -80,9 +95,11 @@ class Waits:
     holders: Mapping[str, int] = field(default_factory=dict)
     times_s: tuple[float, ...] = ()
     over_time: Mapping[str, tuple[float, ...]] = field(default_factory=dict)
+    foreign_session: str = ""
 
     def seconds_in(self, *activities: str) -> float:
         return sum(wait.seconds for wait in self.waits if wait.activity in activities)
 
-    def share_of_holders(self, *activities: str) -> float:
-        return sum(self.holders.get(activity, 0) for activity in activities) / (sum(self.holders.values()) or 1)
+    def share_of_holders_in(self, part: str) -> float:
+        found = sum(count for activity, count in self.holders.items() if PART_OF.get(activity) == part)
+        return found / (sum(self.holders.values()) or 1)

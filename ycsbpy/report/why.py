@@ -6,29 +6,62 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.config.masking import safe_text
 from ycsbpy.config.values import printable
-from ycsbpy.measure.diagnosis import FEW_CLIENTS, IN_STORES, SHORTEST_S, subject_in
+from ycsbpy.measure.diagnosis import (
+    FEW_CLIENTS,
+    IN_CLIENT,
+    IN_STORES,
+    SHORTEST_S,
+    UNDIVIDED,
+    UNEXPLAINED_TIME,
+    WAITING_IN_SERVER,
+    counters_of,
+    explained_operation,
+    subject_in,
+)
 from ycsbpy.measure.problems import EVENT_KINDS, Kind, has_problem
 from ycsbpy.measure.silences import silent_ns
 from ycsbpy.ops import TOTAL
 from ycsbpy.wording import duration, per_second
 
 if TYPE_CHECKING:
+    from collections.abc import Iterable
+
     from ycsbpy.measure.diagnosis import Breakdown, Finding, Subject
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["Lead", "is_too_short", "shown_breakdowns", "shown_findings", "where_time_went", "why_lines"]
+__all__ = ["Lead", "is_too_short", "shown_breakdowns", "shown_findings", "shown_gap", "where_time_went", "why_lines"]
 
 _PLACES = {
-    "waiting in the client": ("client",),
+    "waiting in the client": ("client", *IN_CLIENT),
     "in the scenario's own code or sleep": ("scenario",),
+    "in the network": ("network",),
     "for timestamps": ("timestamps",),
     "in locks and retries": ("locks", "retries"),
     "in the stores": tuple(IN_STORES),
+    "running in the server": ("running",),
+    "waiting in the server": WAITING_IN_SERVER,
+    "unexplained": ("unexplained",),
     "in the network or unexplained": ("rest",),
-    "in the server and the network": ("server",),
+    "in the server or unexplained": ("server",),
     "waiting for its calls": ("calls",),
 }
-_LEAST_SHOWN_SHARE = 0.05
+_AWAITED = {
+    "client": "for a free client",
+    "python": "for Python",
+    "engine": "for its engine",
+    "core": "for a core",
+    "lock_waits": "for locks",
+    "log": "for the log",
+    "replicas": "for replicas",
+    "disk": "for the disk",
+    "queues": "for its turn",
+    "sleep": "for a sleep to end",
+}
+_NOT_DIVIDED = (*UNDIVIDED, "rest", "calls")
+_LEAST_SHOWN_SHARE = 0.1
+_MOST_SHOWN_PLACES = 3
+_NOTABLE_GAP_NS = 2_000_000
+_ABOUT_NO_CALL = (FEW_CLIENTS, "client_cpu", "other_programs", "other_traffic")
 _LONGEST_STATEMENT = 220
 _MOST_PLACES = 3
 
@@ -47,9 +80,20 @@ def why_lines(summary: Summary) -> list[tuple[str, str]]:
     if diagnosis is None:
         return []
     lines = [*_lead(summary), *map(str, shown_findings(summary))]
-    if diagnosis.gap:
-        lines.append(f"Not measured: {diagnosis.gap}.")
+    if gap := shown_gap(summary):
+        lines.append(f"Not measured: {gap}.")
     return [("Why", safe_text(line)) for line in lines if line]
+
+
+def shown_gap(summary: Summary) -> str:
+    """What could not be measured, if it could explain the time: half of that is not divided, and no cause was found."""
+    diagnosis = summary.diagnosis
+    if diagnosis is None or any(each.rule not in (*_ABOUT_NO_CALL, UNEXPLAINED_TIME) for each in diagnosis.findings):
+        return ""
+    times = diagnosis.missed or diagnosis.breakdowns
+    least_ns = 0 if counters_of(diagnosis) is None else _NOTABLE_GAP_NS
+    unknown = ((_of(each, (*_NOT_DIVIDED, *IN_STORES)), each.mean_ns) for each in times)
+    return diagnosis.gap if not times or any(ns >= max(least_ns, mean_ns / 2) for ns, mean_ns in unknown) else ""
 
 
 def _lead(summary: Summary) -> list[str]:
@@ -71,15 +115,15 @@ def shown_findings(summary: Summary) -> list[Finding]:
 
 
 def shown_breakdowns(summary: Summary) -> list[Breakdown]:
-    """The kinds of operations that missed an objective, or else that of the named statement, or the one that took the
+    """The kinds of operations that missed an objective, or else the one that is explained, or the one that took the
     most time; none if the phase was too short."""
     diagnosis = summary.diagnosis
     if diagnosis is None or diagnosis.is_short or not diagnosis.breakdowns:
         return []
-    shown, subject = list(diagnosis.missed), subject_in(diagnosis)
+    shown = list(diagnosis.missed)
     if not shown or any(each.of("calls") > each.mean_ns / 2 for each in shown):  # only all calls together are divided
-        of_subject = [each for each in diagnosis.breakdowns if subject and each.operation == subject.operation]
-        shown.append(max(of_subject or diagnosis.breakdowns, key=lambda each: each.count * each.mean_ns))
+        explained = [each for each in diagnosis.breakdowns if each.operation == explained_operation(diagnosis)]
+        shown.append(max(explained or diagnosis.breakdowns, key=lambda each: each.count * each.mean_ns))
     return shown
 
 
@@ -96,20 +140,21 @@ def where_time_went(summary: Summary) -> Lead:
         endings.append("No cause stands out")
     ending = " ".join(f"{sentence}." for sentence in endings if sentence)
     subject = subject_in(diagnosis)
-    if subject is None:
+    is_only_call = subject is not None and subject.share >= 1 - _LEAST_SHOWN_SHARE and subject.per_operation < 2
+    if subject is None or (is_only_call and all(each.rule in _ABOUT_NO_CALL for each in diagnosis.findings)):
         return Lead(f"{times}. {ending}".strip())
     is_one_word = " " not in subject.text
-    text = times + _share_of(subject, shown[-1]) + _name_of(subject, is_one_word=is_one_word)
+    text = times + _share_of(subject) + _name_of(subject, is_one_word=is_one_word)
     if is_one_word:
         return Lead(f"{text}. {ending}".strip())
     return Lead(f"{text}:", printable(subject.text, _LONGEST_STATEMENT), ending)
 
 
-def _share_of(subject: Subject, last_shown: Breakdown) -> str:
+def _share_of(subject: Subject) -> str:
     if subject.server_share:
-        return f"; the server spends {subject.server_share:.0%} of its time on "
-    if last_shown.operation == subject.operation and _is_all_in_calls(last_shown):
-        return f"; {subject.share:.0%} of that is "
+        return f". The server spends {subject.server_share:.0%} of its time on "
+    if subject.share >= 1 - _LEAST_SHOWN_SHARE / 2:
+        return ". That is "
     return f". {subject.share:.0%} of {subject.operation}'s service time is "
 
 
@@ -122,16 +167,27 @@ def _name_of(subject: Subject, *, is_one_word: bool) -> str:
     return f"{name}, sent {subject.per_operation:,.0f} times" if subject.per_operation >= 2 else name
 
 
-def _is_all_in_calls(time: Breakdown) -> bool:
-    return time.of("rest", "server", "calls") >= (1 - _LEAST_SHOWN_SHARE) * time.mean_ns and not time.of(*IN_STORES)
-
-
 def _sentence(time: Breakdown, rate: str) -> str:
+    """The mean time and its largest parts."""
     name = "An operation" if time.operation == TOTAL else time.operation
     text = f"{name} takes {duration(time.mean_ns)} on average{rate}"
-    if _is_all_in_calls(time):
+    if _of(time, _NOT_DIVIDED) >= (1 - _LEAST_SHOWN_SHARE / 2) * time.mean_ns and not time.of("unexplained"):
         return text
-    places = sorted(((time.of(*parts), place) for place, parts in _PLACES.items()), reverse=True)
-    return f"{text}: " + ", ".join(
-        f"{duration(ns)} {place}" for ns, place in places if ns >= _LEAST_SHOWN_SHARE * time.mean_ns
-    )
+    places = sorted(_PLACES, key=lambda place: -_of(time, _PLACES[place]))[:_MOST_SHOWN_PLACES]
+    shown = [place for place in places if _of(time, _PLACES[place]) >= _LEAST_SHOWN_SHARE * time.mean_ns]
+    if time.of("client") > time.service_ns:  # the clients are not free because of the next part
+        shown = places[:2]
+    return f"{text}: " + ", ".join(_in_place(time, place) for place in shown or places[:1])
+
+
+def _in_place(time: Breakdown, place: str) -> str:
+    """``27 ms waiting in the server for locks``"""
+    ns, largest = _of(time, _PLACES[place]), max(_PLACES[place], key=time.of)
+    text = f"{duration(ns)} {place}"
+    if largest not in _AWAITED or time.of(largest) < ns / 2:
+        return text
+    return f"{text} {_AWAITED[largest]}" if time.of(largest) >= 0.9 * ns else f"{text} (mostly {_AWAITED[largest]})"
+
+
+def _of(time: Breakdown, parts: Iterable[str]) -> float:
+    return sum(time.parts_ns.get(part, 0.0) for part in parts)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.drivers.access import CONFLICTS
+from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.measure.series_names import kind_of
 from ycsbpy.ops import TOTAL
 from ycsbpy.wording import counted
@@ -12,7 +13,7 @@ from ycsbpy.wording import counted
 if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["Lost", "conflicts_met", "contention", "failed_by_conflicts", "lost_attempts"]
+__all__ = ["Lost", "conflicts_met", "contention", "failed_by_conflicts", "lost_attempts", "share_of_lost_attempts"]
 
 _NOTABLE = 0.1
 _FEWEST = 5
@@ -63,6 +64,14 @@ def lost_attempts(summary: Summary) -> list[Lost]:
                 text = f"{lost / tried:.0%} of {name}'s {counted(tried, what)} {ending}"
                 found.append(Lost(name, calls_ns * lost / tried, text))
     return sorted(found, key=lambda lost: -lost.wasted_ns)
+
+
+def share_of_lost_attempts(summary: Summary, operation: str) -> float:
+    """How many of the attempts of one kind of operation were repeated or failed because of another client."""
+    counts, done = summary.calls.get(operation, CallCounts()), summary.by_kind[operation].done
+    failed = sum(error.count for error in summary.errors if error.error in _ERRORS and error.kind == operation)
+    lost = counts.repeated_transactions + (counts.lost_swaps if summary.clients > 1 else 0)
+    return min(1.0, (failed + lost) / max(1, done + lost, counts.swaps, counts.transactions + lost))
 
 
 def failed_by_conflicts(summary: Summary) -> int:

@@ -200,10 +200,13 @@ def busy_problem(load: ClientLoad, waited_share: float, advice: str = "use --wor
         1 - load.waiting
     ):
         return None
+    state = f"was busy for {min(1, load.cpu + load.waiting):.0%} of the time"
+    if load.waiting >= load.cpu:
+        state = f"ran for {load.cpu:.0%} of the time, lacked a core for {load.waiting:.0%},"
+        advice = "stop other programs, or give the client a machine of its own"
     return make_problem(
         Kind.DELAYED_BY_PYTHON,
-        f"its thread was busy for {min(1, load.cpu + load.waiting):.0%} of the time and operations waited for it, so "
-        f"the figures are not the database's; {advice}",
+        f"its thread {state} and operations waited for it, so the figures are not the database's; {advice}",
     )
 
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import random
+import re
 import time
 from collections import Counter, defaultdict
 from dataclasses import dataclass, field
@@ -26,7 +27,7 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["Look", "Sampler", "Seen", "name_of_sessions"]
+__all__ = ["Look", "Sampler", "Seen", "name_of_sessions", "without_values"]
 
 _ANSWER_S = 3.0
 _LAST_ANSWER_S = 0.2
@@ -37,6 +38,7 @@ _CHEAP_SESSIONS = 64
 """A sample of more sessions costs the server more, so the pauses grow with their number."""
 _MOST_TEXTS = 2000
 _MOST_PERIODS = 240
+_VALUES = re.compile(r"""\$\d+|(?:\b_\w+ ?)?'(?:[^'\\]|\\.)*'?|-?\b\d[\w.]*""")
 _SIMILAR = 0.6
 """A driver may rewrite the end of a statement. It is recognised if this share of its text is the same."""
 
@@ -55,10 +57,12 @@ class Seen(NamedTuple):
 
 
 class Look(NamedTuple):
-    """One sample. ``holder`` is the activity of the session for whose lock others wait, if that is known."""
+    """One sample. ``holder`` is the activity of the session for whose lock others wait, if that is known. If that
+    session is not ours, ``foreign_session`` says how to find it."""
 
     seen: Sequence[Seen]
     holder: Activity | None = None
+    foreign_session: str = ""
 
 
 @dataclass
@@ -89,7 +93,7 @@ class Sampler:
         self._task: asyncio.Task[None] | None = None
         self._is_asking = self._must_stop = False
         self._samples = self._failures = self._most_sessions = 0
-        self._why_failed = ""
+        self._why_failed = self._foreign_session = ""
         self._hits: Counter[tuple[str, str]] = Counter()
         self._seconds: defaultdict[tuple[str, str], float] = defaultdict(float)
         self._holders: Counter[str] = Counter()
@@ -152,6 +156,7 @@ class Sampler:
         self._most_sessions = max(self._most_sessions, sum(seen.sessions for seen in look.seen))
         if look.holder is not None:
             self._holders[look.holder.value] += 1
+            self._foreign_session = look.foreign_session or self._foreign_session
         period = self._current_period()
         period.samples += 1
         period.wall_s += wall_s
@@ -179,7 +184,7 @@ class Sampler:
         statements: Counter[str] = Counter()
         for counts in summary.calls.values():
             statements.update({text: each.sum_ns for text, each in counts.statements.items()})
-        dearest_first = [text for text, _ in statements.most_common()]
+        dearest_first = {text: without_values(text) for text, _ in statements.most_common()}
         waits: dict[tuple[str, str], Wait] = {}
         for (activity, text), hits in self._hits.items():
             statement = _statement_of(text, dearest_first)
@@ -195,6 +200,7 @@ class Sampler:
             holders=dict(self._holders),
             times_s=times_s,
             over_time=over_time,
+            foreign_session=self._foreign_session,
         )
 
     def _over_time(self, summary: Summary) -> tuple[tuple[float, ...], Mapping[str, tuple[float, ...]]]:
@@ -208,14 +214,20 @@ class Sampler:
         }
 
 
-def _statement_of(shown: str, statements: Sequence[str]) -> str:
-    """The statement for a text that the server has shown; empty if it is none of these. Both may have been cut."""
+def without_values(text: str) -> str:
+    """A statement with ``?`` for its numbers, texts and marks. Some servers show the values, and others the marks."""
+    return _VALUES.sub("?", text)
+
+
+def _statement_of(shown: str, statements: Mapping[str, str]) -> str:
+    """The statement for a text that the server has shown; empty if it is none of these. Both may have been cut.
+    ``statements`` has the form of each without its values."""
     text = " ".join(shown.split())
     if text in statements:
         return text
-    best, longest = "", 0
-    for statement in statements if text else ():
-        common = len(commonprefix([text, statement]))  # noqa: RUF071  these are no paths
-        if common > longest and common >= _SIMILAR * min(len(text), len(statement)):
+    text, best, longest = without_values(text), "", 0
+    for statement, form in statements.items() if text else ():
+        common = len(commonprefix([text, form]))  # noqa: RUF071  these are no paths
+        if common > longest and common >= min(len(text), _SIMILAR * len(form)):
             best, longest = statement, common
     return best

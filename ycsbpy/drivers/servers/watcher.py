@@ -8,16 +8,19 @@ A database supplies a function that returns a ``Reading``, with those of these c
 ``syncs``, ``sync_s``                 the syncs of the log, and their time
 ``most_syncs``                        instead of ``syncs``, if there is only an upper bound
 ``pages``, ``misses``, ``miss_s``     the pages that were needed, those not in the cache, their time
-``lock_waits``, ``lock_s``            the waits for locks, and their time
-``conflicts``                         the writes that had to be repeated because of another one
+``untimed_misses``                    the misses again, if samples take their time for work
+``lock_waits``, ``lock_s``            the waits for locks on rows, and their time
+``conflicts``, ``deadlocks``          the writes that had to be repeated because of another one; the deadlocks
 ``evictions``                         the records that were deleted to make room
 ``full_scans:T``, ``scanned_rows:T``  the full scans of a table and their rows; T is empty if it is not known
 ``indexed_rows``, ``changed_rows``    the rows that were read by indexes, and those updated or deleted
 ``temporary_bytes``                   what sorts and joins wrote to temporary files
-``commands:C``, ``command_s:C``       the calls of a command, and the server's time for them
+``commands:C``, ``command_s:C``       the calls of a command and their time, if the server does one at a time
+``A_s``, ``A_s:S``                    the time of all calls, or of the statement S, in the ``Activity`` A
 ====================================  =====================================================================
 
-It may add counters of its own for ``Reading.confirm``.
+It may add counters of its own for ``Reading.confirm``. The time in the server is divided by activities, so a database
+tells these: as counters such as ``running_s``, or with a ``Sampler``.
 """
 
 from __future__ import annotations
@@ -26,6 +29,7 @@ import asyncio
 import math
 import re
 from collections.abc import Mapping
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from time import monotonic
 from typing import TYPE_CHECKING, NamedTuple
@@ -51,10 +55,13 @@ Table = Mapping[str, tuple[str, float]]
 """For each counter of a database, the one of ours to which it is added, and the factor."""
 
 _ANSWER_S = 3.0
+_FEWEST_PINGS, _MOST_PINGS, _PINGS_S = 4, 20, 0.1
+_ROUND_TRIPS_OF_READING = 30
 _CLOCK_S = 2.0
 """Some servers tell their uptime in whole seconds."""
 _ON_THIS_MACHINE = re.compile(r"/|localhost\b|127\.|\[::1\]")
 _OF_COMMANDS = ("commands:", "command_s:")
+_FEWEST_SCANS = 3
 _LARGE_TABLE = 200
 """Servers rightly scan tables with fewer rows."""
 _ONE_EACH = {"READ": 1, "SCAN": 1, "INSERT": 1, "UPDATE": 1, "DELETE": 1}
@@ -88,7 +95,6 @@ class Reading:
     cache_setting: str = ""
     confirm: Callable[[Setup, Mapping[str, float]], Setup] | None = None
     sampler: Sampler | None = None
-    round_trip_s: float = 0.0
 
 
 def translated(table: Table, values: Mapping[str, object]) -> dict[str, float]:
@@ -130,14 +136,18 @@ class _TimedReading(NamedTuple):
 
 class ServerWatcher:
     """Reads a server before and after a phase, and adds its settings and the growth of its counters to the result. All
-    drivers of servers use it as their ``Watcher``."""
+    drivers of servers use it as their ``Watcher``. ``ping`` makes one round trip in which the server has no work."""
 
-    def __init__(self, read: Callable[[], Awaitable[Reading]]) -> None:
-        self._read = read
+    def __init__(
+        self, read: Callable[[], Awaitable[Reading]], ping: Callable[[], Awaitable[object]] | None = None
+    ) -> None:
+        self._read, self._ping = read, ping
+        self._round_trip_s = 0.0
         self._first: _TimedReading | None = None
 
     async def begin(self, *, reads: bool) -> None:
         if reads:
+            self._round_trip_s = await self._fastest_ping_s()
             self._first = await self._read_with_times()
             if self._first.reading.sampler is not None:
                 self._first.reading.sampler.start()
@@ -169,17 +179,30 @@ class ServerWatcher:
         if last.reading.gap and (is_named or not last.reading.samples):
             gap = ""  # the reading says why the server has not answered
         gaps = [last.reading.gap or first.reading.gap, gap]
-        counters = replace(counters, growth=_without_foreign_names(counters.growth, summary))
+        growth = _without_foreign_names(counters.growth, summary)
+        counters = replace(counters, growth=growth, round_trip_s=round(self._round_trip_s, 6))
         if (sampler := first.reading.sampler) is not None:
             counters = replace(counters, waits=sampler.result(summary))
             gaps.append(sampler.gap if last.reading.samples else "")
         gap = ", and ".join(filter(None, gaps))
         return replace(summary, diagnosis=Diagnosis(summary.throughput, gap=gap, setup=setup, _counters=counters))
 
+    async def _fastest_ping_s(self) -> float:
+        """The bare round trip; 0 if it is not known. The first ping may have to connect. On a busy machine, many
+        are needed until one has not waited for a core."""
+        times_s: list[float] = []
+        with suppress(Exception):  # the reading tells why a server does not answer
+            async with asyncio.timeout(_ANSWER_S):
+                while self._ping and len(times_s) < _MOST_PINGS and sum(times_s[_FEWEST_PINGS - 1 :]) < _PINGS_S:
+                    asked_s = monotonic()
+                    await self._ping()
+                    times_s.append(monotonic() - asked_s)
+        return min(times_s[1:], default=0.0)
+
     async def _read_with_times(self) -> _TimedReading:
         asked_s = monotonic()
         try:
-            async with asyncio.timeout(_ANSWER_S):
+            async with asyncio.timeout(_ANSWER_S + _ROUND_TRIPS_OF_READING * self._round_trip_s):
                 reading = await self._read()
         except TimeoutError:
             reading = Reading(gap=f"{EVERYTHING} (no answer within {_ANSWER_S:g} s)")
@@ -189,7 +212,9 @@ class ServerWatcher:
 
 
 def _without_foreign_names(growth: Mapping[str, float], summary: Summary) -> dict[str, float]:
-    """Leave out the tables and commands that cost nothing, and add up the tables that our statements do not name."""
+    """Leave out the tables and commands that cost nothing, and add up the tables that are not ours: our statements
+    do not name them, and they were scanned too seldom for a foreign key or a trigger of ours."""
+    fewest_scans = max(_FEWEST_SCANS, min((ended.done for ended in summary.by_kind.values()), default=0) / 2)
     texts = " ".join(text for counts in summary.calls.values() for text in counts.statements).lower()
     kept: dict[str, float] = {}
     for name, value in growth.items():
@@ -198,12 +223,11 @@ def _without_foreign_names(growth: Mapping[str, float], summary: Summary) -> dic
         if name.startswith(_OF_COMMANDS):
             if not growth.get(f"command_s:{subject}"):
                 continue
-        elif subject:
-            if growth.get(f"scanned_rows:{subject}", 0.0) < _LARGE_TABLE * max(
-                1.0, growth.get(f"full_scans:{subject}", 0)
-            ):
+        elif subject and counter in ("full_scans", "scanned_rows"):
+            scans = growth.get(f"full_scans:{subject}", 0.0)
+            if growth.get(f"scanned_rows:{subject}", 0.0) < _LARGE_TABLE * max(1.0, scans):
                 continue
-            if not re.search(rf"\b{re.escape(subject.lower())}\b", texts):
+            if scans < fewest_scans and not re.search(rf"\b{re.escape(subject.lower())}\b", texts):
                 key = f"{counter}:"
         kept[key] = kept.get(key, 0.0) + value
     return kept
@@ -281,6 +305,5 @@ def _growth_between(first: _TimedReading, last: _TimedReading) -> tuple[Counters
         lag_s=reading.lag_s,
         requests_per_record=requests,
         cache_setting=reading.cache_setting,
-        round_trip_s=round(min(reading.round_trip_s, last.reading.round_trip_s), 6),
     )
     return counters, gap

@@ -5,7 +5,7 @@ A busy machine can add further true findings. ``test_recorded_server_causes.py``
 import pymongo
 import pytest
 from pgbouncer import PgBouncer
-from planted_causes import CALM, PLANTED, READS, SLOW_DISKS, UPDATES, Table
+from planted_causes import CALM, PLANTED, READS, SLOW_DISKS, UPDATES, Table, meanwhile
 from planted_statements import OrdinaryUserMongoDB
 from processes import until
 from redis_servers import Twemproxy
@@ -16,17 +16,18 @@ from slow_disk import SlowMariaDB, SlowMongoDB, SlowMySQL, SlowPostgreSQL, SlowR
 
 import ycsbpy
 from ycsbpy.measure.diagnosis import counters_of
+from ycsbpy.report.document import read_document
 from ycsbpy.report.write_cost import write_text
 
 ENOUGH_ON_ONE = {f"other_reader-{kind.name}" for kind in SLOW_DISKS if kind is not SlowRedis}
 """The test of a healthy run shows that we read the requests of these servers."""
 LIVE = [planted for planted in PLANTED if planted.rule and planted.name not in ENOUGH_ON_ONE]
-SAMPLED_IN_CI = {"one_branch_with_workers-postgresql-untimed", "no_index-postgresql-untimed"}
-"""The other runs of ``planted_statements.py`` are left to a release."""
+SAMPLED_IN_CI = {"one_branch_with_workers-postgresql-untimed", "no_index-postgresql-untimed", "far_server-redis"}
+"""The other runs of ``planted_statements.py`` and ``planted_textbook.py`` are left to a release."""
 
 
 def is_in_ci(planted):
-    if planted.run.__module__ == "planted_statements":
+    if planted.run.__module__ != "planted_causes":
         return planted.name in SAMPLED_IN_CI
     if planted.server is SlowPostgreSQL:  # its slow syncs are planted in a server that does not time them
         return planted.rule != "slow_syncs"
@@ -44,14 +45,11 @@ def a_few_updates(loaded, **properties):
     return loaded.run(**UPDATES, target=0, operationcount=20, **properties).diagnosis
 
 
-def usual_gap(server):
-    return "the time of syncs (MariaDB does not count it)" if isinstance(server, SlowMariaDB) else ""
-
-
 @on(*SLOW_DISKS)
 def test_a_run_has_the_counters_and_says_when_writes_are_acknowledged(loaded):
     diagnosis = a_few_updates(loaded)
-    assert diagnosis.gap == usual_gap(loaded.server)
+    assert not diagnosis.gap
+    assert counters_of(diagnosis).round_trip_s > 0
     assert counters_of(diagnosis).of("requests") > 0
     is_old_etcd = "version" in diagnosis.setup.write_settings
     when = "before or after a sync" if is_old_etcd else "after a sync"
@@ -72,10 +70,14 @@ def test_the_planted_cause_is_named(server, table, planted):
 
 
 @pytest.mark.release
-@on(SlowMySQL)
-def test_mysql_times_its_syncs_only_for_users_with_the_privilege(server, loaded):
-    server.sql("CREATE USER few; GRANT SELECT, UPDATE ON test.* TO few")
-    assert "SELECT on performance_schema" in a_few_updates(loaded, **{"mysql.user": "few"}).gap
+@on(SlowMySQL, SlowMariaDB)
+def test_a_user_without_privileges_learns_of_locks_on_rows_but_not_their_holder(server, loaded):
+    server.sql(f"CREATE USER {loaded.name}; GRANT ALL ON test.* TO {loaded.name}")
+    with meanwhile(lambda: server.sql(f"BEGIN; SELECT 1 FROM {loaded.name} FOR UPDATE; DO SLEEP(0.5); COMMIT")):
+        result = loaded.run(**UPDATES, target=50, threadcount=8, **{"mysql.user": loaded.name})
+    locks = next(finding for finding in result.findings if finding.rule == "conflicts")
+    assert locks.evidence.endswith("locks on rows")
+    assert locks.advice.startswith("Usual suspects")
 
 
 @on(SlowRedis)
@@ -99,14 +101,14 @@ def test_a_restart(server, loaded):
 
 
 @on(SlowRedis)
-def test_a_server_that_is_silent_at_the_end_costs_one_note(server, loaded):
+def test_a_server_that_is_silent_at_the_end_costs_one_note(server, loaded, tmp_path):
     properties = {"table": loaded.name, "operationcount": 0, **READS, **server.impatient}
-    with started(server, "run --duration 2m --target 50", **properties) as process:
+    with started(server, f"run --duration 2m --target 50 --json {tmp_path}/run.json", **properties) as process:
         assert until(lambda: "TOTAL" in process.stdout.readline())
         with server.frozen():
             process.terminate()
             told = " ".join(process.communicate()[0].split())
-    assert told.count("Not measured") == 1
+    assert read_document(f"{tmp_path}/run.json").phases[0].diagnosis.gap.count("counters") == 1
     assert "acknowledged after a sync" in told
 
 
@@ -184,7 +186,7 @@ def test_behind_twemproxy_there_is_one_note(loaded):
 def test_a_user_of_sql_needs_no_privilege_for_the_counters(server, loaded):
     server.sql(f"CREATE USER {loaded.name}; GRANT SELECT, UPDATE ON {loaded.name} TO {loaded.name}")
     diagnosis = a_few_updates(loaded, recordcount=200, **{f"{server.database}.user": loaded.name})
-    assert (diagnosis.gap, diagnosis.setup.syncs) == (usual_gap(server), True)
+    assert (diagnosis.gap, diagnosis.setup.syncs) == ("", True)
     assert "requests" in counters_of(diagnosis).growth
 
 

@@ -18,7 +18,6 @@ from ycsbpy.drivers.rowcodec import record_key, table_prefix, table_range
 from ycsbpy.drivers.servers.calls import READS, WRITES, Calls
 from ycsbpy.drivers.servers.etcd.catalog import EtcdCatalog, in_parts
 from ycsbpy.drivers.servers.etcd.checks import check_intent
-from ycsbpy.drivers.servers.etcd.counters import read_etcd
 from ycsbpy.drivers.servers.etcd.key_calls import EtcdAccess
 from ycsbpy.drivers.servers.etcd.left_out import MemberWatcher
 from ycsbpy.drivers.servers.etcd.members import NO_SUCH_KEY, Channel, Members, refusal
@@ -52,7 +51,7 @@ class EtcdDriver(Driver):
         address=lambda driver: ",".join(member.address for member in driver.members.connectors),
         check_job=lambda driver, intent: driver.note_intent(intent),
         check_server=lambda driver, intent: check_intent(driver.ask, intent),
-        watcher=lambda driver: MemberWatcher(driver.members, lambda: read_etcd(driver.members.connectors, driver.ask)),
+        watcher=lambda driver: MemberWatcher(driver.members, driver.ask),
         native=lambda driver: EtcdPath(driver.members, driver.config),
     )
     properties = PROPERTIES

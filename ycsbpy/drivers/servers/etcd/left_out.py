@@ -5,8 +5,10 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ycsbpy.drivers.servers.watcher import Reading, ServerWatcher
+from ycsbpy.drivers.servers.etcd.counters import read_etcd
+from ycsbpy.drivers.servers.watcher import ServerWatcher
 from ycsbpy.measure.problems import Problem, worst_first
+from ycsbpy.proto.etcdpb_pb2 import MemberListRequest
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
@@ -21,8 +23,8 @@ class MemberWatcher(ServerWatcher):
     """Watches etcd during a phase. Besides reading its counters, it adds a warning to the result if a member could not
     be reached, because the other members then got its load."""
 
-    def __init__(self, members: Members, read: Callable[[], Awaitable[Reading]]) -> None:
-        super().__init__(read)
+    def __init__(self, members: Members, ask: Callable[[object], Awaitable[object]]) -> None:
+        super().__init__(lambda: read_etcd(members.connectors, ask), lambda: ask(MemberListRequest()))
         self._members = members
 
     async def begin(self, *, reads: bool) -> None:

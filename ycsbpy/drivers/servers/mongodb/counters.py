@@ -30,9 +30,8 @@ _COUNTERS: Table = {
     **{f"metrics.document.{name}": ("changed_rows", 1) for name in ("updated", "deleted")},
     "metrics.operation.writeConflicts": ("conflicts", 1),
     **{
-        f"locks.{lock}.{counter}.{mode}": ours
-        for lock in ("Global", "Database", "Collection")
-        for counter, ours in (("acquireWaitCount", ("lock_waits", 1)), ("timeAcquiringMicros", ("lock_s", 1e-6)))
+        f"locks.{lock}.timeAcquiringMicros.{mode}": (ours, 1e-6)
+        for lock, ours in (("Global", "global_lock_s"), ("Database", "table_lock_s"), ("Collection", "table_lock_s"))
         for mode in "rw"
     },
 }
@@ -55,7 +54,7 @@ async def read_mongodb(ask: Ask, address: str, concern: Document, database: str,
     if "scanned_rows:" in counters:  # it includes the documents that were found by an index
         counters["scanned_rows:"] -= counters.get("indexed_rows", 0.0)
     if "locks.Global.acquireCount.r" in status:  # the others appear with the first wait
-        counters = {"lock_waits": 0.0, "lock_s": 0.0} | counters
+        counters = {"global_lock_s": 0.0, "table_lock_s": 0.0} | counters
     gap = "the shards' counters and settings (a router does not tell them)" if is_router(hello) else ""
     sample = Sample(counters, str(status.get("host")))
     return Reading({address: sample}, setup, gap, requests_per_record={"INSERT": 2}, cache_setting=_CACHE)

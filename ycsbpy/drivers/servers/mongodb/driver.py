@@ -74,7 +74,7 @@ class MongoDriver(Driver):
         check_job=lambda driver, intent: driver.check_job(intent),
         check_server=lambda driver, intent: driver.check_server(intent),
         finish_cancelling=lambda driver: driver.connector.cancellations.finish(),
-        watcher=lambda driver: ServerWatcher(driver.reading),
+        watcher=lambda driver: ServerWatcher(driver.reading, driver.ping),
         native=lambda driver: MongoPath(driver.config, driver.connector, driver.databases),
         scenario_calls=frozenset({"command"}),
         own_tables=lambda driver: MongoTables(driver.catalog(), driver.databases.home_of(driver.config.text("table"))),
@@ -145,6 +145,9 @@ class MongoDriver(Driver):
         if checks.waits_for_others(copies):
             checks.check_write_concern(copies, await ask(database, checks.empty_write(intent.table, copies)))
         checks.check_room(intent, await self._catalog.layout(intent.table))
+
+    async def ping(self) -> None:
+        await self._client.admin.command("ping", read_preference=self._client.read_preference)
 
     async def reading(self) -> Reading:
         """The server's settings and counters."""

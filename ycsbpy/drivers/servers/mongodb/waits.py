@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from pymongo.read_preferences import Primary, Secondary
+
 from ycsbpy.drivers.servers.sampler import Look, Sampler, Seen
 from ycsbpy.measure.waits import Activity
 
@@ -29,9 +31,23 @@ def mongodb_sampler(client: AsyncMongoClient[Document], setup: Setup | None) -> 
     waits_for_replicas = setup is None or setup.copies != 1
 
     async def look() -> Look:
-        return _look_of(await client.admin.command(command), waits_for_replicas=waits_for_replicas)
+        seen = _seen_in(await client.admin.command(command), waits_for_replicas=waits_for_replicas)
+        if client.read_preference.mode != Primary().mode:
+            seen += await _on_secondaries(client, command)
+        return Look(seen)
 
     return Sampler(look, _PAUSE_S)
+
+
+async def _on_secondaries(client: AsyncMongoClient[Document], command: Document) -> list[Seen]:
+    """PyMongo draws one of the secondaries that get our reads, so its operations stand for those of all."""
+    preference = Secondary(client.read_preference.tag_sets, client.read_preference.max_staleness)
+    members = client.topology_description.apply_selector(preference)
+    secondaries = sum(member.server_type_name == "RSSecondary" for member in members)
+    if not secondaries or not client.topology_description.replica_set_name:
+        return []
+    seen = _seen_in(await client.admin.command(command, read_preference=preference), waits_for_replicas=True)
+    return [each._replace(sessions=each.sessions * secondaries) for each in seen]
 
 
 def sample_command(application: str) -> Document:
@@ -46,6 +62,7 @@ def sample_command(application: str) -> Document:
         "is_active": "$active",
         "in_transaction": {"$gt": ["$transaction", None]},
         "waits_for_lock": "$waitingForLock",
+        "is_in_database": {"$gt": ["$locks.Database", None]},
         "has_conflicts": {"$gt": [{"$max": ["$writeConflicts", "$prepareReadConflicts"]}, 0]},
         "waits_for_concern": {"$gt": ["$waitForWriteConcernDurationMillis", None]},
         "waits_for_flow": "$waitingForFlowControl",
@@ -65,7 +82,7 @@ def _names_in(document: object) -> Document:
     return {"$map": {"input": fields, "in": "$$this.k"}}
 
 
-def _look_of(answer: Document, *, waits_for_replicas: bool) -> Look:
+def _seen_in(answer: Document, *, waits_for_replicas: bool) -> list[Seen]:
     """The sample in the answer to ``sample_command``."""
     seen = []
     for group in answer["cursor"]["firstBatch"]:
@@ -81,7 +98,7 @@ def _look_of(answer: Document, *, waits_for_replicas: bool) -> Look:
         else:
             activity, text = _activity(fields, waits_for_replicas=waits_for_replicas), _text(name, collection, fields)
         seen.append(Seen(activity, text, group["count"]))
-    return Look(seen)
+    return seen
 
 
 def _text(name: str, collection: str, fields: Document) -> str:
@@ -96,7 +113,7 @@ def _activity(fields: Document, *, waits_for_replicas: bool) -> Activity:
         return Activity.REPLICA if waits_for_replicas else Activity.LOG
     signs = (
         ("waits_for_flow", Activity.REPLICA),
-        ("waits_for_lock", Activity.TABLE_LOCK),
+        ("waits_for_lock", Activity.TABLE_LOCK if fields["is_in_database"] else Activity.GLOBAL_LOCK),
         ("scans", Activity.SCAN),
         ("has_conflicts", Activity.ROW_LOCK),
         ("is_queued", Activity.LATCH),

@@ -27,7 +27,7 @@ _COUNTERS: Table = {
 }
 _NOT_COUNTED = ("hlen", "hkeys", "hdel", "exists", "asking", "ping", "info", "replconf", "cluster", "config")
 """Commands for the upkeep of servers, and those of which an operation needs a varying number."""
-_NOT_TIMED = ("info", "config", "command", "cluster")
+_NOT_TIMED = ("ping", "info", "config", "command", "cluster")
 """We send these ourselves, around a phase."""
 _ONE_OF_SEVERAL_S = 2.0
 _SETTINGS = ("maxmemory", "maxmemory-policy", "io-threads", "save")

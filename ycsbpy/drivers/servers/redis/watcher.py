@@ -24,7 +24,8 @@ _CAREFUL = Problem(
 
 class RedisWatcher(ServerWatcher):
     def __init__(self, router: Router, *, has_info: bool, has_hashes: bool, is_scenario: bool) -> None:
-        super().__init__(partial(read_redis, router, has_info=has_info, has_hashes=has_hashes, is_scenario=is_scenario))
+        read = partial(read_redis, router, has_info=has_info, has_hashes=has_hashes, is_scenario=is_scenario)
+        super().__init__(read, lambda: router.demand(router.masters()[0], "PING"))
         self._has_hashes = has_hashes and not is_scenario
 
     async def end(self, summary: Summary) -> Summary:

@@ -70,7 +70,7 @@ class SqlDriver(Driver):
         scenario_calls=frozenset({"keys", "sql"}),
         own_tables=lambda driver: driver.own_tables(driver.dialect, driver.catalog()),
         finish_cancelling=lambda driver: driver.dialect.cancellations.finish(),
-        watcher=lambda driver: ServerWatcher(driver.reading_with_layout),
+        watcher=lambda driver: ServerWatcher(driver.reading_with_layout, driver.ping),
     )
 
     own_tables: ClassVar[type[OwnTables]]
@@ -178,6 +178,10 @@ class SqlDriver(Driver):
     @abstractmethod
     async def reading(self) -> Reading:
         """The server's settings and counters. Raises ``ClusterError``."""
+
+    async def ping(self) -> None:
+        with reading_the_leader():
+            await self._calls.ask(self._spare, lambda connection: connection.command("SELECT 1"))
 
     async def reading_with_layout(self) -> Reading:
         reading = await self.reading()

@@ -36,6 +36,7 @@ from ycsbpy.drivers.servers.sql.mysql_counters import read_mysql
 from ycsbpy.drivers.servers.sql.mysql_design import NONCLUSTERED, design_of
 from ycsbpy.drivers.servers.sql.mysql_login import log_in, with_remedy
 from ycsbpy.drivers.servers.sql.mysql_session import IN_TRANSACTION, STATE, USUAL_SETUP, corrections, set_up
+from ycsbpy.drivers.servers.sql.mysql_waits import mysql_sampler
 from ycsbpy.drivers.servers.sql.native import SqlPath
 from ycsbpy.drivers.servers.sql.own_statements import MYSQL
 from ycsbpy.drivers.servers.sql.own_tables import MysqlTables
@@ -573,4 +574,7 @@ class MysqlDriver(SqlDriver):
         def query(sql: str) -> Awaitable[Sequence[Sequence[Any]]]:
             return self._rows_if_allowed(self._spare, lambda connection: _query_texts(connection, sql))
 
-        return await read_mysql(query, self.dialect.address, (await self._written_table()).design.engine)
+        reading = await read_mysql(query, self.dialect.address, (await self._written_table()).design.engine)
+        if reading.setup is None:  # it is neither MySQL nor MariaDB
+            return reading
+        return replace(reading, sampler=mysql_sampler(self._calls, self._spare))

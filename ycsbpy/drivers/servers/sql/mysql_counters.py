@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from time import monotonic
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.drivers.servers.sql import mysql_writes
@@ -24,7 +23,8 @@ _COUNTERS: Table = {
     "Innodb_buffer_pool_reads": ("misses", 1),
     "Innodb_row_lock_waits": ("lock_waits", 1),
     "Innodb_row_lock_time": ("lock_s", 1e-3),
-    "Innodb_deadlocks": ("conflicts", 1),
+    "Innodb_deadlocks": ("deadlocks", 1),
+    "lock_deadlocks": ("deadlocks", 1),
     "Select_scan": ("full_scans:", 1),
     "Handler_read_rnd_next": ("scanned_rows:", 1),
     **dict.fromkeys(("Handler_read_next", "Handler_read_prev"), ("indexed_rows", 1)),
@@ -39,6 +39,8 @@ _FILES = (
     "FROM performance_schema.file_summary_by_event_name "
     "WHERE event_name LIKE 'wait/io/file/innodb/%' AND sum_timer_wait > 0"
 )
+_DEADLOCKS = "SELECT name, count FROM information_schema.innodb_metrics WHERE name = 'lock_deadlocks'"
+"""MySQL has no status variable for them. This needs the privilege PROCESS."""
 _CACHE = "innodb_buffer_pool_size"
 _SIZES = (_CACHE, "innodb_log_file_size", "innodb_redo_log_capacity")
 _SETTINGS = (*_SIZES, "innodb_flush_method", "innodb_doublewrite", "log_bin")
@@ -62,19 +64,11 @@ async def read_mysql(query: Query, address: str, engine: str) -> Reading:
     gap = "the server's counters (only those of InnoDB are known)"
     if engine in ("InnoDB", ""):
         files = await _file_counters(query) if variables.get("performance_schema") == "ON" else {}
-        counters = translated(_COUNTERS, status | files)
-        gap = "" if "sync_s" in counters or setup.syncs is False else _why_no_sync_time(variables.get("version", ""))
+        metrics = {} if "Innodb_deadlocks" in status else {name: count for name, count, *_ in await query(_DEADLOCKS)}
+        counters, gap = translated(_COUNTERS, status | files | metrics), ""
+        counters["untimed_misses"] = counters.get("misses", 0.0)
     sample = Sample(counters | translated(mysql_writes.COUNTERS, status), identity)
-    round_trip_s = min([await _round_trip_s(query) for _ in range(3)])
-    return Reading(
-        {address: sample}, setup, gap, cache_setting=_CACHE, confirm=writes.confirm, round_trip_s=round_trip_s
-    )
-
-
-async def _round_trip_s(query: Query) -> float:
-    asked_s = monotonic()
-    await query("SELECT 1")
-    return monotonic() - asked_s
+    return Reading({address: sample}, setup, gap, cache_setting=_CACHE, confirm=writes.confirm)
 
 
 async def _show_values(query: Query, what: str, names: Iterable[str]) -> dict[str, str]:
@@ -87,9 +81,3 @@ async def _file_counters(query: Query) -> dict[str, str]:
     for name, *numbers in await query(_FILES):
         counters |= dict(zip((f"{name}.syncs", f"{name}.sync_time", f"{name}.read_time"), numbers, strict=True))
     return counters
-
-
-def _why_no_sync_time(version: str) -> str:
-    if "MariaDB" in version:
-        return "the time of syncs (MariaDB does not count it)"
-    return "the time of syncs (it needs SELECT on performance_schema, and that must be on)"

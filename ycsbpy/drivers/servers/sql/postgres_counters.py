@@ -31,7 +31,7 @@ _COUNTERS: Table = {
     "pages": ("pages", 1),
     "blks_read": ("misses", 1),
     "blk_read_time": ("miss_s", 1e-3),
-    "deadlocks": ("conflicts", 1),
+    "deadlocks": ("deadlocks", 1),
     "indexed_rows": ("indexed_rows", 1),
     "changed_rows": ("changed_rows", 1),
     "temp_bytes": ("temporary_bytes", 1),

@@ -4,22 +4,20 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.drivers.own_reads import reading_the_leader
-from ycsbpy.drivers.servers.connections import Pool
 from ycsbpy.drivers.servers.sampler import Look, Sampler, Seen
+from ycsbpy.drivers.servers.sql.sample_connection import SampleConnection
 from ycsbpy.measure.waits import LOCKS, Activity
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from ycsbpy.drivers.servers.calls import Calls
+    from ycsbpy.drivers.servers.connections import Pool
     from ycsbpy.drivers.servers.sql.dialect import SqlConnection
 
 __all__ = ["SAMPLE", "postgres_sampler"]
 
 _PAUSE_S = 0.25
-_NO_LIMIT_S = 3600.0
-"""The sampler has a limit of its own."""
 
 SAMPLE = """WITH RECURSIVE ours AS (
 SELECT pid, state, wait_event_type, wait_event, query, query_start FROM pg_catalog.pg_stat_get_activity(NULL)
@@ -32,11 +30,11 @@ UNION ALL SELECT (pg_blocking_pids(pid))[1], depth + 1 FROM queue WHERE pid IS N
 )
 SELECT state, wait_event_type, wait_event, CASE WHEN state = 'active' THEN left(query, 300) END, count(*)
 FROM ours WHERE state <> 'active' OR strpos(query, 'ycsbpy_notes') = 0 GROUP BY 1, 2, 3, 4
-UNION ALL (SELECT state, wait_event_type, wait_event, NULL, 0 FROM queue LEFT JOIN ours USING (pid)
+UNION ALL (SELECT state, wait_event_type, wait_event, pid::text, 0 FROM queue LEFT JOIN ours USING (pid)
 WHERE depth > 0 AND pid IS NOT NULL ORDER BY depth DESC LIMIT 1)"""
-"""Our sessions in groups, and then the head of the oldest queue for a lock, with the count 0. Asking for the holders of
-all locks would stop the server's lock manager for each waiting session. The view ``pg_stat_activity`` has joins,
-which take longer to plan."""
+"""Our sessions in groups, and then the head of the oldest queue for a lock, with its pid and the count 0. Asking for
+the holders of all locks would stop the server's lock manager for each waiting session. The view ``pg_stat_activity``
+has joins, which take longer to plan."""
 
 _BY_EVENT = {
     "lock:transactionid": Activity.ROW_LOCK,
@@ -49,9 +47,12 @@ _BY_EVENT = {
     "io:walwrite": Activity.LOG,
     "lwlock:walwrite": Activity.LOG,
     "lwlock:walwritelock": Activity.LOG,
+    "io:xactsync": Activity.LOG,  # Aurora
     "ipc:syncrep": Activity.REPLICA,
     "io:datafileread": Activity.DISK_READ,
     "io:aioiocompletion": Activity.DISK_READ,
+    "io:aioiouringexecution": Activity.DISK_READ,
+    "lwlock:aiouringcompletion": Activity.DISK_READ,
     "ipc:bufferio": Activity.DISK_READ,
     "io:buffileread": Activity.TEMPORARY_FILE,
     "io:buffilewrite": Activity.TEMPORARY_FILE,
@@ -70,21 +71,12 @@ _BY_TYPE = {"": Activity.RUNNING, "lwlock": Activity.LATCH, "bufferpin": Activit
 
 
 def postgres_sampler(calls: Calls, spare: Pool[SqlConnection], *, has_pooler: bool) -> Sampler:
-    """Samples are taken on the ``spare`` connection, because the clients may need all others that the server allows.
-    If that is busy, as when a note waits for a replica, the sampler makes its own. A pooler would only queue it."""
-    own = Pool(spare.connector, 1)
+    connection = SampleConnection(calls, spare, has_pooler=has_pooler)
 
     async def look() -> Look:
-        pool = spare
-        if not has_pooler:
-            if (idle := spare.take_idle()) is None:
-                pool = own
-            else:
-                spare.give_back(idle)
-        with reading_the_leader():
-            return _look_of(await calls.ask(pool, lambda connection: connection.rows(SAMPLE, ()), seconds=_NO_LIMIT_S))
+        return _look_of(await connection.rows(SAMPLE))
 
-    return Sampler(look, _PAUSE_S, has_pooler=has_pooler, close=own.close)
+    return Sampler(look, _PAUSE_S, has_pooler=has_pooler, close=connection.close)
 
 
 def _look_of(rows: Sequence[Sequence[Any]]) -> Look:
@@ -96,7 +88,7 @@ def _look_of(rows: Sequence[Sequence[Any]]) -> Look:
         if sessions:
             seen.append(Seen(activity, query, sessions))
         elif not state:
-            holder = Activity.FOREIGN
+            return Look(seen, Activity.FOREIGN, f"pid {query} in pg_stat_activity")
         elif activity not in LOCKS:  # else it has got the lock during this sample
             holder = activity
     return Look(seen, holder)

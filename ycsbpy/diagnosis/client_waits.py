@@ -1,0 +1,68 @@
+"""Finds the time in which answers waited for a thread of the client, or that thread for a core.
+
+No clock sees this wait, so it is estimated from how busy the thread was. It is only taken from time that nothing else
+explains.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from ycsbpy.measure.diagnosis import PARTS, Breakdown
+from ycsbpy.measure.problems import Kind, has_problem
+from ycsbpy.measure.summary import ClientLoad
+from ycsbpy.runner.run_problems import client_is_limit
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from ycsbpy.measure.summary import Summary
+
+__all__ = ["load_of", "own_share_of_thread", "with_client_waits", "with_parts"]
+
+
+def with_parts(whole: Breakdown, parts_ns: Mapping[str, float]) -> Breakdown:
+    """The breakdown with these parts added or changed, in the order of ``PARTS``."""
+    parts = {**whole.parts_ns, **parts_ns}
+    return replace(whole, parts_ns={part: round(parts[part]) for part in PARTS if parts.get(part, 0) >= 1})
+
+
+def load_of(summary: Summary) -> ClientLoad:
+    """The load of the busiest thread. Clients with a thread each share one interpreter, which then counts as one."""
+    processes = max(1, len(summary.load_generators))
+    cpu = min(1.0, summary.cpu_ns / max(1, summary.elapsed_ns) / processes)
+    return summary.client_load or ClientLoad(processes, cpu, 0.0)
+
+
+def own_share_of_thread(summary: Summary) -> float:
+    """The most time in which a scenario's code kept a thread, as a share; 0 unless Python has delayed operations."""
+    if not has_problem(summary.problems, Kind.DELAYED_BY_PYTHON):
+        return 0.0
+    own_ns = sum(counts.own_ns for counts in summary.calls.values())
+    return min(1.0, own_ns / (max(1, summary.elapsed_ns) * load_of(summary).threads))
+
+
+def with_client_waits(breakdowns: Sequence[Breakdown], summary: Summary, rest: str) -> tuple[Breakdown, ...]:
+    """Move the waits in the client out of the part ``rest``."""
+    load = load_of(summary)
+    busy = min(1.0, max(load.cpu + load.waiting, own_share_of_thread(summary)))
+    rest_ns = sum(each.parts_ns.get(rest, 0) * each.count for each in breakdowns)
+    if not busy or not rest_ns:
+        return tuple(breakdowns)
+    calls_ns = sum((each.service_ns - each.of("scenario")) * each.count for each in breakdowns)
+    if client_is_limit(summary):  # answers come in bursts, and wait whenever the thread is busy
+        waited_ns = busy * calls_ns
+    else:  # a queue in front of one server, which each client enters with one answer at most (Schweitzer's formula)
+        clients = max(1.0, summary.clients / load.threads)
+        own_ns = sum(each.of("scenario") * each.count for each in breakdowns)
+        busy_ns = busy * summary.elapsed_ns * load.threads
+        waited_ns = busy_ns / (1 - busy * (clients - 1) / clients or 1) - min(own_ns, busy_ns)
+        waited_ns = max(waited_ns, load.waiting * calls_ns)  # a wait for a core is long enough for all answers to come
+    share, for_core = min(1.0, waited_ns / rest_ns), min(1.0, load.waiting / busy)
+    thread = "engine" if summary.engine == "native" else "python"
+    shares = {thread: share * (1 - for_core), "core": share * for_core, rest: 1 - share}
+    return tuple(
+        with_parts(each, {part: each.parts_ns.get(rest, 0) * of_rest for part, of_rest in shares.items()})
+        for each in breakdowns
+    )

@@ -1,0 +1,64 @@
+"""Divides the time in which operations waited for their calls, on all databases but TiKV.
+
+What is measured comes first: the activities in the server, and then the round trips. The client's waits are estimated
+from what these leave.
+"""
+
+from __future__ import annotations
+
+import math
+from collections import defaultdict
+from typing import TYPE_CHECKING
+
+from ycsbpy.diagnosis.causes import FAR_NS
+from ycsbpy.diagnosis.client_waits import with_client_waits, with_parts
+from ycsbpy.measure.waits import PART_OF
+from ycsbpy.runner.contention import share_of_lost_attempts
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from ycsbpy.diagnosis.calls import Call
+    from ycsbpy.diagnosis.server_figures import ServerFigures
+    from ycsbpy.measure.diagnosis import Breakdown
+
+__all__ = ["divided"]
+
+
+def divided(server: ServerFigures) -> tuple[Breakdown, ...]:
+    """The run's breakdowns, in which all time of the calls is still the part ``rest``, with that part divided."""
+    times_work = any(name.startswith(("running_s", "command_s")) for name in server.counters.growth)
+    rest = "unexplained" if server.waits.samples or times_work else "server"
+    return with_client_waits([_divided(each, server, rest) for each in server.run.breakdowns], server.run.summary, rest)
+
+
+def _divided(whole: Breakdown, server: ServerFigures, rest: str) -> Breakdown:
+    calls = [call for call in server.run.calls if call.operation == whole.operation]
+    parts: defaultdict[str, float] = defaultdict(float)
+    for call in calls:
+        for activity, ns in server.spent[call].items():
+            parts[PART_OF[activity]] += ns / whole.count
+    left_ns = max(0.0, whole.of("rest") - sum(parts.values()))
+    parts["network"] = min(left_ns, _round_trips(calls, server) * server.round_trip_ns)
+    parts[rest] = left_ns - parts["network"]
+    # An attempt that was lost to another client counts as a whole, whatever it did.
+    lost = share_of_lost_attempts(server.run.summary, whole.operation)
+    lost_ns = lost * (whole.of("rest") - parts["lock_waits"])
+    kept = {part: ns if part == "lock_waits" else ns * (1 - lost) for part, ns in parts.items()}
+    return with_parts(whole, {**kept, "locks": whole.of("locks") + lost_ns, "rest": 0})
+
+
+def _round_trips(calls: Sequence[Call], server: ServerFigures) -> float:
+    """How many one operation makes."""
+    if not calls:
+        return 0.0
+    summary, counters, first = server.run.summary, server.counters, calls[0]
+    round_trip_ns = server.round_trip_ns
+    if counts := summary.calls.get(first.operation):  # a pipeline is one call, and a commit is none
+        commits = sum(call.counts.count for call in calls if call.is_commit)
+        return min(sum(call.counts.count for call in calls), counts.calls + commits) / first.operations
+    if round_trip_ns < FAR_NS:
+        return 1.0
+    # Only the most requests are known. The fastest operation shows how many of them followed each other.
+    most = counters.requests_per_record.get(first.operation.removeprefix("BATCH_"), math.inf) * summary.batch
+    return min(most, math.floor(first.fastest_operation_ns / round_trip_ns + 0.25))

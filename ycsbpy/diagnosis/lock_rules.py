@@ -1,0 +1,161 @@
+"""The rule for locks and conflicts in a server. It gives the kind of lock and its holder, as far as these are known."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.diagnosis.calls import Blame
+from ycsbpy.diagnosis.causes import MEETING_OR_OTHERS, NOTABLE, share_text, suspects
+from ycsbpy.diagnosis.server_figures import FEWEST
+from ycsbpy.measure.diagnosis import Finding
+from ycsbpy.measure.waits import LOCKS, PART_OF, Activity
+from ycsbpy.runner.contention import failed_by_conflicts, lost_attempts
+from ycsbpy.wording import counted, duration
+
+if TYPE_CHECKING:
+    from ycsbpy.diagnosis.calls import Call
+    from ycsbpy.diagnosis.server_figures import ServerFigures
+    from ycsbpy.measure.diagnosis import Breakdown
+
+__all__ = ["conflicts", "is_held_by_others", "lost_attempts_only"]
+
+_LONG_OWN_NS = 1_000_000
+"""Python needs less than this between the calls of a transaction, unless the scenario computes or sleeps."""
+_FEW_ROWS = 100
+"""That one operation returns or changes."""
+_LOCKED = {
+    Activity.ROW_LOCK: "locks on rows",
+    Activity.TABLE_LOCK: "a table's lock",
+    Activity.GLOBAL_LOCK: "the global lock of the server",
+    Activity.ADVISORY_LOCK: "an advisory lock",
+}
+_IF_OURS = {
+    Activity.ROW_LOCK: "Spread the writes over more rows, or use fewer clients",
+    Activity.TABLE_LOCK: "Lock single rows instead of the table",
+    Activity.GLOBAL_LOCK: "Leave that statement out of the run",
+    Activity.ADVISORY_LOCK: "Use more different locks, or fewer clients",
+}
+_FIND_IT = "Look for it among the server's other sessions"
+_IF_UNKNOWN = {
+    Activity.ROW_LOCK: MEETING_OR_OTHERS,
+    Activity.TABLE_LOCK: suspects("a backup", "LOCK TABLES", "a change of the schema", test=_FIND_IT),
+    Activity.GLOBAL_LOCK: suspects("a backup", "FLUSH TABLES WITH READ LOCK", "fsyncLock", test=_FIND_IT),
+    Activity.ADVISORY_LOCK: suspects(
+        "the clients take the same lock", "another program holds it", test="With --threads 1, only the second remains"
+    ),
+}
+
+
+def conflicts(server: ServerFigures, operation: Breakdown) -> Blame | None:
+    """Operations wait for locks, or have to be repeated."""
+    title, facts, advice = _repetitions(server)
+    if operation.of("lock_waits") >= NOTABLE * operation.of("lock_waits", "locks") > 0:
+        fact, for_locks = _waits_for_locks(server, operation)
+        title, facts, advice = title or "Locks", [*facts, fact], advice or for_locks
+    if not facts:
+        return None
+    if (deadlocks := round(server.counters.of("deadlocks"))) and title in ("Locks", "Contention"):
+        facts.append(f"the server also ended {counted(deadlocks, 'deadlock')}")
+    if holding := _own_time_with_locks(server, operation):
+        facts.append(holding)
+        advice = advice if title == "Deadlocks" else "Move that out of the transaction, or before its first lock"
+    return Blame(Finding("conflicts", title, "; ".join(facts), advice or MEETING_OR_OTHERS))
+
+
+def lost_attempts_only(server: ServerFigures) -> Blame | None:
+    """Many attempts are lost, although they are not the largest part of the time."""
+    title, facts, advice = _repetitions(server)
+    finding = Finding("conflicts", title, "; ".join(facts), advice or MEETING_OR_OTHERS, server.run.time_in("locks").ns)
+    return Blame(finding) if facts else None
+
+
+def is_held_by_others(server: ServerFigures, operation: Breakdown) -> bool:
+    """Whether nothing that our clients do can be the reason for the wait."""
+    kind = _kind_of_lock(server, operation)
+    is_foreign_kind = kind in (Activity.TABLE_LOCK, Activity.GLOBAL_LOCK) and not _locking_call(server, kind)
+    return server.holder == Activity.FOREIGN or (not server.holder and is_foreign_kind)
+
+
+def _repetitions(server: ServerFigures) -> tuple[str, list[str], str]:
+    """The title, the evidence and any special advice, if many attempts were lost to other clients."""
+    run, counters = server.run, server.counters
+    lost = [each for each in lost_attempts(run.summary) if not run.focus or each.operation in run.focus]
+    facts, failed = [each.text for each in lost[:1]], failed_by_conflicts(run.summary)
+    of_statements = [counts for counts in run.summary.calls.values() if not counts.key_calls]
+    ended = failed + sum(counts.repeated_transactions for counts in of_statements)
+    deadlocks = round(min(ended, counters.of("deadlocks")))
+    others = ended - deadlocks if "deadlocks" in counters.growth else 0
+    is_frequent = bool(lost) or failed >= max(FEWEST, run.operations / 10)
+    if deadlocks > others and (is_frequent or _stalled_ns(server, deadlocks) >= NOTABLE * run.all_ns):
+        advice = "Let all transactions lock their rows in the same order"
+        return "Deadlocks", [f"the server ended {counted(deadlocks, 'deadlock')}", *facts], advice
+    if is_frequent and others:
+        evidence = counted(others, "serialization failure") + f" and {counted(deadlocks, 'deadlock')}" * bool(deadlocks)
+        advice = "Let transactions share fewer rows, use fewer clients, or a lower isolation level if that is safe"
+        return "Serialization failures", [f"the server reported {evidence}", *facts], advice
+    if is_frequent and not lost:
+        facts.append(f"{failed:,} of {counted(run.operations, 'operation')} failed with a conflict")
+    repeated = counters.of("conflicts") * server.own_share
+    if server.writes and repeated >= max(FEWEST, NOTABLE * server.writes * server.records / run.operations):
+        facts.append(f"{counted(server.writes, 'write')} met {repeated:,.0f} write conflicts")
+    return "Contention" if facts else "", facts, ""
+
+
+def _stalled_ns(server: ServerFigures, deadlocks: int) -> float:
+    """The most waiting that these can explain. PostgreSQL looks for a deadlock only after a second."""
+    summary = server.run.summary
+    longest_ns = max(series.service.max_ns for series in summary.series.values())
+    return deadlocks * summary.clients * NS_PER_SECOND if longest_ns >= NS_PER_SECOND else 0.0
+
+
+def _kind_of_lock(server: ServerFigures, operation: Breakdown) -> Activity:
+    return max(LOCKS, key=lambda kind: sum(server.spent_ns(call, kind) for call in server.calls_of(operation)))
+
+
+def _locking_call(server: ServerFigures, kind: Activity) -> Call | None:
+    """A statement of ours that is known to take such a lock."""
+    return next((call for call in server.run.calls if call.takes_lock(kind)), None)
+
+
+def _waits_for_locks(server: ServerFigures, operation: Breakdown) -> tuple[str, str]:
+    """The evidence and the advice."""
+    run, kind, holder = server.run, _kind_of_lock(server, operation), server.holder
+    time = run.time(lambda each: each.of("lock_waits") if each is operation else 0.0)
+    clients, waiting = run.summary.clients, round(time.ns * run.operations / run.summary.elapsed_ns)
+    evidence = f"{share_text(time)} is spent waiting for {_LOCKED[kind]}"
+    if waiting >= max(2, NOTABLE * clients):
+        evidence = f"{min(waiting, clients):,} of {clients:,} clients wait for {_LOCKED[kind]}"
+    if holder == Activity.FOREIGN:
+        session = server.waits.foreign_session
+        return f"{evidence}, held by another program" + f" ({session})" * bool(session), "End its transaction"
+    if call := _locking_call(server, kind):
+        return f"{evidence}, which {call.name} of {call.operation} takes", _IF_OURS[kind]
+    if not holder:
+        return evidence + ", which no statement of this run takes" * is_held_by_others(server, operation), _IF_UNKNOWN[
+            kind
+        ]
+    evidence += ", held by other clients of this run"
+    if PART_OF.get(holder) in ("log", "replicas"):
+        evidence += " while they commit"
+    counts = run.summary.calls.get(operation.operation)
+    rows = server.counters.of("changed_rows") / run.operations + (counts.keys_found / operation.count if counts else 0)
+    scanned = sum(server.counters.by_name("scanned_rows").values()) / run.operations
+    if kind is Activity.ROW_LOCK and max(rows, scanned / FEWEST) > _FEW_ROWS:
+        return evidence, "Let a transaction read and lock fewer rows"
+    if kind is Activity.TABLE_LOCK:
+        return evidence, suspects("an engine such as MyISAM", "a procedure that locks it", test="See the schema")
+    return evidence, _IF_OURS[kind]
+
+
+def _own_time_with_locks(server: ServerFigures, operation: Breakdown) -> str:
+    """The evidence that the scenario's own code or sleep keeps the locks held; empty if it does not."""
+    summary = server.run.summary
+    if not summary.calls or is_held_by_others(server, operation) or server.holder in PART_OF:
+        return ""
+    name, counts = max(summary.calls.items(), key=lambda item: item[1].own_in_transactions_ns)
+    holder = next((each for each in server.run.breakdowns if each.operation == name), operation)
+    own_ns = counts.own_in_transactions_ns / holder.count
+    if own_ns < max(_LONG_OWN_NS, (holder.service_ns - holder.of("lock_waits", "locks")) / 3):
+        return ""
+    return f"{name} keeps its transaction open for {duration(own_ns)} of its own code or sleep"

@@ -1,0 +1,150 @@
+"""Finds out what a server did for each of our calls, as the time in each ``Activity``.
+
+A database supplies this in two forms, which may be mixed: samples of our sessions, and counters of time. Counters
+include other clients, so nothing gets more time than the client's clock has measured for it.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import Counter, defaultdict
+from typing import TYPE_CHECKING
+
+from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.diagnosis.server_figures import FEWEST, TOLERANCE
+from ycsbpy.measure.call_counts import OTHER_STATEMENTS
+from ycsbpy.measure.waits import PART_OF, Activity
+from ycsbpy.ops import READING_KINDS
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from ycsbpy.diagnosis.calls import Call
+    from ycsbpy.diagnosis.server_figures import ServerFigures, Spent
+
+__all__ = ["call_of_command", "is_of_driver", "server_time", "timed_sync_ns"]
+
+_FEWEST_HITS = 5
+"""Sessions must be found so often in a part. Otherwise a quiet run could owe a finding to chance."""
+_OF_WRITES = (Activity.ROW_LOCK, Activity.SYNC, Activity.LOG, Activity.REPLICA)
+_OF_RECORDS = re.compile(r"H?M?[GS]ET(ALL)?|DEL|UNLINK")
+_TIMERS = {
+    **{f"{activity}_s": activity for activity in Activity if activity in PART_OF and activity is not Activity.SYNC},
+    "lock_s": Activity.ROW_LOCK,
+    "miss_s": Activity.DISK_READ,
+}
+"""The counters of the calls' time. ``sync_s`` is none, because many commits wait for one sync."""
+
+
+def server_time(server: ServerFigures) -> Spent:
+    """For each call, the time of all its executions in each activity."""
+    spent: Spent = {call: defaultdict(float) for call in server.run.calls}
+    _add_samples(spent, server)
+    _add_commands(spent, server)
+    for name, seconds in server.counters.growth.items():
+        counter, _, statement = name.partition(":")
+        if counter in _TIMERS:
+            _add_timer(spent, server, _TIMERS[counter], statement, seconds * NS_PER_SECOND * server.own_share)
+    if not any(times[Activity.SYNC] or times[Activity.LOG] for times in spent.values()):
+        _add_syncs(spent, server)
+    for call, times in spent.items():
+        fitted = min(1.0, call.ns / (sum(times.values()) or 1))
+        times.update({activity: ns * fitted for activity, ns in times.items()})
+    return spent
+
+
+def _add_samples(spent: Spent, server: ServerFigures) -> None:
+    waits = [wait for wait in server.waits.waits if wait.activity in PART_OF]
+    hits: Counter[str] = Counter()
+    for wait in waits:
+        hits[PART_OF[wait.activity]] += wait.hits
+    for wait in waits:
+        if hits[PART_OF[wait.activity]] >= _FEWEST_HITS:
+            calls = _candidates(server.run.calls, wait.activity, wait.statement)
+            for call, ns in _shared(wait.seconds * NS_PER_SECOND, {call: call.ns for call in calls}).items():
+                spent[call][wait.activity] += ns
+
+
+def _add_timer(spent: Spent, server: ServerFigures, activity: Activity, statement: str, ns: float) -> None:
+    """Add what the samples have missed of a counter's time. They took it for work, if they saw it at all."""
+    calls = _candidates(server.run.calls, activity, statement)
+    if ns > TOLERANCE * sum(call.ns for call in calls):  # it is the time of other clients
+        return
+    missed_ns = max(0.0, ns - sum(spent[call][activity] for call in calls))
+    unclear = {call: max(0.0, call.ns - sum(spent[call].values()) + spent[call][Activity.RUNNING]) for call in calls}
+    for call, part_ns in _shared(missed_ns, unclear).items():
+        _add_instead_of_work(spent[call], activity, part_ns, server)
+
+
+def _add_instead_of_work(times: dict[str, float], activity: Activity, ns: float, server: ServerFigures) -> None:
+    if server.waits.samples and activity is not Activity.RUNNING:
+        times[Activity.RUNNING] = max(0.0, times[Activity.RUNNING] - ns)
+    times[activity] += ns
+
+
+def timed_sync_ns(server: ServerFigures) -> float:
+    """The mean time of a sync by the server's clock; 0 if it has none, or has hardly synced."""
+    counters = server.counters
+    count = counters.of("syncs")
+    if "syncs" not in counters.growth and server.run.is_whole:
+        count = min(counters.of("most_syncs"), server.writes + server.others("requests"))
+    return counters.of("sync_s") / count * NS_PER_SECOND if count >= FEWEST else 0.0
+
+
+def _add_syncs(spent: Spent, server: ServerFigures) -> None:
+    """A write waits for the sync in progress, if there is one, and then for its own."""
+    counters, sync_ns = server.counters, timed_sync_ns(server)
+    if not sync_ns or server.setup.syncs is False:
+        return
+    busy = min(1.0, counters.of("sync_s") / (counters.seconds * counters.servers or 1))
+    with_commit = {call.operation for call in spent if call.is_commit}
+    for call, times in spent.items():
+        may_commit = call.is_commit or call.operation not in (*READING_KINDS, *with_commit)
+        if may_commit and sync_ns <= TOLERANCE * call.mean_ns:
+            _add_instead_of_work(times, Activity.SYNC, min(call.ns, (1 + busy) * sync_ns * call.counts.count), server)
+
+
+def _add_commands(spent: Spent, server: ServerFigures) -> None:
+    """The time of a server that does one command at a time. Each call that is there meanwhile waits for the command."""
+    run, counters = server.run, server.counters
+    rate, all_calls_ns = run.operations / run.summary.seconds, 0.0
+    for name, (count, seconds) in server.commands.items():
+        if call := call_of_command(run.calls, name):
+            spent[call][Activity.RUNNING] += seconds * NS_PER_SECOND * min(1.0, call.counts.count / count)
+        elif is_of_driver(server, name):
+            for call, ns in _shared(seconds * NS_PER_SECOND * server.own_share, {one: one.ns for one in spent}).items():
+                spent[call][Activity.RUNNING] += ns
+        present = min(run.summary.clients, run.in_flight + rate * seconds / count / 2)
+        all_calls_ns += seconds * NS_PER_SECOND * max(1.0, present / max(1, counters.servers))
+    if server.commands and run.is_whole:
+        left = {call: max(0.0, call.ns - times[Activity.RUNNING]) for call, times in spent.items()}
+        queued_ns = max(0.0, all_calls_ns - sum(times[Activity.RUNNING] for times in spent.values()))
+        for call, ns in _shared(min(queued_ns, sum(left.values())), left).items():
+            spent[call][Activity.LATCH] += ns
+
+
+def is_of_driver(server: ServerFigures, command: str) -> bool:
+    """Whether our driver may have sent a command, for a built-in workload or for calls on keys."""
+    has_own_commands = any(counts.statements and not counts.key_calls for counts in server.run.summary.calls.values())
+    return not has_own_commands and _OF_RECORDS.fullmatch(command) is not None
+
+
+def call_of_command(calls: Sequence[Call], name: str) -> Call | None:
+    """The call that sends a command, such as ``GET`` or ``XINFO STREAM``."""
+    first_word = re.split(r"[ |]", name)[0]
+    return next((call for call in calls if call.text.upper().split(" ")[0] == first_word), None)
+
+
+def _candidates(calls: Sequence[Call], activity: str, statement: str) -> Sequence[Call]:
+    """The calls that may have had a wait. An operation with too many texts has no reliable time for each."""
+    found = [call for call in calls if call.text and call.text == statement]
+    crowded = {call.operation for call in calls if call.text == OTHER_STATEMENTS} & {call.operation for call in found}
+    found += [call for call in calls if call.operation in crowded and call not in found]
+    if not found and activity in _OF_WRITES:
+        found = [call for call in calls if call.operation not in READING_KINDS]
+    return found or calls
+
+
+def _shared(ns: float, weights: Mapping[Call, float]) -> dict[Call, float]:
+    whole = sum(weights.values()) or 1
+    return {call: ns * weight / whole for call, weight in weights.items()}
