@@ -11,6 +11,7 @@ from importlib import import_module
 from typing import TYPE_CHECKING
 
 from ycsbpy.deprecated import OldModules
+from ycsbpy.measure import notebook as _notebook
 from ycsbpy.version import __version__
 
 if TYPE_CHECKING:
@@ -108,6 +109,7 @@ _HOMES = {
 _HOME_OF = {name: home for home, names in _HOMES.items() for name in names}
 
 sys.meta_path.append(OldModules())
+_notebook.html = lambda summary: import_module("ycsbpy.report.notebook").html(summary)
 
 
 if not TYPE_CHECKING:  # otherwise, type checkers would accept every name

@@ -1,67 +1,22 @@
-"""Shows the figures of a run in a notebook: as a table with small charts, a data frame, or a plot."""
+"""Shows the figures of a run in a notebook: as a data frame or a plot."""
 
 from __future__ import annotations
 
 import math
-from html import escape
 from importlib import import_module
 from typing import TYPE_CHECKING
 
 from ycsbpy.errors import NotSupportedError
-from ycsbpy.measure.overview import over_time
-from ycsbpy.wording import counted
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Callable, Mapping, Sequence
     from typing import Any
 
-    from ycsbpy.measure.overview import Glance
+__all__ = ["frame", "plot"]
 
-__all__ = ["frame", "html", "plot"]
-
-_BARS, _BAR, _HEIGHT = 60, 4, 22
-_CELL = 'style="text-align:right;padding:2px 14px 2px 0"'
-_LEFT = 'style="text-align:left;padding:2px 14px 2px 0"'
-
-
-def html(problems: Sequence[str], total: Glance, rows: Sequence[Glance], remarks: Sequence[str] = ()) -> str:
-    """Return the table that a notebook shows, with the remarks below it. It uses the page's text colours, so it works
-    in light and dark themes."""
-    rate = f"{total.unit}/s"
-    figures = f"{total.rate:,.0f} {rate}", f"p50 {total.time(total.p50_ns)}", f"p99 {total.time(total.p99_ns)}"
-    head = "&emsp;".join([f"<b>{figure}</b>" for figure in figures] + [counted(total.failed, "error")])
-    titles = "".join(f"<th {_CELL}>{title}</th>" for title in (rate, "p50", "p99", "p99.9", "max", "errors"))
-    titles = f"<tr><th></th>{titles}<th {_LEFT}>p99 over time</th></tr>"
-    return (
-        "".join(f'<div style="color:#d1242f"><b>{escape(problem)}</b></div>' for problem in problems)
-        + f'<div style="margin:4px 0">{head}</div><table><thead>{titles}</thead><tbody>'
-        + "".join(map(_row, rows))
-        + "</tbody></table>"
-        + "".join(f'<div style="margin:4px 0">{escape(remark)}</div>' for remark in remarks)
-    )
-
-
-def _row(glance: Glance) -> str:
-    times = (glance.time(ns) for ns in (glance.p50_ns, glance.p99_ns, glance.p999_ns, glance.max_ns))
-    cells = (f"{glance.rate:,.0f}", *times, f"{glance.failed:,}")
-    numbers = "".join(f"<td {_CELL}>{cell}</td>" for cell in cells)
-    return f"<tr><td {_LEFT}>{escape(glance.name)}</td>{numbers}<td {_LEFT}>{_bars(glance)}</td></tr>"
-
-
-def _bars(glance: Glance) -> str:
-    values = over_time(glance.p99_over_time_ns, _BARS)
-    highest = max((value for value in values if value is not None), default=0)
-    if not highest:
-        return ""
-    parts = []
-    for place, value in enumerate(values):
-        if value is not None:
-            height = max(1.0, _HEIGHT * value / highest)
-            title = f"<title>{glance.time(value)}</title>"
-            box = f'x="{place * _BAR}" y="{_HEIGHT - height:.1f}" width="{_BAR - 1}" height="{height:.1f}"'
-            parts.append(f"<rect {box}>{title}</rect>")
-    size = f'width="{_BAR * len(values)}" height="{_HEIGHT}"'
-    return f'<svg {size} fill="#1f8a9e" role="img" aria-label="p99 over time">{"".join(parts)}</svg>'
+html: Callable[[Any], str]
+"""Draws a ``Summary``. Its details are worded in a layer above this one, so the package sets this to
+``report.notebook.html`` when it is imported."""
 
 
 def frame(rows: Sequence[Mapping[str, object]], index: str | None) -> Any:

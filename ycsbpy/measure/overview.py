@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.measure.series_names import kind_of
 from ycsbpy.ops import TOTAL
@@ -12,7 +12,7 @@ from ycsbpy.wording import clock, counted, duration
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-__all__ = ["Glance", "over_time"]
+__all__ = ["Column", "Figure", "Glance", "columns_of", "main_figures", "over_time"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -65,20 +65,62 @@ class Glance:
 
     def text(self, gap: str = ", ", *, aligned: bool = False) -> str:
         """``1,900 ops/s, p50 4.8 ms, p99 65 ms, 0 errors``"""
-        width = 6 if aligned else 0
-        parts = [
-            f"{self.rate:>{width and 9},.0f} {self.unit}/s",
-            f"p50 {self.time(self.p50_ns):>{width}}",
-            f"p99 {self.time(self.p99_ns):>{width}}",
-            counted(self.failed, "error"),
-        ]
-        if self.not_found:
-            parts.append(f"{self.not_found:,} not found")
-        return gap.join(parts)
+        return gap.join(
+            f"{one.before}{one.value:>{one.width if aligned else 0}}{one.after}" for one in main_figures(self)
+        )
 
     def line(self, at_s: float) -> str:
         """Return the figures as a line of a log, with the time since the start."""
         return f"{clock(at_s):>7}  {self.text('   ', aligned=True)}"
+
+
+class Figure(NamedTuple):
+    """One of the main figures: a ``value`` with the words around it, and its ``width`` in aligned lines. Its ``tone``
+    is ``bad``, ``warn``, ``plain`` or ``main``."""
+
+    before: str
+    value: str
+    after: str = ""
+    width: int = 0
+    tone: str = "main"
+
+
+def main_figures(glance: Glance) -> list[Figure]:
+    """The figures above the table of a result, and in the lines of a log."""
+    figures = [
+        Figure("", f"{glance.rate:,.0f}", f" {glance.unit}/s", 9),
+        Figure("p50 ", glance.time(glance.p50_ns), width=6),
+        Figure("p99 ", glance.time(glance.p99_ns), width=6),
+        Figure("", counted(glance.failed, "error"), tone="bad" if glance.failed else "plain"),
+    ]
+    if glance.not_found:
+        figures.append(Figure("", f"{glance.not_found:,} not found", tone="warn"))
+    return figures
+
+
+class Column(NamedTuple):
+    """A column of the table of a result. A narrow screen may leave out one that ``is_extra``."""
+
+    title: str
+    cells: list[str]
+    is_extra: bool = False
+    counts_errors: bool = False
+
+
+def columns_of(rows: Sequence[Glance]) -> list[Column]:
+    """The table of a result for terminals, pages and notebooks, without the names of its rows."""
+    columns = [
+        Column(f"{rows[0].unit if rows else 'ops'}/s", [f"{row.rate:,.0f}" for row in rows]),
+        Column("p50", [row.time(row.p50_ns) for row in rows]),
+        Column("p99", [row.time(row.p99_ns) for row in rows]),
+        Column("p99.9", [row.time(row.p999_ns) for row in rows], is_extra=True),
+        Column("max", [row.time(row.max_ns) for row in rows], is_extra=True),
+    ]
+    if any(row.failed for row in rows):
+        columns.append(Column("errors", [f"{row.failed:,}" for row in rows], counts_errors=True))
+    if any(row.not_found for row in rows):
+        columns.append(Column("not found", [f"{row.not_found:,}" for row in rows]))
+    return columns
 
 
 def over_time(values: Sequence[int | None], width: int) -> list[int | None]:

@@ -348,9 +348,7 @@ class Summary:
         return f"<{self.phase} of {self.seconds:.1f} s: {self.glance().text()}>"
 
     def _repr_html_(self) -> str:
-        problems = [str(problem) for problem in self.problems]
-        remarks = [*(f"Errors: {error_text(error)}" for error in self.errors), *map(str, self.findings)]
-        return notebook.html(problems, self.glance(), self.glances(over_time=True), remarks)
+        return notebook.html(self)
 
     def _p99_over_time(self, names: Collection[str], *, service: bool) -> dict[str, tuple[int | None, ...]]:
         values: dict[str, list[int | None]] = {name: [] for name in names}

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.values import printable
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS, reads_rows
 from ycsbpy.measure.series_names import kind_of
+from ycsbpy.report.topics import Topic
 from ycsbpy.report.why import shown_breakdowns
 from ycsbpy.wording import counted, duration, per_second
 
@@ -31,20 +32,20 @@ _FLOW_TITLES = {"hit_ratio": _HIT_RATIO, "read_mb_s": "MB/s read", "written_mb_s
 
 def call_lines(summary: Summary) -> list[tuple[str, str]]:
     """Remarks on the calls and events of a scenario, as pairs of a title and a sentence. Most runs have none."""
-    lines = []
+    lines: list[tuple[str, str]] = []
     for name, counts in sorted(summary.calls.items()):
         if remarks := "; ".join(_remarks(summary, name, counts)):
-            lines.append(("Calls", f"{name}: {remarks}"))
+            lines.append((Topic.CALLS, f"{name}: {remarks}"))
     for name, counts in sorted(summary.calls.items()):
         if outcomes := ", ".join(f"{count:,} x {outcome}" for outcome, count in sorted(counts.expected.items())):
             operations = counted(summary.by_kind[name].done if name in summary.by_kind else 0, "operation")
-            lines.append(("Expected", f"{name}: {outcomes} in {operations}"))
+            lines.append((Topic.EXPECTED, f"{name}: {outcomes} in {operations}"))
     for name, counts in sorted(summary.calls.items()):
         events = [f"{count:,} x {event}" for event, count in _events_by_count(counts)]
         if len(events) > _SHOWN_EVENTS:
             events[_SHOWN_EVENTS:] = [f"and {len(events) - _SHOWN_EVENTS} more"]
         if events:
-            lines.append(("Events", f"{name}: {', '.join(events)}"))
+            lines.append((Topic.EVENTS, f"{name}: {', '.join(events)}"))
     return lines
 
 
@@ -103,13 +104,13 @@ def statement_rows(summary: Summary) -> list[list[str]]:
 
 def flow_lines(summary: Summary) -> list[tuple[str, str]]:
     """A title and the ``flow_text`` of each operation that has one, without a hit ratio of 100 %."""
-    lines = []
+    lines: list[tuple[str, str]] = []
     for name, counts in sorted(summary.calls.items()):
         cells = _flow_cells(counts, summary.seconds)
         if not counts.keys_absent:
             cells.pop(_HIT_RATIO, None)
         if cells:
-            lines.append(("Data", f"{name}: {_in_words(cells)}"))
+            lines.append((Topic.DATA, f"{name}: {_in_words(cells)}"))
     return lines
 
 

@@ -9,6 +9,7 @@ from ycsbpy.config.values import Latency
 from ycsbpy.measure.problems import Kind, has_problem
 from ycsbpy.measure.summary import TOTAL, LatencyStats, error_text
 from ycsbpy.report.call_counts import call_lines, flow_lines
+from ycsbpy.report.topics import Topic
 from ycsbpy.report.why import is_too_short
 from ycsbpy.report.write_cost import layout_text, setup_of, write_text
 from ycsbpy.wording import counted, duration, per_second, seconds
@@ -17,7 +18,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Accounting, Summary
     from ycsbpy.report.document import Document
 
-__all__ = ["details", "notes"]
+__all__ = ["circumstances", "details", "measured_servers", "notes"]
 
 _FEW_MISSES = 0.001
 
@@ -31,14 +32,14 @@ def details(summary: Summary, show: Latency = Latency.BOTH) -> list[tuple[str, s
         answered = reads.ok + reads.not_found
         found = f"{reads.ok:,} of {counted(answered, 'read')} found a record"
         lines.append(("Hit ratio", f"{reads.ok / answered:.1%}: {found}"))
-    lines += [("Errors", error_text(error)) for error in summary.errors]
+    lines += [(Topic.ERRORS, error_text(error)) for error in summary.errors]
     if summary.integrity_violations:
         wrong = counted(summary.integrity_violations, "read")
         lines.append(("Wrong data", f"{wrong} returned wrong data, first: {summary.integrity_example}"))
     lines += flow_lines(summary)
     lines += call_lines(summary)
     lines.append(("Latency", _latency_text(summary, show)))
-    lines += [("Objectives", f"{'✓' if verdict.met else '✗'} {verdict.text}") for verdict in summary.objectives]
+    lines += [(Topic.OBJECTIVES, f"{'✓' if verdict.met else '✗'} {verdict.text}") for verdict in summary.objectives]
     if summary.attempts is not None and summary.attempts.failed:
         failed = summary.attempts.failed
         most_first = sorted(failed, key=lambda name: (-failed[name], name))
@@ -59,30 +60,36 @@ def details(summary: Summary, show: Latency = Latency.BOTH) -> list[tuple[str, s
 
 
 def notes(document: Document) -> list[tuple[str, str]]:
-    """Return what was proven after the run, and notes on the measured cluster and on how to repeat the run."""
-    unchecked = [("Checks", document.unchecked)] if document.unchecked else []
-    return [*(("Proven", proof) for proof in document.proofs), *unchecked, *_origin(document)]
+    """Return what was proven after the run, and its ``circumstances``."""
+    return [*(("Proven", proof) for proof in document.proofs), *circumstances(document)]
 
 
-def _origin(document: Document) -> list[tuple[str, str]]:
+def circumstances(document: Document) -> list[tuple[str, str]]:
+    """Return notes on checks that have not run, on what was measured, and on how to repeat the run."""
+    pairs = [
+        ("Checks", document.unchecked),
+        *measured_servers(document),
+        ("Calls", document.driver.get("remark", "")),
+        ("Seed", f"--seed {document.seed} repeats these operations"),
+    ]
+    return [(title, text) for title, text in pairs if text]
+
+
+def measured_servers(document: Document) -> list[tuple[str, str]]:
+    """Return a note on the measured cluster or server, if there is one."""
     cluster = document.cluster
-    pairs = [("Seed", f"--seed {document.seed} repeats these operations")]
     if cluster.get("kind") == "embedded":
-        return [
-            ("Cluster", f"{cluster.get('stores', 'some')} embedded stores, started for this command: not a benchmark"),
-            *pairs,
-        ]
+        stores = cluster.get("stores", "some")
+        return [(Topic.CLUSTER, f"{stores} embedded stores, started for this command: not a benchmark")]
     if "pd" in cluster:
         playground = f"playground {cluster['playground']}, " if "playground" in cluster else ""
         version = f", {cluster['version']}" if cluster.get("version") else ""
         what = ", embedded stores: not a benchmark" if document.is_embedded else version
-        return [("Cluster", f"{playground}PD {cluster['pd']}{what}"), *pairs]
+        return [(Topic.CLUSTER, f"{playground}PD {cluster['pd']}{what}")]
     if server := document.driver.get("server"):
         address = document.driver.get("address")
-        if remark := document.driver.get("remark"):
-            pairs.insert(0, ("Calls", remark))
-        return [("Server", f"{server} at {address}" if address else server), *pairs]
-    return pairs
+        return [(Topic.SERVER, f"{server} at {address}" if address else server)]
+    return []
 
 
 def _records_text(summary: Summary) -> str:
@@ -106,19 +113,19 @@ def _operations_text(summary: Summary) -> str:
     if summary.stopped_by:
         text += f", stopped by {summary.stopped_by}"
     if has_problem(summary.problems, Kind.WORKER_LOST):
-        return f"{text}, as far as reported: {_endings_text(done).replace(' (no client was free in time)', '')}"
+        return f"{text}, as far as reported: {_endings_text(done, 'dropped')}"
     if done.ok == done.planned:
         return f"{text}, all successful"
-    return f"{text}: {_endings_text(done)}"
+    return f"{text}: {_endings_text(done, 'dropped (no client was free in time)')}"
 
 
-def _endings_text(done: Accounting) -> str:
+def _endings_text(done: Accounting, dropped: str) -> str:
     endings = {
         "successful": done.ok,
         "not found": done.not_found,
         "failed": done.failed,
         "with an unknown outcome": done.unknown,
-        "dropped (no client was free in time)": done.dropped,
+        dropped: done.dropped,
         "not started": done.not_started,
     }
     return ", ".join(f"{count:,} {ending}" for ending, count in endings.items() if count)

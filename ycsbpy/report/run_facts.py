@@ -8,8 +8,9 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.report.caveats import ClientPath, is_limited_by_client
-from ycsbpy.report.details import notes
+from ycsbpy.report.details import measured_servers
 from ycsbpy.report.statement_changes import blocking_command
+from ycsbpy.report.topics import Topic
 from ycsbpy.report.write_cost import has_writes, setup_of
 from ycsbpy.wording import counted
 
@@ -47,8 +48,7 @@ class RunFacts:
     @classmethod
     def of(cls, named: NamedDocument) -> RunFacts:
         document = named.document
-        servers = [(title, text) for title, text in notes(document) if title in ("Server", "Cluster")]
-        setup = (*servers, *client_setup(document))
+        setup = (*measured_servers(document), *client_setup(document))
         if not named.has_figures:
             return cls(ClientPath.of(named), setup=setup, properties=document.config)
         run = named.run
@@ -75,9 +75,9 @@ def client_setup(document: Document) -> list[tuple[str, str]]:
     cpus = counted(around["cpus"], "CPU") if "cpus" in around else ""
     versions = {"Python": around.get("python"), **around.get("versions", {})}
     return [
-        ("Driver", document.driver.get("name", "")),
-        ("Library", document.driver.get("client", "") if "server" in document.driver else ""),
+        (Topic.DRIVER, document.driver.get("name", "")),
+        (Topic.LIBRARY, document.driver.get("client", "") if "server" in document.driver else ""),
         ("Machine", ", ".join(filter(None, (around.get("hostname"), cpus, around.get("system"))))),
         ("Versions", ", ".join(f"{name} {version}" for name, version in versions.items() if version)),
-        ("Command", shlex.join(["ycsbpy", *around["arguments"]]) if around.get("arguments") else ""),
+        (Topic.COMMAND, shlex.join(["ycsbpy", *around["arguments"]]) if around.get("arguments") else ""),
     ]

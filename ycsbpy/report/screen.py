@@ -14,12 +14,12 @@ from rich.table import Table
 from rich.text import Text
 
 from ycsbpy.config.values import Latency
-from ycsbpy.measure.overview import Glance, over_time
+from ycsbpy.measure.overview import Glance, columns_of, main_figures, over_time
 from ycsbpy.report.chart import bars
 from ycsbpy.report.details import details
 from ycsbpy.report.stages import stage_lines
 from ycsbpy.report.why import why_lines
-from ycsbpy.wording import counted, seconds
+from ycsbpy.wording import seconds
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -35,6 +35,7 @@ _WIDE = 96
 """From this width on, the table also has p99.9 and the maximum latency."""
 _FEWEST_POINTS, _MOST_POINTS = 4, 60
 _GAP = "    "
+_STYLES = {"main": "bold", "plain": "", "warn": "yellow", "bad": "bold red"}
 
 
 @dataclass(frozen=True, slots=True)
@@ -103,30 +104,13 @@ def _ending(summary: Summary) -> Text:
 
 
 def _figures(glance: Glance) -> Text:
-    """The rate, two percentiles and the number of errors."""
-    text = Text.assemble((f"{glance.rate:,.0f}", "bold"), f" {glance.unit}/s")
-    for name, ns in (("p50", glance.p50_ns), ("p99", glance.p99_ns)):
-        text.append(f"{_GAP}{name} ").append(glance.time(ns), "bold")
-    text.append(_GAP).append(counted(glance.failed, "error"), "bold red" if glance.failed else "")
-    if glance.not_found:
-        text.append(_GAP).append(f"{glance.not_found:,} not found", "yellow")
-    return text
+    parts = (Text.assemble(one.before, (one.value, _STYLES[one.tone]), one.after) for one in main_figures(glance))
+    return Text(_GAP).join(parts)
 
 
 def _operations(rows: Sequence[Glance], width: int) -> Table:
     """The table with one line per kind of operation. If the terminal is wide enough, it includes the p99 over time."""
-    columns = {
-        f"{rows[0].unit if rows else 'ops'}/s": [f"{row.rate:,.0f}" for row in rows],
-        "p50": [row.time(row.p50_ns) for row in rows],
-        "p99": [row.time(row.p99_ns) for row in rows],
-    }
-    if width >= _WIDE:
-        columns["p99.9"] = [row.time(row.p999_ns) for row in rows]
-        columns["max"] = [row.time(row.max_ns) for row in rows]
-    if any(row.failed for row in rows):
-        columns["errors"] = [f"{row.failed:,}" for row in rows]
-    if any(row.not_found for row in rows):
-        columns["not found"] = [f"{row.not_found:,}" for row in rows]
+    columns = {one.title: one.cells for one in columns_of(rows) if width >= _WIDE or not one.is_extra}
     table = Table(box=None, pad_edge=False, padding=(0, 3, 0, 0), header_style="dim")
     table.add_column("", no_wrap=True)
     for title in columns:

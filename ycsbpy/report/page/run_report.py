@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from html import escape
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.measure.overview import columns_of
 from ycsbpy.measure.problems import Kind, has_problem
 from ycsbpy.measure.windows import added
 from ycsbpy.report.call_counts import call_lines, call_rows, event_rows, statement_rows
 from ycsbpy.report.capacity_curve import answer
-from ycsbpy.report.details import details, notes
+from ycsbpy.report.details import circumstances, details
 from ycsbpy.report.document import write_whole
 from ycsbpy.report.page.capacity_chart import capacity_section
 from ycsbpy.report.page.parts import heading, page_title, table, verdict_list
@@ -22,6 +24,7 @@ from ycsbpy.report.page.why_section import key_map_section, store_settings, why_
 from ycsbpy.report.run_facts import client_setup
 from ycsbpy.report.stages import stage_rows
 from ycsbpy.report.subject import Subject, subject_text
+from ycsbpy.report.topics import Topic
 from ycsbpy.report.write_cost import settings_text, setup_of
 from ycsbpy.wording import clock, counted, duration
 
@@ -40,7 +43,7 @@ _MOST_EVENTS = 1000
 """If there are more, the page shows only the important ones."""
 _MOST_OPEN_EVENTS = 12
 """A longer list of events is closed at first."""
-_SHOWN_ABOVE = ("Calls", "Data", "Errors", "Events", "Objectives", "Proven")
+_SHOWN_ABOVE = (Topic.CALLS, Topic.EXPECTED, Topic.EVENTS, Topic.DATA, Topic.ERRORS, Topic.OBJECTIVES)
 _SLOW = 2.0
 """A store is marked if its p99 is this many times that of the median store."""
 
@@ -140,16 +143,14 @@ def _time_notes(summary: Summary) -> str:
 
 
 def _operations(total: Glance, kinds: Sequence[Glance]) -> str:
-    def row(glance: Glance, name: str) -> list[str]:
-        times = [glance.time(ns) for ns in (glance.p50_ns, glance.p99_ns, glance.p999_ns, glance.max_ns)]
-        errors = f'<span class="bad">{glance.failed:,}</span>' if glance.failed else "0"
-        return [escape(name), f"{glance.rate:,.0f}", *times, errors]
-
-    rows = [row(glance, glance.name) for glance in kinds]
-    if len(kinds) > 1:
-        rows.append(row(total, "All"))
-    titles = ["Operation", f"{total.unit}/s", "p50", "p99", "p99.9", "max", "errors"]
-    return table(titles, rows, kind="operations", rare=(5,))
+    glances = [*kinds, replace(total, name="All")] if len(kinds) > 1 else kinds
+    columns = columns_of(glances)
+    rows = [[escape(glance.name)] for glance in glances]
+    for column in columns:
+        for row, glance, cell in zip(rows, glances, column.cells, strict=True):
+            row.append(f'<span class="bad">{cell}</span>' if column.counts_errors and glance.failed else cell)
+    extra = [place for place, column in enumerate(columns, 1) if column.is_extra]
+    return table(["Operation", *(column.title for column in columns)], rows, kind="operations", rare=extra)
 
 
 def _calls(summary: Summary) -> str:
@@ -159,8 +160,8 @@ def _calls(summary: Summary) -> str:
     if len(cells) < len(cells[0]):  # a column for each operation fits a phone better
         cells = [list(column) for column in zip(*cells, strict=True)]
     head, *rows = cells
-    remarks = [f"<p>{escape(text)}.</p>" for title, text in call_lines(summary) if title == "Calls"]
-    remarks += [f"<p>Expected in {escape(text)}.</p>" for title, text in call_lines(summary) if title == "Expected"]
+    remarks = [f"<p>{escape(text)}.</p>" for title, text in call_lines(summary) if title is Topic.CALLS]
+    remarks += [f"<p>{title} in {escape(text)}.</p>" for title, text in call_lines(summary) if title is Topic.EXPECTED]
     parts = [*_statements(summary), "<h2>What the calls did</h2>", *remarks, table(head, rows, kind="operations")]
     if events := [[escape(cell) for cell in row] for row in event_rows(summary)]:
         parts.append("<p class=soft>The scenario has counted these events itself.</p>")
@@ -236,8 +237,8 @@ def _events(summary: Summary, events: Sequence[ClusterEvent]) -> str:
 
 def environment_section(document: Document) -> str:
     """What was run where, with which versions and settings, and how to repeat it."""
-    pairs = [*(pair for summary in document.phases for pair in details(summary)), *notes(document)]
-    pairs = [(title, text) for title, text in pairs if title not in _SHOWN_ABOVE]
+    pairs = [(title, text) for phase in document.phases for title, text in details(phase) if title not in _SHOWN_ABOVE]
+    pairs += circumstances(document)
     setups = [setup for summary in document.phases if (setup := setup_of(summary)) is not None]
     pairs += [("Server settings", text) for text in dict.fromkeys(settings_text(setup.settings) for setup in setups)]
     stores = "".join(dict.fromkeys(map(store_settings, document.phases)))

@@ -5,6 +5,8 @@ from __future__ import annotations
 from html import escape
 from typing import TYPE_CHECKING
 
+from ycsbpy.report.topics import Topic
+
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
@@ -17,7 +19,7 @@ def setup_section(pairs: Iterable[tuple[str, str]], properties: Mapping[str, str
     items = []
     for name, text in pairs:
         if text:
-            shown = f"<code>{escape(text)}</code>" if name == "Command" else escape(text)
+            shown = f"<code>{escape(text)}</code>" if name is Topic.COMMAND else escape(text)
             items.append(f"<dt>{escape(name)}</dt><dd>{shown}</dd>")
     settings = " ".join(f"<code>{escape(name)}={escape(value)}</code>" for name, value in properties.items())
     items.append(f"<dt>Properties</dt><dd>{settings or without}</dd>")

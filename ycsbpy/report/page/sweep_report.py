@@ -16,6 +16,7 @@ from ycsbpy.report.page.setup_section import setup_section
 from ycsbpy.report.page.template import file_page
 from ycsbpy.report.subject import listed, subject_text
 from ycsbpy.report.sweep_result import flows_of, with_names_of_servers
+from ycsbpy.report.topics import Topic
 from ycsbpy.report.variants import SERVER, WORKLOAD, Variant, facts_of, name_of
 from ycsbpy.report.winner import deciding_figure
 from ycsbpy.report.write_cost import layout_text, settings_text, short_text, write_text
@@ -247,20 +248,21 @@ def _setup(result: SweepResult) -> str:
     if not points:
         return ""
     ends = (f"{datetime.fromtimestamp(point.started_s, UTC):%Y-%m-%d %H:%M}" for point in (points[0], points[-1]))
-    found: dict[str, dict[str, None]] = {title: {} for title in ("Command", "Server")}
+    found: dict[str, dict[str, None]] = {title: {} for title in (Topic.COMMAND, Topic.SERVER)}
     for point in points:
         for title, text in facts_of(point).setup:
-            if title == "Cluster":
-                found["Server"][f"TiKV: {text}"] = None
-            elif title in ("Driver", "Library") and facts_of(point).path.engine == "native":
-                found.setdefault("Driver", {})["ycsbpy's native engine"] = None  # the library only prepared the table
+            if title == Topic.CLUSTER:
+                found[Topic.SERVER][f"TiKV: {text}"] = None
+            elif title in (Topic.DRIVER, Topic.LIBRARY) and facts_of(point).path.engine == "native":
+                # The library only prepared the table.
+                found.setdefault(Topic.DRIVER, {})["ycsbpy's native engine"] = None
             else:
                 found.setdefault(title, {})[text] = None
     pairs = [("Date", f"{' to '.join(dict.fromkeys(ends))} UTC")]
     for title, texts in found.items():
-        if title in ("Driver", "Library"):
+        if title in (Topic.DRIVER, Topic.LIBRARY):
             pairs.append((title, "; ".join(filter(None, texts))))
-        elif title != "Command" or len(texts) <= _MOST_COMMANDS:
+        elif title != Topic.COMMAND or len(texts) <= _MOST_COMMANDS:
             pairs += [(title, text) for text in texts]
     first, *others = (facts_of(point).properties for point in points)
     shared = {name: text for name, text in first.items() if all(other.get(name) == text for other in others)}

@@ -1,0 +1,68 @@
+"""Draws the result of a phase in a notebook. It uses the page's text colours, so it works in light and dark themes."""
+
+from __future__ import annotations
+
+from html import escape
+from typing import TYPE_CHECKING
+
+from ycsbpy.measure.overview import columns_of, main_figures, over_time
+from ycsbpy.report.details import details
+from ycsbpy.report.stages import stage_rows
+from ycsbpy.report.why import why_lines
+
+if TYPE_CHECKING:
+    from collections.abc import Container, Iterable, Sequence
+
+    from ycsbpy.measure.overview import Glance
+    from ycsbpy.measure.summary import Summary
+
+__all__ = ["html"]
+
+_BARS, _BAR, _HEIGHT = 60, 4, 22
+
+
+def html(summary: Summary) -> str:
+    """The problems, the main figures, the tables and the details, in the order of the terminal."""
+    glances = summary.glances(over_time=True)
+    columns = columns_of(glances)
+    rows = [["", *(column.title for column in columns), "p99 over time"]]
+    for place, glance in enumerate(glances):
+        rows.append([escape(glance.name), *(column.cells[place] for column in columns), _bars(glance)])
+    figures = (f"{one.before}<b>{one.value}</b>{one.after}" for one in main_figures(summary.glance()))
+    stages = stage_rows(summary)
+    pairs = [(escape(title), escape(text)) for title, text in (*details(summary), *why_lines(summary))]
+    return "".join([
+        *(f'<div style="color:#d1242f"><b>{escape(str(problem))}</b></div>' for problem in summary.problems),
+        f'<div style="margin:4px 0">{"&emsp;".join(figures)}</div>',
+        _table(rows, numbers=range(1, 1 + len(columns))),
+        _table(stages, numbers=range(1, len(stages[0]))) if stages else "",
+        _table(pairs),
+    ])  # fmt: skip
+
+
+def _table(rows: Iterable[Sequence[str]], numbers: Container[int] = ()) -> str:
+    """A table whose cells are HTML. If some columns are ``numbers``, the first row has the titles."""
+    lines = []
+    for number, row in enumerate(rows):
+        tag = "th" if numbers and number == 0 else "td"
+        sides = ("right" if column in numbers else "left" for column in range(len(row)))
+        styles = (f"text-align:{side};padding:2px 14px 2px 0" for side in sides)
+        cells = (f'<{tag} style="{style}">{cell}</{tag}>' for style, cell in zip(styles, row, strict=True))
+        lines.append(f"<tr>{''.join(cells)}</tr>")
+    return f'<table style="margin:8px 0">{"".join(lines)}</table>'
+
+
+def _bars(glance: Glance) -> str:
+    values = over_time(glance.p99_over_time_ns, _BARS)
+    highest = max((value for value in values if value is not None), default=0)
+    if not highest:
+        return ""
+    parts = []
+    for place, value in enumerate(values):
+        if value is not None:
+            height = max(1.0, _HEIGHT * value / highest)
+            title = f"<title>{glance.time(value)}</title>"
+            box = f'x="{place * _BAR}" y="{_HEIGHT - height:.1f}" width="{_BAR - 1}" height="{height:.1f}"'
+            parts.append(f"<rect {box}>{title}</rect>")
+    size = f'width="{_BAR * len(values)}" height="{_HEIGHT}"'
+    return f'<svg {size} fill="#1f8a9e" role="img" aria-label="p99 over time">{"".join(parts)}</svg>'
