@@ -18,6 +18,8 @@ from ycsbpy.drivers.memory import MemoryDriver
 from ycsbpy.measure import notebook
 from ycsbpy.measure.summary import ErrorCount
 from ycsbpy.measure.windows import Window
+from ycsbpy.report.details import details
+from ycsbpy.report.page.run_report import run_report
 
 
 class BoundDriver(MemoryDriver):
@@ -76,6 +78,21 @@ def test_a_summary_is_shown_as_a_table() -> None:
     texts = Cells(summary._repr_html_()).texts
     assert {"READ", "UPDATE", "p99 over time", "0 errors"} <= {text.strip() for text in texts}
     assert repr(summary).startswith("<run of ")
+
+
+def test_terminal_page_and_notebook_show_the_same_facts() -> None:
+    """Half of the reads miss."""
+    driver = ycsbpy.MemoryDriver()
+    ycsbpy.load("workloadc", driver=driver, recordcount=50)
+    more = {"allowmisses": "100%", "ignoremanifest": True, "requestdistribution": "uniform"}
+    summary = ycsbpy.run("workloadc", driver=driver, recordcount=100, operationcount=900, **more)
+    misses, facts = str(summary.accounting.not_found), details(summary)
+    assert "Hit ratio" in dict(facts)
+    page = run_report(replace(reportkit.document(3), phases=(summary,)))
+    for texts in (Cells(summary._repr_html_()).texts, Cells(page).texts):
+        assert {"not found", misses, *(text for _, text in facts)} <= {*texts}
+    terminal = " ".join(ycsbpy.table(summary).split())
+    assert all(text in terminal for text in (f"{misses} not found", *(text for _, text in facts)))
 
 
 def test_the_message_of_an_error_is_shown_as_text() -> None:
