@@ -1,4 +1,5 @@
-"""Rules for the project's sources that no other tool checks: paths, exports, stubs. Run by ``.ci/check``."""
+"""Rules for the project's sources that no other tool checks: paths, exports, stubs, unread attributes.
+Run by ``.ci/check``."""
 
 from __future__ import annotations
 
@@ -10,6 +11,8 @@ import sys
 from collections import Counter
 from pathlib import Path
 from typing import TYPE_CHECKING
+
+from unread_attributes import unread_attributes
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -23,15 +26,18 @@ def main() -> int:
     """Print every broken rule as ``file:line: what is wrong``."""
     sys.path.insert(0, str(PROJECT))
     problems: list[str] = []
+    modules: dict[str, ast.Module] = {}
     for path in tracked("*.py", "*.pyi", "*.pyx", "*.pxd", "*.hpp", "*.cpp", "*.md"):
         text = path.read_text()
         rules = [of_any_file(text)]
         if path.suffix == ".py":
             if path.is_relative_to(ROOT):
-                rules.append(of_modules(ast.parse(text)))
+                tree = modules[path.relative_to(PROJECT).as_posix()] = ast.parse(text)
+                rules.append(of_modules(tree))
             if path.is_relative_to(PROJECT / "tests"):
                 rules.append(of_tests(path, text))
         problems += [f"{path.relative_to(PROJECT)}:{line}: {problem}" for rule in rules for line, problem in rule]
+    problems += unread_attributes(modules, (path.read_text() for path in tracked("*.pyx", "*.pxi")))
     problems += [*exports(), *stubs(), *test_names()]
     print("\n".join(problems) or "no broken rules")
     return 1 if problems else 0

@@ -130,8 +130,6 @@ class TikvClientDriver(TikvDriver):
         super().__init__(settings, fields, table, clock)
         self._turn: Iterator[Any] = iter(())
         self._scanner: RawCalls | None = None
-        self.repeated_scans = 0
-        """The number of scans that were repeated with ``raw_calls``."""
 
     @classmethod
     def refusals(cls, settings: TikvSettings) -> Mapping[str, str]:
@@ -217,7 +215,6 @@ class TikvClientDriver(TikvDriver):
         self, client: Any, start: bytes, end: bytes, count: int, deadline: float, *, keys_only: bool
     ) -> list[Pair]:
         """Scan with ``raw_calls``, and let the client update its route."""
-        self.repeated_scans += 1
         if self._scanner is None:
             self._scanner = new_calls(self.settings, KeyCodec())
         repeated, _ = await asyncio.gather(

@@ -242,7 +242,6 @@ class _StepBuilder:
         if Role.VOTER not in target.values():
             raise ImpossibleError(f"region {region.id} would be left without a voter")
         self._info = info
-        self._target = target
         self._can_lead = can_lead
         self._old_leader_store = info.leader.store_id
         self._wanted_leader_store = leader_store
