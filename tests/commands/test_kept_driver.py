@@ -3,6 +3,7 @@
 import pytest
 from serverkit import config_of
 
+from ycsbpy import make_config
 from ycsbpy.jobs.database import database_of
 
 
@@ -25,3 +26,12 @@ def test_only_a_property_that_the_driver_has_read_needs_another_driver(name, val
     assert database.driver() is driver
     assert database.reconfigure(config.with_value("fieldcount", "3", "the table"))
     assert database.driver() is not driver
+
+
+@pytest.mark.parametrize("driver", ["native", "python"])
+def test_other_settings_of_tikv_need_another_driver(driver):
+    config = make_config({"tikv.pd": "127.0.0.1:1", "tikv.driver": driver})
+    database = database_of("tikv", config)
+    assert not database.driver().settings.ttl
+    assert database.reconfigure(config.with_value("tikv.ttl", "25", "the table"))
+    assert database.driver().settings.ttl == 25

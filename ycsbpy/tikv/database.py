@@ -76,7 +76,7 @@ class TikvDatabase(Database):
         """Like ``reconfigure``, with the settings of these properties."""
         has_changed, self.tikv = settings != self.tikv, settings
         if has_changed:
-            self._made = None
+            self._driver = None
         return super().reconfigure(config) or has_changed
 
     def driver_to_check(self) -> DriverBase | None:
