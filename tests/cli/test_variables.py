@@ -158,8 +158,15 @@ def test_each_flag_says_its_variable() -> None:
             assert len(flags) == len(own)
 
 
-@pytest.mark.parametrize("variable", ["YCSBPY_LOAD_DRY_RUN", "YCSBPY_VERBOSE"])
-def test_a_switch_is_set_by_a_variable(variable: str) -> None:
-    plain = invoke("load", "memory", "-P", "workloada")
-    assert invoke("load", "memory", "-P", "workloada", **{variable: "1"}).stdout != plain.stdout
-    assert '"seed"' in invoke("load", "memory", "-P", "workloada", **{variable: "0"}).stdout
+@pytest.mark.parametrize(
+    ("variable", "flag", "sign"),
+    [("YCSBPY_LOAD_DRY_RUN", "--dry-run", "as fast as possible"), ("YCSBPY_VERBOSE", "--verbose", '"fieldcount"=')],
+)
+def test_a_switch_is_set_by_a_variable(variable: str, flag: str, sign: str) -> None:
+    def has_sign(*flags: str, **environment: str) -> bool:
+        result = invoke("load", "memory", "-P", "workloada", "-p", "recordcount=5", *flags, **environment)
+        assert result.exit_code == 0, result.output
+        return sign in result.stdout
+
+    assert (has_sign(), has_sign(flag)) == (False, True)
+    assert (has_sign(**{variable: "0"}), has_sign(**{variable: "1"})) == (False, True)
