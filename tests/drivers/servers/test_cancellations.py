@@ -1,6 +1,7 @@
 """How leftovers are pursued, with plain objects. Real servers are in ``integration/test_leftovers.py``."""
 
 import asyncio
+from unittest import mock
 
 import pytest
 
@@ -70,3 +71,15 @@ def test_a_silent_server_gets_few_attempts_and_the_wait_ends(monkeypatch):
     silent = [Scripted(None) for _ in range(100)]
     assert finish(*silent).text.startswith("100 calls")
     assert sum(leftover.attempts for leftover in silent) == 8
+
+
+@pytest.mark.parametrize(("number", "may_pass"), [(1095, False), (1105, False), (1317, True), (2013, True)])
+def test_mysql_is_asked_again_only_after_an_error_that_may_pass(number, may_pass):
+    errors = pytest.importorskip("asyncmy.errors")
+    from ycsbpy.drivers.servers.sql.mysql_cancel import MysqlLeftover, SessionName
+
+    session, connection = SessionName(7, "process", "host"), mock.AsyncMock(abort=mock.Mock())
+    connection.command.side_effect = errors.OperationalError(number, "no")
+    leftover = MysqlLeftover("mysql", session, mock.AsyncMock(return_value=(connection, session)), is_tidb=False)
+    with pytest.raises(errors.OperationalError if may_pass else CannotCancelError):
+        asyncio.run(leftover.cancel())

@@ -194,3 +194,19 @@ def test_transactions_are_aborted_after_the_server_was_frozen(server, table):
     assert [error.error for error in summary.errors] == ["timeout"]
     assert server.command("serverStatus")["transactions"]["currentOpen"] == 0
     assert not warnings_of(summary)
+
+
+@on(SetOfOne)
+def test_a_refusal_with_a_code_of_the_service_is_not_repeated(server, table):
+    def refuse(mode):
+        data = {"failCommands": ["killSessions"], "errorCode": 8000}
+        return server.command("configureFailPoint", "failCommand", mode=mode, data=data)["count"]
+
+    with slow_updates(server, table):
+        before = refuse("alwaysOn")
+        try:
+            summary = run(server, scenario_of(lambda db: update(db, server, table)), **server.impatient)
+        finally:
+            attempts = refuse("off") - before
+    [warning] = warnings_of(summary)
+    assert (attempts, "8000" in warning.text) == (1, False)

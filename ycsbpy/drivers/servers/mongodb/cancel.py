@@ -19,8 +19,9 @@ if TYPE_CHECKING:
 
 __all__ = ["MongoLeftover"]
 
-_REFUSALS = (13, 59, 115)
-"""Unauthorized, CommandNotFound and CommandNotSupported."""
+_PASSING = (6, 7, 50, 89, 133, 202, 262, 9001, 11601)
+"""The codes for a time limit, an interruption, and a server that a router cannot reach. Any other one is a refusal,
+because hosted services have codes of their own."""
 _SEARCH_S = 1.0
 _LATE_S = 0.05
 """A server that was frozen may begin our command only after it has killed the session."""
@@ -48,7 +49,7 @@ class MongoLeftover(Leftover):
         try:
             await self._client.admin.command({"killSessions": [self._session]})
         except OperationFailure as error:
-            if error.code in _REFUSALS:
+            if error.code not in _PASSING:
                 raise CannotCancelError("it refuses killSessions") from error
             raise
         await asyncio.sleep(_LATE_S)

@@ -26,6 +26,9 @@ WHO_AM_I = "SELECT CONCAT_WS(' ', CONNECTION_ID(), RIGHT(UUID(), 17), @@port, LE
 """A UUID ends with the address of the machine, and with a number that the server draws at its start."""
 
 _LOOKS_S = (0.005, 0.02, 0.1)
+_PASSING = (ER.SERVER_SHUTDOWN, ER.QUERY_INTERRUPTED, 1927, 1969, 3024)
+"""The server stops, or has ended the ``KILL`` or its connection."""
+_OF_LIBRARY = range(2000, 3000)
 
 
 class SessionName(NamedTuple):
@@ -89,7 +92,12 @@ class MysqlLeftover(Leftover):
         except MySQLError as error:
             if error.args[0] == ER.NO_SUCH_THREAD:
                 return True
-            if error.args[0] in (ER.KILL_DENIED_ERROR, ER.SPECIFIC_ACCESS_DENIED_ERROR, ER.PARSE_ERROR):
+            if _is_refusal(error.args[0]):
                 raise CannotCancelError(f"it refuses KILL: {error.args[-1]}") from error
             raise
         return False
+
+
+def _is_refusal(number: object) -> bool:
+    """Whether another attempt would get the same error. Proxies and hosted services have numbers of their own."""
+    return isinstance(number, int) and number > 0 and number not in _PASSING and number not in _OF_LIBRARY
