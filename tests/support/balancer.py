@@ -15,7 +15,8 @@ if TYPE_CHECKING:
 
 class Balancer(socketserver.ThreadingTCPServer):
     """Gives new connections to its ``ways`` in turn. ``keys`` counts for each way the keys of records that it has seen
-    in requests. A test may set ``to``, the server's port for new connections, and ``on_connection``."""
+    in requests. A test may set ``to``, the server's port for new connections, ``on_connection`` and
+    ``change_answer``."""
 
     request_queue_size = 128
 
@@ -24,6 +25,7 @@ class Balancer(socketserver.ThreadingTCPServer):
         self.port = self.server_address[1]
         self.to, self._ways, self._word = port, ways, word
         self.on_connection: Callable[[], object] = lambda: None
+        self.change_answer: Callable[[bytes], bytes] = lambda data: data
         self._events: list[tuple[int, Callable[[], object]]] = []
         self._lock = threading.Lock()
         self._counts: dict[socket.socket, int] = {}
@@ -57,7 +59,9 @@ class Balancer(socketserver.ThreadingTCPServer):
                 if source is request:
                     self._counts[request] += data.count(self._word)
                     self._call_events()
-                (server if source is request else request).sendall(data)
+                    server.sendall(data)
+                else:
+                    request.sendall(self.change_answer(data))
 
     def _call_events(self) -> None:
         with self._lock:

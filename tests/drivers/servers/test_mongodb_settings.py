@@ -57,6 +57,7 @@ MAJORITY = {"w": "majority"}
         (MEMBER, {}, MAJORITY, (None, 0, 0)),  # the user may not read the settings
         (MEMBER, THREE, {}, (None, 0, 0)),  # nor the default write concern
         (ROUTER, {}, MAJORITY, (None, 0, 0)),
+        ({**MEMBER, "me": "a.b.eu-west-1.docdb.amazonaws.com:27017"}, THREE, {"w": 1}, (None, 0, 0)),
     ],
 )
 def test_what_a_write_waits_for(hello, config, concern, expected):

@@ -59,6 +59,8 @@ def test_other_kinds_of_replication_are_unknown():
         line(status={"wsrep_cluster_size": "3"}),
         line(variables={"group_replication_group_name": "a"}),
         line(variables={"aurora_version": "3"}),
+        line(variables={"basedir": "/rdsdbbin/mysql-8.0.35.R2/"}),
+        line(variables={"version": "8.0.31-google"}),
         line("ndbcluster"),
     ]
     assert all(each.endswith("on an unknown number of replicas") for each in lines)

@@ -11,6 +11,8 @@ from shared_servers import on
 from slow_disk import SlowPostgreSQL
 
 from ycsbpy.drivers.servers.sql.postgres_counters import _setup
+from ycsbpy.drivers.servers.sql.postgres_hosting import as_hosted
+from ycsbpy.measure.server_facts import Setup
 from ycsbpy.report.write_cost import short_text
 
 pytestmark = pytest.mark.long
@@ -87,3 +89,27 @@ def test_a_recovery_from_a_crash_is_a_restart_also_for_an_ordinary_user(server, 
         assert until(lambda: server.sql(writer) not in ("", before))
         run.terminate()
         assert f"{server.address} has restarted during this phase" in " ".join(run.communicate()[0].split())
+
+
+@on(PostgreSQL)
+def test_the_copies_of_an_imitated_aurora_are_unknown(server, table):
+    server.sql(f"CREATE TABLE {table} (ycsb_key text); CREATE FUNCTION aurora_version() RETURNS text RETURN '15.4.0'")
+    try:
+        assert short_text(reading(server, table).setup) == UNKNOWN
+    finally:
+        server.sql("DROP FUNCTION aurora_version")
+
+
+@pytest.mark.parametrize(
+    ("signs", "copies", "known"),
+    [
+        ([], 1, (True, 1)),
+        (["rds.extensions", "apg_enable_batch_mode_function_execution"], 1, (None, 0)),
+        (["neon.timeline_id"], 2, (None, 0)),
+        (["cloudsql.iam_authentication"], 1, (True, 0)),
+        (["rds.extensions"], 2, (True, 2)),
+    ],
+)
+def test_the_storage_of_a_service_may_have_further_copies(signs, copies, known):
+    setup = as_hosted(Setup(syncs=True, copies=copies), signs)
+    assert (setup.syncs, setup.copies) == known

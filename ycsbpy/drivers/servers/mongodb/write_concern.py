@@ -25,6 +25,8 @@ _MAJORITY_SYNCS = "writeConcernMajorityJournalDefault"
 _WIRE_VERSION_OF_7_0, _WIRE_VERSION_OF_8_0 = 21, 25
 _OWN_DATABASES = ("admin", "config", "local")
 """A router sends their writes to the config server, with another write concern. ``local`` is never replicated."""
+_OWN_STORAGE = (".docdb.amazonaws.com", ".cosmos.azure.com")
+"""DocumentDB and Cosmos DB copy a write in their storage, whatever its write concern is."""
 
 
 def is_router(hello: Document) -> bool:
@@ -38,7 +40,7 @@ async def write_setup(ask: Ask, hello: Document, concern: Document, database: st
         return Setup(
             _single_server_syncs(hello, concern), copies=1, replicas=1, write_settings=_settings({"w": 1, **concern})
         )
-    if database in _OWN_DATABASES:
+    if database in _OWN_DATABASES or any(domain in str(hello.get("me", "")) for domain in _OWN_STORAGE):
         return Setup()
     if "w" not in concern:
         concern = {**await _default_concern(ask), **concern}

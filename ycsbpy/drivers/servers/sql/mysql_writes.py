@@ -27,6 +27,8 @@ _REPLICAS_TO_WAIT_FOR = {
 _NEVER_SYNCED = ("MEMORY", "MyISAM")
 _ON_THIS_SERVER = (*_NEVER_SYNCED, "InnoDB", "Aria", "ROCKSDB")
 """Other engines, such as NDB and Spider, may keep their rows on other servers."""
+_CLOUD_VERSIONS = ("-google", "-azure")
+"""Like RDS, Cloud SQL and Azure can mirror the disk into another zone."""
 
 COUNTERS: Table = {
     **dict.fromkeys(("Binlog_cache_use", "Binlog_stmt_cache_use", "Binlog_bytes_written"), ("binlog_use", 1)),
@@ -41,7 +43,7 @@ STATUS = (
 )
 VARIABLES = (
     *(_FLUSH, "innodb_flush_method", "flush", "log_bin", "sql_log_bin", "sync_binlog"),
-    *("group_replication_group_name", "aurora_version"),
+    *("group_replication_group_name", "aurora_version", "basedir", "version"),
     *_REPLICAS_TO_WAIT_FOR.values(),
     *(f"rpl_semi_sync_{role}_enabled" for role in _REPLICAS_TO_WAIT_FOR),
 )
@@ -129,7 +131,9 @@ class Writes:
         """Whether a write may reach other servers in a way that is not counted here."""
         is_galera = self.status.get("wsrep_cluster_size", "0") != "0"
         is_group = bool(self.variables.get("group_replication_group_name"))
-        return is_galera or is_group or self.engine not in _ON_THIS_SERVER
+        is_rds = self.variables.get("basedir", "").startswith("/rdsdbbin/")
+        may_mirror_disk = is_rds or any(word in self.variables.get("version", "") for word in _CLOUD_VERSIONS)
+        return is_galera or is_group or may_mirror_disk or self.engine not in _ON_THIS_SERVER
 
     def _semi_sync_role(self) -> str:
         """The server's word for a source, if our writes are meant to wait for a replica; otherwise empty."""

@@ -34,6 +34,7 @@ from ycsbpy.drivers.servers.sql.own_tables import PostgresTables
 from ycsbpy.drivers.servers.sql.postgres_cancel import PostgresLeftover
 from ycsbpy.drivers.servers.sql.postgres_counters import PUBLISH, read_postgres
 from ycsbpy.drivers.servers.sql.postgres_design import read_design
+from ycsbpy.drivers.servers.sql.postgres_hosting import SIGNS, as_hosted
 from ycsbpy.drivers.servers.sql.postgres_hosts import Hosts
 from ycsbpy.drivers.servers.sql.postgres_login import TO_PRIMARY, Handshake
 from ycsbpy.drivers.servers.sql.postgres_properties import PROPERTIES
@@ -61,6 +62,7 @@ T = TypeVar("T")
 
 _LONGEST_VARCHAR = 10 * 2**20
 _MOST_COLUMNS = 1600
+_LONGEST_NAME = 63
 _ROW_BYTES = 8160 - 48
 """What a page has for the fields of a row, beside its header and a usual key."""
 _NEVER_MOVED, _POINTER = 23, 18
@@ -69,6 +71,7 @@ _TEXT_TYPE = re.compile(
     r"(?P<name>text|bytea|character varying|character|bpchar)(?:\((?P<length>[0-9]+)\))?(?: COLLATE .*)?"
 )
 _IDENTITY = "SELECT version(), pg_backend_pid(), current_setting('transaction_read_only')"
+_NAME_IN_LOGIN = "SELECT setting FROM pg_catalog.pg_settings WHERE name = 'application_name' AND source = 'client'"
 _COLUMNS = (
     "SELECT attname::text, format_type(atttypid, atttypmod), attnotnull AND NOT atthasdef AND attidentity::text = '' "
     "FROM pg_catalog.pg_attribute WHERE attrelid = $1::text::regclass AND attnum > 0 AND NOT attisdropped"
@@ -127,7 +130,7 @@ class _Connection(SqlConnection):
         return self._library.is_in_transaction()  # type: ignore[no-any-return]
 
     def announced_process(self) -> int:
-        """The number of the server's process, according to the login. A pooler invents one."""
+        """The number of the server's process, according to the login. A proxy may invent one."""
         return self._library.get_server_pid()  # type: ignore[no-any-return]
 
     def leftover(self, settings: PostgresSettings) -> PostgresLeftover | None:
@@ -216,7 +219,7 @@ class Postgres(Dialect):
     async def identify(self, connection: SqlConnection) -> str:
         assert isinstance(connection, _Connection)
         ((version, process, read_only),) = await connection.rows(_IDENTITY, [])
-        self.has_pooler = process != connection.announced_process() and not await _is_pgpool(connection)
+        self.has_pooler = process != connection.announced_process() and not await self._keeps_session(connection)
         self.names_statements = self._prepare == "always" or (self._prepare == "auto" and not self.has_pooler)
         self.only_reads = read_only == b"on"
         self._is_cockroach = version.startswith(b"CockroachDB")
@@ -224,6 +227,11 @@ class Postgres(Dialect):
         if self._is_cockroach:
             self.statement_bytes = 16 * 2**20
         return server_name(safe_text(version.decode(errors="replace")))
+
+    async def _keeps_session(self, connection: SqlConnection) -> bool:
+        """Whether a proxy that has invented the key for cancelling gives each client a session of its own."""
+        name = self.settings.startup.get("application_name", "")
+        return await _has_got_our_login(connection, name) or await _is_pgpool(connection)
 
     def begin_statements(self, level: str) -> Sequence[str]:
         return [f"BEGIN ISOLATION LEVEL {level}"]
@@ -285,6 +293,16 @@ class Postgres(Dialect):
     async def create(self, connection: SqlConnection, table: TableName, fields: Sequence[str], length: int) -> None:
         value_type = f"VARCHAR({length})" if length <= _LONGEST_VARCHAR else "TEXT"
         await connection.command(self.definition(table, fields, value_type))
+
+
+async def _has_got_our_login(connection: SqlConnection, name: str) -> bool:
+    """Whether the server's session has begun with our own login, which had this ``application_name``. A pooler logs in
+    by itself, and then sends ``SET`` for the name of each client."""
+    try:
+        rows = await connection.rows(_NAME_IN_LOGIN, [])
+    except asyncpg.PostgresError:
+        return False
+    return any(found == name.encode()[:_LONGEST_NAME] for (found,) in rows)
 
 
 async def _is_pgpool(connection: SqlConnection) -> bool:
@@ -381,6 +399,9 @@ class PostgresDriver(SqlDriver):
         reading = await read_postgres(query, dialect.address, table, is_postgres=is_postgres, has_pooler=has_pooler)
         if not is_postgres:
             return reading
+        if reading.setup is not None:
+            signs = [name.decode(errors="replace") for (name,) in await query(SIGNS)]
+            reading = replace(reading, setup=as_hosted(reading.setup, signs))
         return replace(reading, sampler=postgres_sampler(self._calls, self._spare, has_pooler=has_pooler))
 
     async def _publish_counts(self) -> None:
