@@ -28,6 +28,8 @@ class ConnectionLog:
         """Called at each sign that a server has restarted or was replaced, so that it may have lost writes."""
         self.pooler_with_settings = ""
         """The place of a pooler whose connections a scenario has set up."""
+        self.setting_before_run = ""
+        """A statement of ``before_run`` that changes only its own connection."""
         self.clear()
 
     def clear(self) -> None:
@@ -88,6 +90,12 @@ class ConnectionLog:
                 "Settings not kept",
                 f"{self.pooler_with_settings} is a pooler; in transaction mode, what on_connect sets reaches only some "
                 "calls, and other applications too; write SET LOCAL in each transaction, or use session mode",
+            )
+        if self.setting_before_run:
+            yield Problem(
+                "Settings not kept",
+                f'"{self.setting_before_run}" is for the connection of before_run, and the clients have others; '
+                "send it in on_connect if the operations need it",
             )
 
 

@@ -233,7 +233,9 @@ class Db(DbCalls):
 
     async def _prepare_repetition(self, error: BaseException, conflicts: int, seconds: float) -> None:
         """Roll this transaction back after an exception. Then pause, or raise if it is not repeated."""
-        if isinstance(error, Exception | asyncio.CancelledError | SystemExit):
+        if hasattr(self._calls, "checked_rollback") and _asks_for_rollback(self, error):
+            await _roll_back_all(self, error)
+        elif isinstance(error, Exception | asyncio.CancelledError | SystemExit):
             await self._calls.rollback()
         if not isinstance(error, Exception):
             raise error
@@ -273,6 +275,20 @@ def ends_as_expected(db: Db, error: BaseException) -> bool:
     if _unexpected_failure(db) or (db._outer or db)._forgotten is not None:
         return False
     return all(_is_expected(db, leaf) for leaf in leaves_of(error))
+
+
+def _asks_for_rollback(db: Db, error: BaseException) -> bool:
+    """Whether an exception is no failure, provided that its transaction is rolled back."""
+    return all(isinstance(leaf, Rollback) or _is_expected(db, leaf) for leaf in leaves_of(error))
+
+
+async def _roll_back_all(db: Db, error: BaseException) -> None:
+    """Raise ``UsageError`` if some changes of an SQL transaction stay. That fails the operation even if it is
+    caught."""
+    if reason := await db._calls.checked_rollback():
+        failure = UsageError(f"the transaction was not rolled back: {reason}").with_traceback(error.__traceback__)
+        (db._outer or db)._forgotten = failure
+        raise failure
 
 
 def _is_expected(db: Db, error: BaseException) -> bool:

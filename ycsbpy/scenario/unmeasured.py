@@ -7,6 +7,9 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any
 
+from ycsbpy.config.masking import safe_data
+from ycsbpy.config.values import printable
+from ycsbpy.drivers.connection_log import connection_log
 from ycsbpy.drivers.sessions import CANNOT_WRITE
 from ycsbpy.errors import ClusterError, RunError, UsageError
 from ycsbpy.scenario.awaits import noticing_awaits
@@ -57,7 +60,11 @@ async def call_once(step: Step, scenario: Scenario, config: Config, driver: Driv
     """Return the result of a step that takes no ``draw``. Raises ``ClusterError`` if the database fails, and
     ``RunError`` for a mistake of the scenario."""
     with unmeasured_db(scenario, config, driver, only_reads=only_reads) as db:
-        return await call_step(db, step, scenario, config)
+        answer = await call_step(db, step, scenario, config)
+    setting = getattr(db._table.access, "first_setting", "")  # noqa: SLF001  only SQL servers have it
+    if setting and step in scenario.lookups.values():
+        connection_log().setting_before_run = printable(safe_data(" ".join(setting.split())), 80)
+    return answer
 
 
 async def call_step(db: Db, step: Step, scenario: Scenario, config: Config) -> Any:

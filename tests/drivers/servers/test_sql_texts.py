@@ -7,6 +7,7 @@ import pytest
 from ycsbpy.drivers.servers.sql.own_statements import MYSQL, POSTGRES, Place, find_marks, parse
 from ycsbpy.drivers.servers.sql.plain_inserts import parts_of_insert
 from ycsbpy.drivers.servers.sql.scripts import split_script
+from ycsbpy.drivers.servers.sql.session_changes import changes_session
 from ycsbpy.drivers.servers.sql.values import postgres_value
 from ycsbpy.errors import NotSupportedError
 
@@ -103,3 +104,23 @@ def test_a_script_is_divided_into_its_statements(script, syntax, statements):
 def test_a_command_of_psql_is_refused():
     with pytest.raises(NotSupportedError, match=r"\\connect"):
         split_script("\\connect other\nSELECT 1;", POSTGRES)
+
+
+@pytest.mark.parametrize(
+    ("text", "on_postgres", "on_mysql"),
+    [
+        ("/* why */ SET search_path = app", True, True),
+        ("SET @customer = 7", True, True),
+        ("SET LOCAL lock_timeout = 1", False, True),
+        ("SET GLOBAL max_connections = 9", False, False),
+        ("SET @@global.max_connections = 9", False, False),
+        ("SELECT set_config('app.tenant', $1, false)", True, True),
+        ("SELECT pg_catalog.set_config('app.tenant', $1, true)", False, False),
+        ("CREATE TEMPORARY TABLE t (id int)", True, True),
+        ("PREPARE one AS SELECT 1", True, True),
+        ("LOAD DATA INFILE 'f' INTO TABLE t", False, False),
+        ("UPDATE t SET a = 1", False, False),
+    ],
+)
+def test_which_statements_change_only_their_session(text, on_postgres, on_mysql):
+    assert (changes_session(text, POSTGRES), changes_session(text, MYSQL)) == (on_postgres, on_mysql)

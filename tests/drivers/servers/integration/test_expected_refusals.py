@@ -5,6 +5,7 @@ import contextlib
 
 import pytest
 from mongodb_clusters import SetOfOne
+from mysql_family import MySQL
 from pgbouncer import PgBouncer
 from scenariokit import answer_of, load, run
 from servers import Etcd, MariaDB, PostgreSQL, Redis
@@ -65,6 +66,75 @@ def test_an_expected_end_rolls_the_transaction_back(server, with_one, ending):
     assert outcomes(summary) == (3, [], {ending: 3})
     assert not [problem for problem in summary.problems if problem.exit_code or "Connections" in problem.title]
     assert numbers_in(server, with_one) == [1]
+
+
+@pytest.mark.parametrize(
+    ("kind", "statement", "stays"),
+    [
+        (PostgreSQL, "COMMIT", True),
+        (PostgreSQL, "COMMIT AND CHAIN", True),
+        (PostgreSQL, "BEGIN", False),
+        (PostgreSQL, "CREATE INDEX ON {table} (id)", False),
+        (MariaDB, "COMMIT", True),
+        (MariaDB, "START TRANSACTION", True),
+        (MariaDB, "CREATE INDEX second ON {table} (id)", True),
+        (MariaDB, "CREATE TEMPORARY TABLE {table}_t (id int)", False),
+    ],
+)
+def test_a_rollback_after_a_commit_is_a_failure(shared_servers, kind, table, statement, stays):
+    server = shared_servers.of(kind)
+    server.sql(f"CREATE TABLE {table} (id int)")
+
+    async def work(db):
+        await db.sql("BEGIN")  # as the first statement, it commits nothing
+        await insert(db, server, table, 2)
+        await db.sql(statement.format(table=table))
+        raise ycsbpy.Rollback
+
+    summary = run_expecting(server, work)
+    assert numbers_in(server, table) == [2] * stays
+    assert outcomes(summary) == ((0, ["raised_UsageError"], {}) if stays else (1, [], {"rollback": 1}))
+
+
+@on(MariaDB, MySQL)
+@pytest.mark.parametrize(("ending", "is_caught"), [("rollback", True), ("duplicate_key", False)])
+def test_a_rollback_that_the_engine_cannot_do_is_a_failure(server, with_one, ending, is_caught):
+    server.sql(f"ALTER TABLE {with_one} ENGINE=MyISAM")
+
+    async def work(db):
+        await insert(db, server, with_one, 2)
+        if ending == "rollback":
+            raise ycsbpy.Rollback
+        await insert(db, server, with_one, 1)
+
+    async def catching(db):
+        with contextlib.suppress(Exception):
+            await db.transaction(work)
+
+    summary = run_expecting(server, catching if is_caught else work, transaction=not is_caught)
+    assert (outcomes(summary)[:2], numbers_in(server, with_one)) == ((0, ["raised_UsageError"]), [1, 2])
+
+
+@on(*SQL)
+@pytest.mark.parametrize("writes", [False, True])
+def test_a_setting_of_before_run_reaches_no_client(server, writes):
+    scenario, seen = ycsbpy.Scenario("settings"), set()
+    name, query = ("lock_timeout", "SHOW lock_timeout")
+    if server.database == "mysql":
+        name, query = ("lock_wait_timeout", "SELECT @@lock_wait_timeout")
+
+    @scenario.before_run(writes=writes)
+    async def configure(db):
+        await db.sql(f"SET {name} = 77")
+
+    @scenario.operation
+    async def look(db, draw):
+        seen.add(str((await db.sql(query))[0][0]))
+
+    summary = run(server, scenario, threadcount=4, operationcount=20)
+    assert len(seen) == 1
+    assert seen.isdisjoint({"77", "77ms"})
+    assert ["on_connect" in each.text for each in summary.problems if each.title == "Settings not kept"] == [True]
 
 
 @on(*SQL, Etcd)

@@ -51,6 +51,8 @@ class Channels(Connector[SqlChannel]):
     """``path`` logs in, as it does for the built-in workloads."""
 
     set_up: Callable[[SqlChannel], Awaitable[None]] | None = None
+    may_have_settings = False
+    """Whether a function outside of the clients, such as a schema, may have used some of the connections."""
 
     def __init__(self, dialect: Dialect, path: ServerPath, clients: int) -> None:
         """``clients`` are those of all workers."""

@@ -19,6 +19,7 @@ from ycsbpy.drivers.servers.calls import take_connection
 from ycsbpy.drivers.servers.connections import Pool
 from ycsbpy.drivers.servers.sql.own_statements import Effect, parse
 from ycsbpy.drivers.servers.sql.preparation import Preparation
+from ycsbpy.drivers.servers.sql.session_changes import changes_session, restarts_transaction
 from ycsbpy.drivers.sessions import (
     CANNOT_WRITE,
     NO_KEYS_BESIDE_TABLES,
@@ -34,7 +35,7 @@ from ycsbpy.ops import Outcome
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Sequence
 
-    from ycsbpy._native.channels import Request, SqlChannel
+    from ycsbpy._native.channels import Request, Rows, SqlChannel
     from ycsbpy.drivers.access import Access, Transaction
     from ycsbpy.drivers.servers.sql.channels import Channels
     from ycsbpy.drivers.servers.sql.dialect import Dialect
@@ -44,6 +45,11 @@ __all__ = ["ChannelSetUp", "SqlSession", "SqlSessions", "SqlTransaction"]
 
 _MOST_TEXTS = 2000
 _MIXED = "a transaction has either calls on keys or db.sql; write two transactions"
+_SHOW_WARNINGS = "SHOW WARNINGS /* of ROLLBACK */"
+_INCOMPLETE_ROLLBACK = 1196
+"""The number of MySQL's warning."""
+_ENDED_EARLY = "a statement has committed it early; leave that to ycsbpy, and change no schema in it"
+_WITHOUT_TRANSACTIONS = "the server cannot undo one of its changes, such as a write to MyISAM; use InnoDB"
 
 
 @dataclass(frozen=True, slots=True)
@@ -89,6 +95,10 @@ class SqlSessions(Sessions):
         self.insert_targets: dict[str, Target | None] = {}
         self.takes_scripts = False
         self.only_reads = False
+        self.restarting: set[str] = set()
+        """The known texts that commit a transaction and begin the next one at once."""
+        self.first_setting = ""
+        """The first known text that sets or creates something for only one connection."""
 
     def session(self) -> SqlSession:
         return self.for_scripts(self) if self.takes_scripts else SqlSession(self)
@@ -96,6 +106,7 @@ class SqlSessions(Sessions):
     def counted_as(self, kind: int) -> Self:
         other = copy.copy(self)
         other.statements, other.known, other.merged, other.insert_targets = StatementTally(), {}, {}, {}
+        other.first_setting = ""
         return other
 
     def unmeasured(self, *, only_reads: bool) -> Self:
@@ -106,6 +117,8 @@ class SqlSessions(Sessions):
             plain = copy.copy(self._channels)
             plain.set_up = None
             other.pool = _SingleUse(plain)
+        else:
+            self._channels.may_have_settings = True
         return other
 
     @property
@@ -121,6 +134,9 @@ class SqlSessions(Sessions):
     async def connect(self, clients: int) -> None:
         if self.dialect.has_pooler and self._channels.set_up is not None:
             connection_log().pooler_with_settings = self.dialect.place
+        if self._channels.may_have_settings:  # only some of the clients would get them
+            self._channels.may_have_settings = False
+            self.pool.close()
         await self.pool.fill(self.dialect.connections_for(clients))
         self.pool.size = max(self.pool.size, 2 * clients)  # an operation may use a transaction beside its own calls
 
@@ -149,6 +165,10 @@ class SqlSessions(Sessions):
             self.merged.clear()
         counts = self.statements.counts_of(counted_as or text)
         if not is_on_keys:
+            if restarts_transaction(text, syntax):
+                self.restarting.add(text)
+            if not self.first_setting and changes_session(text, syntax):
+                self.first_setting = text
             self.known[text] = Preparation(syntax, counts).statement(text)
             return self.known[text]
         if parsed.effect is Effect.READS:
@@ -257,6 +277,8 @@ class SqlTransaction(SqlSession):
 
     is_pessimistic = False
     _on_keys: Transaction | None = None
+    _has_statements = _is_rollback_checked = False
+    _why_changes_stay = ""
 
     def __init__(self, outer: SqlSession, isolation: str) -> None:
         super().__init__(outer.sessions)
@@ -264,6 +286,14 @@ class SqlTransaction(SqlSession):
         self.isolation = isolation
         self._outer = outer
         self._must_begin = True
+
+    def sql(self, text: str, values: Sequence[object] = ()) -> Awaitable[Rows]:
+        """No reply shows that a statement has committed and begun anew, so its text has to."""
+        answer = SqlSender.sql(self, text, values)
+        if text in self.sessions.restarting and self._has_statements:
+            self._why_changes_stay = _ENDED_EARLY
+        self._has_statements = True
+        return answer
 
     def statement_on_keys(self, text: str, *, counted_as: str) -> SqlStatement:
         if self._must_begin and not self.has_ended:
@@ -325,8 +355,27 @@ class SqlTransaction(SqlSession):
             elif channel is not None and channel.is_open and not channel.is_busy and channel.is_in_transaction:
                 with suppress(AccessError):
                     await self._steer("ROLLBACK")
+                    if self._is_rollback_checked and self.sessions.dialect.syntax.is_mysql:
+                        await self._read_warnings_of_rollback()
         finally:
             self.release()
+
+    async def checked_rollback(self) -> str:
+        """Roll back, and return why some changes stay; empty if none does."""
+        self._is_rollback_checked = True
+        await self.rollback()
+        return _ENDED_EARLY if self.has_committed else self._why_changes_stay
+
+    async def _read_warnings_of_rollback(self) -> None:
+        sessions, syntax = self.sessions, self.sessions.dialect.syntax
+        if _SHOW_WARNINGS not in sessions.known:
+            parsed = parse(_SHOW_WARNINGS, syntax)._replace(id=0)  # MySQL cannot prepare it
+            counts = sessions.statements.counts_of(_SHOW_WARNINGS)
+            sessions.known[_SHOW_WARNINGS] = SqlStatement(
+                **parsed._asdict(), plain_value=syntax.plain_value, counts=counts
+            )
+        if any(int(number) == _INCOMPLETE_ROLLBACK for _, number, _ in await self._steer(_SHOW_WARNINGS)):
+            self._why_changes_stay = _WITHOUT_TRANSACTIONS
 
     def release(self) -> None:
         """The operation gets the connection back."""
