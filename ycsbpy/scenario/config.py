@@ -14,6 +14,7 @@ from ycsbpy.errors import PropertyError, UsageError
 from ycsbpy.scenario.definition import RETRIES, Step
 from ycsbpy.scenario.load_config import DEFAULT_BLOCKS, LoadConfig
 from ycsbpy.scenario.script import Script, check_no_script_is_loading, is_script, scenario_in
+from ycsbpy.scenario.signatures import check_signature
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -171,6 +172,8 @@ def _check(config: Config, scenario: Scenario) -> None:
         raise config.error(WORKERS, f'"{printable(workers)}" is neither a number nor auto')
     if scenario.atomic and config.text("tikv.type") != "raw":
         raise config.error("tikv.type", "is txn, but atomic=True and compare-and-swap are only for raw data")
+    for step in scenario.steps:
+        check_signature(step, scenario)
     for step in (*scenario.steps, *_plain_steps(scenario)):
         with_parameters(step, scenario, config)
 

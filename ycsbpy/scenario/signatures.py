@@ -1,0 +1,53 @@
+"""Refuses a function whose first arguments are not meant for ``db`` and ``draw``.
+
+These two are passed by position, and all others by name. So in ``async def buy(db, fast)``, ``fast`` would be the
+``Draw`` instead of the parameter, and the function would do other work without any error.
+"""
+
+from __future__ import annotations
+
+import inspect
+from typing import TYPE_CHECKING
+
+from ycsbpy.config.properties import find_property
+from ycsbpy.errors import UsageError
+from ycsbpy.scenario.script import place_of
+
+if TYPE_CHECKING:
+    from ycsbpy.scenario.definition import Scenario, Step
+
+__all__ = ["check_signature"]
+
+_BY_POSITION = ("db", "draw")
+_OTHER_WORDS_FOR_DB = ("table", "target")
+"""They are also names of properties."""
+
+
+def check_signature(step: Step, scenario: Scenario) -> None:
+    """Raise ``UsageError`` with the right signature. Parameters may be declared after the function, so its decorator
+    cannot know this."""
+    takes_draw = step in scenario.operations.values() or step in scenario.load_steps
+    roles = _BY_POSITION if takes_draw else _BY_POSITION[:1]
+    arguments = list(inspect.signature(step.function).parameters.values())
+    if any(argument.kind is argument.VAR_POSITIONAL for argument in arguments[:1]):
+        return
+    for role, argument in zip(roles, arguments, strict=False):
+        if _is_for_another_value(argument, role, scenario):
+            further = [each.name for each in arguments if _is_for_another_value(each, role, scenario)]
+            names = dict.fromkeys([*roles, *further, *(each.name for each in step.arguments)])
+            function = getattr(step.function, "__name__", step.name)
+            raise UsageError(
+                f"{place_of(step.function)}: {step.name}: {argument.name} stands in the place of {role}; "
+                f"write async def {function}({', '.join(names)})"
+            )
+
+
+def _is_for_another_value(argument: inspect.Parameter, role: str, scenario: Scenario) -> bool:
+    name = argument.name
+    if argument.kind in (argument.KEYWORD_ONLY, argument.VAR_KEYWORD):
+        return True
+    if name == role or (role == "db" and name in _OTHER_WORDS_FOR_DB and name not in scenario.parameters):
+        return False
+    is_filled_by_name = name in scenario.parameters or name in scenario.lookups or find_property(name) is not None
+    has_own_value = argument.default is not argument.empty and argument.default is not None
+    return is_filled_by_name or has_own_value or name in _BY_POSITION
