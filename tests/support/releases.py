@@ -1,7 +1,10 @@
 """The files of released versions."""
 
+import re
 import tarfile
 from pathlib import Path
+
+from ycsbpy.config import shipped_workloads
 
 RELEASED = Path(__file__).parents[1] / "released"
 RELEASES = ("31b200c", "aa55b3b", "b6362a7", "b1cd6dfe", "69d794f3", "5c4d0ef7", "8416b153")
@@ -14,3 +17,19 @@ def unpacked(release, name, folder):
         archive.extraction_filter = getattr(tarfile, "data_filter", None)  # since Python 3.11.4
         archive.extractall(folder)
     return folder
+
+
+def give_tpcb_new_parameters(monkeypatch, folder):
+    """Ship a later ``tpcb``, whose defaults send the same work. Its load has the new parameter ``padding``."""
+    source = shipped_workloads.shipped_models()["tpcb"].read_text()
+    source, count = re.subn(r"(@tpcb\.load.*?draw: Draw)", r"\1, padding: int", source, count=1, flags=re.DOTALL)
+    assert count
+    source += """
+tpcb.parameter("padding", 0)
+tpcb.properties["batch.size"] = 777
+
+@tpcb.operation(weight=0)
+async def look(db, draw): pass
+"""
+    (folder / "tpcb.py").write_text(source)
+    monkeypatch.setattr(shipped_workloads, "_FOLDERS", (folder,))

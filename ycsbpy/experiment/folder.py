@@ -12,11 +12,12 @@ from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
 from ycsbpy.experiment.other_settings import other_settings
 from ycsbpy.experiment.plan import Run
-from ycsbpy.experiment.released_sweeps import released_checksum
+from ycsbpy.experiment.released_sweeps import released_checksums
 from ycsbpy.jobs.job_files import inputs_of, measurement_files
 from ycsbpy.report.distinct_files import SWEEP_STATE, check_distinct, named
 from ycsbpy.report.files import check_writable
 from ycsbpy.report.sweep_state import CSV_FILE, PAGE_FILE, STATE_FILE, PlannedVariant, SweepState
+from ycsbpy.tables.scenario_life import life_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -39,21 +40,22 @@ class Folder:
         self.state = state = SweepState.read(path) if STATE_FILE in files else SweepState(secrets.randbits(32))
         of_case = {case: plan.checksum(case) for case in plan.cases}
         checksums = {run.file: of_case[run.case] for run in plan.runs}
-        released = {case: released_checksum(plan, case) for case in plan.cases}
+        released = {case: released_checksums(plan, case) for case in plan.cases}
         for run in plan.runs:
-            if state.checksums.get(run.file) == released[run.case]:
+            if state.checksums.get(run.file) in released[run.case]:
                 state.checksums[run.file] = checksums[run.file]
         self.has_same_variants = state.checksums.items() <= checksums.items()
         """Whether all runs that were ever planned here are runs of this plan."""
+        advice = _advice(state, plan)
         if found := sorted(files.intersection(state.checksums)):
             before, now = (", ".join(each) or "nothing" for each in (state.variants[0].values, plan.cases[0].shown))
             if before != now:
-                raise _refusal(path / found[0], f"--vary was {printable(before)} and is {printable(now)} now")
+                raise _refusal(path / found[0], f"--vary was {printable(before)} and is {printable(now)} now", advice)
         for run in plan.runs:
             if run.file in files and (stored := state.checksums.get(run.file, "")) != checksums[run.file]:
-                raise _refusal(path / run.file, other_settings(path / run.file, stored, run.case, plan))
+                raise _refusal(path / run.file, other_settings(path / run.file, stored, run.case, plan), advice)
         if STATE_FILE not in files and (found := sorted(files & {CSV_FILE, PAGE_FILE})):
-            raise _refusal(path / found[0], f"the folder has no {STATE_FILE}")
+            raise _refusal(path / found[0], f"the folder has no {STATE_FILE}", advice)
         numbers = range(1, plan.options.repeat + 1)
         state.variants = tuple(
             PlannedVariant(case.shown, tuple(Run(case, n).file for n in numbers)) for case in plan.cases
@@ -67,9 +69,17 @@ class Folder:
         self.state.write(self.path)
 
 
-def _refusal(file: Path, difference: str) -> UsageError:
+def _advice(state: SweepState, plan: Plan) -> str:
+    """How to begin anew. A scenario's own tables can exist only once, so those of an unfinished sweep must go first."""
+    if not state.tables or not any(life_of(case.config).tables for case in plan.cases):
+        return "write another --out"
+    flags = " and with ".join(f"--table {state.table_name(table)}" for table in state.tables.values())
+    return f"run ycsbpy drop with this database and scenario and with {flags}, and then write another --out"
+
+
+def _refusal(file: Path, difference: str, advice: str) -> UsageError:
     which = f" ({difference})" if difference else ""
-    return UsageError(f"{printable(str(file))}: is a result of other settings{which}; write another --out")
+    return UsageError(f"{printable(str(file))}: is a result of other settings{which}; {advice}")
 
 
 def _check_files(path: Path, plan: Plan) -> None:

@@ -13,6 +13,8 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
 from ycsbpy.report.document import read_document
+from ycsbpy.scenario.config import settings_as_today
+from ycsbpy.scenario.model_identity import CHECKSUM
 from ycsbpy.tables.description import Description, is_explicit
 
 if TYPE_CHECKING:
@@ -25,7 +27,6 @@ __all__ = ["other_settings"]
 
 _MOST_VALUES = 3
 _LONGEST_VALUE = 40
-_SCRIPT = "scenario.checksum"
 
 
 def other_settings(report: Path, checksum: str, case: Case, plan: Plan) -> str:
@@ -35,21 +36,21 @@ def other_settings(report: Path, checksum: str, case: Case, plan: Plan) -> str:
         document = read_document(str(report))
     except UsageError:
         return ""
-    before, now = document.everything, case.config.everything()
+    before, now = settings_as_today(document.everything), case.config.everything()
     if document.database != case.database:
         return _change("the database", document.database, case.database)
     if plan.options.capacity != (document.command == "capacity"):
         return f"it was made {'without' if plan.options.capacity else 'with'} --capacity"
     if before.get("workload") != now["workload"]:
         return _change("workload", before.get("workload", ""), now["workload"])
-    if before.get(_SCRIPT) != now.get(_SCRIPT):
+    if before.get(CHECKSUM) != now.get(CHECKSUM):
         return "the scenario's file has changed"
     return _other_properties(document, checksum, case, plan)
 
 
 def _other_properties(document: Document, checksum: str, case: Case, plan: Plan) -> str:
-    before, now = document.everything, case.config.everything()
-    names = dict.fromkeys([*case.config.non_default(), *document.config, "operationcount"])
+    before, now = settings_as_today(document.everything), case.config.everything()
+    names = dict.fromkeys([*case.settings, *document.config, "operationcount"])
     differing = [name for name in names if before.get(name, "") != now.get(name, "")]
     if before.get("label") == case.name and not now["label"]:
         differing = [name for name in differing if name != "label"]

@@ -31,6 +31,7 @@ from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.report.variants import WORKLOAD, name_of
 from ycsbpy.scenario.config import WORKERS, ScenarioConfig, workers_of
 from ycsbpy.scenario.definition import Scenario
+from ycsbpy.scenario.model_identity import CHECKSUM, Identity, identity_of
 from ycsbpy.tables.description import description_of
 from ycsbpy.wording import counted, seconds
 
@@ -103,6 +104,18 @@ class Case:
     @property
     def database(self) -> str:
         return self.job.database
+
+    @property
+    def identity(self) -> Identity | None:
+        """That of its shipped model, if it has one."""
+        return identity_of(self.config.source) if isinstance(self.config, ScenarioConfig) else None
+
+    @property
+    def settings(self) -> dict[str, str]:
+        """The values that are not the defaults. A shipped model may tune the blocks of its load, which is not
+        measured."""
+        is_tuned = self.identity is not None and self.config.is_example("batch.size")
+        return (self.config.without("batch.size") if is_tuned else self.config).non_default()
 
     @cached_property
     def server(self) -> tuple[str, ...]:
@@ -186,9 +199,12 @@ class Plan:
 
     def checksum(self, case: Case) -> str:
         """Changes with the settings of a variant."""
+        return self.checksum_with(case, case.settings, case.config.everything().get(CHECKSUM))
+
+    def checksum_with(self, case: Case, settings: Mapping[str, str], of_scenario: str | None) -> str:
+        """The checksum that a variant has with these settings, and with this checksum of its scenario."""
         search = (float(self.options.minutes), float(self.options.max_rate or 0)) if self.options.capacity else ()
-        return checksum(case.config.non_default(), case.config.everything().get("scenario.checksum"), case.shown,
-                        case.database, search, *case.hidden)  # fmt: skip
+        return checksum(settings, of_scenario, case.shown, case.database, search, *case.hidden)
 
     def lines(self, left: Sequence[Run]) -> Iterator[str]:
         """The plan for people, if these runs are not done yet."""

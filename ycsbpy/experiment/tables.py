@@ -19,6 +19,7 @@ from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.ops import Phase
 from ycsbpy.report.sweep_state import OwnTable
+from ycsbpy.scenario.model_identity import CHECKSUM
 from ycsbpy.tables.description import Description, is_explicit
 from ycsbpy.tables.scenario_life import life_of
 from ycsbpy.workload.core import CoreWorkload
@@ -232,7 +233,7 @@ def _place(case: Case) -> list[object]:
 
 def _records(config: Config) -> tuple[object, ...]:
     """All that decides what a load writes."""
-    return Description.of(config), config.value("presplit"), config.everything().get("scenario.checksum")
+    return Description.of(config), config.value("presplit"), config.everything().get(CHECKSUM)
 
 
 def _for_load(config: Config) -> Config:

@@ -16,6 +16,7 @@ from ycsbpy.measure.problems import Kind, has_problem
 from ycsbpy.measure.series_names import is_successful
 from ycsbpy.measure.windows import Window
 from ycsbpy.ops import TOTAL
+from ycsbpy.scenario.config import settings_as_today
 from ycsbpy.statistics.comparison import BLOCKS, RATE, UNSTEADY, Estimate, RunWindows, estimates
 
 if TYPE_CHECKING:
@@ -57,7 +58,8 @@ class NamedDocument:
     def settings(self) -> dict[str, str]:
         """The properties that change what is measured."""
         left_out = _NOT_AFFECTING | set(str(self.document.environment.get("not_affecting", "")).split())
-        settings = {name: text for name, text in self.document.everything.items() if name not in left_out}
+        everything = settings_as_today(self.document.everything)
+        settings = {name: text for name, text in everything.items() if name not in left_out}
         if "cluster" in settings:  # a scenario's; comparisons add the kind of cluster under this name
             settings["the parameter cluster"] = settings.pop("cluster")
         if settings.get("table", "").startswith("sweep_"):  # each load of a sweep has another name

@@ -3,27 +3,26 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, fields, replace
-from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config.config import Config, Rank, Setting, load_config, make_config
 from ycsbpy.config.property_class import Property, Section
-from ycsbpy.config.shipped_workloads import shipped_models
 from ycsbpy.config.values import Kind, printable, shown
 from ycsbpy.errors import PropertyError, UsageError
 from ycsbpy.scenario.definition import RETRIES, Step
 from ycsbpy.scenario.load_config import DEFAULT_BLOCKS, LoadConfig
+from ycsbpy.scenario.model_identity import CHECKSUM, IDENTITIES, identity_of, model_with_checksum
 from ycsbpy.scenario.script import Script, check_no_script_is_loading, is_script, scenario_in
 from ycsbpy.scenario.signatures import check_signature
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Sequence
+    from collections.abc import Iterable, Mapping, Sequence
 
     from ycsbpy.config import Command
     from ycsbpy.scenario.definition import Scenario
     from ycsbpy.scenario.workload import ScenarioWorkload
 
-__all__ = ["AUTO", "WORKERS", "ScenarioConfig", "configured", "workers_of"]
+__all__ = ["AUTO", "WORKERS", "ScenarioConfig", "configured", "settings_as_today", "workers_of"]
 
 AUTO = "auto"
 WORKERS = "workers"
@@ -57,6 +56,12 @@ class ScenarioConfig(LoadConfig):
     def schema_properties(self) -> Sequence[str]:
         of_records = self._parameters_of(self.scenario.load_steps)
         return [name for name in self.table_properties() if name not in of_records]
+
+    def added_table_properties(self) -> Mapping[str, str]:
+        if (identity := identity_of(self.source)) is None:
+            return {}
+        added = (name for name in self.table_properties() if name not in identity.table_parameters)
+        return {name: self.scenario.parameters[name].default or "" for name in added}
 
     def _parameters_of(self, steps: Iterable[Step]) -> list[str]:
         names = dict.fromkeys(argument.name for step in steps for argument in step.arguments)
@@ -105,7 +110,7 @@ def configured(files: Sequence[str | Scenario], *more: Any, extra: Sequence[Prop
         raise UsageError(f"a command runs one scenario, not {' and '.join(map(str, named))}")
     source = Script.read(named[0]) if isinstance(named[0], str) else named[0]
     scenario = scenario_in(source) if isinstance(source, Script) else source
-    extra = [*extra, *_properties(scenario, source.checksum if isinstance(source, Script) else None)]
+    extra = [*extra, *_properties(scenario, _checksum_of(source))]
     if all(entry.name != WORKERS for entry in extra):
         extra.append(_workers_property(source))
     config = _with_defaults(load_config(others, *more, extra=extra, **options), scenario, extra)
@@ -123,9 +128,25 @@ def workers_of(config: Config) -> str | None:
     return config.text(WORKERS) if entry is not None and entry.meaning == _ABOUT_WORKERS else None
 
 
+def settings_as_today(settings: Mapping[str, str]) -> dict[str, str]:
+    """The properties of a stored result. If a shipped model sends the same work today, they get its checksum, and the
+    defaults of the parameters and weights that it has gained since."""
+    if (model := model_with_checksum(settings.get(CHECKSUM, ""))) is None:
+        return dict(settings)
+    checksum = IDENTITIES[model].checksum
+    defaults = {entry.name: entry.default or "" for entry in _properties(scenario_in(Script.read(model)), checksum)}
+    return {**defaults, **settings, CHECKSUM: checksum}
+
+
+def _checksum_of(source: Script | Scenario) -> str | None:
+    if (identity := identity_of(source)) is not None:
+        return identity.checksum
+    return source.checksum if isinstance(source, Script) else None
+
+
 def _workers_property(source: Script | Scenario) -> Property:
     """Only the shipped models are known to count nothing in a global variable."""
-    is_shipped = isinstance(source, Script) and Path(source.path) in shipped_models().values()
+    is_shipped = identity_of(source) is not None
     return Property(WORKERS, Kind.TEXT, AUTO if is_shipped else "1", _ABOUT_WORKERS, affects_result=False)
 
 
@@ -138,7 +159,7 @@ def _properties(scenario: Scenario, checksum: str | None) -> list[Property]:
             for name, step in scenario.operations.items()
         ),
         Property("scenario.readtimestamps", Kind.BOOL, timestamps, "Whether a lone get asks PD for a timestamp."),
-        Property("scenario.checksum", Kind.TEXT, checksum, "Shows whether two results are of the same file."),
+        Property(CHECKSUM, Kind.TEXT, checksum, "Shows whether two results are of the same scenario."),
     ]
 
 

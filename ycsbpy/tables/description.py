@@ -73,8 +73,13 @@ _BUILT_IN = ("", "core", CLOSED_ECONOMY)
 def description_of(config: Config) -> dict[str, str]:
     """The properties that determine which records a table has, and what they contain."""
     everything = config.everything()
-    lengths = [name for name, usual in _KEY_LENGTHS.items() if everything[name] != usual]
-    return {name: everything[name] for name in (*_PROPERTIES, *lengths, *_parameters(config))}
+    names, usual = (*_PROPERTIES, *_KEY_LENGTHS, *_parameters(config)), _usual_values(config)
+    return {name: everything[name] for name in names if everything[name] != usual.get(name)}
+
+
+def _usual_values(config: Config) -> dict[str, str]:
+    """The values that a description leaves out, because releases have loaded such tables without these properties."""
+    return {**_KEY_LENGTHS, **(config.added_table_properties() if isinstance(config, ConfigWithWorkload) else {})}
 
 
 def as_in_releases(description: Mapping[str, str]) -> dict[str, str]:
@@ -197,9 +202,10 @@ class Description:
 
     def check_same_schema(self, config: Config) -> None:
         """Raise ``PropertyError`` if a load that adds to these tables would describe them with another schema."""
-        wanted = description_of(config)
-        for name in self.of_schema or ():
-            if wanted.get(name, stored := self.properties.get(name, "")) != stored:
+        usual = {name: text for name, text in _usual_values(config).items() if name in _schema_parameters(config)}
+        wanted, loaded = usual | description_of(config), {**usual, **self.properties}
+        for name in (*(self.of_schema or ()), *usual):
+            if wanted.get(name, stored := loaded.get(name, "")) != stored:
                 _raise_contradiction(config, name, f"was created with {printable(stored)}; repeat that, or drop it")
 
     def applies_to(self, config: Config) -> bool:
@@ -245,7 +251,7 @@ class Description:
         """Return the configuration with stored values. Raises ``PropertyError`` if the user has set other ones."""
         table, wanted = printable(config.text("table")), config.everything()
         known = {*_PROPERTIES, *_KEY_LENGTHS, *_OF_LOAD, *_parameters(config)}  # a cluster must not set other ones
-        usual = {name: value for name, value in _KEY_LENGTHS.items() if name not in self.properties}
+        usual = {name: value for name, value in _usual_values(config).items() if name not in self.properties}
         for name, stored in {**usual, **values}.items():
             if name not in known:
                 continue

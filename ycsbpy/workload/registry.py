@@ -18,7 +18,7 @@ from ycsbpy.workload.given_table import workload_of_class
 from ycsbpy.workload.namesakes import without_namesakes
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Iterator, Mapping, Sequence
 
     from ycsbpy.config import Command
 
@@ -44,6 +44,10 @@ class ConfigWithWorkload(Config, ABC):
     @abstractmethod
     def schema_properties(self) -> Sequence[str]:
         """Those of ``table_properties`` that shape only the tables, and not the records."""
+
+    @abstractmethod
+    def added_table_properties(self) -> Mapping[str, str]:
+        """Those of ``table_properties`` that earlier releases did not have, with the values that load as they did."""
 
     @abstractmethod
     def for_command(self, command: Command) -> Config:

@@ -7,7 +7,7 @@ import uuid
 
 import pytest
 from click.testing import CliRunner
-from releases import unpacked
+from releases import give_tpcb_new_parameters, unpacked
 from servers import Etcd, MariaDB, MongoDB, PostgreSQL, Redis, output_of
 
 from ycsbpy.cli.app import app
@@ -129,6 +129,26 @@ def test_a_model_of_the_later_release(restored, later_files, model, verdict):
     database = restored(model, later_files)
     run_verify_and_drop(database.address, model, verdict)
     database.assert_is_empty()
+
+
+@pytest.mark.parametrize("kind", [PostgreSQL])
+def test_a_table_has_the_default_of_a_parameter_that_its_model_gains(restored, later_files, tmp_path, monkeypatch):
+    database, run = restored("tpcb", later_files), "run -P tpcb -p operationcount=5"
+    give_tpcb_new_parameters(monkeypatch, tmp_path)
+    assert "warning" not in command(database.address, run)
+    assert "was loaded with 0" in command(database.address, f"{run} -p padding=5", 2)
+    command(database.address, "load -P tpcb -p dropdata=true -p recordcount=40 -p padding=5")
+    assert "was loaded with 5" in command(database.address, f"{run} -p padding=0", 2)
+    command(database.address, f"{run} --json {tmp_path}/run.json")
+    assert json.loads((tmp_path / "run.json").read_text())["everything"]["padding"] == "5"
+
+
+@pytest.mark.parametrize("kind", [PostgreSQL])
+def test_a_killed_load_is_resumed_by_a_model_with_a_new_parameter(restored, tmp_path, monkeypatch):
+    database = restored("tpcb-half")
+    give_tpcb_new_parameters(monkeypatch, tmp_path)
+    assert "warning" not in command(database.address, "load -P tpcb --resume")
+    run_verify_and_drop(database.address, "tpcb", "agree with 5 payments")
 
 
 @on_sql
