@@ -92,8 +92,8 @@ class ConnectionLog:
                 "calls, and other applications too; write SET LOCAL in each transaction, or use session mode",
             )
         if self.setting_before_run:
-            yield Problem(
-                "Settings not kept",
+            yield make_problem(
+                Kind.SETTINGS_NOT_KEPT,
                 f'"{self.setting_before_run}" is for the connection of before_run, and the clients have others; '
                 "send it in on_connect if the operations need it",
             )
