@@ -233,7 +233,7 @@ class Db(DbCalls):
 
     async def _prepare_repetition(self, error: BaseException, conflicts: int, seconds: float) -> None:
         """Roll this transaction back after an exception. Then pause, or raise if it is not repeated."""
-        if hasattr(self._calls, "checked_rollback") and _asks_for_rollback(self, error):
+        if self._table.has_sessions and hasattr(self._calls, "checked_rollback") and _asks_for_rollback(self, error):
             await _roll_back_all(self, error)
         elif isinstance(error, Exception | asyncio.CancelledError | SystemExit):
             await self._calls.rollback()
