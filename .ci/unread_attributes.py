@@ -18,6 +18,7 @@ if TYPE_CHECKING:
 _ONLY_KEPT = ("__getattr__", "_responding")
 """Python reads the first, and the second keeps a task alive."""
 _READ_BY_USERS = "ycsbpy/testing/"
+_LEAVES = {ast.Name, ast.Constant, ast.Load, ast.Store, ast.ImportFrom, ast.arg}
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,7 +57,8 @@ class Uses:
         elif isinstance(node, ast.Call) and getattr(node.func, "id", "") in ("getattr", "hasattr"):
             self.readers[getattr(node.args[1], "value", "")].add("")
         for child in ast.iter_child_nodes(node):
-            self.add(child, file, in_class)
+            if type(child) not in _LEAVES:
+                self.add(child, file, in_class)
 
     def is_read(self, assignment: Assignment) -> bool:
         readers = self.readers[assignment.name]
