@@ -127,6 +127,27 @@ def test_says_why_a_higher_rate_that_was_met_is_not_the_answer(missed: int, reas
     assert "met the objectives for" not in " ".join(capacity_lines(replace(capacity, rate=88)))
 
 
+def test_the_run_of_the_result_has_the_figures_that_were_judged() -> None:
+    """The first operations of each step are slow, or fail."""
+    clock = VirtualClock()
+    found = RateSearch([Objective.parse("p99 < 100ms")], 60, lambda _: None, 20)
+
+    async def each(number: int) -> Result:
+        await clock.sleep_ns(SECOND // 5 if number < 2 and clock.now_ns() > began_ns else SECOND // 1000 + number)
+        return Result(Outcome.FAILED, error="cold") if number == 0 else OK
+
+    began_ns = clock.now_ns() + SECOND
+    summary = clock.run(found(run_here, PhaseOrder(PhasePlan(Phase.RUN, None), Numbered(), Scripted(each), clock)))
+    assert found.capacity is not None
+    point = found.capacity.points[-1]
+    assert (point.rate, point.met, point.percentiles_ns[99.0] / 1e6) == (20, True, summary.p99())
+    assert summary.series["READ"].response.max_ns < SECOND // 10
+    assert (summary.errors, summary.problems, summary.accounting.adds_up) == ((), (), True)
+    in_windows = sum(window.glance().count for window in summary.windows)
+    assert summary.accounting.done == summary.series["READ"].count == in_windows
+    assert (summary.throughput, summary.seconds) == pytest.approx((20, point.seconds), rel=0.02)
+
+
 def test_says_if_no_rate_is_low_enough() -> None:
     found, _ = search("p99 < 10ms")
     assert found.capacity is not None

@@ -5,7 +5,7 @@ from dataclasses import fields, replace
 import pytest
 import reportkit
 
-from ycsbpy.measure.call_counts import CallCounts
+from ycsbpy.measure.call_counts import CallCounts, StatementCounts
 from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.problems import Problem
 from ycsbpy.measure.summary import (
@@ -72,6 +72,17 @@ def test_each_field_adds_up(field):
     if field.name != "begun":
         merged = summary_of(ours).merged(summary_of(theirs))
         assert getattr(merged, field.name) == getattr(summary_of(expected), field.name)
+
+
+def test_a_later_part_of_a_phase_has_only_its_own_calls_and_errors():
+    def counts(sent, sum_ns, **more):
+        statements = {"GET": StatementCounts(sent, 0, sum_ns, 10**12), "PING": StatementCounts(1)}
+        calls = {"READ": CallCounts(sent, statements=statements)}
+        return PhaseCounts(calls=calls, errors=timeouts(sent), attempts=Attempts(sent, {"busy": 1}), **more)
+
+    part = counts(5, 900, cpu_ns=7, batch=10).since(counts(2, 600, cpu_ns=3), {"READ": READS}, {})
+    assert part.calls == {"READ": CallCounts(3, statements={"GET": StatementCounts(3, 0, 300, READS.service.max_ns)})}
+    assert (part.errors, part.attempts, part.cpu_ns, part.batch) == (timeouts(3), Attempts(3), 4, 10)
 
 
 def test_a_summary_has_only_the_counts_and_what_is_found_in_them():

@@ -23,14 +23,17 @@ from ycsbpy.jobs.bench import perform_async
 from ycsbpy.jobs.described_job import described_job
 from ycsbpy.jobs.job import Job
 from ycsbpy.measure.capacity import Capacity, CapacityPoint, Limit
+from ycsbpy.measure.diagnosis import counters_of
 from ycsbpy.measure.histogram import percentiles
 from ycsbpy.measure.objectives import Late
-from ycsbpy.measure.problems import Kind, Problem, make_problem, worst_first
+from ycsbpy.measure.phase_counts import PhaseCounts
+from ycsbpy.measure.problems import Kind, Problem, make_problem
 from ycsbpy.measure.progress import Silent
 from ycsbpy.measure.sinks import Sinks
-from ycsbpy.measure.summary import TOTAL
+from ycsbpy.measure.summary import TOTAL, counts_of, summary_of
+from ycsbpy.measure.windows import added
 from ycsbpy.runner.client_estimate import needed
-from ycsbpy.runner.run_problems import client_is_limit, cpu_advice, failed_operations, most_frequent
+from ycsbpy.runner.run_problems import FOUND_IN_FIGURES, client_is_limit, cpu_advice, most_frequent, problems_of
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.statistics.capacity_search import CapacitySearch, Ending
 from ycsbpy.tables.extent import after_deletes
@@ -155,25 +158,29 @@ def check_objectives(objectives: Sequence[Objective]) -> tuple[Objective, ...]:
     return limits
 
 
-@dataclass(slots=True)
+@dataclass(slots=True, eq=False)
 class _Counted:
-    """What was counted at one rate. ``late`` has an entry for each objective, and ``latencies`` for each kind of
-    operation."""
+    """What was counted at one rate. ``late`` has an entry for each objective. The time in which a step settles does not
+    count: ``settling`` has the counts at its end."""
 
     rate: float
     late: list[Late]
     seconds: int = 0
-    latencies: dict[str, LatencyCounts] = field(default_factory=dict)
+    series: Mapping[str, Series] = field(default_factory=dict)
+    inner: Mapping[str, Series] = field(default_factory=dict)
+    settling: PhaseCounts = field(default_factory=PhaseCounts)
 
-    def add(self, late: Sequence[Late], seconds: int, latencies: Mapping[str, LatencyCounts]) -> None:
+    def add(self, late: Sequence[Late], seconds: int, series: Mapping[str, Series]) -> None:
         self.late = [Late(a.late + b.late, a.total + b.total) for a, b in zip(self.late, late, strict=True)]
         self.seconds += seconds
-        for kind, counts in latencies.items():
-            self.latencies.setdefault(kind, LatencyCounts()).add(counts)
+        self.series = added((self.series, series))
+
+    def latencies(self, kind: str) -> LatencyCounts:
+        return self.series[kind].latencies() if kind in self.series else LatencyCounts()
 
     def percentiles(self, kind: str, ranks: Iterable[float]) -> dict[float, int]:
         """Latencies of one kind of operation; 0 if none succeeded."""
-        return percentiles(self.latencies.get(kind, LatencyCounts()), sorted({*ranks}))
+        return percentiles(self.latencies(kind), sorted({*ranks}))
 
     def latency(self, objective: Objective) -> int:
         """The percentile that an objective is about."""
@@ -193,7 +200,7 @@ class _Counted:
             if objective.figure == "errors":
                 reasons.append(f"{count} failed")
             elif duration(max(self.latency(objective), objective.limit)) == duration(objective.limit):
-                failed = total - self.latencies.get(objective.kind, LatencyCounts()).total
+                failed = total - self.latencies(objective.kind).total
                 reasons.append(f"{count} {'failed or ' * bool(failed)}took over {duration(objective.limit)}")
             elif objective == shown:
                 return ""
@@ -209,31 +216,38 @@ def _late(objectives: Sequence[Objective], series: Mapping[str, Series]) -> list
     return [objective.late(series, with_failed=limited.isdisjoint((TOTAL, objective.kind))) for objective in objectives]
 
 
-class _StepCounter:
-    """A sink of windows. It counts the seconds of a step, and requests a stop when the search needs no more."""
+class _StepCounter(Silent):
+    """Counts the seconds of a step as its sink and observer, and requests a stop when the search needs no more."""
 
     def __init__(self, step: Step, search: CapacitySearch, objectives: Sequence[Objective]) -> None:
         self.counted = _Counted(step.rate, [Late(0, 0)] * len(objectives))
         self.stop = StopSignal()
         self._begin_ns = step.settle * NS_PER_SECOND
         self._search, self._objectives = search, objectives
-        self._kinds = {objective.kind for objective in objectives if objective.figure != "errors"}
 
     def begin(self, started_wall_ns: int) -> None:
         """The phase begins."""
 
     def window(self, start_ns: int, end_ns: int, series: Mapping[str, Series], inner: Mapping[str, Series]) -> None:
-        """Add the operations of one second to the current step. A shorter last window counts only if it has late
-        operations."""
+        """Add the operations of one second to the current step. The search gets a shorter last window only if it has
+        late operations."""
+        if (start_ns + end_ns) // 2 < self._begin_ns:
+            return
         is_whole = end_ns - start_ns > NS_PER_SECOND // 2
         late = _late(self._objectives, series)
-        if (start_ns + end_ns) // 2 < self._begin_ns or not (is_whole or any(part.late for part in late)):
+        self.counted.add(late, int(is_whole), series)
+        self.counted.inner = added((self.counted.inner, inner))
+        if not is_whole and not any(part.late for part in late):
             return
-        latencies = {kind: series[kind].latencies() for kind in self._kinds if kind in series}
-        self.counted.add(late, int(is_whole), latencies)
         is_over = self._search.add_second([(part.total, part.late) for part in late])
         if is_over and not self.stop.reason:  # a second request would interrupt the operations in flight
             self.stop.request("the search")
+
+    def progress(self, progress: Progress) -> None:
+        """It follows each ``window``."""
+        window = progress.window
+        if window is not None and (window.start_ns + window.end_ns) // 2 < self._begin_ns:
+            self.counted.settling = replace(progress.counts, elapsed_ns=window.end_ns)
 
 
 class _OnlyProgress(Silent):
@@ -268,7 +282,7 @@ class _Steps:
         )
         self._workload = self._last = order.workload
         self._driver = driver
-        self._order = replace(order, observer=_OnlyProgress(order.observer), start=None)
+        self._order = replace(order, observer=_OnlyProgress(order.observer), sinks=Sinks(), start=None)
         self._most_clients = max(plan.clients, _MOST_THREADS if isinstance(driver, SyncDriver) else _MOST_CLIENTS)
         self._service_ns = 0.0
         """The shortest mean service time of a phase, which is that at low load."""
@@ -277,7 +291,7 @@ class _Steps:
     async def probe(self, max_rate: float | None) -> Summary:
         """Run as fast as possible, or as allowed, for a moment."""
         plan = replace(self._plan, target=max_rate, seconds=_PROBE_SECONDS, clients=self.clients, arrival_seed=None)
-        return await self._phase(plan, self._workload, self.stop, Sinks())
+        return await self._phase(replace(self._order, plan=plan))
 
     async def run(self, step: Step, counter: _StepCounter) -> Summary:
         """Run a step until its end, or until the counter or the user stops it."""
@@ -295,7 +309,10 @@ class _Steps:
         )
         workload = await self._with_other_keys()
         with self.stop.listening(lambda: counter.stop.request(self.stop.reason)):
-            summary = await self._phase(plan, workload, counter.stop, Sinks(windows=(counter,)))
+            order = replace(
+                self._order, plan=plan, workload=workload, stop=counter.stop, sinks=Sinks(windows=(counter,))
+            )
+            summary = await self._phase(order.with_observer(counter))
         return summary if self.stop.reason else replace(summary, stopped_by="")  # each step ends when enough is counted
 
     def clients_are_limit(self, summary: Summary) -> bool:
@@ -307,15 +324,16 @@ class _Steps:
         is_fast = total.service.sum_ns / total.service.total < _AS_FAST * self._service_ns
         return is_fast and total.service.sum_ns > _ALL_BUSY * self.clients * summary.elapsed_ns
 
-    async def _phase(self, plan: PhasePlan, workload: Workload, stop: StopSignal, sinks: Sinks) -> Summary:
+    async def _phase(self, order: PhaseOrder) -> Summary:
+        plan = order.plan
         try:
-            summary = await self._run(replace(self._order, plan=plan, workload=workload, stop=stop, sinks=sinks))
+            summary = await self._run(order)
         except ClusterError as error:  # SQL servers limit their connections
             if plan.clients <= self._accepted:
                 raise
             self.clients = self._most_clients = self._accepted
             self._say(f"warning: {error}; the search goes on with {counted(self.clients, 'client')} (--threads)")
-            return await self._phase(replace(plan, clients=self.clients), workload, stop, sinks)
+            return await self._phase(replace(order, plan=replace(plan, clients=self.clients)))
         self._accepted = plan.clients
         total = summary.series.get(TOTAL)
         if total is not None and total.service.total:
@@ -390,11 +408,12 @@ class RateSearch:
             self.problems = (_no_result(limit, summary),)
             return summary
         answer = search.answer()
-        self.capacity = self._result(answer, limit, client_rate, steps.clients)
+        nearest, whole_step = min(reversed(self._done), key=lambda done: abs(done[0].rate - answer.rate))
+        self.capacity = self._result(answer, limit, client_rate, steps.clients, nearest)
         self.problems = tuple(_problems(self.capacity, answer, self._seconds / 60, summary))
         limiting = summary if limit is Limit.CLIENT else self._lowest_missed(answer.rate)
-        nearest = self._nearest_step(answer.rate, plan)
-        return nearest if limiting is None else replace(nearest, diagnosis=self._diagnosis(limiting))
+        result = self._summary_of(nearest, whole_step, plan)
+        return result if limiting is None else replace(result, diagnosis=self._diagnosis(limiting))
 
     def _diagnosis(self, step: Summary) -> Diagnosis | None:
         """The diagnosis of a step, about the operations that missed their objectives. The step did not know these."""
@@ -419,7 +438,7 @@ class RateSearch:
         result = "met" if self._is_met(step) else "missed" + f": {reason}" * bool(reason)
         return f"{step.rate:>11,.0f} ops/s   {shown.figure} {duration(step.latency(shown)):>6}   {result}"
 
-    def _result(self, answer: Answer, limit: Limit, client_rate: float, clients: int) -> Capacity:
+    def _result(self, answer: Answer, limit: Limit, client_rate: float, clients: int, nearest: _Counted) -> Capacity:
         if answer.ending is Ending.TOO_LOW:
             limit = Limit.TOO_STRICT
         elif answer.ending is Ending.AT_MOST:
@@ -433,21 +452,25 @@ class RateSearch:
             objectives=tuple(map(str, self._objectives)),
             objective=str(objective),
             kind=_shown(self._objectives, answer.objective).kind,
-            points=self._points(answer.objective),
+            points=self._points(answer.objective, nearest),
             held=answer.ending in (Ending.HELD, Ending.AT_MOST),
             stalls=answer.stalls,
             clients=clients,
             client_rate=client_rate,
         )
 
-    def _points(self, objective: int) -> tuple[CapacityPoint, ...]:
-        """The steps by rate. Those at nearly the same rate are one point, if they agree."""
+    def _points(self, objective: int, nearest: _Counted) -> tuple[CapacityPoint, ...]:
+        """The steps by rate. Those at nearly the same rate are one point, if they agree. The ``nearest`` step, which
+        the report shows as the run, stands alone for its point, so that both have the same figures."""
         joined: list[_Counted] = []
         for step, _ in sorted(self._done, key=lambda done: done[0].rate):
             is_same = bool(joined) and step.rate <= joined[-1].rate * _SAME_RATE
             if not is_same or self._is_met(step) != self._is_met(joined[-1]):
                 joined.append(_Counted(step.rate, [Late(0, 0)] * len(self._objectives)))
-            joined[-1].add(step.late, step.seconds, step.latencies)
+            if step is nearest:
+                joined[-1] = step
+            elif joined[-1] is not nearest:
+                joined[-1].add(step.late, step.seconds, step.series)
         shown = _shown(self._objectives, objective)
         ranks = [50.0, 99.0, *(float(each.figure[1:]) for each in self._objectives if each.figure != "errors")]
         return tuple(
@@ -462,13 +485,19 @@ class RateSearch:
             for each in joined
         )
 
-    def _nearest_step(self, rate: float, plan: PhasePlan) -> Summary:
-        """The summary of the last step at this rate, with a problem if more operations failed than the user allows."""
-        _, summary = min(reversed(self._done), key=lambda done: abs(done[0].rate - rate))
-        problem = failed_operations(plan, summary.accounting, summary.errors)
-        if problem is None or any(objective.figure == "errors" for objective in self._objectives):
-            return summary
-        return replace(summary, problems=worst_first((*summary.problems, problem)))
+    def _summary_of(self, step: _Counted, whole: Summary, plan: PhasePlan) -> Summary:
+        """The summary of the seconds that were judged. ``whole`` also has those in which the step settled. It has a
+        problem if more operations failed than the user's ``plan`` allows."""
+        summary = summary_of(counts_of(whole).since(step.settling, step.series, step.inner))
+        if (known := whole.diagnosis) is not None:
+            if (counters := counters_of(known)) is not None:  # the server has counted the settling too
+                lag_s = counters.lag_s + step.settling.elapsed_ns / NS_PER_SECOND
+                known = replace(known, _counters=replace(counters, lag_s=lag_s))
+            summary = replace(summary, diagnosis=diagnose_again(summary, known))
+        if any(objective.figure == "errors" for objective in self._objectives):
+            plan = replace(plan, allowed_errors=AllowedErrors(percent=100))
+        seen = [problem for problem in whole.problems if problem.kind not in FOUND_IN_FIGURES]
+        return replace(summary, problems=problems_of(plan, summary, seen))
 
 
 def _shown(objectives: Sequence[Objective], limiting: int = 0) -> Objective:

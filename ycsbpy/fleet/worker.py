@@ -112,6 +112,7 @@ class Worker:
         job = replace(job, settings=replace(job.settings, interval_seconds=0.0), phase_runner=self._reporter.run_phase)
         job = replace(job, existing_data=facts.existing_data, left_out=facts.left_out)
         if facts.is_search:
+            self._reporter.sends_statements = True
             job = replace(job, search=partial(self._run_steps, job))
         check_job(job, lambda _: None, has_client=True)  # before the parent drops the table
         await self.stop.unless_requested(self._start.meet(0))
@@ -242,6 +243,8 @@ class _Reporter(Silent):
     def __init__(self, tell: Callable[[messages.ToParent], None], start: _StartByParent) -> None:
         self._tell = tell
         self._start = start
+        self.sends_statements = False
+        """They make ticks large. Only a search needs them, to leave out the first seconds of a step."""
         self._exact: messages.ExactWindow | None = None
         self._offset_ns = self._late_ns = 0
 
@@ -272,7 +275,9 @@ class _Reporter(Silent):
         )
 
     def progress(self, progress: Progress) -> None:
-        calls = {name: replace(each, statements={}, key_calls={}) for name, each in progress.counts.calls.items()}
+        calls = progress.counts.calls
+        if not self.sends_statements:
+            calls = {name: replace(each, statements={}, key_calls={}) for name, each in calls.items()}
         exact, self._exact = self._exact, None
         self._tell(messages.Tick(replace(progress, keys=(), counts=replace(progress.counts, calls=calls)), exact))
 

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import operator
-from dataclasses import field, fields, replace
+from collections.abc import Mapping
+from dataclasses import field, fields, is_dataclass, replace
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from ycsbpy.measure.windows import added
@@ -11,7 +12,7 @@ from ycsbpy.measure.windows import added
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-__all__ = ["add_fields", "adds_up", "first_given", "if_both", "summed", "summed_by_key"]
+__all__ = ["add_fields", "adds_up", "first_given", "gained", "if_both", "summed", "summed_by_key"]
 
 _Record = TypeVar("_Record")
 
@@ -49,3 +50,15 @@ def add_fields(ours: _Record, theirs: _Record) -> _Record:
         if one.metadata
     }
     return replace(ours, **sums)  # type: ignore[type-var]
+
+
+def gained(now: Any, earlier: Any) -> Any:
+    """Subtract the whole numbers of an earlier state, also inside of mappings and records. Other values stay, and so
+    does a ``max_ns``. A mapping keeps no zeros."""
+    if isinstance(now, Mapping):
+        gains = {key: gained(value, earlier.get(key)) if earlier else value for key, value in now.items()}
+        return {key: gain for key, gain in gains.items() if gain != 0}
+    if earlier is not None and is_dataclass(earlier):
+        names = (one.name for one in fields(earlier) if one.name != "max_ns")
+        return replace(now, **{name: gained(getattr(now, name), getattr(earlier, name)) for name in names})
+    return now - earlier if isinstance(now, int) and earlier is not None else now

@@ -12,9 +12,10 @@ import operator
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
-from ycsbpy.measure.adding_up import add_fields, adds_up, first_given, if_both, summed, summed_by_key
+from ycsbpy.measure.adding_up import add_fields, adds_up, first_given, gained, if_both, summed, summed_by_key
 from ycsbpy.measure.count_types import Accounting, ClientLoad, merge_errors
 from ycsbpy.measure.problems import worst_first
+from ycsbpy.measure.series_names import kind_of
 from ycsbpy.measure.windows import added, merged_windows
 
 if TYPE_CHECKING:
@@ -41,6 +42,17 @@ def _add_times(ours: _Times, theirs: _Times) -> _Times:
 
 def _common_engine(ours: str, theirs: str) -> str:
     return "mixed" if ours and theirs and ours != theirs else ours or theirs
+
+
+def _within(calls: CallCounts, series: Mapping[str, Series], kind: str) -> CallCounts:
+    """The calls of a part of a phase. Their longest times are those of the whole phase, but none of the part can have
+    taken longer than its operation."""
+    longest_ns = max((one.service.max_ns for name, one in series.items() if kind_of(name) == kind), default=0)
+    statements, key_calls = (
+        {text: replace(each, max_ns=min(each.max_ns, longest_ns)) for text, each in timed.items() if each.count}
+        for timed in (calls.statements, calls.key_calls)
+    )
+    return replace(calls, statements=statements, key_calls=key_calls)
 
 
 @dataclass(frozen=True, slots=True)
@@ -86,6 +98,28 @@ class PhaseCounts:
     def __add__(self, other: PhaseCounts) -> PhaseCounts:
         """The counts of two load generators that ran at the same time."""
         return add_fields(self, other)
+
+    def since(self, earlier: PhaseCounts, series: Mapping[str, Series], inner: Mapping[str, Series]) -> PhaseCounts:
+        """The part of the phase after the ``earlier`` counts of its ``Progress``. Histograms cannot be subtracted, so
+        ``series`` and ``inner`` are those of that part."""
+        start_ns = earlier.elapsed_ns
+        part: PhaseCounts = gained(self, earlier)
+        errors = merge_errors(self.errors, (replace(error, count=-error.count) for error in earlier.errors))
+        windows = (window for window in self.windows if window.start_ns + window.end_ns > 2 * start_ns)
+        return replace(
+            part,
+            batch=self.batch,
+            started_wall_ns=self.started_wall_ns + start_ns,
+            scheduled_ns=max(0, self.scheduled_ns - start_ns),
+            by_kind={kind: ended for kind, ended in part.by_kind.items() if ended.done},
+            errors=tuple(error for error in errors if error.count),
+            calls={kind: _within(calls, series, kind) for kind, calls in part.calls.items()},
+            series=series,
+            inner=inner,
+            windows=[
+                replace(one, start_ns=max(0, one.start_ns - start_ns), end_ns=one.end_ns - start_ns) for one in windows
+            ],
+        )
 
     def cut_off(self, *, planned: int | None, due: int) -> PhaseCounts:
         """The counts of a phase that could not end by itself. Its operations in flight are of unknown outcome.
