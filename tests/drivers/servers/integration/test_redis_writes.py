@@ -11,6 +11,7 @@ from servers import Redis, RedisCluster
 from shared_servers import on
 from slow_disk import SlowRedis
 
+from ycsbpy.drivers.servers.redis import counters
 from ycsbpy.ops import Outcome
 from ycsbpy.report.write_cost import write_text
 
@@ -86,3 +87,11 @@ def test_a_reply_that_confirms_no_write_is_no_success(server, datatype, reply):
         return {(result.outcome, result.error) for result in results}
 
     assert asyncio.run(main()) == {(Outcome.UNKNOWN, "bad_reply")}
+
+
+@on(Redis)
+def test_the_copies_of_an_imitated_memorydb_are_unknown(server, table, monkeypatch):
+    fields = counters.info_fields
+    monkeypatch.setattr(counters, "info_fields", lambda answer: fields(answer) | {"os": "Amazon MemoryDB"})
+    setup = updates(server, table).diagnosis.setup
+    assert (setup.syncs, setup.copies) == (None, 0)

@@ -80,6 +80,8 @@ async def read_redis(router: Router, *, has_info: bool, has_hashes: bool, is_sce
         settings=_merge_settings(_other_settings(*answer) for answer in answers),
         layout=_layout(router, answers[0].info, has_hashes=has_hashes, is_scenario=is_scenario),
     )
+    if "MemoryDB" in answers[0].info.get("os", ""):  # it acknowledges a write when a log in several zones has it
+        setup = Setup(settings=setup.settings, layout=setup.layout)
     return Reading(samples, setup, syncs.gap, requests_per_record=requests)
 
 
