@@ -240,9 +240,17 @@ def _syntax(*skipped: str, is_mysql: bool) -> Syntax:
     return Syntax(tokens, skipped, is_mysql, mysql_value if is_mysql else postgres_value)
 
 
+def _nested_comment(depth: int) -> str:
+    """The pattern of PostgreSQL's comment, which can have comments inside."""
+    inner = f"|{_nested_comment(depth - 1)}" if depth > 1 else ""
+    return rf"/\*(?:[^/*]++|/(?!\*)|\*(?!/){inner})*+\*/"
+
+
+_ESCAPED = r"'(?:[^'\\]|\\.|'')*+'"
 POSTGRES = _syntax(
-    *(r"[Ee]'(?:[^'\\]|\\.|'')*+'", r"'[^']*+'", r'"[^"]*+"', r"--[^\n]*", r"/\*.*?\*/"),
-    r"(?P<quote>\$(?:[^\W0-9]\w*)?\$).*?(?P=quote)",
+    rf"[Ee]{_ESCAPED}(?:[ \t]*+[\r\n]\s*+{_ESCAPED})*+",  # such a text can go on in the next line
+    *(r"'[^']*+'", r'"[^"]*+"', r"--[^\r\n]*", _nested_comment(10)),
+    r"(?P<quote>\$(?:(?![0-9])[\w\x80-\U0010ffff]+)?\$).*?(?P=quote)",
     is_mysql=False,
 )
 MYSQL = _syntax(
