@@ -1,0 +1,254 @@
+"""Reads from a statement what it does to which objects of the database, such as that it drops the table ``a``.
+
+This needs no whole grammar, because such statements name their objects at the beginning. It asks no server.
+"""
+
+from __future__ import annotations
+
+from enum import Enum
+from typing import TYPE_CHECKING, NamedTuple
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+__all__ = ["Action", "Verb", "actions_of", "family_of", "unquoted"]
+
+
+class Verb(Enum):
+    """Each value is the word for messages."""
+
+    CREATES = "creates"
+    MAY_CREATE = "may create"
+    """With ``IF NOT EXISTS``, so its success does not prove that the object is new."""
+    REPLACES = "replaces"
+    DROPS = "drops"
+    EMPTIES = "empties"
+    DELETES = "deletes from"
+    CHANGES = "changes"
+    """An ``ALTER`` that can take something away."""
+    WRITES = "writes to"
+    """It changes rows, or adds to the object."""
+    ENTERS = "switches to"
+
+
+class Action(NamedTuple):
+    """What a statement does to one object."""
+
+    verb: Verb
+    family: str
+    """The kinds of object that share their names, such as ``table`` for tables and views."""
+    name: str
+    """Empty where names are no plain words, as that of an operator is. It then stands for all of its family."""
+    schema: str = ""
+    """Empty if the statement does not name one."""
+    table: str = ""
+    """The table of an index, a trigger, a rule or a policy, if the statement names it."""
+    cascades: bool = False
+
+
+_FAMILIES = {
+    **dict.fromkeys(("table", "tables", "view", "sequence"), "table"),
+    **dict.fromkeys(("function", "procedure", "routine", "aggregate"), "function"),
+    "domain": "type",
+}
+_BEFORE_KIND = frozenset(
+    """temp temporary global local unlogged unique fulltext spatial vector recursive materialized foreign constraint
+    trusted procedural default online offline ignore sql security invoker definer algorithm""".split()  # noqa: SIM905  shorter
+)
+_BEFORE_TABLE = frozenset({"low_priority", "high_priority", "delayed", "quick", "ignore", "into", "from", "history"})
+_WITHOUT_PLAIN_NAMES = frozenset({"operator", "cast", "text", "owned"})
+_OF_TABLES = frozenset({"index", "trigger", "rule", "policy"})
+_TAKES_AWAY = frozenset(
+    "drop rename truncate exchange discard convert modify change type owned schema as do disable detach".split()  # noqa: SIM905  shorter
+)
+"""The words in an ``ALTER`` after which an object may not be as it was."""
+_OPTIONS_OF_DATABASE = frozenset({"default", "character", "charset", "collate"})
+_SECOND_WORDS = {"event": "trigger", "aggregate": "function", "placement": "policy", "resource": "group"}
+_NO_OBJECTS = frozenset({"prepare", "stats", "binding", "privileges", "language", ""})
+_NAME_BYTES = 63
+
+
+def family_of(kind: str) -> str:
+    """The family of a kind of object, such as ``table`` for ``materialized view``."""
+    word = next((word for word in kind.lower().split() if word not in _BEFORE_KIND), "")
+    return _FAMILIES.get(word, word)
+
+
+def unquoted(token: str) -> str:
+    """The content of a quoted name or text; any other token as it is."""
+    if token.startswith("$") and token.endswith("$") and len(token) > 1:
+        tag = token[: token.index("$", 1) + 1]
+        return token[len(tag) : -len(tag)]
+    token = token[1:] if token[:2] in ("e'", "E'") else token
+    return token[1:-1].replace(token[0] * 2, token[0]) if token[:1] in ("'", '"', "`") else token
+
+
+def actions_of(tokens: Sequence[str], *, is_mysql: bool) -> list[Action]:
+    """What the statement with these tokens does; empty if it only reads, or if its effect is in other code."""
+    return list(_Reader(tokens, is_mysql=is_mysql).actions())
+
+
+class _Reader:
+    """Goes through the tokens of one statement."""
+
+    def __init__(self, tokens: Sequence[str], *, is_mysql: bool) -> None:
+        self._tokens = tokens
+        self._words = [token.lower() for token in self._tokens]
+        self._is_mysql = is_mysql
+        self._at = 0
+        self._cascades = not is_mysql and self._words[-1:] == ["cascade"]
+
+    def actions(self) -> Iterator[Action]:
+        if self._skip("set", "statement"):  # MariaDB's settings for one statement
+            self._go_after("for")
+        verb = self._next_word()
+        readers = {"create": self._create, "drop": self._drop, "alter": self._alter, "rename": self._rename}
+        if verb in readers:
+            yield from readers[verb]()
+        elif verb == "truncate":
+            self._skip("table")
+            yield from self._each_named(Verb.EMPTIES, "table")
+        elif verb == "use":
+            yield self._named(Verb.ENTERS, "schema")
+        elif verb in ("with", "explain"):
+            while self._go_after("delete", "from"):
+                yield from self._delete()
+        elif verb == "delete":
+            yield from self._delete()
+        elif verb in ("insert", "replace", "update", "merge") or (verb == "load" and self._go_after("into", "table")):
+            self._skip_any(_BEFORE_TABLE)
+            yield self._named(Verb.DELETES if verb == "merge" and "delete" in self._words else Verb.WRITES, "table")
+
+    def _create(self) -> Iterator[Action]:
+        verb = Verb.REPLACES if self._skip("or", "replace") else Verb.CREATES
+        if family := self._family():
+            self._skip("concurrently")
+            verb = Verb.MAY_CREATE if self._skip("if", "not", "exists") else verb
+            self._skip("authorization")
+            yield self._named(verb, family)
+
+    def _drop(self) -> Iterator[Action]:
+        if family := self._family():
+            self._skip("concurrently")
+            self._skip("if", "exists")
+            yield from self._each_named(Verb.DROPS, family)
+
+    def _alter(self) -> Iterator[Action]:
+        family = self._family()
+        if not family or (family == "schema" and self._skip_any(_OPTIONS_OF_DATABASE)):  # that of the session
+            return
+        self._skip("if", "exists")
+        action = self._named(Verb.WRITES, family)
+        outside = set(_outside_parentheses(self._words[self._at :]))
+        yield action if _TAKES_AWAY.isdisjoint(outside) else action._replace(verb=Verb.CHANGES)
+        if self._skip("set", "schema"):
+            yield action._replace(verb=Verb.CREATES, schema=self._identifier())
+        elif self._skip("rename") and (self._skip("to") or self._skip("as") or "to" not in outside):
+            renamed = self._named(Verb.CREATES, family)
+            yield renamed if self._is_mysql else renamed._replace(schema=action.schema, table=action.table)
+        elif family == "table" and (self._go_after("attach", "partition") or self._go_after("with", "table")):
+            yield self._named(Verb.CHANGES, family)  # it would go with the first table, or lose its rows to it
+
+    def _rename(self) -> Iterator[Action]:
+        if self._family() == "table":
+            self._skip("if", "exists")
+            while self._at < len(self._tokens):
+                yield self._named(Verb.CHANGES, "table")
+                self._go_after("to")
+                yield self._named(Verb.CREATES, "table")
+                self._skip(",")
+
+    def _delete(self) -> Iterator[Action]:
+        self._skip_any(_BEFORE_TABLE)
+        verb = Verb.DELETES if "where" in self._words[self._at :] else Verb.EMPTIES
+        yield self._named(verb, "table")
+        while self._is_mysql and self._at < len(self._words) and (word := self._next_word()) != "where":
+            if word in (",", "from", "using", "join"):  # the first names may only be short for these
+                yield self._named(verb, "table")
+
+    def _family(self) -> str:
+        """Read the words up to the kind of object. Empty for what does not outlive the session, or holds nothing."""
+        is_temporary = False
+        while (word := self._next_word()) in _BEFORE_KIND or word in ("=", "@", "(", ")"):
+            is_temporary |= word in ("temp", "temporary")
+            self._at += word in ("=", "@")
+            while self._skip("."):  # in the host of a definer
+                self._at += 1
+        if is_temporary or word in _NO_OBJECTS:
+            return ""
+        if word in _SECOND_WORDS:
+            self._skip(_SECOND_WORDS[word])
+        return "schema" if self._is_mysql and word == "database" else family_of(word)
+
+    def _each_named(self, verb: Verb, family: str) -> Iterator[Action]:
+        yield self._named(verb, family)
+        depth = 0
+        while word := self._next_word():
+            depth += (word == "(") - (word == ")")
+            if word == "," and depth == 0:
+                yield self._named(verb, family)
+
+    def _named(self, verb: Verb, family: str) -> Action:
+        """Read the name of an object, and that of its table."""
+        if family in _WITHOUT_PLAIN_NAMES:
+            return Action(verb, family, "", cascades=self._cascades)
+        schema, name, table = *self._qualified_name(), ""
+        if family in _OF_TABLES:
+            self._at -= name == "on"  # an index without a name
+            name = "" if name == "on" else name
+            if self._go_after("to" if family == "rule" and verb in (Verb.CREATES, Verb.REPLACES) else "on"):
+                schema_of_table, table = self._qualified_name()
+                schema = schema_of_table or schema
+        return Action(verb, family, name, schema, table, self._cascades)
+
+    def _qualified_name(self) -> tuple[str, str]:
+        if not self._is_mysql and self._skip("only"):
+            self._skip("(")
+        schema, name = "", self._identifier()
+        while self._skip(".") and not self._skip("*"):
+            schema, name = name, self._identifier()
+        return schema, name
+
+    def _identifier(self) -> str:
+        """Read a name as the server stores it. One with Unicode escapes may be any name."""
+        if self._skip("u", "&"):
+            self._at += 1
+            return ""
+        token = self._tokens[self._at] if self._at < len(self._tokens) else ";"
+        self._at += 1
+        if self._is_mysql:
+            return unquoted(token)
+        name = unquoted(token).encode() if token.startswith('"') else token.encode().lower()
+        return name[:_NAME_BYTES].decode(errors="ignore")
+
+    def _next_word(self) -> str:
+        self._at += 1
+        return self._words[self._at - 1] if self._at <= len(self._words) else ""
+
+    def _skip(self, *words: str) -> bool:
+        """Pass these words if they come next."""
+        are_next = tuple(self._words[self._at : self._at + len(words)]) == words
+        self._at += len(words) if are_next else 0
+        return are_next
+
+    def _skip_any(self, words: frozenset[str]) -> bool:
+        first = self._at
+        while self._at < len(self._words) and self._words[self._at] in words:
+            self._at += 1
+        return self._at > first
+
+    def _go_after(self, *words: str) -> bool:
+        """Go behind the next place with these words, if there is one."""
+        for at in range(self._at, len(self._words)):
+            if tuple(self._words[at : at + len(words)]) == words:
+                self._at = at + len(words)
+                return True
+        return False
+
+
+def _outside_parentheses(words: Sequence[str]) -> Iterator[str]:
+    depth = 0
+    for word in words:
+        depth += (word == "(") - (word == ")")
+        if depth == 0:
+            yield word
