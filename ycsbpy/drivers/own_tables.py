@@ -8,13 +8,103 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from bisect import bisect_right
-from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, ClassVar
+from contextvars import ContextVar
+from dataclasses import dataclass, field
+from enum import Enum, auto
+from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple
+
+from ycsbpy.errors import NotSupportedError
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
+    from collections.abc import Awaitable, Callable, Mapping, Sequence
 
-__all__ = ["LoadLog", "OwnTables"]
+    from ycsbpy.drivers.sessions import Sessions
+
+__all__ = ["GUARD", "DatabaseObject", "Guard", "LoadLog", "OwnTables", "Purpose", "Rights", "ScriptRefusedError"]
+
+
+class ScriptRefusedError(NotSupportedError):
+    """A text of ``db.sql`` was not sent, because it would or might do harm."""
+
+
+class DatabaseObject(NamedTuple):
+    """Something that a statement can create and drop, such as a view, a type or a trigger. Notes store these fields."""
+
+    kind: str
+    """The words after ``DROP``, in lower case."""
+    schema: str
+    name: str
+    reference: str
+    """How ``DROP`` names it."""
+    identity: str
+    """Tells it from a later object of the same name."""
+    table: str = ""
+    """The name of the table or extension with which it is dropped, as an index is."""
+    parent: str = ""
+    """The ``reference`` of that."""
+
+    def __str__(self) -> str:
+        return f"the {self.kind} {self.reference}"
+
+
+class Purpose(Enum):
+    """The functions of a scenario that may change the schema."""
+
+    SCHEMA = auto()
+    AFTER_LOAD = auto()
+    BEFORE_RUN = auto()
+    BEFORE_DROP = auto()
+
+
+@dataclass(slots=True)
+class Rights:
+    """What the statements of such a function may drop, empty or replace."""
+
+    purpose: Purpose
+    names: Sequence[str]
+    """All that ``tables=`` names."""
+    tables: Sequence[str]
+    """Those of them that are proven to be the scenario's."""
+    objects: Sequence[DatabaseObject]
+    """What else the scenario has created, by its note."""
+    say: Callable[[str], None]
+    is_trusted: bool = False
+    """Whether they may also remove what is not proven to be the scenario's."""
+    advice: str = ""
+    """How the user can allow that."""
+    is_ready: bool = False
+    """Whether the schema has ended without an error."""
+    sent_before: frozenset[str] | None = frozenset()
+    """Checksums of the definitions that an earlier call of ``after_load`` has sent, and that the server did not refuse.
+    Such a definition may meet its own object. ``None`` if the release of that call has not noted them."""
+    sent: set[str] = field(default_factory=set)
+    """The same for this call."""
+    note_sent: Callable[[], Awaitable[None]] | None = None
+    """Stores ``sent``. Only ``after_load`` has it."""
+
+
+class Guard:
+    """Checks the statements of one function, and learns what they create. This base class is for the databases
+    without scripts, which create nothing but ``tables=``."""
+
+    checks_statements = False
+    may_be_at_work = True
+    """After a failure: whether the server may still work on a statement that was given up."""
+
+    def __init__(self, rights: Rights) -> None:
+        self.rights = rights
+
+    async def objects(self) -> Sequence[DatabaseObject]:
+        """What the scenario has now beside ``tables=``."""
+        return self.rights.objects
+
+    async def claimable_tables(self, *, has_failed: bool) -> Sequence[str]:
+        """Those of ``tables=`` that nobody else can have created while the function ran."""
+        return self.rights.names
+
+
+GUARD: ContextVar[Guard | None] = ContextVar("guard", default=None)
+"""The guard of the function that runs. Sessions find it here."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,36 +138,55 @@ class OwnTables(ABC):
     """What the database calls one of them."""
 
     @abstractmethod
-    async def identity(self, name: str) -> str | None:
-        """A text that tells this table from an earlier one of the same name; ``None`` if there is no such table. It is
+    async def identities(self, names: Sequence[str]) -> dict[str, str]:
+        """For each of these tables that exists, a text that tells it from an earlier one of the same name. The text is
         empty in a database that cannot tell. Raises ``UsageError`` for a name that the database cannot have."""
 
-    async def is_same(self, noted: str, present: str) -> bool:
-        """Whether the table with the ``present`` identity is proven to be the one that had the ``noted`` identity."""
-        return present == noted
+    async def proven(self, noted: Mapping[str, str], present: Mapping[str, str]) -> list[str]:
+        """The tables with a ``present`` identity that are proven to be those that had the ``noted`` one."""
+        return [name for name, identity in present.items() if noted.get(name) == identity]
 
     def lasting_identity(self, identity: str) -> str:
-        """The part of an identity that stays when the table is rebuilt. ``is_same`` accepts it as the noted one."""
+        """The part of an identity that stays when the table is rebuilt. ``proven`` accepts it as the noted one."""
         return identity
 
-    async def claim(self, name: str) -> str | None:
-        """Return the identity of a table that did not exist before the scenario's schema was called. A database that
-        needs no schema creates the table here, or returns the identity that the table will have."""
-        return await self.identity(name)
+    async def claim(self, names: Sequence[str]) -> dict[str, str]:
+        """Return the identities of tables that did not exist before the scenario's schema was called. A database that
+        needs no schema creates the tables here, or returns the identities that they will have."""
+        return await self.identities(names)
+
+    def guard(self, rights: Rights) -> Guard:
+        return Guard(rights)
+
+    async def proven_objects(self, noted: Sequence[DatabaseObject]) -> list[DatabaseObject]:
+        """Those of the noted objects that still exist."""
+        return []
+
+    async def other_notes(self, table: str, name: str) -> dict[str, str]:
+        """The notes of this name that other tables have beside those of ``table``, if they can be listed."""
+        return {}
+
+    async def names_with_other_meaning(self, names: Sequence[str], clients: Sessions) -> list[str]:
+        """The names by which the connections of the clients find other tables than all other connections."""
+        return []
 
     @abstractmethod
-    async def is_empty(self, name: str) -> bool:
-        """Whether the table has no data, or does not exist."""
+    async def are_empty(self, names: Sequence[str]) -> bool:
+        """Whether it is certain that none of these tables has data. Some may not exist."""
 
     @abstractmethod
-    async def drop(self, names: Sequence[str], say: Callable[[str], None]) -> None:
-        """Delete these tables, and nothing else. ``say`` shows progress."""
+    async def drop(
+        self, names: Sequence[str], objects: Sequence[DatabaseObject], say: Callable[[str], None], *, at_once: bool
+    ) -> None:
+        """Delete these tables and objects, and nothing else; ``say`` shows progress. If something of somebody else
+        needs one of them, a drop ``at_once`` deletes nothing, and raises ``UsageError``. A schema or an extension that
+        others use just stays."""
 
     @abstractmethod
     async def drop_statement(self, names: Sequence[str]) -> str:
         """What users can send themselves to delete these tables, if ycsbpy must not."""
 
-    async def analyze(self, name: str) -> None:  # noqa: B027  optional
+    async def analyze(self, names: Sequence[str]) -> None:  # noqa: B027  optional
         """Update the database's statistics after a load."""
 
     async def create_key_table(self, table: str) -> None:  # noqa: B027  optional
@@ -91,8 +200,8 @@ class OwnTables(ABC):
     async def drop_key_table(self, table: str) -> None:  # noqa: B027  optional
         """Delete that table, after ``has_key_table`` has found it."""
 
-    async def why_not_durable(self, name: str) -> str:
-        """Why a crash or a rollback can leave other rows in this table than the log of the load says; empty if it
+    async def why_not_durable(self, names: Sequence[str]) -> str:
+        """Why a crash or a rollback can leave other rows in these tables than the log of the load says; empty if it
         cannot."""
         return ""
 

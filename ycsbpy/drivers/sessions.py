@@ -96,9 +96,6 @@ class Session(Access):
         """Whether one of its statements or commands may have changed something for good."""
         return False
 
-    def pass_over_existing(self, say: Callable[[str], None]) -> None:
-        """From now on, only ``say`` it if a statement creates what an interrupted load has created already."""
-
     def check_ended(self) -> None:
         """Raise ``UsageError`` if the operation has left something unfinished, such as a transaction."""
 

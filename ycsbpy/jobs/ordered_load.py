@@ -6,7 +6,7 @@ import asyncio
 from contextlib import asynccontextmanager, suppress
 from typing import TYPE_CHECKING
 
-from ycsbpy.errors import ClusterError, Interrupted, RunError
+from ycsbpy.errors import ClusterError, Interrupted, RunError, UsageError
 from ycsbpy.measure.problems import Kind, make_problem
 from ycsbpy.runner.stop import INCOMPLETE_STEP, INTERRUPT
 from ycsbpy.tables.load_in_steps import StepsKeeper
@@ -96,7 +96,7 @@ async def _finish_once(running: RunningJob, driver: DriverBase, table: Table | N
             text = f"{counted(gone, 'acknowledged record')} of the load cannot be found; load --resume goes on"
             return _incomplete(running, text)
         await running.stop.unless_requested(life_of(job.workload).finish_load(driver, table, running.say))
-    except (ClusterError, RunError) as error:
+    except (ClusterError, RunError, UsageError) as error:
         return make_problem(Kind.LOAD_INCOMPLETE, f"{error}; {_ADVICE}", error.exit_code)
     if running.stop.reason:
         return _incomplete(running, f"after_load was stopped; {_ADVICE}")

@@ -29,6 +29,4 @@ async def call_after_load(config: LoadConfig, driver: DriverBase, say: Callable[
             telling_time(say, f"after the load: {name},", _FIRST_PAUSE_S),
             unmeasured_db(scenario, config, driver, only_reads=False) as db,
         ):
-            if db._table.has_sessions and config.continues_load():
-                db._calls.pass_over_existing(say)
             await call_step(db, step, scenario, config)

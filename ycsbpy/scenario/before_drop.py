@@ -1,8 +1,9 @@
 """Calls the functions of ``before_drop`` together with the drop of a scenario's tables.
 
-No single order works. A function that returns a table's rows must go before that table, and a column's type after it.
-So the statements are sent first, and those that the server refuses because of a dependency wait for the tables. A
-schema that has failed halfway has not created everything, so a statement whose object is missing is skipped.
+On an SQL server, the guard leaves the objects of the note to the drop (``script_guard.py``). For all others, such as
+those of an earlier release's load, no single order works. A function that returns a table's rows must go before that
+table, and a column's type after it. So the statements are sent first, and those that the server refuses because of a
+dependency wait for the tables. A statement whose object is missing is skipped.
 """
 
 from __future__ import annotations
@@ -26,7 +27,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.scenario.definition import Scenario
 
-__all__ = ["drop_with_steps", "met_existing_object"]
+__all__ = ["drop_with_steps"]
 
 _SETTING = re.compile(r"set\b|use\b|select\s+(pg_catalog\.)?set_config\b", re.IGNORECASE)
 _BEGIN_OR_COMMIT = re.compile(r"(begin|start\s+transaction|commit|end)\b", re.IGNORECASE)
@@ -38,16 +39,6 @@ _MISSING = frozenset({
     "namespace_not_found", "index_not_found",  # MongoDB
 })  # fmt: skip
 _MISSING_IN_REDIS = "Library not found"
-_EXISTING = frozenset({"duplicate_object", "duplicate_function", "duplicate_schema", "duplicate_table"})
-"""PostgreSQL translates its messages. The other servers say "already exists"."""
-
-
-def met_existing_object(error: BaseException) -> bool:
-    """Whether a schema has failed because one of its objects was there before, and so may be somebody else's."""
-    cause = error.__cause__
-    if not isinstance(cause, StatementError):
-        return False
-    return cause.result.error in _EXISTING or "already exists" in cause.result.detail
 
 
 class _Blocked(NamedTuple):
@@ -143,7 +134,9 @@ async def drop_with_steps(
             """Return whether one of the blocked statements has succeeded."""
             blocked, db.blocked = db.blocked, []
             again = replace(step, function=partial(_send_blocked, blocked), arguments=())
+            told = len(db.skipped)
             await call_step(db, again, scenario, config)
+            del db.skipped[told:]  # the drop itself has removed those
             return len(db.blocked) < len(blocked)
 
         await _drop_in_turns(drop_tables, repeat_blocked)

@@ -75,8 +75,8 @@ class Scenario:
     ``{"threadcount": 64}``.
 
     ``tables`` names what the schema and the load create with ``db.sql`` or ``db.command``: tables, collections, or
-    prefixes of keys on Redis. ``drop`` deletes nothing else. If the names depend on parameters, pass a function that
-    returns the names; its arguments are filled by name.
+    prefixes of keys on Redis. ``drop`` deletes them, and the other objects that the schema has created in SQL. If the
+    names depend on parameters, pass a function that returns the names; its arguments are filled by name.
     """
 
     def __init__(
@@ -284,9 +284,9 @@ class Scenario:
         return add if function is None else add(function)
 
     def before_drop(self, function: Decorated, /) -> Decorated:
-        """Decorate ``async def NAME(db)``, which removes what the schema has created beside ``tables``, such as types
-        and procedures. It is called only when ycsbpy deletes the scenario's data. A statement that a table still
-        blocks is repeated after the tables are gone, and one whose object does not exist is skipped."""
+        """Decorate ``async def NAME(db)``, which removes what a drop does not know, such as a role. It is called only
+        when ycsbpy deletes the scenario's data. A statement that a table still blocks is repeated after the tables are
+        gone. One whose object does not exist, or is somebody else's, is skipped."""
         _add_step(self._drop_steps, _make_step(function, ("db",), "", transaction=False))
         return function
 

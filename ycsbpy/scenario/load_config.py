@@ -42,6 +42,10 @@ class LoadConfig(ConfigWithWorkload):
         return bool(self.scenario._after_load_steps)  # noqa: SLF001  ours
 
     @property
+    def after_load_names(self) -> list[str]:
+        return list(self.scenario._after_load_steps)  # noqa: SLF001  ours
+
+    @property
     def has_order(self) -> bool:
         """Whether a part of the load has to wait for another."""
         return len(self.scenario.load_steps) > 1 or self.has_after_load

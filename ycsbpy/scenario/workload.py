@@ -8,9 +8,10 @@ from functools import cached_property, partial
 from typing import TYPE_CHECKING
 
 from ycsbpy._native.workload import StepSource
+from ycsbpy.config.values import printable
 from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.capabilities import capabilities_of
-from ycsbpy.errors import NotSupportedError
+from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.ops import KIND_NAMES, Phase
 from ycsbpy.scenario.checks import run_checks
 from ycsbpy.scenario.dry_run import dry_run_lines
@@ -26,6 +27,7 @@ if TYPE_CHECKING:
     from typing import Self
 
     from ycsbpy.drivers.base import DriverBase
+    from ycsbpy.drivers.sessions import Sessions
     from ycsbpy.ops import Operation, Result
     from ycsbpy.scenario.definition import Scenario
     from ycsbpy.scenario.load_config import LoadConfig
@@ -98,7 +100,23 @@ class ScenarioWorkload(StepSource, Workload):
         table = table_of(self.scenario, self.config, driver)
         if table.has_sessions:
             await connect_clients(self.scenario, self.config, table, clients)
+            await self._check_names_of_clients(driver, table.access)
         return table.has_sessions
+
+    async def _check_names_of_clients(self, driver: DriverBase, clients: Sessions) -> None:
+        """Raise ``UsageError`` if ``on_connect`` leads the clients to other tables than those that the load creates."""
+        own_tables, has_set_up = capabilities_of(driver).own_tables, bool(self.scenario._connect_steps)  # noqa: SLF001  ours
+        if (
+            own_tables is None
+            or not (has_set_up and self.tables and self.scenario.schema_steps)
+            or self.config.boolean("ignoremanifest")
+        ):
+            return
+        if names := await own_tables(driver).names_with_other_meaning(self.tables, clients):
+            raise UsageError(
+                f"after on_connect, the name {printable(names[0])} means another table than the one of the scenario's "
+                "schema; choose the schema or the database in the URL, or write it before the name everywhere"
+            )
 
     def _ycsbpy_check_driver(self, driver: DriverBase) -> None:
         if not isinstance(driver, Driver) or not capabilities_of(driver).has_access:

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.values import printable
 from ycsbpy.errors import ClusterError, UsageError, YcsbpyError
 from ycsbpy.formats import Format
+from ycsbpy.tables.created_note import CreatedNote
 from ycsbpy.tables.description import CREATED, DROPPING, Description
 from ycsbpy.tables.own_records import OwnRecords
 from ycsbpy.tables.scenario_life import life_of
@@ -92,7 +93,8 @@ class Deletion:
         self.all_keys = all_keys
         self.start = _bytes(inner)
         has_own_tables = self._life.drops_by_note(table)
-        if CREATED in table.notes and not has_own_tables:
+        created = CreatedNote.parse(table.notes.get(CREATED, ""), table.name)
+        if created is not None and (created.tables or created.objects) and not has_own_tables:
             raise UsageError(f"{table} stands for the tables of a scenario; name the scenario with -P to drop them")
         name = f"{table.name}:{inner}"[:-1]
         self.result = Dropped(name, was_described=stored is not None, _is_of_scenario=has_own_tables)

@@ -85,8 +85,8 @@ class Life:
     async def finish_load(self, driver: DriverBase, table: Table | None, say: Callable[[str], None]) -> None:
         """Do what follows the last record of a load, once. Raises ``RunError`` or ``ClusterError``."""
 
-    def check_resume(self, table: Table) -> None:
-        """Raise ``UsageError`` if the stored progress is that of a load with other steps."""
+    async def check_resume(self, table: Table, config: Config) -> None:
+        """Raise ``UsageError`` if the stored progress is that of a load with other steps or tables."""
 
     async def proven_rest(self, table: Table, own: Part, start: int) -> Rest | None:
         """What ``--resume`` has to write of a part whose progress ends at ``start``; ``None`` if it can look."""

@@ -7,7 +7,7 @@ names the steps with their counts.
 from __future__ import annotations
 
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, cast
 
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from ycsbpy.tables.load_parts import Part
     from ycsbpy.tables.table import Table
 
-__all__ = ["StepsKeeper", "check_same_steps", "unfinished_steps_text"]
+__all__ = ["StepsKeeper", "added_steps_text", "check_same_steps", "unfinished_steps_text"]
 
 
 class StepsKeeper(ProgressKeeper):
@@ -62,7 +62,7 @@ class StepsKeeper(ProgressKeeper):
         return 0
 
     def _more_of_note(self) -> dict[str, Any]:
-        return {"steps": _counts(self._load.config)}
+        return {"steps": _counts(self._load.config), "after": self._load.config.after_load_names}
 
 
 def _counts(config: LoadConfig) -> list[list[str | int]]:
@@ -86,11 +86,39 @@ def check_same_steps(table: Table, config: LoadConfig) -> None:
             )
 
 
+def added_steps_text(table: Table, config: LoadConfig, parts: list[Part]) -> str:
+    """Say what the scenario's load does now that the table's load has not done; empty if there is nothing. A step may
+    have been renamed or removed."""
+    assert table.description is not None
+    as_loaded = config.with_value("recordcount", table.description.properties["recordcount"], "")
+    now = _counts(cast("LoadConfig", as_loaded))
+    end = max(part.recordcount for part in parts)
+    noted = _noted_steps(table) or [["", end]]
+    then = {str(step[0]): step[1] for step in noted}
+    renamed = [count for name, count in then.items() if name not in {step[0] for step in now}]
+    advice = how_to_start_anew(table)
+    if list(then) == [""] or noted == now:
+        advice = "load --resume continues it"
+    for name, count in now:
+        loaded = then[str(name)] if name in then else renamed.pop(0) if renamed else 0
+        if int(count) > loaded:
+            advice = how_to_start_anew(table) if loaded else advice
+            written = f"{loaded:,} of the {count:,} records of the step {name}"
+            return f"the load is unfinished: it has written {written}; {advice}"
+    if config.has_after_load and end == sum(then.values()):
+        return f"the load is unfinished: it was made without after_load; {advice}"
+    return ""
+
+
+def _noted_steps(table: Table) -> list[Any] | None:
+    """The names and counts of the steps in the stored progress; ``None`` if the load has no order."""
+    notes = (table.note(name, FORMAT) or {} for name in table.notes if name.startswith(PREFIX))
+    return next((note["steps"] for note in notes if "steps" in note), None)
+
+
 def unfinished_steps_text(table: Table, parts: list[Part]) -> str:
     """Say where the table's load has ended, if it has an order and is unfinished. No first part of it is of any use."""
-    notes = (table.note(name, FORMAT) or {} for name in table.notes if name.startswith(PREFIX))
-    steps = next((note["steps"] for note in notes if "steps" in note), None)
-    number = first_missing(parts, 0)
+    steps, number = _noted_steps(table), first_missing(parts, 0)
     if steps is None or number >= max(part.end for part in parts):
         return ""
     place = "before the end of after_load"

@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.config.values import printable
 from ycsbpy.formats import Format
 from ycsbpy.measure.progress import Silent
+from ycsbpy.scenario.load_config import LoadConfig
 from ycsbpy.tables.description import DELETES, DESCRIPTION, DROPPING, Description, as_in_releases
 from ycsbpy.tables.disturbances import Disturbances
 from ycsbpy.tables.load_parts import PREFIX, Part, first_missing
@@ -59,6 +60,12 @@ def _parse_part(config: Config, name: str, text: str, loaded_with: Mapping[str, 
         else:
             FORMAT.version_of(stored, f"table {printable(config.text('table'))}")
             possible = [Part(*(int(stored[field]) for field in Part._fields))]
+            if (
+                stored.get("after")
+                and isinstance(config, LoadConfig)
+                and {*config.after_load_names} - {*stored["after"]}
+            ):
+                possible = [part._replace(next=min(part.next, part.end - 1)) for part in possible]  # one is new
     except (AttributeError, KeyError, TypeError, ValueError, OverflowError, RecursionError):
         return None
     return next((part for part in possible if part.name(config, loaded_with) == name), None)

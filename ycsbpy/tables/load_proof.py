@@ -53,17 +53,14 @@ def how_to_start_anew(table: Table | None, *, has_only_keys: bool = False) -> st
     if has_only_keys:
         return "to start anew, delete its keys with ycsbpy drop, and load without --resume"
     if table is not None and isinstance(table.catalog, ScenarioTables) and table.catalog.names:
-        return "start anew with -p dropdata=true instead of --resume"
+        return "start anew with load -p dropdata=true, without --resume"
     return "to start anew, remove what the load has written, and load without --resume"
 
 
 async def why_log_proves_nothing(table: Table) -> str:
     """Why the log of a table's load can differ from the tables after a crash; empty if it cannot."""
     assert isinstance(table.catalog, ScenarioTables)
-    for name in table.catalog.names:
-        if reason := await table.catalog.own.why_not_durable(name):
-            return reason
-    return ""
+    return await table.catalog.own.why_not_durable(table.catalog.names)
 
 
 async def rest_of_scenario(table: Table, config: ScenarioConfig, own: Part, start: int) -> Rest:
@@ -96,7 +93,7 @@ async def check_log_has_tables(table: Table, config: ScenarioConfig) -> None:
 
 async def _has_tables(table: Table) -> bool:
     assert isinstance(table.catalog, ScenarioTables)
-    return any([await table.catalog.own.identity(name) is not None for name in table.catalog.names])
+    return bool(await table.catalog.own.identities(table.catalog.names))
 
 
 async def _start_by_log(table: Table, config: ScenarioConfig, log: LoadLog, own: Part, start: int) -> int:

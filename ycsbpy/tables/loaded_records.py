@@ -14,16 +14,17 @@ from ycsbpy.measure.problems import Kind, Problem, make_problem
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.tables.deleted_records import deletes
 from ycsbpy.tables.insert_position import SAMPLE, exist, missing_share
-from ycsbpy.tables.load_in_steps import unfinished_steps_text
-from ycsbpy.tables.load_parts import Part, first_missing
+from ycsbpy.tables.load_parts import Part
 from ycsbpy.tables.load_progress import stored_parts, stored_suspects
 from ycsbpy.tables.scenario_life import life_of, open_table
+from ycsbpy.tables.state import Condition, state_of
 from ycsbpy.tables.users import check_not_dropped
 from ycsbpy.workload.registry import make_workload
 
 if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import Driver, SyncDriver
+    from ycsbpy.tables.state import TableState
     from ycsbpy.tables.table import Table
     from ycsbpy.tables.work import Report, Work
 
@@ -47,13 +48,7 @@ async def check_records(
     with suppress(ClusterError, TimeoutError):  # the run itself reports what is wrong with the cluster
         async with asyncio.timeout(_WITHIN_S):
             if table is not None:
-                if parts := _load_parts(table, job.config):
-                    await _check_load(job, report, driver, table, parts, records)
-                    await _check_holes(job, report, driver, table, records)
-                elif job.workload.needs_load and table.keeps_notes:
-                    await _check_never_loaded(job, report, table)
-                else:
-                    await _check_profile(job, report, driver, records)
+                await _check_state(job, report, driver, table, records)
                 if is_cache(job.config) and table.keeps_notes and table.description is None:
                     text = f"{table} has none; if the cache has evicted it, set the properties as for the load"
                     report(Problem("No description", f"{text} (now recordcount={job.config.integer('recordcount')})"))
@@ -62,35 +57,50 @@ async def check_records(
                 await _check_sample(job, report, driver, records)
 
 
-def _load_parts(table: Table, config: Config) -> list[Part]:
-    """The progress of the table's loads. A scenario's parameters may have changed since."""
-    stored = table.description
-    loaded_with = stored.of_records if stored and stored.is_scenario and stored.applies_to(config) else None
-    return [part for part in stored_parts(table, config, loaded_with).values() if part is not None]
+async def _check_state(job: Work, report: Report, driver: Driver | SyncDriver, table: Table, records: range) -> None:
+    """The first load generator may be resetting the tables while the others ask for their state."""
+    looks_at_tables = table.keeps_notes and job.settings.shard.index == 0
+    state = await state_of(table, job.config, records, looks_at_tables=looks_at_tables)
+    if state.condition is Condition.FOREIGN:
+        is_empty = await table.is_empty()
+        ending = (
+            "there are no rows; load it first, or write --ignore-manifest"
+            if is_empty
+            else "the run takes the data as they are"
+        )
+        text = f"{state.reason}, and {ending}"
+        _report_or_raise(job, report, make_problem(Kind.NOT_LOADED, text), is_fatal=is_empty)
+    elif state.condition is Condition.LOST:
+        is_fatal = not may_miss(job, 1, 1)
+        _report_or_raise(job, report, make_problem(Kind.TABLE_LOST, state.reason), is_fatal=is_fatal)
+    elif state.condition is not Condition.NOT_LOADED:
+        if state.condition is Condition.INCOMPLETE:
+            await _check_incomplete(job, report, driver, state, records)
+        await _check_holes(job, report, driver, table, records)
+    elif job.workload.needs_load and table.keeps_notes:
+        await _check_never_loaded(job, report, table)
+    else:
+        await _check_profile(job, report, driver, records)
 
 
-def _maybe_unwritten_records(parts: list[Part], records: range) -> range:
-    """Those of the records that a load has planned, and may not have written. Runs have inserted the later ones."""
-    return range(first_missing(parts, records.start), min(records.stop, max(part.recordcount for part in parts)))
-
-
-async def _check_load(
-    job: Work, report: Report, driver: Driver | SyncDriver, table: Table, parts: list[Part], records: range
+async def _check_incomplete(
+    job: Work, report: Report, driver: Driver | SyncDriver, state: TableState, records: range
 ) -> None:
-    if text := unfinished_steps_text(table, parts):
-        _report_or_raise(job, report, make_problem(Kind.LOAD_UNFINISHED, text), is_fatal=True)
+    if not (rest := state.unwritten):
+        _report_or_raise(job, report, make_problem(Kind.LOAD_UNFINISHED, state.reason), is_fatal=True)
         return
-    rest = _maybe_unwritten_records(parts, records)
-    share = await missing_share(driver, job.workload, rest) if rest else 0
-    if share == 0 and rest:  # the load may have gone on after a few failed inserts, which are the first of the rest
+    share = await missing_share(driver, job.workload, rest)
+    if share == 0:  # the load may have gone on after a few failed inserts, which are the first of the rest
         share = (await exist(driver, job.workload, rest[:_FIRST_OF_REST])).count(False) / len(rest)
     if share == 0:  # an earlier load may have written them
         return
-    text = _unfinished_load_text(job.workload.table, rest)
     is_checked = job.workload.checks or job.workload.strict_data is not None
     matters = is_checked or not may_miss(job, (share or 1) * len(rest), len(records))
     _report_or_raise(
-        job, report, make_problem(Kind.LOAD_UNFINISHED, text), is_fatal=matters and (job.finds_all or share is None)
+        job,
+        report,
+        make_problem(Kind.LOAD_UNFINISHED, state.reason),
+        is_fatal=matters and (job.finds_all or share is None),
     )
 
 
@@ -107,25 +117,16 @@ async def _check_holes(job: Work, report: Report, driver: Driver | SyncDriver, t
 
 
 async def check_finished(driver: Driver | SyncDriver, config: Config) -> None:
-    """Raise ``DataIntegrityError`` if the stored progress says that the table's load is unfinished, and the errors of
-    ``check_not_dropped``."""
+    """Raise ``DataIntegrityError`` if the table is lost or incomplete, and the errors of ``check_not_dropped``."""
     if (table := open_table(driver, config)) is None:
         return
     await table.refresh()
     await check_not_dropped(table)
-    if config.integer("recordcount") and (parts := _load_parts(table, config)):
-        if text := unfinished_steps_text(table, parts):
-            raise DataIntegrityError(text)
+    if config.integer("recordcount"):
         wanted = Part.of(config)
-        if rest := _maybe_unwritten_records(parts, range(wanted.first, wanted.end)):
-            raise DataIntegrityError(_unfinished_load_text(table.name, rest))
-
-
-def _unfinished_load_text(table: str, rest: range) -> str:
-    return (
-        f"the load is unfinished: the table {printable(table)} is complete only up to record {rest.start:,} of "
-        f"{rest.stop:,}; load --resume continues it"
-    )
+        state = await state_of(table, config, range(wanted.first, wanted.end), looks_at_tables=table.keeps_notes)
+        if state.condition in (Condition.LOST, Condition.INCOMPLETE):
+            raise DataIntegrityError(state.reason)
 
 
 async def _check_never_loaded(job: Work, report: Report, table: Table) -> None:

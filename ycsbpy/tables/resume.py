@@ -48,7 +48,7 @@ async def rest_of_load(driver: Driver | SyncDriver, table: Table, config: Config
     config = _with_description(config, description)
     stored = stored_parts(table, config)
     parts = [part for part in stored.values() if part is not None]
-    life_of(config).check_resume(table)
+    await life_of(config).check_resume(table, config)
     same = [part for part in parts if part.recordcount == config._end_of_load()]  # noqa: SLF001  ours
     if not same:  # machines that share a load may each have their own recordcount
         description.taken(config, {"recordcount": description.properties["recordcount"]}, _ADVICE_TO_KEEP)

@@ -9,6 +9,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.capabilities import capabilities_of
+from ycsbpy.drivers.own_tables import Purpose
 from ycsbpy.drivers.registry import DATABASE_TIKV, driver_class
 from ycsbpy.errors import RunError, UsageError, YcsbpyError
 from ycsbpy.scenario.after_load import call_after_load
@@ -18,12 +19,13 @@ from ycsbpy.scenario.load import ScenarioLoad
 from ycsbpy.scenario.settings import scenario_warnings, unused_defaults
 from ycsbpy.scenario.unmeasured import call_once
 from ycsbpy.scenario.workload import ScenarioWorkload
-from ycsbpy.tables.description import CREATED
+from ycsbpy.tables.description import CREATED, DESCRIPTION, DROPPING
 from ycsbpy.tables.life import Life
 from ycsbpy.tables.load_in_steps import StepsKeeper, check_same_steps
 from ycsbpy.tables.load_proof import Rest, check_log_has_tables, rest_of_scenario
 from ycsbpy.tables.scenario_keys import key_pattern
 from ycsbpy.tables.scenario_tables import ScenarioKeys, ScenarioTables
+from ycsbpy.tables.state import Condition, state_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
@@ -91,10 +93,17 @@ class ScenarioLife(Life):
         table.keeps_notes &= self._workload.needs_load  # without a load, the database may be an application's
         kind = ScenarioKeys if "keys" in capabilities.scenario_calls and not self.tables else ScenarioTables
         own = capabilities.own_tables(driver)
-        drop_with = partial(drop_with_steps, self._scenario, self._config, driver)
-        keeps_notes = may_note if self.tables else table.keeps_notes
-        names_vary = self._scenario._tables_function is not None  # noqa: SLF001  ours
-        table.catalog = kind(table.catalog, own, self.tables, drop_with, keeps_notes=keeps_notes, names_vary=names_vary)
+        has_steps = bool(self._scenario._drop_steps)  # noqa: SLF001  ours
+        table.catalog = kind(
+            table.catalog,
+            own,
+            self.tables,
+            partial(drop_with_steps, self._scenario, self._config, driver) if has_steps else None,
+            keeps_notes=may_note,
+            has_load=self._workload.needs_load,
+            names_vary=self._scenario._tables_function is not None,  # noqa: SLF001  ours
+            reloads=self._config.is_of_load and config.boolean("dropdata"),
+        )
         if self._scenario.loads_in_blocks:
             table.read_log = own.load_log
         return table
@@ -105,11 +114,27 @@ class ScenarioLife(Life):
             return
         adds_records = job.config.was_set("insertstart")
         is_first = _is_first(job) or (self._config.continues_load() and job.config.integer("insertstart") > 0)
-        await own.check_load(table.name, is_first=is_first, is_new_load=not (job.drops or adds_records))
+        if is_first:  # the other parts may see its schema half done
+            ours = await self._loaded_tables(table)
+            if ours and not (job.drops or adds_records) and not await table.is_empty():
+                raise UsageError(
+                    f"an earlier load has filled {own.names_text(ours)}; -p dropdata=true loads anew, and --resume "
+                    "continues that load"
+                )
         if _is_first(job) and not (job.drops or _is_alone(job)):  # then the tables and their log stay
             await check_log_has_tables(table, self._config)
         if adds_records and not job.drops and table.description is not None:
             table.description.check_same_schema(job.config)
+
+    async def _loaded_tables(self, table: Table) -> Sequence[str]:
+        """The tables of a schema that has ended. Raises ``UsageError`` if somebody else has one of their names."""
+        own, ownership = _own_tables(table), (await state_of(table, self._config)).ownership
+        if own is None or ownership is None:
+            return ()
+        if ownership.foreign:
+            consequence = "so nothing is loaded; use another database, or run without a load"
+            raise await own.refusal(table.name, ownership, consequence)
+        return ownership.ours if ownership.note.is_ready else ()
 
     async def create_table(self, table: Table) -> None:
         """Other databases than TiKV get no table of records."""
@@ -123,7 +148,9 @@ class ScenarioLife(Life):
             await own.own.create_key_table(self._workload.table)
         if table is not None and self._scenario.schema_steps:
             table.was_empty = bool(self.tables) or await table.is_empty()
-        if own is None:
+        scenario = self._scenario
+        has_own_objects = self.tables or scenario.schema_steps or self._config.has_after_load or scenario._resets  # noqa: SLF001
+        if own is None or not has_own_objects:
             if _is_first(job):
                 await schema()
         elif _is_first(job):
@@ -139,12 +166,18 @@ class ScenarioLife(Life):
     async def finish_load(self, driver: DriverBase, table: Table | None, say: Callable[[str], None]) -> None:
         if not self._config.has_after_load:
             return
-        own = _own_tables(table)
-        async with nullcontext() if own is None else own.altering(self._workload.table):
+        own, name, is_continued = _own_tables(table), self._workload.table, self._config.continues_load()
+        async with (
+            nullcontext() if own is None else own.altering(name, Purpose.AFTER_LOAD, say, is_continued=is_continued)
+        ):
             await call_after_load(self._config, driver, say)
 
-    def check_resume(self, table: Table) -> None:
+    async def check_resume(self, table: Table, config: Config) -> None:
         check_same_steps(table, self._config)
+        await self._loaded_tables(table)
+        state = await state_of(table, config)
+        if state.condition is Condition.LOST and state.ownership and state.ownership.ours and state.ownership.missing:
+            raise UsageError(f"--resume: {state.reason}")
 
     async def proven_rest(self, table: Table, own: Part, start: int) -> Rest:
         return await rest_of_scenario(table, self._config, own, start)
@@ -165,7 +198,9 @@ class ScenarioLife(Life):
         if share is None and not shard.is_whole and (names := sorted(wanted & results.keys())):
             raise UsageError(f"--shard: only the first shard gets the result of {names[0]}; use --workers instead")
         if shard.index == 0:
-            async with nullcontext() if own is None else own.altering(self._workload.table):
+            if table is not None and not job.config.boolean("ignoremanifest"):
+                await self._check_reset(table, resets[0].name)
+            async with nullcontext() if own is None else own.altering(self._workload.table, Purpose.BEFORE_RUN, say):
                 for step in resets:
                     say(f"before the run: {step.name} …")
                     result = await call_once(step, self._scenario, self._config, driver, only_reads=False)
@@ -174,12 +209,23 @@ class ScenarioLife(Life):
             raise RunError("the first worker has ended during before_run")
         self._workload._lookup_results.update(results)  # noqa: SLF001  ours
 
+    async def _check_reset(self, table: Table, name: str) -> None:
+        """Raise ``UsageError`` if a function of ``before_run`` that writes may reset the tables of somebody else."""
+        own, ownership = _own_tables(table), (await state_of(table, self._config)).ownership
+        if own is not None and ownership is not None and ownership.foreign:
+            reason = await own.why_foreign(table.name, ownership)
+            raise UsageError(
+                f"{name} is not called, because it writes, and {reason}; --ignore-manifest calls it all the same"
+            )
+
     async def end_writes(self, table: Table) -> None:
-        if (own := _own_tables(table)) is not None and CREATED not in table.notes:
-            with suppress(YcsbpyError, TimeoutError):
-                async with asyncio.timeout(_LAST_NOTE_S):
+        with suppress(YcsbpyError, TimeoutError):
+            async with asyncio.timeout(_LAST_NOTE_S):
+                if (own := _own_tables(table)) is not None and CREATED not in table.notes:
                     await own.restore_note(table.name)
                     await own.claim_appeared(table.name)
+                if table.is_lost and DESCRIPTION in table.known:
+                    await _note_loss(table)
 
     def not_loaded_text(self, table: Table, *, is_empty: bool) -> str:
         if _own_tables(table) is not None and not is_empty:
@@ -189,7 +235,9 @@ class ScenarioLife(Life):
         return super().not_loaded_text(table, is_empty=is_empty)
 
     async def loaded_tables_text(self, table: Table) -> str:
-        return "" if (own := _own_tables(table)) is None else await own.existing_text(table.name)
+        await self._loaded_tables(table)
+        ours = () if (own := _own_tables(table)) is None else (await own.ownership(table.name)).ours
+        return own.names_text(ours) if own is not None and ours else ""
 
     def key_pattern(self, *, of_load: bool) -> Callable[[bytes], bool] | None:
         return key_pattern(self._config, of_load=of_load)
@@ -198,17 +246,17 @@ class ScenarioLife(Life):
         return _own_tables(table) is not None
 
     async def drop(self, table: Table, selection: Selection) -> Sequence[str]:
-        """With ``tables=``, the catalog calls ``before_drop``, because it knows whose they are."""
+        """Where a scenario can have tables, the catalog calls ``before_drop``, because it knows whose they are."""
         lines: list[str] = []
 
         async def delete_data() -> None:
             lines.extend(await table.catalog.drop(table.name, selection))
 
-        if not self.tables and await self._has_written(table):
+        if _own_tables(table) is None and await self._has_written(table):
             await drop_with_steps(self._scenario, self._config, table.driver, delete_data, selection.say)
         else:
             await delete_data()
-        if self.tables and not table.keeps_notes:
+        if _own_tables(table) is not None and not table.keeps_notes:
             await table.catalog.forget(table.name)
         return lines
 
@@ -217,6 +265,14 @@ class ScenarioLife(Life):
         if table.description is not None:
             return table.description.applies_to(self._config)
         return bool(self._scenario._drop_steps) and not self._workload.needs_load and not await table.is_empty()  # noqa: SLF001
+
+
+async def _note_loss(table: Table) -> None:
+    """Describe the records that were written after the notes had gone. A description without a progress then tells
+    later commands that the table is lost (``state``)."""
+    await table.refresh()
+    if not table.notes.keys() & {DESCRIPTION, DROPPING} and not await table.is_empty():
+        await table.catalog.write_note(table.name, DESCRIPTION, table.known[DESCRIPTION])
 
 
 def _own_tables(table: Table | None) -> ScenarioTables | None:

@@ -106,8 +106,10 @@ def test_a_drop_can_be_repeated_when_the_obstacle_has_gone(server, table):
     with pytest.raises(RunError, match="syntax error"):
         drop(server, scenario_of(table, CHAIN, ["DROP TPYE NAME_mood"]))
     server.sql(f"CREATE TABLE {table}_other (mood {table}_mood)")
-    with pytest.raises(RunError, match="other objects depend on it"):
+    before = objects(server, table)
+    with pytest.raises(UsageError, match=f"{table}_other"):
         drop(server, scenario)
+    assert objects(server, table) == before
     server.sql(f"DROP TABLE {table}_other")
     drop(server, scenario)
     assert objects(server, table) == 0

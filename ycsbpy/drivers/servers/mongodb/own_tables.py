@@ -19,10 +19,11 @@ from ycsbpy.drivers.servers.mongodb.write_concern import is_router
 from ycsbpy.errors import UsageError
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
+    from collections.abc import Callable, Mapping, Sequence
 
     from pymongo.asynchronous.collection import AsyncCollection
 
+    from ycsbpy.drivers.own_tables import DatabaseObject
     from ycsbpy.drivers.servers.mongodb.catalog import MongoCatalog
     from ycsbpy.drivers.servers.mongodb.databases import Home
     from ycsbpy.drivers.servers.mongodb.sessions import Document
@@ -30,6 +31,7 @@ if TYPE_CHECKING:
 __all__ = ["MongoTables"]
 
 _WITHOUT_UUID = "view "
+_BUCKETS = "system.buckets."
 
 
 class MongoTables(OwnTables):
@@ -38,29 +40,41 @@ class MongoTables(OwnTables):
     def __init__(self, catalog: MongoCatalog, home: Home) -> None:
         self._catalog, self._database = catalog, home.on_primary
 
-    async def identity(self, name: str) -> str | None:
+    async def identities(self, names: Sequence[str]) -> dict[str, str]:
         """A view has no UUID, so its definition stands in. A time series takes the UUID of its buckets."""
-        if (found := await self._listed(self._collection(name).name)) is None:
-            return None
-        if uuid := _uuid_of(found):
-            return uuid
-        buckets = await self._listed(f"system.buckets.{name}") or {}
-        return _WITHOUT_UUID + (_uuid_of(buckets) or hashlib.sha256(repr(found.get("options")).encode()).hexdigest())
+        listed = await self._listed([self._collection(name).name for name in names])
+        buckets = await self._listed([_BUCKETS + name for name, found in listed.items() if not _uuid_of(found)])
+        return {name: _identity(listed[name], buckets.get(_BUCKETS + name, {})) for name in names if name in listed}
 
-    async def is_same(self, noted: str, present: str) -> bool:
+    async def proven(self, noted: Mapping[str, str], present: Mapping[str, str]) -> list[str]:
         """Version 0.4.0 has noted an empty identity for a view and for a time series."""
-        return present == noted or (not noted and present.startswith(_WITHOUT_UUID))
+        return [
+            name
+            for name, identity in present.items()
+            if noted.get(name) == identity or (noted.get(name) == "" and identity.startswith(_WITHOUT_UUID))
+        ]
 
-    async def claim(self, name: str) -> str | None:
-        """MongoDB would create the collection at the first insert, when nobody notes that any more."""
-        if await self.identity(name) is None:
-            await self._catalog.ask(partial(self._database.command, {"create": name}))
-        return await self.identity(name)
+    async def claim(self, names: Sequence[str]) -> dict[str, str]:
+        """MongoDB would create a collection at the first insert, when nobody notes that any more."""
+        present = await self.identities(names)
+        for name in names:
+            if name not in present:
+                await self._catalog.ask(partial(self._database.command, {"create": name}))
+        return await self.identities(names)
 
-    async def is_empty(self, name: str) -> bool:
-        return await self._catalog.ask(partial(self._collection(name).find_one, {}, ["_id"])) is None
+    async def other_notes(self, table: str, name: str) -> dict[str, str]:
+        notes = await self._catalog.ask(self._database[NOTES].find({"_id.name": name}).to_list)
+        return {str(note["_id"]["table"]): str(note.get("text")) for note in notes if note["_id"]["table"] != table}
 
-    async def drop(self, names: Sequence[str], say: Callable[[str], None]) -> None:
+    async def are_empty(self, names: Sequence[str]) -> bool:
+        for name in names:
+            if await self._catalog.ask(partial(self._collection(name).find_one, {}, ["_id"])) is not None:
+                return False
+        return True
+
+    async def drop(
+        self, names: Sequence[str], objects: Sequence[DatabaseObject], say: Callable[[str], None], *, at_once: bool
+    ) -> None:
         for name in names:
             await self._catalog.ask(self._collection(name).drop, WHOLE_TABLE_S)
 
@@ -68,9 +82,15 @@ class MongoTables(OwnTables):
         database = f"db.getSiblingDB({json.dumps(self._database.name)})"
         return "; ".join(f"{database}.getCollection({json.dumps(name)}).drop()" for name in names)
 
-    async def _listed(self, name: str) -> Document | None:
-        listing = {"listCollections": 1, "filter": {"name": name}}
-        return next(iter(documents_of(await self._catalog.ask(partial(self._database.command, listing)))), None)
+    async def _listed(self, names: Sequence[str]) -> dict[str, Document]:
+        if not names:
+            return {}
+
+        async def list_all() -> list[Document]:
+            cursor = await self._database.list_collections(filter={"name": {"$in": list(names)}})
+            return [dict(found) async for found in cursor]
+
+        return {found["name"]: found for found in await self._catalog.ask(list_all)}
 
     async def is_spread(self) -> bool:
         return is_router(await self._catalog.ask(partial(self._database.command, {"hello": 1})))
@@ -92,6 +112,11 @@ class MongoTables(OwnTables):
             return self._database[name]
         except InvalidName as error:
             raise UsageError(f"tables: {printable(name)}: {one_line(error)}") from None
+
+
+def _identity(listed: Document, buckets: Document) -> str:
+    definition = hashlib.sha256(repr(listed.get("options")).encode()).hexdigest()
+    return _uuid_of(listed) or _WITHOUT_UUID + (_uuid_of(buckets) or definition)
 
 
 def _uuid_of(listed: Document) -> str:

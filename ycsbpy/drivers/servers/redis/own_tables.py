@@ -20,6 +20,7 @@ from ycsbpy.wording import counted
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, Callable, Sequence
 
+    from ycsbpy.drivers.own_tables import DatabaseObject
     from ycsbpy.drivers.servers.redis.catalog import RedisCatalog
 
 __all__ = ["RedisPrefixes"]
@@ -34,16 +35,21 @@ class RedisPrefixes(OwnTables):
     def __init__(self, catalog: RedisCatalog) -> None:
         self._catalog = catalog
 
-    async def identity(self, name: str) -> str | None:
-        return None if await self.is_empty(name) else ""
+    async def identities(self, names: Sequence[str]) -> dict[str, str]:
+        return {name: "" for name in names if not await self.are_empty([name])}
 
-    async def claim(self, name: str) -> str | None:
-        return ""
+    async def claim(self, names: Sequence[str]) -> dict[str, str]:
+        return dict.fromkeys(names, "")
 
-    async def is_empty(self, name: str) -> bool:
-        return await self._catalog.has_no_keys(self._pages(name), f"the prefix {printable(name)}")
+    async def are_empty(self, names: Sequence[str]) -> bool:
+        for name in names:
+            if not await self._catalog.has_no_keys(self._pages(name), f"the prefix {printable(name)}"):
+                return False
+        return True
 
-    async def drop(self, names: Sequence[str], say: Callable[[str], None]) -> None:
+    async def drop(
+        self, names: Sequence[str], objects: Sequence[DatabaseObject], say: Callable[[str], None], *, at_once: bool
+    ) -> None:
         deleted, said_s = 0, monotonic()
         for name in names:
             async for keys in self._pages(name):

@@ -295,7 +295,11 @@ class SqlCatalog(Catalog):
 
     async def command_on_whole(self, sql: str) -> None:
         """Run a statement that may work on all rows of a table."""
-        await self._calls.ask(self._clients, lambda connection: connection.command(sql), seconds=_WHOLE_TABLE_S)
+        await self.work_on_whole(lambda connection: connection.command(sql))
+
+    async def work_on_whole(self, work: Callable[[SqlConnection], Awaitable[T]]) -> T:
+        """The same for several statements on one connection."""
+        return await self._calls.ask(self._clients, work, seconds=_WHOLE_TABLE_S)
 
     async def ask(self, work: Callable[[SqlConnection], Awaitable[T]], *expected: str) -> T | Result:
         """Do some work on the catalog's own connection. Errors with the ``expected`` names are returned."""

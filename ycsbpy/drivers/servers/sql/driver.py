@@ -36,9 +36,9 @@ if TYPE_CHECKING:
     from ycsbpy._native.channels import SqlChannel
     from ycsbpy.config import Config
     from ycsbpy.drivers.capabilities import Intent
-    from ycsbpy.drivers.own_tables import OwnTables
     from ycsbpy.drivers.servers.native_path import ServerPath
     from ycsbpy.drivers.servers.sql.dialect import Dialect, SqlConnection
+    from ycsbpy.drivers.servers.sql.own_tables import SqlTables
     from ycsbpy.drivers.servers.sql.statements import Names
     from ycsbpy.ops import Operation, Row
 
@@ -73,7 +73,7 @@ class SqlDriver(Driver):
         watcher=lambda driver: ServerWatcher(driver.reading_with_layout, driver.ping),
     )
 
-    own_tables: ClassVar[type[OwnTables]]
+    own_tables: ClassVar[type[SqlTables]]
 
     def __init__(self, dialect: Dialect, config: Config) -> None:
         check_names(config)
@@ -195,9 +195,10 @@ class SqlDriver(Driver):
         usual = self.statements.layout(self._table)
         if usual.exists and not self._own_tables:
             return usual
-        layouts = [await self._catalog.look_at(name) for name in self._own_tables or [self._table]]
-        storage = {(each.exists, each.design.engine, "UNLOGGED" in each.design.traits) for each in layouts}
-        return layouts[0] if len(storage) == 1 else Layout(TableName("ycsbpy: several tables"))
+        names = self._own_tables or [self._table]
+        if len(names) > 1 and not await self.own_tables(self.dialect, self._catalog).are_stored_alike(names):
+            return Layout(TableName("ycsbpy: several tables"))
+        return await self._catalog.look_at(names[0])
 
     async def _tell_idle_sessions(self, sql: str) -> None:
         """Send a statement on each connection of a scenario that is not in use. Errors do not matter."""

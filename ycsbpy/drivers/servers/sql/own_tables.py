@@ -1,78 +1,110 @@
 """The tables and views that a scenario creates on an SQL server, and the log of its load.
 
-PostgreSQL numbers its tables; ``mysql_identity.py`` has what MySQL needs instead. The log is a set of rows in the
-table of notes: the name of a row is the first record of a block, and its note is the block's end.
+``objects.py`` finds and drops them. The log is a set of rows in the table of notes: the name of a row is the first
+record of a block, and its note is the block's end.
 """
 # ruff: noqa: S608  the dialect quotes all names, and data are parameters
 
 from __future__ import annotations
 
 import hashlib
+import json
 import re
 from abc import abstractmethod
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, ClassVar, cast
 
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.own_tables import LoadLog, OwnTables
-from ycsbpy.drivers.servers.sql.dialect import NO_TABLE
 from ycsbpy.drivers.servers.sql.key_table import KeyTable
-from ycsbpy.drivers.servers.sql.mysql_identity import MysqlIdentities
-from ycsbpy.errors import ClusterError, UsageError
-from ycsbpy.ops import Result
+from ycsbpy.drivers.servers.sql.mysql_objects import MysqlObjects, only_mark
+from ycsbpy.drivers.servers.sql.objects import SHARED_KINDS, drop_text, in_groups, name_parts
+from ycsbpy.drivers.servers.sql.postgres_objects import NAMES, PostgresObjects
+from ycsbpy.drivers.servers.sql.script_guard import ScriptGuard
+from ycsbpy.errors import UsageError
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Mapping, Sequence
+    from collections.abc import Callable, Mapping, Sequence
 
+    from ycsbpy._native.channels import Rows
+    from ycsbpy.drivers.own_tables import DatabaseObject, Guard, Rights
     from ycsbpy.drivers.servers.sql.catalog import SqlCatalog
     from ycsbpy.drivers.servers.sql.dialect import Dialect
+    from ycsbpy.drivers.servers.sql.objects import Objects
+    from ycsbpy.drivers.servers.sql.sessions import SqlSession
+    from ycsbpy.drivers.sessions import Sessions
 
-__all__ = ["MysqlTables", "PostgresTables"]
+__all__ = ["MysqlTables", "PostgresTables", "SqlTables"]
 
-_PART = r'[^\W0-9][\w$]*|"[^"\0]+"|`[^`\0]+`'
-_NAME = re.compile(rf"(?:(?P<schema>{_PART})\.)?(?P<table>{_PART})")
+_TABLES_IN_QUERY = 50
 _INSERT_IF_ABSENT = re.compile(
     r"\s*insert\b.*\bon\s+conflict\s*\([^;]*\)\s*do\s+nothing[\s;]*", re.IGNORECASE | re.DOTALL
 )
 """The server refuses this statement unless the table has the key that it names. ``INSERT IGNORE`` proves no key."""
 
 
-class _SqlTables(OwnTables):
+class SqlTables(OwnTables):
+    _objects_class: ClassVar[type[Objects]]
+
     def __init__(self, dialect: Dialect, catalog: SqlCatalog) -> None:
         self._dialect, self._catalog = dialect, catalog
+        self._objects = self._objects_class(dialect, catalog)
+        self._rows = self._objects.rows
+
+    async def identities(self, names: Sequence[str]) -> dict[str, str]:
+        return {name: table.identity for name, table in (await self._objects.tables(names)).items()}
+
+    async def proven(self, noted: Mapping[str, str], present: Mapping[str, str]) -> list[str]:
+        return await self._objects.same(noted, present)
+
+    async def claim(self, names: Sequence[str]) -> dict[str, str]:
+        await self._objects.add_marks((await self._objects.tables(names)).values())
+        return await self.identities(names)
+
+    def guard(self, rights: Rights) -> Guard:
+        return ScriptGuard(rights, self._objects)
+
+    async def proven_objects(self, noted: Sequence[DatabaseObject]) -> list[DatabaseObject]:
+        return await self._objects.still_there(noted)
+
+    async def other_notes(self, table: str, name: str) -> dict[str, str]:
+        notes, about = await self._catalog.place_of_notes(table)
+        rows = await self._rows(f"SELECT about, note FROM {notes} WHERE name = {self._dialect.mark(1)}", name)
+        return {row[0]: row[1] for row in rows if row[0] != about}
 
     @abstractmethod
-    async def _kind_of(self, name: str) -> str | None:
-        """The words after ``DROP``; ``None`` if there is no such table."""
+    async def are_stored_alike(self, names: Sequence[str]) -> bool:
+        """Whether all of these tables exist, and a write costs the same in each of them."""
 
-    async def is_empty(self, name: str) -> bool:
-        return not await self._rows(f"SELECT 1 FROM {self._quoted_name(name)} LIMIT 1")
+    async def are_empty(self, names: Sequence[str]) -> bool:
+        return await self._show_no_rows([table.reference for table in (await self._objects.tables(names)).values()])
 
-    async def drop(self, names: Sequence[str], say: Callable[[str], None]) -> None:
-        """Nothing cascades, so a view or a foreign key of somebody else keeps a table. MariaDB drops a table only after
-        those that refer to it, so this tries again as long as that makes progress."""
-        rest = await self._kinds_of(names[::-1])
-        while rest:
-            try:
-                for statement in self._drop_statements(rest):
-                    await self._catalog.command_on_whole(statement)
-            except ClusterError:
-                before, rest = rest, await self._kinds_of(list(rest))
-                if rest == before:
-                    raise
-            else:
-                return
+    async def _show_no_rows(self, tables: Sequence[str]) -> bool:
+        for first in range(0, len(tables), _TABLES_IN_QUERY):
+            tests = (f"EXISTS (SELECT 1 FROM {table})" for table in tables[first : first + _TABLES_IN_QUERY])
+            if await self._rows(f"SELECT 1 FROM (SELECT 1 AS one) AS once WHERE {' OR '.join(tests)}"):
+                return False
+        return True
+
+    async def drop(
+        self, names: Sequence[str], objects: Sequence[DatabaseObject], say: Callable[[str], None], *, at_once: bool
+    ) -> None:
+        if not (doomed := [*objects, *(await self._objects.tables(names)).values()]):
+            return
+        unshared = [each for each in doomed if each.kind not in SHARED_KINDS]
+        if at_once and (dependents := await self._objects.dependents(unshared)):
+            texts = printable(", ".join(each.text for each in dependents), 400)
+            raise UsageError(
+                f"nothing is dropped, because others need what this scenario has created: {texts}; remove that first"
+            )
+        await self._objects.drop(doomed, at_once=at_once)
 
     async def drop_statement(self, names: Sequence[str]) -> str:
-        return "; ".join(self._drop_statements(await self._kinds_of(names[::-1])))
+        return "; ".join(map(drop_text, in_groups((await self._objects.tables(names)).values())))
 
-    def _drop_statements(self, kinds: Mapping[str, str]) -> Iterator[str]:
-        for kind in ("VIEW", "MATERIALIZED VIEW", "TABLE"):
-            if listed := ", ".join(self._quoted_name(name) for name in kinds if kinds[name] == kind):
-                yield f"DROP {kind} IF EXISTS {listed}"
-
-    async def analyze(self, name: str) -> None:
-        if await self._kinds_of([name]) == {name: "TABLE"}:
-            await self._catalog.command_on_whole(f"{self._dialect.analyze} {self._quoted_name(name)}")
+    async def analyze(self, names: Sequence[str]) -> None:
+        for table in (await self._objects.tables(names)).values():
+            if table.kind == "table":
+                await self._catalog.command_on_whole(f"{self._dialect.analyze} {table.reference}")
 
     async def create_key_table(self, table: str) -> None:
         await KeyTable(self._dialect, self._catalog, table).create()
@@ -117,63 +149,49 @@ class _SqlTables(OwnTables):
         notes, about = await self._catalog.place_of_notes(table)
         return notes, f"blocks of {hashlib.sha256(about.encode()).hexdigest()[:32]}"
 
-    async def _kinds_of(self, names: Sequence[str]) -> dict[str, str]:
-        """The words after ``DROP``, for those that exist."""
-        return {name: kind for name in names if (kind := await self._kind_of(name)) is not None}
 
-    async def _rows(self, sql: str, *values: object) -> Sequence[Sequence[Any]]:
-        """A table that does not exist has no rows."""
-        rows = await self._catalog.ask(lambda connection: connection.rows(sql, values), NO_TABLE)
-        return [] if isinstance(rows, Result) else rows
+class PostgresTables(SqlTables):
+    _objects_class = PostgresObjects
 
-    def _quoted_name(self, name: str) -> str:
-        """A part of the name that the user has quoted stays as it is."""
-        return ".".join(part if part[0] in '"`' else self._dialect.quoted(part) for part in _parts(name))
+    def _listed(self, names: Sequence[str]) -> str:
+        """The parameter of ``NAMES``."""
+        return json.dumps(list(map(self._objects.quoted_name, names)))
 
-
-class PostgresTables(_SqlTables):
-    async def why_not_durable(self, name: str) -> str:
-        sql = """WITH RECURSIVE parts (oid) AS (SELECT to_regclass($1::text)::oid
+    async def why_not_durable(self, names: Sequence[str]) -> str:
+        sql = f"""WITH RECURSIVE parts (oid) AS (SELECT to_regclass(name)::oid FROM {NAMES}
             UNION ALL SELECT inhrelid FROM pg_inherits JOIN parts ON inhparent = parts.oid)
             SELECT relname::text FROM pg_class JOIN parts USING (oid) WHERE relpersistence = 'u' OR relkind = 'f'"""
-        for (part,) in await self._rows(sql, self._quoted_name(name)):
-            return f"the table {printable(part.decode(errors='replace'))} is unlogged or foreign"
+        for (part,) in await self._rows(sql, self._listed(names)):
+            return f"the table {printable(part)} is unlogged or foreign"
         return ""
 
-    async def is_empty(self, name: str) -> bool:
-        """A materialized view cannot be read before its first refresh, and a dump creates it so."""
-        return await self._column_of_class("relispopulated", name) == b"false" or await super().is_empty(name)
+    async def are_stored_alike(self, names: Sequence[str]) -> bool:
+        sql = f"SELECT relpersistence::text FROM {NAMES} JOIN pg_class ON oid = to_regclass(name)"
+        kinds = [kind for (kind,) in await self._rows(sql, self._listed(names))]
+        return len(kinds) == len(names) and len(set(kinds)) == 1
 
-    async def identity(self, name: str) -> str | None:
-        number = await self._column_of_class("oid", name)
-        return None if number is None else number.decode()
+    async def are_empty(self, names: Sequence[str]) -> bool:
+        """Row security can hide all rows. A materialized view cannot be read before its first refresh, and a dump
+        creates it so."""
+        named = f"FROM {NAMES} JOIN pg_class ON oid = to_regclass(name)"
+        hiding = f"SELECT 1 {named} WHERE row_security_active(oid) AND (relhassubclass OR pg_relation_size(oid) > 0)"
+        if await self._objects.optional_rows("row security", hiding, self._listed(names)):
+            return False
+        readable = await self._rows(f"SELECT name {named} WHERE relispopulated", self._listed(names))
+        return await self._show_no_rows([name for (name,) in readable])
 
-    async def _kind_of(self, name: str) -> str | None:
-        kind = await self._column_of_class("relkind", name)
-        return None if kind is None else {b"v": "VIEW", b"m": "MATERIALIZED VIEW"}.get(kind, "TABLE")
-
-    async def _column_of_class(self, column: str, name: str) -> bytes | None:
-        sql = f"SELECT {column}::text FROM pg_class WHERE oid = to_regclass($1::text)"
-        return next((value for (value,) in await self._rows(sql, self._quoted_name(name))), None)
+    async def names_with_other_meaning(self, names: Sequence[str], clients: Sessions) -> list[str]:
+        sql = f"SELECT name, to_regclass(name)::oid::text FROM {NAMES}"
+        theirs = {row[0]: row[1] for row in await _ask(clients, sql, self._listed(names))}
+        ours = await self.identities(names)
+        return [name for name in names if theirs[self._objects.quoted_name(name)] not in (None, ours.get(name))]
 
 
-class MysqlTables(_SqlTables):
-    def __init__(self, dialect: Dialect, catalog: SqlCatalog) -> None:
-        super().__init__(dialect, catalog)
-        self._identities = MysqlIdentities(catalog)
-
-    async def identity(self, name: str) -> str | None:
-        return await self._identities.identity(_parts(name))
-
-    async def is_same(self, noted: str, present: str) -> bool:
-        return await self._identities.is_same(noted, present)
+class MysqlTables(SqlTables):
+    _objects_class = MysqlObjects
 
     def lasting_identity(self, identity: str) -> str:
-        return self._identities.only_mark(identity)
-
-    async def claim(self, name: str) -> str | None:
-        await self._identities.add_mark(_parts(name), self._quoted_name(name))
-        return await self.identity(name)
+        return only_mark(identity)
 
     async def drop_statement(self, names: Sequence[str]) -> str:
         """MariaDB would keep a table that comes before one that refers to it."""
@@ -182,22 +200,37 @@ class MysqlTables(_SqlTables):
             return statement
         return f"SET foreign_key_checks = 0; {statement}; SET foreign_key_checks = 1"
 
-    async def why_not_durable(self, name: str) -> str:
-        *schema, table = (part.strip('"`') for part in _parts(name))
-        sql = (
-            "SELECT engine FROM information_schema.tables JOIN information_schema.engines USING (engine) "
-            f"WHERE table_schema = {'?' if schema else 'DATABASE()'} AND table_name = ? AND transactions <> 'YES'"
-        )
-        for (engine,) in await self._rows(sql, *schema, table):
-            return f"the table {printable(name)} has the engine {engine.decode()}, which has no transactions"
+    async def why_not_durable(self, names: Sequence[str]) -> str:
+        lacking = await self._rows("SELECT engine FROM information_schema.engines WHERE transactions <> 'YES'")
+        for name, engine in (await self._engines(names)).items():
+            if [engine] in lacking:
+                return f"the table {printable(name)} has the engine {engine}, which has no transactions"
         return ""
 
-    async def _kind_of(self, name: str) -> str | None:
-        return await self._identities.kind_of(_parts(name))
+    async def are_stored_alike(self, names: Sequence[str]) -> bool:
+        engines = await self._engines(names)
+        return len(engines) == len(names) and len(set(engines.values())) == 1
+
+    async def _engines(self, names: Sequence[str]) -> dict[str, str]:
+        places, folded = await cast("MysqlObjects", self._objects).places(names), self._dialect.folded
+        engines: dict[str, str] = {}
+        for schema in {schema for schema, _ in places.values()}:
+            wanted = {folded(table): name for name, (there, table) in places.items() if there == schema}
+            sql = "SELECT table_name, engine FROM information_schema.tables WHERE table_schema = ? AND table_name IN "
+            rows = await self._rows(f"{sql}({self._dialect.marks(len(wanted))})", schema, *wanted)
+            engines |= {wanted[folded(table)]: engine for table, engine in rows if folded(table) in wanted}
+        return engines
+
+    async def names_with_other_meaning(self, names: Sequence[str], clients: Sessions) -> list[str]:
+        [(database,)] = await _ask(clients, "SELECT DATABASE()")
+        has_left = (database or "") != (await self._objects.session_state()).database
+        return [name for name in names if has_left and len(name_parts(name)) == 1]
 
 
-def _parts(name: str) -> list[str]:
-    """The name of the table, after that of its schema if it has one."""
-    if (parts := _NAME.fullmatch(name)) is None:
-        raise UsageError(f"tables: {printable(name)} is no name of a table; write it as in your statements")
-    return [part for part in parts.groups() if part]
+async def _ask(clients: Sessions, sql: str, *values: object) -> Rows:
+    """Send a query on a connection of the clients. It is not counted."""
+    session = cast("SqlSession", clients.counted_as(0).session())
+    try:
+        return await session.sql(sql, values)
+    finally:
+        session.release()

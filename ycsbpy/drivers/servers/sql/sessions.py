@@ -186,6 +186,7 @@ class SqlSession(SqlSender, Session):
     """For the connection that is being made."""
     _transactions: tuple[SqlTransaction, ...] = ()
     _is_released = False
+    _transaction_class: type[SqlTransaction]
 
     def statement_on_keys(self, text: str, *, counted_as: str) -> SqlStatement:
         """Prepare a statement of a call on keys, which this session submits next."""
@@ -202,7 +203,7 @@ class SqlSession(SqlSender, Session):
         if is_expected is not None:
             transaction = self.sessions.for_refusals(self, isolation, is_expected)
         else:
-            transaction = (self.sessions.for_blocks if is_block else SqlTransaction)(self, isolation)
+            transaction = (self.sessions.for_blocks if is_block else self._transaction_class)(self, isolation)
         transaction.is_pessimistic = pessimistic
         if self._transactions:
             self._transactions = tuple(each for each in self._transactions if not each.has_ended)
@@ -387,3 +388,6 @@ class SqlTransaction(SqlSession):
 
     def begin(self, **_: Any) -> Transaction:
         raise UsageError("this is a transaction already")
+
+
+SqlSession._transaction_class = SqlTransaction

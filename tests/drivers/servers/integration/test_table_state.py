@@ -1,0 +1,145 @@
+"""All commands agree on whether a scenario's tables are somebody else's, lost, incomplete or complete."""
+
+import asyncio
+
+import pytest
+from scenariokit import answer_of, load, run
+from serverkit import ask, notes
+from servers import Etcd, MariaDB, MongoDB, PostgreSQL, Redis
+from shared_servers import TIKV, on
+
+import ycsbpy
+from ycsbpy.errors import RunError, UsageError
+
+on_all = on(TIKV, MariaDB, PostgreSQL, Redis, Etcd, MongoDB)
+with_tables = on(MariaDB, PostgreSQL, Redis, MongoDB)
+
+
+def write(db, kind, name, number):
+    if kind in ("pg", "mysql"):
+        return db.sql(f"INSERT INTO {name} VALUES ($1)", number)
+    if kind == "redis":
+        return db.command("SET", f"{name}:{number}", 1)
+    if kind == "mongodb":
+        return db.command({"insert": name, "documents": [{"_id": number}]})
+    return db.put(b"item/%d" % number, b"1")
+
+
+def shop(server, table, *parts, calls=None):
+    """A scenario with one load step and the further ``parts``, which add their names to ``calls``."""
+    kind, calls = server.database, [] if calls is None else calls
+    scenario = ycsbpy.Scenario(table, recordcount=3, tables=[] if kind in ("tikv", "etcd") else [f"{table}_a"])
+
+    @scenario.schema
+    async def create(db):
+        if kind in ("pg", "mysql"):
+            await db.sql(f"CREATE TABLE {table}_a (id int)")
+
+    @scenario.load
+    async def first(db, draw):
+        await write(db, kind, f"{table}_a", draw.number)
+
+    @scenario.operation
+    async def look(db, draw):
+        pass
+
+    for part in parts:
+
+        async def function(db, *_, part=part):
+            calls.append(part)
+
+        async def step(db, draw, part=part):
+            calls.append(part)
+
+        step.__name__ = function.__name__ = part
+        if part.startswith("step"):
+            scenario.load(count=1)(step)
+        else:
+            (scenario.before_run(writes=True) if part == "reset" else scenario.after_load)(function)
+    return scenario
+
+
+def resume(server, scenario):
+    return ycsbpy.load(scenario, database=server.database, properties=server.properties, resume=True)
+
+
+def remove(server, table):
+    """Delete the table as another program would."""
+    if server.database in ("pg", "mysql"):
+        server.sql(f"DROP TABLE {table}_a")
+    else:
+        keys = [f"{table}_a:{number}" for number in range(3)]
+        words = ("DEL", *keys) if server.database == "redis" else ({"drop": f"{table}_a"},)
+        answer_of(server, lambda db: db.command(*words))
+
+
+def create_as_application(server, table):
+    if server.database in ("pg", "mysql"):
+        server.sql(f"CREATE TABLE {table}_a (id int)")
+    answer_of(server, lambda db: write(db, server.database, f"{table}_a", 0))
+
+
+@on_all
+def test_a_run_needs_the_parts_that_were_added_since_the_load(server, table):
+    calls = []
+    load(server, shop(server, table))
+    for parts in (["step"], ["step", "index"], ["step", "index", "view"]):
+        scenario = shop(server, table, *parts, calls=calls)
+        with pytest.raises(RunError, match="--resume"):
+            run(server, scenario)
+        resume(server, scenario)
+        assert calls[-1] == parts[-1]
+        assert run(server, scenario, recordcount=2).accounting.ok == 1
+    assert run(server, shop(server, table, "step_renamed")).accounting.ok == 1
+    with pytest.raises(RunError, match="anew"):
+        run(server, shop(server, table, "step", "step_added"))
+
+
+@with_tables
+def test_a_reset_of_somebody_elses_table_needs_the_users_word(server, table):
+    calls = []
+    create_as_application(server, table)
+    assert [problem.kind for problem in run(server, shop(server, table)).problems].count("not_loaded") == 1
+    with pytest.raises(UsageError, match="--ignore-manifest"):
+        run(server, shop(server, table, "reset", calls=calls))
+    assert calls == []
+    run(server, shop(server, table, "reset", calls=calls), ignoremanifest=True)
+    assert calls == ["reset"]
+
+
+@with_tables
+def test_tables_that_are_gone_or_replaced_are_not_complete(server, table):
+    load(server, shop(server, table))
+    remove(server, table)
+    with pytest.raises(RunError, match="dropdata"):
+        run(server, shop(server, table))
+    if server.database != "redis":  # a prefix has no identity
+        create_as_application(server, table)
+        assert "not_loaded" in {problem.kind for problem in run(server, shop(server, table)).problems}
+        for command in (resume, run):
+            with pytest.raises(UsageError):
+                command(server, shop(server, table, "reset"))
+
+
+@on_all
+def test_a_run_is_refused_after_a_load_has_lost_its_table(server, table):
+    scenario = shop(server, table)
+
+    @scenario.after_load
+    async def lose_notes(db):
+        await asyncio.to_thread(ask, server, table, lambda _, opened: opened.catalog.forget(table))
+
+    assert any(problem.exit_code for problem in load(server, scenario).problems)
+    with pytest.raises(RunError):
+        run(server, scenario)
+
+
+@on(PostgreSQL, MongoDB)
+def test_a_refusal_names_the_table_under_which_the_scenario_was_loaded(server, table):
+    scenario, other = shop(server, table), {"table": f"{table}_sweep"}
+    load(server, scenario, **other)
+    with pytest.raises(UsageError, match=f"--table {table}_sweep"):
+        load(server, scenario)
+    ycsbpy.drop(scenario, database=server.database, properties={**server.properties, **other})
+    load(server, scenario)
+    assert notes(server, f"{table}_sweep") == {}

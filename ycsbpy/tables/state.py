@@ -1,0 +1,137 @@
+"""The state of a table, by which every command decides: not loaded, somebody else's, lost, incomplete or complete.
+
+It follows from the notes and the database's catalog. Whether numbered records are really there is a matter for the
+commands that can look them up (``loaded_records``).
+"""
+
+from __future__ import annotations
+
+from enum import Enum, auto
+from typing import TYPE_CHECKING, NamedTuple
+
+from ycsbpy.config.values import printable
+from ycsbpy.scenario.config import ScenarioConfig
+from ycsbpy.tables.load_in_steps import added_steps_text, unfinished_steps_text
+from ycsbpy.tables.load_parts import PREFIX, first_missing
+from ycsbpy.tables.load_progress import stored_parts
+from ycsbpy.tables.load_proof import how_to_start_anew
+from ycsbpy.tables.scenario_tables import ScenarioTables
+
+if TYPE_CHECKING:
+    from ycsbpy.config import Config
+    from ycsbpy.tables.scenario_tables import Ownership
+    from ycsbpy.tables.table import Table
+
+__all__ = ["Condition", "TableState", "state_of"]
+
+
+class Condition(Enum):
+    NOT_LOADED = auto()
+    """No load is known. The table may have records all the same, such as those of go-ycsb."""
+    FOREIGN = auto()
+    """A table of ``tables=`` exists, and is not proven to be the one that the scenario has created."""
+    LOST = auto()
+    """Something is gone that a load has written."""
+    INCOMPLETE = auto()
+    COMPLETE = auto()
+
+
+class TableState(NamedTuple):
+    condition: Condition
+    reason: str = ""
+    """One line for the user, unless the table is complete or not loaded."""
+    unwritten: range = range(0)
+    """The records that an incomplete load may not have written, if those before them are of use."""
+    ownership: Ownership | None = None
+    """Set if the scenario has ``tables=``."""
+
+
+async def state_of(
+    table: Table, config: Config, records: range | None = None, *, looks_at_tables: bool = True
+) -> TableState:
+    """The state for a command that needs these ``records``, by default all. The table's notes must have been read.
+    Without ``looks_at_tables``, only those count. Raises ``ClusterError``."""
+    state = _state_by_progress(table, config, records)
+    catalog = table.catalog
+    if not isinstance(catalog, ScenarioTables) or not catalog.names or not looks_at_tables:
+        return state
+    assert isinstance(config, ScenarioConfig)
+    ownership = await catalog.ownership(table.name)
+    if ownership.foreign:
+        reason = await catalog.why_foreign(table.name, ownership)
+        if state.condition is not Condition.INCOMPLETE:  # a copy of incomplete tables is incomplete too
+            state = TableState(Condition.FOREIGN, reason)
+    elif ownership.has_note and config.scenario.load_step is not None and not table.is_cached:
+        state = await _loss_of_tables(table, config, ownership, state) or state
+    return state._replace(ownership=ownership)
+
+
+def _state_by_progress(table: Table, config: Config, records: range | None) -> TableState:
+    stored = table.description
+    is_of_scenario = stored is not None and stored.is_scenario and stored.applies_to(config)
+    loaded_with = stored.of_records if stored is not None and is_of_scenario else None  # parameters may have changed
+    parts = [part for part in stored_parts(table, config, loaded_with).values() if part is not None]
+    if not parts:
+        if is_of_scenario and not table.is_cached and not any(name.startswith(PREFIX) for name in table.notes):
+            return _lost(table, f"a command has lost {table}, or the database has lost the progress of its load")
+        return TableState(Condition.NOT_LOADED)
+    if text := unfinished_steps_text(table, parts):
+        return TableState(Condition.INCOMPLETE, text)
+    if records is None:
+        records = range(min(part.first for part in parts), max(part.end for part in parts))
+    planned = min(records.stop, max(part.recordcount for part in parts))  # runs have inserted the later records
+    if rest := range(first_missing(parts, records.start), planned):
+        text = (
+            f"the load is unfinished: the table {printable(table.name)} is complete only up to record {rest.start:,} "
+            f"of {rest.stop:,}; load --resume continues it"
+        )
+        return TableState(Condition.INCOMPLETE, text, rest)
+    if is_of_scenario and isinstance(config, ScenarioConfig) and (text := added_steps_text(table, config, parts)):
+        return TableState(Condition.INCOMPLETE, text)
+    return TableState(Condition.COMPLETE)
+
+
+async def _loss_of_tables(
+    table: Table, config: ScenarioConfig, ownership: Ownership, state: TableState
+) -> TableState | None:
+    """Compare what the notes say about a scenario's tables with the tables themselves."""
+    assert isinstance(table.catalog, ScenarioTables)
+    if not ownership.note.is_ready:
+        return (
+            _lost(table, "the last load has not finished its schema, or has lost its tables")
+            if ownership.ours
+            else None
+        )
+    if ownership.missing:
+        are_new = not ownership.note.tables.keys() & ownership.missing
+        fact = "the load was made without" if are_new else "the load has created, and somebody has dropped,"
+        return _lost(table, f"{fact} {table.catalog.names_text(ownership.missing)}")
+    if state.condition is Condition.NOT_LOADED and not ownership.is_described:
+        return TableState(
+            Condition.INCOMPLETE, "the load is unfinished: it has stopped after its schema; load it again"
+        )
+    return await _loss_of_records(table, config) if state.condition is Condition.COMPLETE else None
+
+
+async def _loss_of_records(table: Table, config: ScenarioConfig) -> TableState | None:
+    """Look for the records of a complete load. A scenario with a reset may begin with empty tables."""
+    scenario, log = config.scenario, await table.load_log()
+    if scenario._loads_records and not scenario._resets and await table.is_empty():  # noqa: SLF001  ours
+        return _lost(table, "the tables were emptied since their load")
+    written = range(0) if log is None or not log.loaded else _written_records(table, config)
+    if log is not None and (gone := sum(map(len, log.missing(written)))):
+        return TableState(
+            Condition.INCOMPLETE, f"the database has lost {gone:,} records of the load; load --resume writes them"
+        )
+    return None
+
+
+def _written_records(table: Table, config: ScenarioConfig) -> range:
+    """The numbers of the records of a complete load, without that of ``after_load``."""
+    parts = [part for part in stored_parts(table, config).values() if part is not None]
+    first = min((part.first for part in parts), default=0)
+    return range(first, min(first_missing(parts, first), config.numbered_steps()[-1].numbers.stop))
+
+
+def _lost(table: Table, fact: str) -> TableState:
+    return TableState(Condition.LOST, f"{fact}; {how_to_start_anew(table)}")
