@@ -41,6 +41,7 @@ from ycsbpy.jobs.described_job import LoadComplete, job_for, resumed_job
 from ycsbpy.jobs.event_loop import run_blocking
 from ycsbpy.measure.problems import Kind, make_problem
 from ycsbpy.measure.summary import Accounting, Summary
+from ycsbpy.report.document import other_warnings
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.scenario.config import AUTO, configured
 from ycsbpy.scenario.definition import Scenario
@@ -409,8 +410,7 @@ def _summary(document: Document) -> Summary:
     problems = list(document.headlines)
     if document.is_embedded:
         problems.append(make_problem(Kind.NOT_A_BENCHMARK, "the stores were embedded ones"))
-    known = set(map(str, problems))
-    problems += [make_problem(Kind.WARNING, text) for text in document.warnings if text not in known]
+    problems += [make_problem(Kind.WARNING, text) for text in other_warnings(document)]
     return replace(document.phases[-1], problems=tuple(problems))
 
 

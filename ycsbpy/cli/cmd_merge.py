@@ -27,15 +27,14 @@ def merge(files: tuple[str, ...], output: str | None) -> None:
     from ycsbpy.fleet.merge_files import merge_files
     from ycsbpy.report.details import notes
     from ycsbpy.report.distinct_files import check_files, named
-    from ycsbpy.report.document import write_document
+    from ycsbpy.report.document import other_warnings, write_document
     from ycsbpy.report.screen import Result, notices, show
 
     check_files(named("the document", *files), named("the merged report", output))
     document = merge_files(files)
     if output:
         write_document(document, output)
-    problems = document.headlines
-    warnings = [text for text in document.warnings if text not in map(str, problems)]
+    problems, warnings = document.headlines, other_warnings(document)
     for phase in document.phases:
         show(Result(phase, problems, warnings, notes(document)))
     if not document.phases:

@@ -19,6 +19,7 @@ from ycsbpy.measure.problems import (
 )
 from ycsbpy.report.capacity_curve import search_lines
 from ycsbpy.report.details import details, notes
+from ycsbpy.report.document import other_warnings
 from ycsbpy.report.recording import final_figures
 from ycsbpy.report.stages import stage_lines
 from ycsbpy.report.text import headlines, interval_lines, properties_lines
@@ -103,11 +104,9 @@ class Printer(ABC):
     def warnings(self, document: Document) -> None:
         """Print the remaining warnings, except the problem that the command itself reports as its error."""
         problems = document.headlines[1:] if document.exit_code else document.headlines
-        final = {str(problem): str(self._final(problem, document)) for problem in problems}
-        for text in (*final, *document.warnings):
-            shown = final.get(text, text)
-            if safe_text(shown) not in self._told:
-                self.notify(f"{_WARNING}{shown}")
+        for text in (*(str(self._final(problem, document)) for problem in problems), *other_warnings(document)):
+            if text not in self._told:
+                self.notify(f"{_WARNING}{text}")
 
     def _final(self, problem: Problem, document: Document) -> Problem:
         """A problem of the result, so that it neither repeats nor contradicts the early warning about clients."""
@@ -162,8 +161,8 @@ class ForPeople(Printer):
             properties = properties_lines(self._job.shown_properties(all_of_them=True))
             click.echo("\n".join(properties))
         problems = [one for one in document.headlines if one.exit_code or not self._is_in_sight(one)]
-        known = {safe_text(str(one)) for one in (*self._job.warnings, *problems)}
-        warnings = [text for text in document.warnings if safe_text(text) not in known and not self._is_in_sight(text)]
+        known = set(map(safe_text, self._job.warnings))
+        warnings = [text for text in other_warnings(document) if text not in known and not self._is_in_sight(text)]
         problems = [self._final(one, document) for one in problems]
         if document.capacity is not None:
             show(notices(problems, warnings))

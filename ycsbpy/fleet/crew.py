@@ -20,6 +20,7 @@ from ycsbpy.fleet.live import Live
 from ycsbpy.fleet.member import Figures, Member
 from ycsbpy.fleet.merge import merge_shards
 from ycsbpy.ops import Phase
+from ycsbpy.report.document import revised
 from ycsbpy.runner.stop import INTERRUPT
 
 if TYPE_CHECKING:
@@ -106,7 +107,7 @@ class Crew:
             if member.error is not None and not isinstance(member.error, Interrupted):
                 self._running.problems.append(member.problem_of_loss())
         empty = self._running.job.document(())
-        return merge_shards({one.shard: replace(one.document or empty, phases=()) for one in self._members})
+        return merge_shards({one.shard: revised(one.document or empty, phases=()) for one in self._members})
 
     async def close(self) -> None:
         """End the workers' job if it still runs, for example after an error."""

@@ -42,7 +42,7 @@ class Live:
         self._order = order
         self._members = members
         self._target: float | None = None
-        self._told: set[str] = set()
+        self._told: set[Problem] = set()
         self._unmeasured: dict[Member, Progress] = {}
         self._window, self._window_inner = SeriesSum(), SeriesSum()
         self._stores: list[dict[int, StoreWindow]] = []
@@ -52,8 +52,8 @@ class Live:
 
     def problem(self, problem: Problem) -> None:
         """Report a problem of one worker, unless another one had it before."""
-        if str(problem) not in self._told:
-            self._told.add(str(problem))
+        if problem not in self._told:
+            self._told.add(problem)
             self._order.observer.problem(problem)
 
     def add(self, member: Member, tick: Tick) -> None:

@@ -24,6 +24,7 @@ from ycsbpy.measure.summary import LoadGenerator, counts_of, summary_of
 from ycsbpy.measure.windows import Window, WindowLog
 from ycsbpy.observe.events import with_recovery
 from ycsbpy.ops import Phase
+from ycsbpy.report.document import other_warnings, revised
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.runner.run_problems import FOUND_IN_FIGURES, problems_of
 from ycsbpy.runner.stop import INTERRUPT, NO_PROGRESS
@@ -74,16 +75,13 @@ def merge_shards(documents: Mapping[Shard, Document]) -> Document:
         {event for document in documents.values() for event in document.events}, key=lambda event: event.wall_ns
     )
     phases = tuple(with_recovery(_merged_phase(title, documents), events) for title in titles)
-    known = {str(problem) for document in documents.values() for phase in document.phases for problem in phase.problems}
-    warnings = dict.fromkeys(line for document in documents.values() for line in document.warnings if line not in known)
-    problems = [str(problem) for phase in phases for problem in phase.problems if not problem.exit_code]
-    return replace(
+    return revised(
         first,
         config={name: value for name, value in first.config.items() if name != "shard"},
         everything={**first.everything, "shard": ""},
         phases=phases,
         events=tuple(events),
-        warnings=(*warnings, *problems),
+        warnings=tuple(line for document in documents.values() for line in other_warnings(document)),
         problems=tuple(_named({shard: document.problems for shard, document in documents.items()})),
         written_at=datetime.now(UTC).isoformat(timespec="seconds"),
     )

@@ -116,9 +116,7 @@ class Worker:
             job = replace(job, search=partial(self._run_steps, job))
         check_job(job, lambda _: None, has_client=True)  # before the parent drops the table
         await self.stop.unless_requested(self._start.meet(0))
-        document = await perform_async(job, observer=self._reporter, say=self._say, stop=self.stop, start=self._start)
-        problems = set(map(str, document.headlines))  # the parent makes the warnings of the merged problems
-        return replace(document, warnings=tuple(line for line in document.warnings if line not in problems))
+        return await perform_async(job, observer=self._reporter, say=self._say, stop=self.stop, start=self._start)
 
     async def _run_steps(self, job: Job, run: PhaseRunner, order: PhaseOrder) -> Summary:
         """Take the place of the search, which the parent does. The driver stays open from step to step."""

@@ -12,6 +12,7 @@ from ycsbpy.report.compare_documents import FailOn, NamedDocument, compare_docum
 from ycsbpy.report.compared_runs import conditions_of, name_for_failed, old_runs
 from ycsbpy.report.comparison_text import comparison_lines
 from ycsbpy.report.distinct_files import NamedFile, is_same_file, named
+from ycsbpy.report.document import revised
 from ycsbpy.report.sources import folders_in, read_reports
 from ycsbpy.runner.run_problems import without_more_clients
 from ycsbpy.statistics.comparison import Speed
@@ -80,10 +81,8 @@ class Baseline:
         if not is_slower or any(each.run.clients > document.phases[-1].clients for each in self.old):
             return document
         *earlier, run = document.phases
-        revised = without_more_clients(run, "the baseline was faster without more clients")
-        texts = {str(before): str(now) for before, now in zip(run.problems, revised.problems, strict=True)}
-        warnings = tuple(texts.get(text, text) for text in document.warnings)
-        return replace(document, phases=(*earlier, revised), warnings=warnings)
+        run = without_more_clients(run, "the baseline was faster without more clients")
+        return revised(document, phases=(*earlier, run))
 
     def _includes(self, path: str) -> bool:
         if any(is_same_file(file.path, path) for file in self.files):

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.access import WRITE_CONFLICT
 from ycsbpy.measure.problems import Kind, make_problem, worst_first
+from ycsbpy.report.document import revised
 
 if TYPE_CHECKING:
     from ycsbpy.jobs.job import Job
@@ -33,5 +34,4 @@ def with_conflicts_allowed(job: Job, document: Document) -> Document:
     advice = "txn.retries repeats such transactions, and --allow-errors 0 makes them fail the run"
     warning = make_problem(Kind.WRITE_CONFLICTS, f"{conflicts:,} of {ended.done:,} operations failed; {advice}")
     problems = worst_first((warning, *(problem for problem in run.problems if problem.kind != Kind.OPERATIONS_FAILED)))
-    phases = (*earlier, replace(run, problems=problems))
-    return replace(document, phases=phases, warnings=(*document.warnings, str(warning)))
+    return revised(document, phases=(*earlier, replace(run, problems=problems)))

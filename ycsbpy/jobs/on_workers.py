@@ -14,6 +14,7 @@ from ycsbpy.jobs.job_phases import finish_files
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.prepare_table import drop_data
 from ycsbpy.jobs.server_checks import check_server, connect
+from ycsbpy.report.document import other_warnings
 from ycsbpy.runner.phase_runner import PhaseOrder
 from ycsbpy.runner.phases import try_clients
 
@@ -88,7 +89,7 @@ async def run_on_workers(running: RunningJob, workers: StartedWorkers, files: Re
     shards = await workers.finish()
     running.cluster = {**shards.cluster, **running.cluster}
     running.driver = dict(shards.driver)
-    running.warnings += shards.warnings
+    running.warnings += other_warnings(shards)
     running.problems += shards.problems
     running.proofs += shards.proofs
     running.events += shards.events

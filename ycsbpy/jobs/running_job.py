@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.masking import safe_text
@@ -12,6 +12,7 @@ from ycsbpy.errors import (
 )
 from ycsbpy.measure.problems import Kind, Problem, make_problem
 from ycsbpy.observe.events import with_recovery
+from ycsbpy.report.document import revised
 from ycsbpy.runner.stop import LOW_DISK, TABLE_LOST
 from ycsbpy.version import __version__
 
@@ -90,17 +91,15 @@ class RunningJob:
         ):
             problems.append(make_problem(Kind.INTERRUPTED, "nothing was measured yet", Interrupted.exit_code))
         phases = [with_recovery(phase, self.events) for phase in self.phases]
-        found = (*problems, *(problem for phase in phases for problem in phase.problems))
         driver = dict(self.driver)
         if "server" in driver and any(phase.engine == "native" for phase in phases):
             driver["client"] = f"ycsbpy {__version__}, native engine"
-        warnings = (*self.job.warnings, *self.warnings, *(str(one) for one in found if not one.exit_code))
         document = self.job.document(
             phases,
             cluster=self.cluster,
             driver=driver,
-            warnings=dict.fromkeys(warnings),
+            warnings=(*self.job.warnings, *self.warnings),
             problems=problems,
             events=self.events,
         )
-        return replace(document, proofs=tuple(self.proofs))
+        return revised(document, proofs=tuple(self.proofs))

@@ -126,6 +126,19 @@ class Document:
         return self.headlines[0].exit_code if self.headlines else 0
 
 
+def other_warnings(document: Document) -> tuple[str, ...]:
+    """The warnings that are not among the problems. ``warnings`` repeats those as lines, for readers without ycsbpy."""
+    repeated = set(map(str, document.headlines))
+    return tuple(line for line in dict.fromkeys(document.warnings) if line not in repeated)
+
+
+def revised(document: Document, **changes: Any) -> Document:
+    """Like ``dataclasses.replace``, but ``warnings`` follows the problems of the new document."""
+    changed = replace(document, **{"warnings": other_warnings(document), **changes})
+    repeated = (str(problem) for problem in changed.headlines if not problem.exit_code)
+    return replace(changed, warnings=(*other_warnings(changed), *repeated))
+
+
 def _safe_fields(document: Document) -> dict[str, Any]:
     """The fields with text from users, drivers and servers, made safe. Problems are safe already."""
     safe: dict[str, Any] = {}

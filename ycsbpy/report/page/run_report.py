@@ -13,7 +13,7 @@ from ycsbpy.measure.windows import added
 from ycsbpy.report.call_counts import call_lines, call_rows, event_rows, statement_rows
 from ycsbpy.report.capacity_curve import answer
 from ycsbpy.report.details import circumstances, details
-from ycsbpy.report.document import write_whole
+from ycsbpy.report.document import other_warnings, write_whole
 from ycsbpy.report.page.capacity_chart import capacity_section
 from ycsbpy.report.page.parts import heading, page_title, table, verdict_list
 from ycsbpy.report.page.setup_section import setup_section
@@ -102,7 +102,7 @@ def _origin(document: Document) -> str:
 def verdict(document: Document, title: str) -> str:
     """The failures, what was proven, the warnings and the objectives, without the one that is the title."""
     lines = [("bad" if problem.exit_code else "warn", str(problem)) for problem in document.headlines]
-    lines += [("warn", text) for text in document.warnings if ("warn", text) not in lines]
+    lines += [("warn", text) for text in other_warnings(document)]
     lines = [(kind, text) for kind, text in lines if text != title]
     if document.is_embedded:
         lines.append(("warn", "The stores were embedded ones: these figures are not a benchmark of TiKV"))
