@@ -67,6 +67,8 @@ class PropertyError(UsageError):
         self.name = name
         self.reason = reason
         self.where = where
+        self._properties: tuple[str, ...] = (name,)
+        """All properties whose values together are invalid."""
         super().__init__(f"{where}: {name}: {reason}" if where else f"{name}: {reason}")
 
     def __reduce__(self) -> tuple[type[Self], tuple[str, str, str]]:

@@ -15,6 +15,11 @@ def test_a_stored_title_gives_the_kind(kind):
     assert made_of(Problem, {"title": problem.title, "text": "text"}) == problem
 
 
+def test_each_kind_has_its_own_title_and_a_sentence_of_meaning():
+    assert len({kind.heading for kind in Kind}) == len(Kind.__members__)
+    assert all(kind.meaning.endswith(".") and kind.name.lower() == kind for kind in Kind)
+
+
 def test_the_kind_and_the_cause_outlive_another_wording():
     problem = replace(make_problem(Kind.TARGET_MISSED, "text", cause=Cause.CONTENTION), title="Behind")
     stored = made_of(Problem, json.loads(json.dumps(asdict(problem))))

@@ -71,6 +71,8 @@ class Setting:
     value: Value | None
     where: str
     rank: Rank
+    _is_derived: bool = dataclasses.field(default=False, compare=False, repr=False, kw_only=True)
+    """Whether ``with_value`` has set it, so the user has not written it in the command or its files."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -219,7 +221,7 @@ class Config:
         ``load_config``."""
         remember(name, text, secret=self.properties[name].secret)
         setting = _checked_setting(self.properties[name], _Written(name, text, where, Rank.FLAG))
-        return self._with_settings({name: setting})
+        return self._with_settings({name: dataclasses.replace(setting, _is_derived=True)})
 
     def without(self, *names: str) -> Config:
         """Return a copy in which these properties are not set."""

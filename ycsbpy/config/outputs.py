@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.settings import clash
+from ycsbpy.config.settings import clash, error_about
 from ycsbpy.config.values import printable
 
 if TYPE_CHECKING:
@@ -64,7 +64,8 @@ class OutputSettings:
         if exporter != "none" and config.was_set("outputstyle") and style != "plain":
             raise clash(config, "both set the output format; use only one", "exporter", "outputstyle")
         if config.text("writelog") and config.text("dataintegrity") != "strict":
-            raise config.error("writelog", "only tables that were loaded with dataintegrity=strict have such a log")
+            reason = "only tables that were loaded with dataintegrity=strict have such a log"
+            raise error_about(("dataintegrity",), config.error("writelog", reason))
         has_no_table = raw and (config.boolean("measurement.raw.no_summary") or not (raw_file or tables_file))
         return cls(
             style=style,

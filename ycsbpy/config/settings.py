@@ -25,7 +25,16 @@ from ycsbpy.errors import PropertyError, UsageError
 if TYPE_CHECKING:
     from ycsbpy.config.config import Config
 
-__all__ = ["PROPORTIONS", "Command", "RunSettings", "TikvSettings", "WorkloadSettings", "clash", "is_cache"]
+__all__ = [
+    "PROPORTIONS",
+    "Command",
+    "RunSettings",
+    "TikvSettings",
+    "WorkloadSettings",
+    "clash",
+    "error_about",
+    "is_cache",
+]
 
 Command = Literal["load", "run"]
 
@@ -360,7 +369,13 @@ def clash(config: Config, reason: str, *names: str) -> PropertyError:
     """Create an error about several properties. It is reported at the one that was set last."""
     blamed = max(names, key=config.rank)
     said = ", ".join(_value_and_origin(config, name) for name in names)
-    return config.error(blamed, f"{reason}: {said}")
+    return error_about(names, config.error(blamed, f"{reason}: {said}"))
+
+
+def error_about(names: tuple[str, ...], error: PropertyError) -> PropertyError:
+    """Note in an error that other values of these properties could also cure it."""
+    error._properties += names  # noqa: SLF001  ours
+    return error
 
 
 def _value_and_origin(config: Config, name: str) -> str:
@@ -448,7 +463,8 @@ def _shard(config: Config) -> Shard:
     except ValueError as error:
         raise config.error("shard", printable(str(error))) from None
     if not shard.is_whole and config.value("seed") is None:
-        raise config.error("shard", "all shards must draw from the same seed; give each of them the same --seed N")
+        reason = "all shards must draw from the same seed; give each of them the same --seed N"
+        raise error_about(("seed",), config.error("shard", reason))
     if not shard.is_whole and config.number("deleteproportion") > 0:
         reason = "shards cannot delete records, because the others would still read them"
         raise clash(config, reason, "shard", "deleteproportion")
@@ -553,7 +569,8 @@ def _check_key_length(config: Config) -> None:
     if sum(parts.values()) > _most_key_bytes(config):
         longest = max(parts, key=lambda name: parts[name])
         reason = f"keys would have {sum(parts.values())} bytes, but the limit is {_most_key_bytes(config)}"
-        raise config.error(longest, f"{reason}: the table's name, keyprefix and zeropadding together")
+        error = config.error(longest, f"{reason}: the table's name, keyprefix and zeropadding together")
+        raise error_about(tuple(parts), error)
 
 
 def _min_key_length(config: Config) -> int:
@@ -569,7 +586,8 @@ def _min_key_length(config: Config) -> int:
     needed = len(config.text("keyprefix").encode()) + max(digits, config.integer("zeropadding"))
     if 0 < least < needed:
         hint = "shorter keys need a shorter keyprefix or zeropadding, or insertorder=ordered"
-        raise config.error(name, f"is {least}, but the prefix and the number take {needed} bytes; {hint}")
+        error = config.error(name, f"is {least}, but the prefix and the number take {needed} bytes; {hint}")
+        raise error_about(("keyprefix", "zeropadding", "insertorder"), error)
     return least
 
 

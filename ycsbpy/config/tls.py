@@ -67,15 +67,15 @@ def file_problem(ca: Path, cert: Path | None = None, key: Path | None = None) ->
     return None
 
 
-def connection_problem(details: str, *, tls: bool) -> tuple[str, str]:
+def connection_problem(details: str, *, tls: bool, for_tls: str = "tikv.ca, --ca") -> tuple[str, str]:
     """Extract the server's address (or an empty string) and the cause from gRPC's message about a failed connection.
-    ``tls`` tells whether this client used TLS."""
+    ``tls`` tells whether this client used TLS, and ``for_tls`` how users switch it on."""
     line = " ".join(details.split())
     match = _LAST_ERROR.search(line)
     address, rest = (unquote(match["address"]), match["rest"]) if match else ("", line)
     if not tls:
         closed = _WITHOUT_TLS.search(rest)
-        return address, "it closed the connection; perhaps it needs TLS (tikv.ca, --ca)" if closed else rest
+        return address, f"it closed the connection; perhaps it needs TLS ({for_tls})" if closed else rest
     for pattern, words in _WITH_TLS:
         if matched := pattern.search(rest):
             return address, words.format(**matched.groupdict())

@@ -84,10 +84,10 @@ class ConnectionLog:
             yield make_problem(Kind.SERVER_LEFT_OUT, f"{place}: {reason}; the other servers got its load")
         for (place, advice), count in self._displaced.items():
             text = f"{count:,} made room for others on {place}, and preparing is part of the latency; {advice}"
-            yield Problem("Statements not kept", text)
+            yield make_problem(Kind.STATEMENTS_NOT_KEPT, text)
         if self.pooler_with_settings:
-            yield Problem(
-                "Settings not kept",
+            yield make_problem(
+                Kind.SETTINGS_NOT_KEPT,
                 f"{self.pooler_with_settings} is a pooler; in transaction mode, what on_connect sets reaches only some "
                 "calls, and other applications too; write SET LOCAL in each transaction, or use session mode",
             )

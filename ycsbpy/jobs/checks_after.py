@@ -8,7 +8,6 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from ycsbpy.config import Rank
-from ycsbpy.config.config import IN_URL
 from ycsbpy.config.masking import MASK
 from ycsbpy.config.property_class import Section
 from ycsbpy.config.shipped_workloads import shipped_models
@@ -94,7 +93,7 @@ def _verify_command(job: Job, document: Document) -> str:
     secrets = []
     for name, text in config.non_default().items():
         is_for_runs = config.properties[name].section in _NOT_FOR_CHECKS or name.startswith("weight.")
-        is_derived = config.origin(name).startswith("the ") and config.origin(name) != IN_URL
+        is_derived = config.settings[name]._is_derived  # noqa: SLF001  the command finds such a value again
         if config.rank(name) < Rank.OPTION or is_for_runs or is_derived:
             continue
         if text == MASK:

@@ -69,7 +69,7 @@ class Kind(StrEnum):
     MEMBER_LEFT_OUT = "member_left_out", "A member of etcd was unreachable; the others got its load."
     STORE_UNREACHABLE = "store_unreachable", "A store of TiKV did not answer for a while."
     NOT_CANCELLED = "not_cancelled", "Calls that were given up may still run in the server."
-    SETTINGS_NOT_KEPT = "settings_not_kept", "A pooler may not keep what on_connect has set."
+    SETTINGS_NOT_KEPT = "settings_not_kept", "A setting of a session may not reach all clients."
     STATEMENTS_NOT_KEPT = "statements_not_kept", "A scenario has more SQL texts than stay prepared."
     # several load generators
     WORKER_LOST = "worker_lost", "A worker has ended without a complete result."

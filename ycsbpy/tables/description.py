@@ -14,6 +14,7 @@ from ycsbpy.config import Rank
 from ycsbpy.config.masking import MASK, masked_broadly, trace_of
 from ycsbpy.config.settings import PROPORTIONS
 from ycsbpy.config.values import printable
+from ycsbpy.errors import PropertyError
 from ycsbpy.formats import Format
 from ycsbpy.version import __version__
 from ycsbpy.workload.registry import CLOSED_ECONOMY, CORE_NAMES, ConfigWithWorkload
@@ -273,7 +274,9 @@ def is_explicit(config: Config, name: str) -> bool:
 def may_be_cured(config: Config, error: UsageError, *more: str) -> bool:
     """Whether a refusal speaks of a property that the table's description may still change, or of ``more``."""
     names = (*_PROPERTIES, *_KEY_LENGTHS, *_OF_LOAD, *_parameters(config), "insertcount", *more)
-    return any(name in str(error) and not is_explicit(config, name) for name in names)
+    # The errors of a user's own workload class have only their text.
+    about = error._properties if isinstance(error, PropertyError) else str(error)  # noqa: SLF001  ours
+    return any(name in about and not is_explicit(config, name) for name in names)
 
 
 def completed(config: Config, text: str, records: int = 0) -> Config:

@@ -11,7 +11,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from ycsbpy.errors import ClusterError, RunError
-from ycsbpy.measure.problems import Problem
+from ycsbpy.measure.problems import Kind, Problem, make_problem
 from ycsbpy.runner.run_problems import FOR_A_CACHE
 from ycsbpy.tables.description import is_explicit
 from ycsbpy.tables.holes import Acknowledged, Holes, HoleSearch, numbers_its_records, stretch_of
@@ -31,7 +31,6 @@ if TYPE_CHECKING:
 
 __all__ = ["LoadCheck"]
 
-LOST, NOT_CHECKED = "Records lost", "Load not checked"
 """The titles of the problems of a load whose records are gone, or may be."""
 
 _SAMPLE_S = 10.0
@@ -132,7 +131,7 @@ class LoadCheck:
         if self._keeper.is_in_doubt and not table.is_lost:
             text = "connections broke, so acknowledged records may be gone, and this load cannot prove that none is"
             remedy = self._remedy("repeats the whole load if that is harmless, or says how to start anew")
-            return Problem(NOT_CHECKED, f"{text}; {remedy}", RunError.exit_code)
+            return make_problem(Kind.LOAD_NOT_CHECKED, f"{text}; {remedy}", RunError.exit_code)
         if table.is_lost or expires(job.config, job.workload):
             return None
         disturbances = self._keeper.disturbances
@@ -142,10 +141,10 @@ class LoadCheck:
             text = f"{self._holes}; {self._remedy('writes what is missing')}"
             is_allowed = self._is_allowed(self._holes.missing, part.offset_of(part.end))
             exit_code = 0 if is_allowed else RunError.exit_code
-            return Problem(LOST, text if is_disturbed else f"{text}; {FOR_A_CACHE}", exit_code)
+            return make_problem(Kind.RECORDS_LOST, text if is_disturbed else f"{text}; {FOR_A_CACHE}", exit_code)
         if self._share_gone and (table.is_cached or (self._why_unchecked and not is_disturbed)):
             text = f"{self._share_gone:.0%} of a sample of the acknowledged records are gone; load the table again"
-            return Problem(LOST, f"{text}, or {FOR_A_CACHE}", RunError.exit_code)
+            return make_problem(Kind.RECORDS_LOST, f"{text}, or {FOR_A_CACHE}", RunError.exit_code)
         return self._unchecked_problem() if is_disturbed and not table.is_cached else None
 
     def _unchecked_problem(self) -> Problem | None:
@@ -157,11 +156,13 @@ class LoadCheck:
             if all(place.stop <= first + 1 for place in self._keeper.disturbances.suspects.places):
                 return None  # nothing had been acknowledged yet
             remedy = self._remedy("repeats the steps from there")
-            return Problem(NOT_CHECKED, f"{text}, and this workload cannot look them up; {remedy}", exit_code)
+            return make_problem(
+                Kind.LOAD_NOT_CHECKED, f"{text}, and this workload cannot look them up; {remedy}", exit_code
+            )
         if not self._why_unchecked:
             return None
         text = f"{text}, and they were not read ({self._why_unchecked}); {self._remedy('looks for them')}"
-        return Problem(NOT_CHECKED, text, exit_code)
+        return make_problem(Kind.LOAD_NOT_CHECKED, text, exit_code)
 
     def _remedy(self, what_resume_does: str) -> str:
         return f"load --resume {what_resume_does}" if self._table.keeps_notes else "load the table again"

@@ -60,7 +60,7 @@ def _vain_deletes(workload: CoreWorkload, summary: Summary) -> Problem | None:
     if vain <= 0:
         return None
     text = f"at least {vain:,} deletes had no record left to delete; load more records, or run fewer operations"
-    return Problem("Table emptied", text, RunError.exit_code)
+    return make_problem(Kind.TABLE_EMPTIED, text, RunError.exit_code)
 
 
 def _records_in_operations(summary: Summary, kind: OpKind) -> int:

@@ -243,7 +243,7 @@ class Presence:
         if not (load.explain_missing_notes() if are_gone else self._is_outdated()):
             return False
         load.notes_went_back()
-        self._tell_once(Problem("Writes lost", _WRITES_LOST))
+        self._tell_once(make_problem(Kind.WRITES_LOST, _WRITES_LOST))
         if are_gone:
             for name in sorted(table.written.keys() - table.notes.keys() - {self.name}, reverse=True):
                 await table.write(name, table.written[name])
@@ -257,7 +257,7 @@ class Presence:
         for name in sorted(expected & table.known.keys(), reverse=True):
             if name not in table.notes and name != DROPPING and not name.startswith(_PREFIX):
                 text = f"those about {table} were gone, and were stored again; allowmisses takes that for an eviction"
-                self._tell_once(Problem("Notes evicted", text))
+                self._tell_once(make_problem(Kind.NOTES_EVICTED, text))
                 await table.write(name, table.written.get(name) or table.known.get(name, ""))
 
     def _check_own_note(self) -> None:
@@ -270,7 +270,7 @@ class Presence:
             if self._user.command == "load":
                 self._stop_for_lost_table(_WRITES_LOST)
             else:
-                self._tell_once(Problem("Writes lost", _WRITES_LOST))
+                self._tell_once(make_problem(Kind.WRITES_LOST, _WRITES_LOST))
         self._was_described = is_described
 
     def _is_outdated(self) -> bool:
@@ -315,7 +315,7 @@ class Presence:
                     f"{other} also inserts into or deletes from {self._table}, so both use the same records; "
                     "divide one run with --shard or --workers instead"
                 )
-                self._tell_once(Problem("Shared table", text))
+                self._tell_once(make_problem(Kind.SHARED_TABLE, text))
 
     def _tell_once(self, problem: Problem) -> None:
         if problem.kind not in self._told_kinds:

@@ -12,7 +12,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.base import Driver
-from ycsbpy.errors import NotSupportedError, UsageError
+from ycsbpy.errors import NotSupportedError, PropertyError, UsageError
 from ycsbpy.ops import Operation, OpKind, Phase
 from ycsbpy.plugin_members import has_method
 from ycsbpy.workload.core import CoreWorkload
@@ -45,7 +45,7 @@ class ClosedEconomy(CoreWorkload):
         if any(settings.proportions[kind] for kind in others) or settings.dataintegrity:
             raise UsageError("closedeconomy: only reads, scans and transfers are possible; write -P closedeconomy")
         if settings.recordcount < 2:
-            raise UsageError("closedeconomy: recordcount: there must be at least 2 accounts")
+            raise PropertyError("recordcount", "there must be at least 2 accounts", "closedeconomy")
         super().__init__(settings, seed, _source=_source)
 
     def draw(self, phase: Phase, number: int) -> Operation:

@@ -95,6 +95,8 @@ class Reading:
     cache_setting: str = ""
     confirm: Callable[[Setup, Mapping[str, float]], Setup] | None = None
     sampler: Sampler | None = None
+    silent: str = ""
+    """The address of a server whose sample is missing, if the ``gap`` is about that."""
 
 
 def translated(table: Table, values: Mapping[str, object]) -> dict[str, float]:
@@ -175,9 +177,6 @@ class ServerWatcher:
         setup = _common_setup(first.reading.setup, last.reading.setup)
         if setup is not None and (confirm := last.reading.confirm or first.reading.confirm):
             setup = confirm(setup, counters.growth)
-        is_named = f"{gap.partition(' (')[0]} (" in last.reading.gap
-        if last.reading.gap and (is_named or not last.reading.samples):
-            gap = ""  # the reading says why the server has not answered
         gaps = [last.reading.gap or first.reading.gap, gap]
         growth = _without_foreign_names(counters.growth, summary)
         counters = replace(counters, growth=growth, round_trip_s=round(self._round_trip_s, 6))
@@ -277,7 +276,9 @@ def _growth_between(first: _TimedReading, last: _TimedReading) -> tuple[Counters
             restarted.append(address)
             continue
         if after is None or after.identity != before.identity or _has_new_processes(before, after):
-            gap = f"the counters of {address} (at the end, another server or none answered)"
+            is_explained = address == last.reading.silent or (last.reading.gap and not last.reading.samples)
+            if not is_explained:
+                gap = f"the counters of {address} (at the end, another server or none answered)"
             if after is not None:
                 replaced.append(address)
             continue

@@ -52,10 +52,10 @@ _ANSWERS_DURING_SYNC = re.compile(r"3\.([0-3]\.\d+|4\.(1?\d|20)|5\.[0-4])\b")
 
 async def read_etcd(members: Sequence[EtcdConnector], ask: Callable[[object], Awaitable[Any]]) -> Reading:
     answers = await asyncio.gather(*(asyncio.to_thread(_metrics, member) for member in members))
-    samples, found, gap = {}, [], ""
+    samples, found, gap, silent = {}, [], "", ""
     for member, metrics in zip(members, answers, strict=True):
         if isinstance(metrics, str):
-            gap = f"the counters of {member.address} (/metrics: {metrics})"
+            gap, silent = f"the counters of {member.address} (/metrics: {metrics})", member.address
             continue
         counters = translated(_COUNTERS, metrics)
         if "uptime_s" in counters:
@@ -73,7 +73,7 @@ async def read_etcd(members: Sequence[EtcdConnector], ask: Callable[[object], Aw
     setup = _write_setup([by_identity.get(voter, {}) for voter in voters])
     quota = size_text(found[0].get("etcd_server_quota_backend_bytes")) if found else None
     setup = replace(setup, settings=chosen(["quota-backend-bytes"], {"quota-backend-bytes": quota}))
-    return Reading(samples, setup, gap, requests_per_record={"UPDATE": 2})
+    return Reading(samples, setup, gap, requests_per_record={"UPDATE": 2}, silent=silent)
 
 
 def _write_setup(voters: Sequence[Mapping[str, str]]) -> Setup:

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.servers.etcd.counters import read_etcd
 from ycsbpy.drivers.servers.watcher import ServerWatcher
-from ycsbpy.measure.problems import Problem, worst_first
+from ycsbpy.measure.problems import Kind, make_problem, worst_first
 from ycsbpy.proto.etcdpb_pb2 import MemberListRequest
 
 if TYPE_CHECKING:
@@ -39,5 +39,5 @@ class MemberWatcher(ServerWatcher):
         if not reasons or len(members) == 1:
             return summary
         text = f"{len(reasons)} of {len(members)} in etcd.endpoints got no calls for some or all of the time: "
-        problem = Problem("Member left out", text + "; ".join(reasons))
+        problem = make_problem(Kind.MEMBER_LEFT_OUT, text + "; ".join(reasons))
         return replace(summary, problems=worst_first([*summary.problems, problem]))

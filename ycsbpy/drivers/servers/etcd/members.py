@@ -196,10 +196,11 @@ class EtcdConnector(Connector[Channel]):
     def why_not(self, error: Exception) -> str:
         if isinstance(error, grpc.aio.AioRpcError):
             error = Exception(error.details())
-        _, reason = connection_problem(one_line(error), tls=self._credentials is not None)
+        has_tls = self._credentials is not None
+        _, reason = connection_problem(one_line(error), tls=has_tls, for_tls="https:// in etcd.endpoints")
         if "user name is empty" in reason:
             return "it needs a user; set etcd.username and etcd.password, or etcd.cert_file"
-        return reason.replace("tikv.ca, --ca", "https:// in etcd.endpoints")
+        return reason
 
 
 class Members(Connections[Channel]):

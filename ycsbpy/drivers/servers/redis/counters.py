@@ -62,16 +62,17 @@ async def read_redis(router: Router, *, has_info: bool, has_hashes: bool, is_sce
         return Reading(gap=f"{EVERYTHING} (a proxy or an ACL refuses INFO)")
     masters = router.masters()
     answers = await asyncio.gather(*(_read_in_time(router, master) for master in masters))
-    samples, gap = {}, ""
+    samples, silent = {}, ""
     for master, (info, _) in zip(masters, answers, strict=True):
         address = master.connector.place.removeprefix("redis at ")
         if info:
             samples[address] = Sample(_counters(info), identity=info.get("run_id", ""))
         else:
-            gap = f"the counters of {address} (no answer to INFO)"
+            silent = address
     requests = {"UPDATE": 1 if has_hashes else 2}
-    if gap:  # the settings of the other masters say nothing about this one
-        return Reading(samples, gap=gap, requests_per_record=requests)
+    if silent:  # the settings of the other masters say nothing about this one
+        gap = f"the counters of {silent} (no answer to INFO)"
+        return Reading(samples, gap=gap, requests_per_record=requests, silent=silent)
     syncs = _syncs_of_all([_syncs(*answer) for answer in answers])
     setup = Setup(
         syncs.waits,

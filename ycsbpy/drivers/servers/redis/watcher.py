@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.servers.redis.counters import read_redis
 from ycsbpy.drivers.servers.watcher import ServerWatcher
-from ycsbpy.measure.problems import Problem, worst_first
+from ycsbpy.measure.problems import Kind, make_problem, worst_first
 
 if TYPE_CHECKING:
     from ycsbpy.drivers.servers.redis.router import Router
@@ -16,8 +16,8 @@ if TYPE_CHECKING:
 
 __all__ = ["RedisWatcher"]
 
-_CAREFUL = Problem(
-    "Slower updates",
+_CAREFUL = make_problem(
+    Kind.SLOWER_UPDATES,
     "after a miss, updates first ask whether their record exists; -p blindupdates=true writes without asking",
 )
 
