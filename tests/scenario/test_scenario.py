@@ -264,3 +264,19 @@ def test_in_a_notebook_a_cell_can_be_run_again():
         return ycsbpy.run(names["s"], database="memory")
 
     assert asyncio.run(cells()).by_kind["read"].ok == 1000
+
+
+def test_a_weight_can_depend_on_parameters():
+    scenario = ycsbpy.Scenario("mix")
+    scenario.parameter("writes", False)
+
+    async def nothing(db, draw):
+        pass
+
+    scenario.operation(name="read", weight=lambda writes: not writes)(nothing)
+    scenario.operation(name="write", weight=lambda writes: 2 * writes)(nothing)
+    for properties, kinds in (({}, {"read"}), ({"writes": True}, {"write"}), ({"weight.write": 1}, {"read", "write"})):
+        summary = ycsbpy.run(scenario, driver=ycsbpy.MemoryDriver(), properties=properties, operationcount=50, seed=1)
+        assert summary.by_kind.keys() == kinds
+    with pytest.raises(UsageError, match="later"):
+        scenario.operation(name="other", weight=lambda later: 1)(nothing)

@@ -9,7 +9,7 @@ from ycsbpy.config.config import Config, Rank, Setting, load_config, make_config
 from ycsbpy.config.property_class import Property, Section
 from ycsbpy.config.values import Kind, printable, shown
 from ycsbpy.errors import PropertyError, UsageError
-from ycsbpy.scenario.definition import RETRIES, Step
+from ycsbpy.scenario.definition import RETRIES, Step, checked_weight
 from ycsbpy.scenario.load_config import DEFAULT_BLOCKS, LoadConfig
 from ycsbpy.scenario.model_identity import CHECKSUM, IDENTITIES, identity_of, model_with_checksum
 from ycsbpy.scenario.script import Script, check_no_script_is_loading, is_script, scenario_in
@@ -115,6 +115,7 @@ def configured(files: Sequence[str | Scenario], *more: Any, extra: Sequence[Prop
         extra.append(_workers_property(source))
     config = _with_defaults(load_config(others, *more, extra=extra, **options), scenario, extra)
     _check(config, scenario)
+    config = _with_chosen_weights(config, scenario)
     settings = {**config.settings, "workload": Setting(f"scenario {scenario.name}", scenario.name, Rank.FILE)}
     warnings = (*config.warnings, *_warnings(config, scenario))
     read = (*config.files, source.path) if isinstance(source, Script) else config.files
@@ -183,6 +184,19 @@ def _with_defaults(config: Config, scenario: Scenario, extra: Sequence[Property]
     return replace(config, settings={**config.settings, **settings})
 
 
+def _with_chosen_weights(config: Config, scenario: Scenario) -> Config:
+    """Set the weights that depend on parameters, unless the user has set them."""
+    from ycsbpy.scenario.steps import call_plain
+
+    weights = {}
+    for name, step in scenario.operations.items():
+        if step.weight_function is not None and not config.was_set(f"weight.{name}"):
+            weight = checked_weight(call_plain(step.weight_function, scenario, config), name)
+            if weight != step.weight:
+                weights[f"weight.{name}"] = Setting(weight, _SCENARIO_ORIGIN, Rank.FILE)
+    return replace(config, settings={**config.settings, **weights})
+
+
 def _check(config: Config, scenario: Scenario) -> None:
     from ycsbpy.scenario.steps import with_parameters
 
@@ -213,5 +227,7 @@ def _warnings(config: Config, scenario: Scenario) -> list[str]:
     ]
     warnings = [f"the scenario does not use {', '.join(unused)}"] if unused else []
     if scenario.schema_steps and not scenario.loads_in_blocks:
-        warnings.append("the scenario has a schema but no tables=[…], so drop and dropdata leave its tables alone")
+        warnings.append(
+            "the scenario has a schema but no tables=[…], so its load is slow, and nothing checks its tables"
+        )
     return warnings

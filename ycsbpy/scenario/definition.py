@@ -21,10 +21,11 @@ from ycsbpy.scenario.expected import checked_names
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-__all__ = ["MOST_RECORDS", "RETRIES", "Function", "Scenario", "Step", "checked_tables"]
+__all__ = ["MOST_RECORDS", "RETRIES", "Function", "Scenario", "Step", "checked_tables", "checked_weight"]
 
 Function = Callable[..., Coroutine[Any, Any, Any]]
 Count = int | Callable[..., int]
+Weight = float | Callable[..., float]
 Decorated = TypeVar("Decorated", bound=Function)
 Mode = (
     bool | Literal["optimistic", "pessimistic", "read uncommitted", "read committed", "repeatable read", "serializable"]
@@ -55,6 +56,8 @@ class Step:
     """The records of a load step, or the function that returns their number; ``None`` for ``recordcount``."""
     writes: bool = False
     """Whether a function of ``before_run`` may write."""
+    weight_function: Step | None = None
+    """Returns the weight for the parameters of a command. ``weight`` is then the one for their defaults."""
 
 
 async def _write_nothing(_db: object, _draw: object) -> None:
@@ -98,6 +101,7 @@ class Scenario:
         self.atomic = atomic
         self.properties = {"table": name, "recordcount": recordcount, "operationcount": 1000, **(properties or {})}
         self.parameters: dict[str, Property] = {}
+        self._parameter_defaults: dict[str, object] = {}
         self.operations: dict[str, Step] = {}
         self._load_steps: dict[str, Step] = {}
         self._after_load_steps: dict[str, Step] = {}
@@ -178,6 +182,7 @@ class Scenario:
             wanted = "a str, because it has choices" if choices else "a bool, int, float or str"
             raise UsageError(f"{name}: the default must be {wanted}, not {default!r:.40}")
         remember(name, shown(default))
+        self._parameter_defaults[name] = default
         kind = Kind.CHOICE if choices else _KINDS[type(default)]
         try:
             self.parameters[name] = Property(
@@ -190,20 +195,21 @@ class Scenario:
     def operation(self, function: Decorated, /) -> Decorated: ...
     @overload
     def operation(
-        self, /, *, weight: float = 1, transaction: Mode = False, name: str = "", expect: Sequence[str] = ()
+        self, /, *, weight: Weight = 1, transaction: Mode = False, name: str = "", expect: Sequence[str] = ()
     ) -> Callable[[Decorated], Decorated]: ...
     def operation(
         self,
         function: Function | None = None,
         /,
         *,
-        weight: float = 1,
+        weight: Weight = 1,
         transaction: Mode = False,
         name: str = "",
         expect: Sequence[str] = (),
     ) -> Callable[..., Any]:
         """Decorate ``async def NAME(db, draw)``. A run chooses its operations by their ``weight``, which
-        ``-p weight.NAME=N`` changes.
+        ``-p weight.NAME=N`` changes. It can be a function of parameters that were declared before, such as
+        ``lambda writes: 5 if writes else 0``.
 
         With ``transaction``, the function is one transaction, and is called again with the same draws after a conflict.
         Write ``"optimistic"``, ``"pessimistic"``, or ``True`` to let ``tikv.pessimistic`` decide. With ``db.sql``,
@@ -214,8 +220,9 @@ class Scenario:
         """
 
         def add(function: Function) -> Function:
-            step = _make_step(function, ("db", "draw"), name, transaction, weight)
+            step = _make_step(function, ("db", "draw"), name, transaction)
             _check_name(step.name, "an operation")
+            step = self._with_weight(step, weight)
             step = replace(step, expected=checked_names(expect, step.name))
             if step.name.upper() == TOTAL:
                 raise UsageError(f"{step.name}: results use this name for all operations together; choose another")
@@ -225,6 +232,18 @@ class Scenario:
             return function
 
         return add if function is None else add(function)
+
+    def _with_weight(self, step: Step, weight: Weight) -> Step:
+        if not callable(weight):
+            return replace(step, weight=checked_weight(weight, step.name))
+        function = _plain_step(f"the weight of {step.name}", weight)
+        defaults = {}
+        for argument in function.arguments:
+            if argument.name in self.parameters:
+                defaults[argument.name] = self._parameter_defaults[argument.name]
+            elif argument.default is argument.empty:
+                raise UsageError(f"{function.name}: declare the parameter {argument.name} before the operation")
+        return replace(step, weight=checked_weight(weight(**defaults), step.name), weight_function=function)
 
     @overload
     def load(self, function: Decorated, /) -> Decorated: ...
@@ -309,7 +328,7 @@ class Scenario:
         return function
 
 
-def _make_step(function: Function, first: tuple[str, ...], name: str, transaction: Mode, weight: float = 1) -> Step:
+def _make_step(function: Function, first: tuple[str, ...], name: str, transaction: Mode) -> Step:
     if not callable(function):
         raise UsageError(f"{function!r:.40} is not a function; name the decorator's arguments, as in weight=20")
     name = name or str(getattr(function, "__name__", ""))
@@ -321,10 +340,15 @@ def _make_step(function: Function, first: tuple[str, ...], name: str, transactio
             f'{name}: transaction must be True, "optimistic", "pessimistic" or an isolation level such as '
             f'"serializable", not {transaction!r:.40}'
         )
+    named = (one for one in arguments[len(first) :] if one.kind not in (one.VAR_POSITIONAL, one.VAR_KEYWORD))
+    return Step(name, function, tuple(named), transaction)
+
+
+def checked_weight(weight: object, name: str) -> float:
+    """Raises ``UsageError`` for what cannot be the weight of an operation."""
     if not isinstance(weight, int | float) or not 0 <= weight < math.inf:
         raise UsageError(f"{name}: weight must be a number, 0 or more, not {weight!r:.40}")
-    named = (one for one in arguments[len(first) :] if one.kind not in (one.VAR_POSITIONAL, one.VAR_KEYWORD))
-    return Step(name, function, tuple(named), transaction, weight)
+    return float(weight)
 
 
 def _make_count(count: Count | None, name: str) -> int | Step | None:
