@@ -10,6 +10,7 @@ from ycsbpy import Db, Draw, Scenario
 
 TABLES = ["tpcb_branches", "tpcb_tellers", "tpcb_accounts", "tpcb_history"]
 tpcb = Scenario("tpcb", recordcount=100_000, tables=TABLES, properties={"batch.size": 10_000})
+tpcb.parameter("test", "tpcb_like", "The name of pgbench's script.", choices=("tpcb_like", "select_only"))
 
 ACCOUNTS_OF_BRANCH = 100_000
 TELLERS_OF_BRANCH = 10
@@ -36,7 +37,7 @@ async def open_account(db: Db, draw: Draw) -> None:
     await db.sql("INSERT INTO tpcb_accounts VALUES ($1, $2, 0, '')", draw.number + 1, branch)
 
 
-@tpcb.operation(transaction=True)
+@tpcb.operation(weight=lambda test: test == "tpcb_like", transaction=True)
 async def pay(db: Db, draw: Draw, recordcount: int) -> None:
     branches = math.ceil(recordcount / ACCOUNTS_OF_BRANCH)
     account, branch = draw.between(1, recordcount), draw.between(1, branches)
@@ -50,6 +51,12 @@ async def pay(db: Db, draw: Draw, recordcount: int) -> None:
         "INSERT INTO tpcb_history (tid, bid, aid, delta, mtime) VALUES ($1, $2, $3, $4, CURRENT_TIMESTAMP)",
         *(teller, branch, account, amount),
     )
+
+
+@tpcb.operation(weight=lambda test: test == "select_only")
+async def select_only(db: Db, draw: Draw, recordcount: int) -> None:
+    balance = await db.sql("SELECT abalance FROM tpcb_accounts WHERE aid = $1", draw.between(1, recordcount))
+    assert balance, "an account is missing"
 
 
 @tpcb.check

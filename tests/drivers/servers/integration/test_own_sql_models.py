@@ -2,6 +2,7 @@
 
 import re
 import shlex
+from collections import Counter
 from pathlib import Path
 
 import pytest
@@ -9,7 +10,7 @@ from click.testing import CliRunner
 from mysql_family import MySQL
 from pgbouncer import PgBouncer
 from processes import until
-from scenariokit import answer_of
+from scenariokit import answer_of, load, run
 from serverkit import invoke, started
 from servers import MariaDB, PostgreSQL
 from shared_servers import on
@@ -21,6 +22,22 @@ DAMAGE = {
     "tpcb": "UPDATE tpcb_tellers SET tbalance = tbalance + 1 WHERE tid = 1",
     "oltp": "DELETE FROM oltp_rows WHERE id = 7",
 }
+READS, WRITES = (
+    {"BEGIN": 1, "SELECT": 14, "COMMIT": 1},
+    {"BEGIN": 1, "UPDATE": 2, "DELETE": 1, "INSERT": 1, "COMMIT": 1},
+)
+STATEMENTS = {
+    "oltp": {
+        "point_select": {"SELECT": 1},
+        "read_only": READS,
+        "write_only": WRITES,
+        "update_index": {"UPDATE": 1},
+        "update_non_index": {"UPDATE": 1},
+        "read_write": READS | WRITES,
+    },
+    "tpcb": {"select_only": {"SELECT": 1}},
+}
+"""What sysbench 1.0 and pgbench send for one event, by the servers' logs."""
 
 
 @on(MariaDB, PostgreSQL)
@@ -33,6 +50,19 @@ def test_a_model_keeps_its_check_under_contention(server, model):
     assert "holds" in invoke(server, f"verify data -P {model}").output
     answer_of(server, lambda db: db.sql(DAMAGE[model]))
     assert "does not hold" in invoke(server, f"verify data -P {model}", 3).output
+    invoke(server, f"drop --yes -P {model}")
+
+
+@on(MariaDB, PostgreSQL)
+@pytest.mark.parametrize("model", STATEMENTS)
+def test_each_test_sends_the_statements_of_its_original(server, model):
+    load(server, model, recordcount=30, dropdata=True)
+    for test, expected in STATEMENTS[model].items():
+        [(name, calls)] = run(server, model, test=test).calls.items()
+        sent = Counter()
+        for text, statement in calls.statements.items():
+            sent[text.split()[0]] += statement.count
+        assert (name, sent) == (test, expected)
     invoke(server, f"drop --yes -P {model}")
 
 
