@@ -147,5 +147,8 @@ def test_details_tell_how_operations_ended() -> None:
         ("Wrong data", "1 read returned wrong data, first: user1: field field0 is b'x', should be b'y'"),
         ("Latency", "from sending an operation to its answer"),
         ("Requests", "14, some repeated after 2 x not_leader, 1 x epoch_not_match, 1 x server_is_busy"),
-        ("Client", "95% busy, which limited the rate, 5.0 µs of CPU time per operation"),
+        (
+            "Client",
+            "75% busy, waits for a core 20% of the time, which limited the rate, 5.0 µs of CPU time per operation",
+        ),
     ]

@@ -62,6 +62,8 @@ class Attempts:
 
 CLIENT_BOUND = 0.9
 """If a thread of the client is busy for this share of its time, the client is the limit."""
+WAITING_SHARE = 0.2
+"""A client that waits for a core for this share of its time runs on a busy machine."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -95,6 +97,13 @@ class ClientLoad:
         return ClientLoad(self.threads + other.threads, busier.cpu, busier.waiting)
 
 
+def load_text(load: ClientLoad) -> str:
+    """``36% busy``, or on a busy machine ``38% busy, waits for a core 54% of the time``."""
+    if load.waiting < WAITING_SHARE:
+        return f"{load.cpu + load.waiting:.0%} busy"
+    return f"{load.cpu:.0%} busy, waits for a core {load.waiting:.0%} of the time"
+
+
 @dataclass(frozen=True, slots=True)
 class LoadGenerator:
     """One of several load generators that shared a phase. ``cpu`` is the number of CPUs that it used on average."""
@@ -110,7 +119,7 @@ class LoadGenerator:
         """One line about it."""
         where = f" on {self.host}" if self.host else ""
         limit = ", which limited its rate" if self.load is not None and self.load.is_limit else ""
-        busy = f", busiest thread {self.load.cpu + self.load.waiting:.0%} busy{limit}" if self.load is not None else ""
+        busy = f", busiest thread {load_text(self.load)}{limit}" if self.load is not None else ""
         return f"{self.shard}{where}: {self.throughput:,.0f} operations a second with {self.cpu:.2f} CPUs{busy}"
 
 

@@ -6,6 +6,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import Latency
+from ycsbpy.measure.count_types import load_text
 from ycsbpy.measure.problems import Kind, has_problem
 from ycsbpy.measure.summary import TOTAL, LatencyStats, error_text
 from ycsbpy.report.call_counts import call_lines, flow_lines
@@ -152,8 +153,7 @@ def _target_text(summary: Summary, average: float) -> str:
 def _client_text(summary: Summary) -> str:
     parts = []
     if summary.client_load is not None:
-        busy = summary.client_load.cpu + summary.client_load.waiting
-        parts.append(f"{busy:.0%} busy")
+        parts.append(load_text(summary.client_load))
         if summary.client_load.is_limit and not is_too_short(summary):
             parts.append("which limited the rate")
     if summary.accounting.done and summary.cpu_ns:

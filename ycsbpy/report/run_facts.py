@@ -11,6 +11,7 @@ from ycsbpy.report.caveats import ClientPath, is_limited_by_client
 from ycsbpy.report.details import measured_servers
 from ycsbpy.report.statement_changes import blocking_command
 from ycsbpy.report.topics import Topic
+from ycsbpy.report.why import shown_gap
 from ycsbpy.report.write_cost import has_writes, setup_of
 from ycsbpy.wording import counted
 
@@ -63,7 +64,7 @@ class RunFacts:
             blocking_command=blocking_command(run),
             server=setup_of(run),
             has_writes=has_writes(run),
-            gap=run.diagnosis.gap if run.diagnosis else "",
+            gap=shown_gap(run),
         )
 
 

@@ -14,6 +14,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.drivers.access import CONFLICTS
 from ycsbpy.errors import DataIntegrityError, Interrupted, RunError
 from ycsbpy.measure.call_counts import reads_rows
+from ycsbpy.measure.count_types import WAITING_SHARE
 from ycsbpy.measure.diagnosis import CALL_RULES, FEW_CLIENTS
 from ycsbpy.measure.problems import (
     EVENT_KINDS,
@@ -101,8 +102,6 @@ LATE_SHARE = 0.02
 LATE_NS = 100_000_000
 """A target is missed if the phase exceeded its scheduled time by more than both of these."""
 
-_WAITING_SHARE = 0.2
-"""A client that waits for a core for this share of its time runs on a busy machine."""
 _PLACE = re.compile(r"[^:]+:\d+: ")
 """How the example of an exception in a scenario begins."""
 _LONGEST_EXCEPTION = 160
@@ -351,7 +350,7 @@ def cpu_advice(summary: Summary) -> str:
             return "more cores or machines, with a worker on each core (--workers)"
         return "more cores or a machine of its own, or use --workers"
     load = summary.client_load
-    if load is not None and load.waiting < _WAITING_SHARE:
+    if load is not None and load.waiting < WAITING_SHARE:
         return "more threads (native.threads), each with a core"
     return "more cores or a machine of its own"
 
@@ -409,6 +408,6 @@ def _clients_or_cluster(summary: Summary, latencies: Sequence[LatencyCounts]) ->
 def _busy_machine(summary: Summary) -> str:
     """What follows the advice of more clients, if operations also took longer for want of a core."""
     load = summary.client_load
-    if load is None or load.waiting < _WAITING_SHARE or any(one.rule == "other_programs" for one in summary.findings):
+    if load is None or load.waiting < WAITING_SHARE or any(one.rule == "other_programs" for one in summary.findings):
         return ""
     return f". Busy machine: the client waited for a core {load.waiting:.0%} of the time"
