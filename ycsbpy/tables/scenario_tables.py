@@ -37,7 +37,7 @@ _WAIT_S, _PAUSE_S = 120.0, 0.1
 """How long a part of a load waits for the first part's schema, and how often it looks."""
 _RESTART_S = 5.0
 _NOTHING_TO_DROP = "the scenario has no data of its own to drop"
-_ADVICE_TO_REPLACE = "; if an earlier version of ycsbpy has loaded it, -p dropdata=true replaces it"
+_ADVICE_TO_REPLACE = "; if it is only what an earlier version of ycsbpy has loaded, -p dropdata=true deletes it"
 _ADVICE_TO_INSIST = "; --ignore-manifest sends it all the same"
 
 
@@ -207,8 +207,7 @@ class ScenarioTables(Catalog):
         await self.own.clear_load_log(table)
         shared = await self.own.proven_objects(objects)
         kept = {} if self._names_vary else await self._proven_others(state.note.tables)
-        is_unnoted = state.note.lacks_objects or not (state.has_note or self.names)
-        may_replace = self._reloads and (is_unnoted or not self._keeps_notes)
+        may_replace = self._reloads and (self._may_be_of_a_release(state.note) or not self._keeps_notes)
         self._after_drop = CreatedNote(kept, tuple(shared), lacks_objects=may_replace, may_replace=may_replace)
         dropped = self._objects_text(state.ours, [each for each in objects if each not in shared])
         lines = [f"dropped {dropped}" if dropped else _NOTHING_TO_DROP]
@@ -395,10 +394,15 @@ class ScenarioTables(Catalog):
         advice = ""
         if purpose is Purpose.BEFORE_RUN:
             advice = _ADVICE_TO_INSIST
-        elif state.note.lacks_objects or not (state.has_note or self.names):
+        elif self._may_be_of_a_release(state.note):
             advice = _ADVICE_TO_REPLACE
         note = state.note
         return Rights(purpose, self.names, state.ours, note.objects, say, is_trusted, advice, note.is_ready)
+
+    def _may_be_of_a_release(self, note: CreatedNote) -> bool:
+        """Whether a release before 0.6.0 may have left objects that no note lists. Its drop left all tables of a
+        scenario without ``tables=``."""
+        return note.lacks_objects or not (self.names or note.is_ready or note.objects)
 
     async def _write(self, table: str, note: CreatedNote) -> None:
         if self._keeps_notes:

@@ -34,7 +34,7 @@ def actions(script, syntax):
         ('DELETE FROM ONLY "a" "b"', {"empties table a"}),
         ("WITH gone AS (DELETE FROM a WHERE true RETURNING 1) SELECT 1", {"deletes from table a"}),
         ("CREATE OR REPLACE RECURSIVE VIEW v (n) AS SELECT 1", {"replaces table v"}),
-        ("CREATE UNIQUE INDEX CONCURRENTLY IF NOT EXISTS i ON ONLY t (a)", {"may create index t.i"}),
+        ("CREATE UNIQUE INDEX CONCURRENTLY IF NOT EXISTS i ON ONLY t (a)", {"tries to create index t.i"}),
         ("CREATE INDEX ON t (a)", {"creates index t"}),
         ("CREATE RULE r AS ON INSERT TO t DO NOTHING", {"creates rule t.r"}),
         ("CREATE TEMP TABLE t (a int)", set()),
@@ -45,7 +45,7 @@ def actions(script, syntax):
         ("ALTER TABLE t ATTACH PARTITION u DEFAULT", {"writes to table t", "changes table u"}),
         (
             "DO $$ BEGIN IF true THEN DROP TABLE t; END IF; CREATE TYPE m; END $$",
-            {"drops table t", "may create type m"},
+            {"drops table t", "tries to create type m"},
         ),
         ("CREATE FUNCTION f() RETURNS void AS 'TRUNCATE t' LANGUAGE sql", {"creates function f"}),
         ("CREATE FUNCTION f() RETURNS void AS 'TRUNCATE t' LANGUAGE sql; SELECT f()", {"empties table t"}),
@@ -64,7 +64,7 @@ def test_statements_of_postgresql(script, expected):
     [
         ("USE `App`", {"switches to schema App"}),
         ("/*!40000 DROP DATABASE IF EXISTS `app`*/", {"drops schema app"}),
-        ("CREATE DATABASE /*!32312 IF NOT EXISTS*/ `app`", {"may create schema app"}),
+        ("CREATE DATABASE /*!32312 IF NOT EXISTS*/ `app`", {"tries to create schema app"}),
         ("ALTER DATABASE CHARACTER SET latin1", set()),
         (
             "/*!50001 CREATE ALGORITHM=MERGE */ /*!50013 DEFINER=`event`@`%` */ /*!50001 VIEW v AS SELECT 1 */",

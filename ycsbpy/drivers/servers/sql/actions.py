@@ -18,7 +18,7 @@ class Verb(Enum):
     """Each value is the word for messages."""
 
     CREATES = "creates"
-    MAY_CREATE = "may create"
+    MAY_CREATE = "tries to create"
     """With ``IF NOT EXISTS``, so its success does not prove that the object is new."""
     REPLACES = "replaces"
     DROPS = "drops"
