@@ -6,6 +6,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.config import Rank
+from ycsbpy.config.resumed import set_by_resume
 from ycsbpy.drivers.capabilities import Intent, capabilities_of
 from ycsbpy.errors import ClusterError, NotSupportedError
 from ycsbpy.history.recorder import check_recordable
@@ -16,7 +17,6 @@ from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.runner.batches import check_batches
 from ycsbpy.runner.native_choice import check_python_allowed, not_native, operations_of
-from ycsbpy.tables.load_progress import RESUME
 from ycsbpy.tables.scenario_life import life_of
 from ycsbpy.workload.namesakes import settings_of
 
@@ -99,7 +99,7 @@ def intent_of(job: Job, warn: Say, *, is_new: bool) -> Intent:
         largest_record=settings.largest_record if settings else 0,
         warn=warn,
         longest_key=_longest_key(settings) if settings else 0,
-        resumes=job.config.origin("insertstart") == RESUME,
+        resumes=set_by_resume(job.config, "insertstart"),
         verifies=job.existing_data,
         database=job.database,
     )

@@ -9,6 +9,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import SystemClock
+from ycsbpy.config.resumed import RESUME
 from ycsbpy.drivers.connection_log import connection_log
 from ycsbpy.errors import (
     ClusterError,
@@ -25,7 +26,6 @@ from ycsbpy.runner.phase_runner import PhaseOrder
 from ycsbpy.runner.phases import run_phase
 from ycsbpy.runner.run_problems import commonest_error
 from ycsbpy.runner.stop import INCOMPLETE_STEP
-from ycsbpy.tables.load_progress import RESUME, ProgressKeeper
 from ycsbpy.tables.load_proof import RefusedCalls, why_log_proves_nothing
 from ycsbpy.tables.refill import can_find_holes, plan_refill
 from ycsbpy.tables.scenario_life import life_of
@@ -37,6 +37,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
     from ycsbpy.report.recording import Recording
     from ycsbpy.runner.plan import PhasePlan
+    from ycsbpy.tables.load_progress import ProgressKeeper
     from ycsbpy.tables.table import Table
     from ycsbpy.workload.base import Workload
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from ycsbpy.config.resumed import set_by_resume
 from ycsbpy.errors import UsageError
 from ycsbpy.scenario.script import Script, scenario_in
 from ycsbpy.workload.registry import ConfigWithWorkload
@@ -17,7 +18,6 @@ __all__ = ["DEFAULT_BLOCKS", "LoadConfig"]
 
 DEFAULT_BLOCKS = "the size of the load"
 """The origin of a ``batch.size`` that nobody has chosen."""
-_RESUME = "--resume"
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -52,10 +52,10 @@ class LoadConfig(ConfigWithWorkload):
 
     def has_chosen_blocks(self) -> bool:
         """Whether the user or the scenario's properties have set ``batch.size``."""
-        return self.origin("batch.size") not in (DEFAULT_BLOCKS, _RESUME)
+        return self.origin("batch.size") != DEFAULT_BLOCKS and not set_by_resume(self, "batch.size")
 
     def continues_load(self) -> bool:
-        return self.origin("insertstart") == _RESUME
+        return set_by_resume(self, "insertstart")
 
     def _place_in_load(self, number: int) -> str:
         if not self.has_order:
@@ -80,5 +80,5 @@ class LoadConfig(ConfigWithWorkload):
         if self.value("shard") not in (None, "0/1") and self.origin("shard") != "--workers":
             raise self.error("shard", f"{reason}; use --workers")
         for name in ("insertstart", "insertcount"):
-            if not self.is_default(name) and not self.origin(name).startswith(_RESUME):
+            if not self.is_default(name) and not set_by_resume(self, name):
                 raise self.error(name, f"{reason}; load all of it, or use --resume")

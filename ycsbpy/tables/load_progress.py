@@ -13,6 +13,7 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
+from ycsbpy.config.resumed import set_by_resume
 from ycsbpy.config.values import printable
 from ycsbpy.formats import Format
 from ycsbpy.measure.progress import Silent
@@ -32,13 +33,11 @@ if TYPE_CHECKING:
     from ycsbpy.tables.table import Table
     from ycsbpy.workload.base import Workload
 
-__all__ = ["RESUME", "ProgressKeeper", "stored_parts", "stored_suspects", "suspects_of_resume"]
+__all__ = ["ProgressKeeper", "stored_parts", "stored_suspects", "suspects_of_resume"]
 
 FORMAT = Format("load progress", 2, key="format")
 """Version 1 is the list ``[first, next]``. Only the hash in its name tells to which load it belongs."""
 
-RESUME = "--resume"
-"""The origin of the properties that a continued load has taken from its progress."""
 
 _LAST_S = 3.0
 
@@ -124,7 +123,7 @@ class ProgressKeeper(Silent):
         """Describe the table, and note that the load begins."""
         table, config, part = self._table, self._config, self.part
         old, new, parts = table.description, Description.of(config, seed), stored_parts(table, config)
-        if config.origin("insertstart") == RESUME:
+        if set_by_resume(config, "insertstart"):
             self.earlier = range(_first_written([each for each in parts.values() if each], part.first), part.first)
         if self.earlier and old is not None and old.of_schema is None:  # the values of its schema are not known
             new = replace(new, properties=new.of_records, of_schema=None)

@@ -51,7 +51,11 @@ async def check_records(
                 await _check_state(job, report, driver, table, records)
                 if is_cache(job.config) and table.keeps_notes and table.description is None:
                     text = f"{table} has none; if the cache has evicted it, set the properties as for the load"
-                    report(Problem("No description", f"{text} (now recordcount={job.config.integer('recordcount')})"))
+                    report(
+                        make_problem(
+                            Kind.NO_DESCRIPTION, f"{text} (now recordcount={job.config.integer('recordcount')})"
+                        )
+                    )
             scans = job.finds_all and OpKind.SCAN.name in job.workload.operation_names(Phase.RUN)
             if scans or deletes(job.workload):
                 await _check_sample(job, report, driver, records)
@@ -134,7 +138,10 @@ async def _check_never_loaded(job: Work, report: Report, table: Table) -> None:
     is_empty = await table.is_empty()
     text = life_of(job.workload).not_loaded_text(table, is_empty=is_empty)
     _report_or_raise(
-        job, report, Problem("Not loaded", f"{text}; load it first, or write --ignore-manifest"), is_fatal=is_empty
+        job,
+        report,
+        make_problem(Kind.NOT_LOADED, f"{text}; load it first, or write --ignore-manifest"),
+        is_fatal=is_empty,
     )
 
 

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
+from ycsbpy.config.resumed import RESUME
 from ycsbpy.config.settings import is_cache
 from ycsbpy.config.shard import WHOLE, Shard
 from ycsbpy.ops import Phase
 from ycsbpy.tables.deleted_records import deleted_records
 from ycsbpy.tables.holes import Acknowledged, HoleSearch, numbers_its_records, stretch_of
-from ycsbpy.tables.load_progress import RESUME
 from ycsbpy.workload.core import CoreWorkload
 
 if TYPE_CHECKING:
