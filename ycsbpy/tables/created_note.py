@@ -31,7 +31,7 @@ class CreatedNote:
     lacks_objects: bool = False
     """Whether the load was that of a release before 0.6.0, which noted only ``tables``."""
     may_replace: bool = False
-    """Whether ``dropdata`` has allowed the next schema to replace what such a load has left."""
+    """Whether ``dropdata`` has allowed the schema and ``after_load`` to replace what such a load has left."""
     sent: frozenset[str] | None = frozenset()
     """As ``Rights.sent_before``."""
 

@@ -101,6 +101,7 @@ class ScenarioLife(Life):
             partial(drop_with_steps, self._scenario, self._config, driver) if has_steps else None,
             keeps_notes=may_note,
             has_load=self._workload.needs_load,
+            has_after_load=self._config.has_after_load,
             names_vary=self._scenario._tables_function is not None,  # noqa: SLF001  ours
             reloads=self._config.is_of_load and config.boolean("dropdata"),
         )

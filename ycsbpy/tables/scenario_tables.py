@@ -76,6 +76,7 @@ class ScenarioTables(Catalog):
         *,
         keeps_notes: bool,
         has_load: bool,
+        has_after_load: bool,
         names_vary: bool = False,
         reloads: bool = False,
     ) -> None:
@@ -86,13 +87,15 @@ class ScenarioTables(Catalog):
         self._names_vary = names_vary
         """Whether parameters choose the names. The tables of a load with other parameters then count as named too."""
         self._keeps_notes = keeps_notes
-        self._has_load = has_load
+        self._has_load, self._has_after_load = has_load, has_after_load
         self._reloads = reloads
         """Whether the command is a load with ``dropdata``."""
         self._absent: Sequence[str] = ()
         """The tables that did not exist when a run without a load began."""
         self._last_note = ""
         """The note of the created tables, as this command has last read or written it."""
+        self._unstored: CreatedNote | None = None
+        """With ``--ignore-manifest``, only this command knows what its schema has created."""
         self._has_called_unchecked = False
         """Whether ``before_drop`` may have removed something."""
         self._after_drop = CreatedNote()
@@ -128,7 +131,8 @@ class ScenarioTables(Catalog):
         description = Description.parse(notes.get(DESCRIPTION, ""), table)
         if description is not None and not description.is_scenario:
             raise UsageError(f"the table {printable(table)} is that of another workload; name another with --table")
-        return await self._ownership_by(CreatedNote.parse(notes.get(CREATED, ""), table), description is not None)
+        stored = self._unstored or CreatedNote.parse(notes.get(CREATED, ""), table)
+        return await self._ownership_by(stored, description is not None)
 
     async def _ownership_by(self, stored: CreatedNote | None, is_described: bool) -> Ownership:
         note = stored or CreatedNote(
@@ -303,9 +307,8 @@ class ScenarioTables(Catalog):
             note = replace(note, is_unfinished=bool(missing) and guard.may_be_at_work)
         else:
             has_kept_unnoted = note.is_ready and note.lacks_objects
-            note = replace(
-                note, is_ready=not missing, is_unfinished=False, lacks_objects=has_kept_unnoted, may_replace=False
-            )
+            note = replace(note, is_ready=not missing, is_unfinished=False, lacks_objects=has_kept_unnoted)
+            note = replace(note, may_replace=guard.rights.is_trusted and self._has_after_load)
         await self._write(table, note)
         return missing
 
@@ -363,10 +366,8 @@ class ScenarioTables(Catalog):
         if note != before.note:  # the command may be killed in the block
             await self._write(table, note)
         before = replace(before, note=note)
-        is_unnoted = note.lacks_objects and not self.names
-        rights = self._rights(
-            purpose, before, say, is_trusted=is_unnoted or (purpose is Purpose.BEFORE_RUN and not self._keeps_notes)
-        )
+        is_allowed = note.may_replace if purpose is Purpose.AFTER_LOAD else not self._keeps_notes
+        rights = self._rights(purpose, before, say, is_trusted=is_allowed or (note.lacks_objects and not self.names))
         if purpose is Purpose.AFTER_LOAD:
             rights.sent_before = note.sent if is_continued else frozenset()
             rights.note_sent = lambda: self._write(table, _with_sent(note, rights))
@@ -387,7 +388,9 @@ class ScenarioTables(Catalog):
         same = await self.own.proven(note.tables, present)
         present |= await self.own.claim([name for name in present if name not in same])
         changed = _with_sent(replace(note, tables={**note.tables, **present}, objects=objects), guard.rights)
-        if changed != note or guard.rights.purpose is Purpose.AFTER_LOAD:
+        if guard.rights.purpose is Purpose.AFTER_LOAD:
+            await self._write(table, replace(changed, may_replace=note.may_replace and has_failed))
+        elif changed != note:
             await self._write(table, changed)
 
     def _rights(self, purpose: Purpose, state: Ownership, say: Say, *, is_trusted: bool) -> Rights:
@@ -408,6 +411,8 @@ class ScenarioTables(Catalog):
         if self._keeps_notes:
             self._last_note = note.text()
             await self.write_note(table, CREATED, self._last_note)
+        else:
+            self._unstored = note
 
 
 def _with_sent(note: CreatedNote, rights: Rights) -> CreatedNote:

@@ -232,17 +232,25 @@ def test_a_dump_may_contain_the_table_of_notes(server, table):
 
 @on_both
 def test_a_scenario_without_tables_may_clear_what_it_has_created(server, table):
-    scenario = scenario_of(table, "DROP TABLE IF EXISTS NAME", "CREATE TABLE NAME (id int)", tables=[])
+    copy = "DROP TABLE IF EXISTS NAME_copy; CREATE TABLE NAME_copy AS SELECT * FROM NAME"
+    scenario = scenario_of(table, "DROP TABLE IF EXISTS NAME", "CREATE TABLE NAME (id int)", tables=[], after_load=copy)
     for _ in range(2):
         load(server, scenario)
     as_noted_by_0_5_0(server, table)
     with pytest.raises(UsageError, match="dropdata=true"):
         load(server, scenario)
     for properties in ({"dropdata": True}, {}):
-        load(server, scenario, **properties)
-    assert sql(server, table, "SELECT COUNT(*) FROM NAME") == "2"
+        assert not any(problem.exit_code for problem in load(server, scenario, **properties).problems)
+    assert sql(server, table, "SELECT COUNT(*) FROM NAME_copy") == "2"
     drop(server, scenario)
     assert names(server, table) == set()
+
+
+@on(PostgreSQL)
+def test_a_load_without_notes_may_change_its_own_tables(server, table):
+    scenario = scenario_of(table, "CREATE TABLE NAME (id int, n int)", after_load="ALTER TABLE NAME DROP n")
+    assert not any(problem.exit_code for problem in load(server, scenario, ignoremanifest=True).problems)
+    assert notes(server, table) == {}
 
 
 @on(PostgreSQL)

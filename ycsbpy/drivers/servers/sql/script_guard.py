@@ -33,6 +33,8 @@ __all__ = ["ScriptGuard"]
 _CREATING = frozenset({Verb.CREATES, Verb.MAY_CREATE, Verb.REPLACES})
 _ENDING = frozenset({Verb.DROPS, Verb.REPLACES, Verb.EMPTIES})
 """After these, nothing is left of what the object held."""
+_WITH_TABLES = frozenset({"database", "schema", "owned"})
+"""To drop one of these drops tables too."""
 _NOT_OURS = "which exists and is not proven to be this scenario's"
 
 
@@ -80,7 +82,7 @@ class ScriptGuard(Guard):
             return [each for each in statements if await self._is_needed_before_drop(each, found)]
         for statement in statements if is_script or self.rights.purpose is not Purpose.BEFORE_RUN else ():
             if reason := await self._harm(statement, found, is_strict=is_strict):
-                advice = "take that statement out, or use a database without it" + self.rights.advice
+                advice = "take that statement out, or drop the object yourself if nobody needs it" + self.rights.advice
                 raise _refusal(statement, f"{reason}; {advice}", is_script=is_script)
             self._adopt(statement, found)
         return statements
@@ -113,7 +115,7 @@ class ScriptGuard(Guard):
             if action.verb not in REMOVING or (action.verb is Verb.DELETES and not is_strict):
                 continue
             if action.family not in self._objects.families:
-                if is_strict and not is_trusted and action.verb in _ENDING:
+                if (is_strict or action.family in _WITH_TABLES) and not is_trusted and action.verb in _ENDING:
                     return f"{action.verb.value} the {action.family} {action.name}, whose origin ycsbpy cannot tell"
                 continue
             for target in self._targets(action, statement, found):
