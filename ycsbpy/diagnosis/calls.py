@@ -23,6 +23,7 @@ _TAKING = {
     Activity.TABLE_LOCK: re.compile(r"^(LOCK|ALTER|TRUNCATE|OPTIMIZE|REFRESH|createIndexes|collMod)\b", re.IGNORECASE),
     Activity.GLOBAL_LOCK: re.compile(r"^(FLUSH|BACKUP|fsync)\b", re.IGNORECASE),
 }
+_ON_DOCUMENTS = re.compile(r"(find|aggregate|count|distinct|findAndModify|insert|update|delete) ([^\s:]+)($|:| by )")
 _OUR_NOTES = "ycsbpy_notes"
 """A load logs its blocks in this table. The user has not written those statements, and cannot change them."""
 _LEAST_NAMED_SHARE = 0.2
@@ -58,6 +59,11 @@ class Call(NamedTuple):
     @property
     def is_commit(self) -> bool:
         return self.text.lower() in ("commit", "committransaction")
+
+    @property
+    def is_on_documents(self) -> bool:
+        """Whether it is a command of MongoDB."""
+        return _ON_DOCUMENTS.match(self.text) is not None
 
     def takes_lock(self, kind: Activity) -> bool:
         """Whether the text shows that the statement locks a table or the whole server."""
@@ -104,6 +110,9 @@ def _calls_in(summary: Summary, operation: str) -> Iterator[Call]:
         yield Call(operation, "", StatementCounts(count, sum_ns=all_ns), all_ns, count, all_ns, fastest_ns)
         return
     named = timed_calls(counts)
+    if OTHER_STATEMENTS in named:  # rare texts are like the others, and have their names only because they came first
+        for text in [text for text, each in named.items() if each.count < count / 20 and text != OTHER_STATEMENTS]:
+            named[OTHER_STATEMENTS] += named.pop(text)
     waited_ns = max(0, all_ns - counts.own_ns - counts.paused_ns)
     fitted = min(1.0, waited_ns / (sum(each.sum_ns for each in named.values()) or 1))
     for text, each in named.items():

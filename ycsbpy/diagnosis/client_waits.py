@@ -21,6 +21,8 @@ if TYPE_CHECKING:
 
 __all__ = ["load_of", "own_share_of_thread", "with_client_waits", "with_parts"]
 
+_LONG_OWN_NS = 1_000_000
+
 
 def with_parts(whole: Breakdown, parts_ns: Mapping[str, float]) -> Breakdown:
     """The breakdown with these parts added or changed, in the order of ``PARTS``."""
@@ -36,17 +38,25 @@ def load_of(summary: Summary) -> ClientLoad:
 
 
 def own_share_of_thread(summary: Summary) -> float:
-    """The most time in which a scenario's code kept a thread, as a share; 0 unless Python has delayed operations."""
-    if not has_problem(summary.problems, Kind.DELAYED_BY_PYTHON):
-        return 0.0
+    """The share of the time in which a scenario's code has kept a thread; 0 unless Python has delayed operations."""
+    load = load_of(summary)
     own_ns = sum(counts.own_ns for counts in summary.calls.values())
-    return min(1.0, own_ns / (max(1, summary.elapsed_ns) * load_of(summary).threads))
+    share = own_ns / (max(1, summary.elapsed_ns) * load.threads)
+    is_long = any(
+        counts.own_ns >= _LONG_OWN_NS * summary.by_kind[name].done > 0
+        for name, counts in summary.calls.items()
+        if name in summary.by_kind
+    )
+    is_awaited = share > 1.1 and load.cpu + load.waiting > 0.5  # code that keeps the thread cannot overlap
+    return (
+        min(1.0, share) if has_problem(summary.problems, Kind.DELAYED_BY_PYTHON) and is_long and not is_awaited else 0.0
+    )
 
 
 def with_client_waits(breakdowns: Sequence[Breakdown], summary: Summary, rest: str) -> tuple[Breakdown, ...]:
     """Move the waits in the client out of the part ``rest``."""
     load = load_of(summary)
-    busy = min(1.0, max(load.cpu + load.waiting, own_share_of_thread(summary)))
+    busy = min(1.0, load.cpu + load.waiting + own_share_of_thread(summary))
     rest_ns = sum(each.parts_ns.get(rest, 0) * each.count for each in breakdowns)
     if not busy or not rest_ns:
         return tuple(breakdowns)

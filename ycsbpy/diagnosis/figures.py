@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.store_facts import Store
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["Figures", "Host", "Served", "Time", "pings_s", "pool_size", "round_trip_ns"]
+__all__ = ["Figures", "Host", "Served", "Time", "pings_s", "pool_size", "round_trip_ns", "stalled_ns"]
 
 _STALL_NS = 100_000_000
 _NOTABLE_OPERATION = 0.05
@@ -146,9 +146,11 @@ class Figures:
         medians = (
             one.service.value_at_percentile(50) for name, one in self.summary.series.items() if is_successful(name)
         )
-        limit_ns = max(_STALL_NS, 10 * max(medians, default=0))
+        usual_ns = max(medians, default=0)
         served = {
-            store: Served(counts.total, counts.sum_ns / counts.total, _above(counts, limit_ns) / counts.total, counts)
+            store: Served(
+                counts.total, counts.sum_ns / counts.total, stalled_ns(counts, usual_ns) / counts.total, counts
+            )
             for store, total in totals.items()
             if (counts := total.service).total
         }
@@ -240,9 +242,9 @@ class Figures:
         return received, max(0.0, received - sent)
 
 
-def _above(counts: CoarseCounts, limit_ns: int) -> float:
-    """The sum of the latencies above a limit."""
-    total, low = 0.0, limit_ns
+def stalled_ns(counts: CoarseCounts, usual_ns: int) -> float:
+    """The sum of the latencies that are far above the usual one."""
+    total, low = 0.0, max(_STALL_NS, 10 * usual_ns)
     while low < counts.max_ns:
         high = low * 9 // 8
         total += (counts.at_or_below(high) - counts.at_or_below(low)) * (low + high) / 2

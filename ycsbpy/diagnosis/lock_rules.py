@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from ycsbpy.diagnosis.server_figures import ServerFigures
     from ycsbpy.measure.diagnosis import Breakdown
 
-__all__ = ["conflicts", "is_held_by_others", "lost_attempts_only"]
+__all__ = ["conflicts", "lost_attempts_only", "may_follow_from_calls"]
 
 _LONG_OWN_NS = 1_000_000
 """Python needs less than this between the calls of a transaction, unless the scenario computes or sleeps."""
@@ -70,7 +70,13 @@ def lost_attempts_only(server: ServerFigures) -> Blame | None:
     return Blame(finding) if facts else None
 
 
-def is_held_by_others(server: ServerFigures, operation: Breakdown) -> bool:
+def may_follow_from_calls(server: ServerFigures, operation: Breakdown) -> bool:
+    """Whether the locks may be harmless if our calls were quicker. A lock on a table or the server never is."""
+    kind = _kind_of_lock(server, operation)
+    return server.holder != Activity.FOREIGN and kind in (Activity.ROW_LOCK, Activity.ADVISORY_LOCK)
+
+
+def _is_held_by_others(server: ServerFigures, operation: Breakdown) -> bool:
     """Whether nothing that our clients do can be the reason for the wait."""
     kind = _kind_of_lock(server, operation)
     is_foreign_kind = kind in (Activity.TABLE_LOCK, Activity.GLOBAL_LOCK) and not _locking_call(server, kind)
@@ -132,7 +138,7 @@ def _waits_for_locks(server: ServerFigures, operation: Breakdown) -> tuple[str, 
     if call := _locking_call(server, kind):
         return f"{evidence}, which {call.name} of {call.operation} takes", _IF_OURS[kind]
     if not holder:
-        return evidence + ", which no statement of this run takes" * is_held_by_others(server, operation), _IF_UNKNOWN[
+        return evidence + ", which no statement of this run takes" * _is_held_by_others(server, operation), _IF_UNKNOWN[
             kind
         ]
     evidence += ", held by other clients of this run"
@@ -151,7 +157,7 @@ def _waits_for_locks(server: ServerFigures, operation: Breakdown) -> tuple[str, 
 def _own_time_with_locks(server: ServerFigures, operation: Breakdown) -> str:
     """The evidence that the scenario's own code or sleep keeps the locks held; empty if it does not."""
     summary = server.run.summary
-    if not summary.calls or is_held_by_others(server, operation) or server.holder in PART_OF:
+    if not summary.calls or _is_held_by_others(server, operation) or server.holder in PART_OF:
         return ""
     name, counts = max(summary.calls.items(), key=lambda item: item[1].own_in_transactions_ns)
     holder = next((each for each in server.run.breakdowns if each.operation == name), operation)

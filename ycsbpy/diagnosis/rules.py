@@ -145,7 +145,7 @@ def client_cpu(run: Figures) -> Finding | None:
         return None
     title, advice = "Client's CPU", f"Give it {cpu_advice(summary)}"
     evidence = f"its busiest thread runs {load.cpu:.0%} of the time, and waits for a core {load.waiting:.0%}"
-    if own_share >= max(NOTABLE, load.cpu + load.waiting) / 2 and run.time_in("scenario").ns >= _MS:
+    if own_share >= max(NOTABLE, load.cpu + load.waiting) / 2:
         title, evidence = "Own code", "while it blocks or computes, the answers of all other clients wait for Python"
         advice = "Await instead of blocking, compute less, or use --workers"
     elif load.waiting >= load.cpu:

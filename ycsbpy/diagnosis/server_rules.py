@@ -78,6 +78,12 @@ class _Share(NamedTuple):
     operation: Breakdown
     parts: tuple[str, ...]
 
+    @property
+    def is_large(self) -> bool:
+        """The client's wait for a core tells about its machine. It may hide a cause, but not a small one."""
+        service_ns = self.operation.service_ns
+        return self.operation.of(*self.parts) >= NOTABLE * max(service_ns / 2, service_ns - self.operation.of("core"))
+
 
 def events(counters: Counters) -> tuple[Finding, ...]:
     """What has happened to the records. It counts in a phase of any length."""
@@ -100,7 +106,7 @@ def server_causes(server: ServerFigures) -> list[Blame]:
         for each in run.breakdowns
         if each.service_ns * each.count >= min(_NOTABLE_OPERATION, 1 / len(run.breakdowns)) * run.all_ns
     ]
-    shares = [one for one in _shares(asked) if one.operation.of(*one.parts) >= NOTABLE * one.operation.service_ns]
+    shares = [one for one in _shares(asked) if one.is_large]
     if not run.has_answers:  # nothing can be tuned, but a lock may be the reason
         return _explained([one for one in shares if one.parts == _LOCKS and one.operation.of("lock_waits")], server)[
             -1:
@@ -149,7 +155,7 @@ def _by_rules(share: _Share, rules: Sequence[Rule], server: ServerFigures) -> Bl
 def _cause_of_locks(locks: _Share, server: ServerFigures) -> list[Blame]:
     """Locks are held for as long as the other parts of their holders take. So the largest of these is explained."""
     holder = server.holder
-    if lock_rules.is_held_by_others(server, locks.operation):
+    if not lock_rules.may_follow_from_calls(server, locks.operation):
         return []
     shares = [share for share in _shares(server.run.breakdowns) if share.parts != _LOCKS]
     if holder in PART_OF:

@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.diagnosis.server_figures import FEWEST, TOLERANCE
-from ycsbpy.measure.call_counts import OTHER_STATEMENTS
 from ycsbpy.measure.waits import PART_OF, Activity
 from ycsbpy.ops import READING_KINDS
 
@@ -136,10 +135,8 @@ def call_of_command(calls: Sequence[Call], name: str) -> Call | None:
 
 
 def _candidates(calls: Sequence[Call], activity: str, statement: str) -> Sequence[Call]:
-    """The calls that may have had a wait. An operation with too many texts has no reliable time for each."""
+    """The calls that may have had a wait."""
     found = [call for call in calls if call.text and call.text == statement]
-    crowded = {call.operation for call in calls if call.text == OTHER_STATEMENTS} & {call.operation for call in found}
-    found += [call for call in calls if call.operation in crowded and call not in found]
     if not found and activity in _OF_WRITES:
         found = [call for call in calls if call.operation not in READING_KINDS]
     return found or calls

@@ -34,7 +34,11 @@ def _time(server: ServerFigures, operation: Breakdown, part: str) -> Time:
     return server.run.time(lambda each: each.of(*parts) if each is operation else 0.0)
 
 
-def _for_a_commit_ns(server: ServerFigures, part: str) -> float:
+def _for_a_commit_ns(server: ServerFigures, operation: Breakdown, part: str) -> float:
+    """The mean wait. It is 0 if it may be one for a core: the machine is full, and some operations were quick."""
+    fastest_ns = min(call.fastest_operation_ns for call in server.calls_of(operation))
+    if server.is_machine_full and fastest_ns < server.slow_sync_ns:
+        return 0.0
     return server.run.time_in(part).ns * server.run.operations / server.commits
 
 
@@ -48,8 +52,8 @@ def slow_syncs(server: ServerFigures, operation: Breakdown) -> Blame | None:
         finding = slow_disk("log", sync_ns, "" if "syncs" in counters.growth else "or more", time)
         if sync_ns >= server.slow_sync_ns:
             return Blame(finding)
-    wait_ns = _for_a_commit_ns(server, "log")
-    if wait_ns < (4 if sync_ns else 2) * server.slow_sync_ns or (sync_ns and server.is_machine_full):
+    wait_ns = _for_a_commit_ns(server, operation, "log")
+    if wait_ns < 2 * server.slow_sync_ns + 4 * sync_ns:
         return None
     evidence = f"a commit waits {duration(wait_ns)} for the log, which explains {share_text(time)}"
     if sync_ns:
@@ -61,7 +65,7 @@ def slow_syncs(server: ServerFigures, operation: Breakdown) -> Blame | None:
 
 def slow_replicas(server: ServerFigures, operation: Breakdown) -> Blame | None:
     """Commits wait long for synchronous replicas."""
-    wait_ns = _for_a_commit_ns(server, "replicas")
+    wait_ns = _for_a_commit_ns(server, operation, "replicas")
     if wait_ns < 2 * server.slow_sync_ns:  # a replica has to receive the write, and to sync it
         return None
     whom = "a replica" if server.setup.copies > 1 else "a replica or the log"

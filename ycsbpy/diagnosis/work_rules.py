@@ -13,8 +13,10 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.diagnosis.call_rules import MANY_BYTES
 from ycsbpy.diagnosis.calls import Blame
 from ycsbpy.diagnosis.causes import NOTABLE, suspects
+from ycsbpy.diagnosis.figures import stalled_ns
 from ycsbpy.diagnosis.server_figures import FEWEST
 from ycsbpy.diagnosis.server_time import call_of_command, is_of_driver
+from ycsbpy.measure.call_counts import OTHER_STATEMENTS
 from ycsbpy.measure.diagnosis import UNDIVIDED, UNEXPLAINED_TIME, Finding
 from ycsbpy.measure.silences import has_outage, silent_ns
 from ycsbpy.measure.waits import Activity
@@ -29,7 +31,7 @@ if TYPE_CHECKING:
 __all__ = ["scans", "sleep", "slow_command", "slow_statement", "unexplained_time"]
 
 _WORKING = (Activity.RUNNING, Activity.SCAN, Activity.DISK_READ, Activity.TEMPORARY_FILE, Activity.OTHER)
-_MOSTLY = 0.5
+_MOSTLY, _STALLED = 0.5, 0.4
 _MANY_ROWS = 3000
 """For one call. Fewer take about as long as the call itself, and planners rightly scan such tables."""
 _WASTEFUL = 10
@@ -40,14 +42,11 @@ _SLOW_COMMAND_NS = 250_000
 _NOTABLE_LOAD = 0.1
 """If a command fills this share of a Redis server's time, the other commands wait for it."""
 _QUERY = re.compile(r"\W*(SELECT|WITH|find|aggregate|count|distinct)\b", re.IGNORECASE)
-_SOURCES = re.compile(
-    r"(?:\b(?:FROM|JOIN)|^(?:find|aggregate|count|distinct|findAndModify)|^(?-i:update|delete)(?= \S+ by ))"
-    r" +[`\"]?([\w.]+)[`\"]?(?: +\w+)?(,?)|\$lookup",
-    re.IGNORECASE,
-)
-_FILTERS = re.compile(r"\b(WHERE|JOIN)\b|\$(match|lookup)\b|^\w+ \S+ by ", re.IGNORECASE)
+_SOURCES = re.compile(r"\b(?:FROM|JOIN) +[`\"]?([\w.]+)[`\"]?(?: +\w+)?(,?)", re.IGNORECASE)
+_FILTERS = re.compile(r"\bWHERE\b|\$match\b|^\w+ \S+ by ", re.IGNORECASE)
+_JOINS = re.compile(r"\bJOIN\b|\$lookup\b", re.IGNORECASE)
 _SORTS = re.compile(r"\b(ORDER|GROUP) BY\b|\$sort\b", re.IGNORECASE)
-_ANALYZE = "EXPLAIN ANALYZE, in a transaction that is rolled back, shows which"
+_SEE_SCHEMA = "See the table's triggers, constraints and indexes"
 _INSTEAD_OF = {
     "KEYS": "Use SCAN, or keep the names in a set",
     "SMEMBERS": "Use SSCAN or SISMEMBER, or keep the sets smaller",
@@ -130,11 +129,13 @@ def _wasteful_reads(server: ServerFigures, call: Call, reads: _Reads) -> Blame:
         return Blame(Finding("wide_reads", "Many rows read", evidence, advice), call)
     table = reads.table or _only_source(call)
     evidence = f"the server scans about {rows} rows{f' of {table}' * bool(table)} for each call{_spills(server, call)}"
-    if table and not _names(call, table):
-        evidence += f", although {call.name} does not name that table" * bool(call.text)
-        causes = [f"a foreign key in {table} without an index", "a trigger"] if _writes(call) else ["a view"]
+    if not call.text or (table and call.text != OTHER_STATEMENTS and not _names(call, table)):
+        evidence += f", although {call.name} does not name that table" if call.text else _triggers(server, call)
+        foreign_key = f"a foreign key{f' in {table}' * bool(table)} without an index"
+        causes = [foreign_key, "a trigger"] if _writes(call) else ["a view"]
         causes.append("a function" if call.text else "no index on the key")
-        return Blame(Finding("full_scan", "Full scan", evidence, suspects(*causes, test=_ANALYZE)), call)
+        advice = suspects(*causes, test=_SEE_SCHEMA if _writes(call) else _explain(call))
+        return Blame(Finding("full_scan", "Full scan", evidence, advice), call)
     return Blame(Finding("full_scan", "Full scan", evidence, _why_it_scans(call)), call)
 
 
@@ -154,10 +155,11 @@ def _sampled_scan(server: ServerFigures, call: Call) -> Blame | None:
 
 def _only_source(call: Call) -> str:
     """The table of a query or of MongoDB's command, if it names only one."""
+    if call.is_on_documents:
+        return "" if _JOINS.search(call.text) else call.text.split()[1].removesuffix(":")
     sources = set(_SOURCES.findall(call.text))
     table, comma = sources.pop() if len(sources) == 1 else ("", "")
-    is_sql_write = _writes(call) and " by " not in call.text
-    return "" if comma or is_sql_write else table
+    return "" if comma or _writes(call) else table
 
 
 def _writes(call: Call) -> bool:
@@ -165,15 +167,26 @@ def _writes(call: Call) -> bool:
 
 
 def _why_it_scans(call: Call) -> str:
-    parts = [name for name, pattern in (("condition", _FILTERS), ("order", _SORTS)) if pattern.search(call.text)]
-    if call.text and not parts and not _writes(call):
+    patterns = {"condition": _FILTERS, "join": _JOINS, "order": _SORTS}
+    parts = [name for name, pattern in patterns.items() if pattern.search(call.text)]
+    if not parts and not _writes(call):
         return "Let it read less, or keep its result in a table of its own"
-    causes = [f"no index fits its {' and '.join(parts) or 'key'}", "a function or cast hides the indexed column"]
-    return suspects(*causes, *["a trigger"] * _writes(call), test=_explain(call))
+    causes = [
+        f"no index fits its {' or '.join(parts) or 'condition'}",
+        "a function or cast keeps an index from being used",
+    ]
+    may_have_triggers = _writes(call) and not call.is_on_documents and call.text != OTHER_STATEMENTS
+    return suspects(*causes, *["a trigger"] * may_have_triggers, test=_explain(call))
 
 
 def _explain(call: Call) -> str:
-    return f"EXPLAIN on {call.name} shows which" if call.text else "See the table's definition"
+    if not call.text:
+        return _SEE_SCHEMA
+    return f"Its {'explain' if call.is_on_documents else 'EXPLAIN'} shows which"
+
+
+def _triggers(server: ServerFigures, call: Call) -> str:
+    return ", and the table has triggers" if _writes(call) and "triggers" in (server.setup.layout or "") else ""
 
 
 def _spills(server: ServerFigures, call: Call) -> str:
@@ -193,9 +206,11 @@ def _is_slow(server: ServerFigures, call: Call, ns: float) -> bool:
     count, elapsed_ns = call.counts.count * summary.batch, summary.elapsed_ns
     if ns < _SLOW_NS * count:
         return False
-    least_ns = call.fastest_operation_ns * ns / call.operation_ns * call.operations
-    return (
-        least_ns >= _SLOW_NS * count or min(ns, elapsed_ns) >= (4 if server.is_machine_full else 2) * _SLOW_NS * count
+    fastest_ns = call.fastest_operation_ns * call.operations * ns / call.operation_ns
+    doubt = 4 if server.is_machine_full else 1
+    least_ns = _SLOW_NS * count
+    return fastest_ns >= least_ns * min(doubt, max(1, ns / elapsed_ns / 4)) or min(ns, elapsed_ns) >= least_ns * max(
+        2, doubt
     )
 
 
@@ -205,17 +220,15 @@ def slow_statement(server: ServerFigures, operation: Breakdown) -> Blame | None:
     ns = server.spent_ns(call, *_WORKING)
     if server.commands or not _is_slow(server, call, ns):
         return None
-    evidence = f"the server works on {call.name} for {duration(ns / call.counts.count)}{_spills(server, call)}"
-    causes, test = ["a costly function or expression", "a large sort or join"], "EXPLAIN ANALYZE shows which"
-    if _SORTS.search(call.text):
-        causes.reverse()
-    if _writes(call):
-        causes, test = ["a trigger", "a constraint", "many indexes or rows to change"], _ANALYZE
+    each = duration(ns / call.counts.count)
+    evidence = f"the server works on {call.name} for {each}{_spills(server, call)}{_triggers(server, call)}"
+    causes, test = ["a costly function or expression", "a large sort or join"], _explain(call)
     if call.is_commit:
-        causes, test = ["a deferred trigger or constraint", "a wait that the server does not show"], "See the schema"
-    if "triggers" in (server.setup.layout or "") and _writes(call):
-        evidence += ", and the table has triggers"
-    if call.fastest_operation_ns < _MOSTLY * ns / call.operations:
+        causes, test = ["a deferred trigger or constraint", "a wait that the server does not show"], _SEE_SCHEMA
+    elif _writes(call):
+        causes, test = ["a constraint", "many indexes or rows to change", "a costly expression"], _SEE_SCHEMA
+        causes = causes if call.is_on_documents else ["a trigger", *causes]
+    if call.fastest_operation_ns < ns / call.operations / 4:
         causes.append("too few cores in the server")
     return Blame(Finding("slow_statement", "Slow statement", evidence, suspects(*causes, test=test)), call)
 
@@ -236,7 +249,13 @@ def unexplained_time(server: ServerFigures, operation: Breakdown) -> Blame | Non
     summary, calls = server.run.summary, server.calls_of(operation)
     call = max(calls, key=lambda call: call.ns - server.spent_ns(call, *Activity))
     ns = min(call.ns, operation.of(*UNDIVIDED) * operation.count)
-    if not _is_slow(server, call, ns) or silent_ns(summary) or has_outage(summary):
+    if silent_ns(summary) or has_outage(summary):  # the headline tells these
+        return None
+    if stalls := _stalls(server, operation):
+        causes = ["a pause of the server (checkpoint, snapshot)", "throttling", "lost packets"]
+        advice = suspects(*causes, test="Compare the times of the stalls (--report) with the server's log")
+        return Blame(Finding(UNEXPLAINED_TIME, "Stalls", stalls, advice))
+    if not _is_slow(server, call, ns):
         return None
     causes = ["large requests or answers", "a proxy", "a server that pauses or lacks a core"]
     if "server" in operation.parts_ns:
@@ -246,6 +265,18 @@ def unexplained_time(server: ServerFigures, operation: Breakdown) -> Blame | Non
     )
     advice = suspects(*causes, test="Compare with --threads 1, and with a run on the server's machine")
     return Blame(Finding(UNEXPLAINED_TIME, "Unexplained time", evidence, advice), call)
+
+
+def _stalls(server: ServerFigures, operation: Breakdown) -> str:
+    """The evidence that very slow operations take much of the time; empty if they do not."""
+    series = server.run.summary.series.get(operation.operation)
+    if series is None:
+        return ""
+    share = stalled_ns(series.service.coarse(), series.service.value_at_percentile(10)) / series.service.sum_ns
+    text = (
+        f"{operation.operation} stalls for up to {duration(series.service.max_ns)}, which takes {share:.0%} of its time"
+    )
+    return text if share >= _STALLED else ""
 
 
 def slow_command(server: ServerFigures, operation: Breakdown) -> Blame | None:

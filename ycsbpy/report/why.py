@@ -55,7 +55,7 @@ _AWAITED = {
     "replicas": "for replicas",
     "disk": "for the disk",
     "queues": "for its turn",
-    "sleep": "for a sleep to end",
+    "sleep": "while it sleeps",
 }
 _NOT_DIVIDED = (*UNDIVIDED, "rest", "calls")
 _LEAST_SHOWN_SHARE = 0.1
@@ -136,7 +136,7 @@ def where_time_went(summary: Summary) -> Lead:
     rate = "" if diagnosis.rate == summary.throughput else f" at {per_second(diagnosis.rate)} ops/s"
     times, endings = ". ".join(_sentence(each, rate) for each in shown), [diagnosis.ruled_out]
     is_own_time = any(each.of("scenario") > each.mean_ns / 2 for each in shown)
-    if not (diagnosis.findings or is_own_time or silent_ns(summary)):
+    if summary.accounting.ok and not (diagnosis.findings or is_own_time or silent_ns(summary)):
         endings.append("No cause stands out")
     ending = " ".join(f"{sentence}." for sentence in endings if sentence)
     subject = subject_in(diagnosis)
