@@ -184,8 +184,10 @@ class Server(ABC):
 
 
 def _is_alive(pid: int) -> bool:
+    """A process counts as a zombie as soon as its first thread has ended, while the others may still hold its ports."""
     try:
-        return psutil.Process(pid).status() != psutil.STATUS_ZOMBIE
+        process = psutil.Process(pid)
+        return process.status() != psutil.STATUS_ZOMBIE or process.num_threads() > 1
     except psutil.NoSuchProcess:
         return False
 

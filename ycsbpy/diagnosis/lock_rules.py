@@ -91,9 +91,11 @@ def _repetitions(server: ServerFigures) -> tuple[str, list[str], str]:
     of_statements = [counts for counts in run.summary.calls.values() if not counts.key_calls]
     ended = failed + sum(counts.repeated_transactions for counts in of_statements)
     deadlocks = round(min(ended, counters.of("deadlocks")))
-    others = ended - deadlocks if "deadlocks" in counters.growth else 0
+    others = ended - deadlocks if "deadlocks" in counters.growth else round(counters.of("serialization_failures"))
+    if "serialization_failures" in counters.growth:
+        deadlocks = ended - others
     is_frequent = bool(lost) or failed >= max(FEWEST, run.operations / 10)
-    if deadlocks > others and (is_frequent or _stalled_ns(server, deadlocks) >= NOTABLE * run.all_ns):
+    if deadlocks >= max(1, others) and (is_frequent or _stalled_ns(server, deadlocks) >= NOTABLE * run.all_ns):
         advice = "Let all transactions lock their rows in the same order"
         return "Deadlocks", [f"the server ended {counted(deadlocks, 'deadlock')}", *facts], advice
     if is_frequent and others:
@@ -138,9 +140,8 @@ def _waits_for_locks(server: ServerFigures, operation: Breakdown) -> tuple[str, 
     if call := _locking_call(server, kind):
         return f"{evidence}, which {call.name} of {call.operation} takes", _IF_OURS[kind]
     if not holder:
-        return evidence + ", which no statement of this run takes" * _is_held_by_others(server, operation), _IF_UNKNOWN[
-            kind
-        ]
+        evidence += ", which no statement of this run takes" * _is_held_by_others(server, operation)
+        return evidence, _IF_UNKNOWN[kind]
     evidence += ", held by other clients of this run"
     if PART_OF.get(holder) in ("log", "replicas"):
         evidence += " while they commit"

@@ -24,7 +24,7 @@ from ycsbpy.diagnosis.causes import (
 from ycsbpy.diagnosis.client_waits import load_of, own_share_of_thread
 from ycsbpy.diagnosis.figures import pool_size
 from ycsbpy.diagnosis.metrics import POOLS, READS, SLOW_SYNC_S
-from ycsbpy.measure.diagnosis import CALL_RULES, FEW_CLIENTS, IN_CLIENT, SLOW_NETWORK, Finding
+from ycsbpy.measure.diagnosis import FEW_CLIENTS, IN_CLIENT, SLOW_NETWORK, Finding
 from ycsbpy.measure.problems import BUSY_MACHINE, Kind, has_problem
 from ycsbpy.measure.silences import has_outage
 from ycsbpy.runner.client_estimate import too_few_clients
@@ -50,7 +50,6 @@ _QUEUES = ("read_queue", "scheduler", "raft_queue", "apply_queue", "grpc")
 _STARVED = 0.6
 _LARGE = 0.4
 """A cause with this share of all time is what limits the rate."""
-_MEASURED = (*CALL_RULES, "conflicts", "slow_syncs")
 _AGAINST_MORE_CLIENTS = ("large_results", "round_trips", "client_cpu", "full_host", "one_stream")
 _SAME_TIME = {
     ("round_trips", "conflicts"),
@@ -78,14 +77,7 @@ def _most_important(found: Sequence[Blame], run: Figures) -> list[Blame]:
     causes = [one for one in found if not any(_is_symptom(one, other, run) for other in found)]
     if has_outage(run.summary):
         causes = [cause for cause in causes if cause.finding.rule != "other_programs"]
-    largest_ns = max((cause.finding.explains_ns for cause in causes if cause.finding.rule in _MEASURED), default=0.0)
-
-    def rank(cause: Blame) -> tuple[bool, float]:
-        """All time that is not in a server counts for the client's CPU, so a large measured cause comes before it."""
-        is_last = cause.finding.rule == "client_cpu" and largest_ns >= _LARGE * run.service_ns
-        return is_last, -cause.finding.explains_ns
-
-    return sorted(causes, key=rank)[:3]
+    return sorted(causes, key=lambda cause: -cause.finding.explains_ns)[:3]
 
 
 def _is_symptom(one: Blame, other: Blame, run: Figures) -> bool:
@@ -152,9 +144,7 @@ def client_cpu(run: Figures) -> Finding | None:
         title, advice = "Client lacks a core", "Stop other programs, or give the client a machine of its own"
     elif has_problem(summary.problems, Kind.DELAYED_BY_PYTHON):
         evidence = f"its Python code keeps {'clients' if summary.engine == 'native' else 'answers'} waiting"
-    return Finding(
-        "client_cpu", title, evidence, advice, run.time_in("client", "scenario", "timestamps", *IN_CLIENT).ns
-    )
+    return Finding("client_cpu", title, evidence, advice, run.time_in(*IN_CLIENT).ns)
 
 
 def slow_timestamps(run: Figures) -> Finding | None:

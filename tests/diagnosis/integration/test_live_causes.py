@@ -8,9 +8,11 @@ import threading
 from contextlib import suppress
 
 import pytest
+from slow_proxy import Proxy
 
 import ycsbpy
 from ycsbpy.config import make_config
+from ycsbpy.diagnosis.store_ping import round_trip_s
 from ycsbpy.jobs.bench import perform
 from ycsbpy.jobs.job import Job
 from ycsbpy.measure.diagnosis import IN_STORES
@@ -51,6 +53,13 @@ def test_the_time_is_divided_and_the_settings_are_read(stores, tikv_clusters):
     setup = summary.diagnosis.setup
     assert (setup.copies, setup.replicas) == (2, 3)
     assert setup.syncs == (setup.write_settings.get("raftstore.sync-log") != "false")
+
+
+@pytest.mark.real
+def test_the_round_trip_includes_a_delay_on_the_way_to_a_store(stores):
+    with Proxy(int(stores.stores[0].address.rpartition(":")[2])) as proxy:
+        proxy.delay_s = 0.03
+        assert round_trip_s(f"127.0.0.1:{proxy.port}", None) >= 0.03
 
 
 @pytest.mark.real

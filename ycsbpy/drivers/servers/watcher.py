@@ -11,6 +11,7 @@ A database supplies a function that returns a ``Reading``, with those of these c
 ``untimed_misses``                    the misses again, if samples take their time for work
 ``lock_waits``, ``lock_s``            the waits for locks on rows, and their time
 ``conflicts``, ``deadlocks``          the writes that had to be repeated because of another one; the deadlocks
+``serialization_failures``            instead of ``deadlocks``, the transactions that lost in another way
 ``evictions``                         the records that were deleted to make room
 ``full_scans:T``, ``scanned_rows:T``  the full scans of a table and their rows; T is empty if it is not known
 ``indexed_rows``, ``changed_rows``    the rows that were read by indexes, and those updated or deleted

@@ -24,7 +24,6 @@ _COUNTERS: Table = {
     "Innodb_row_lock_waits": ("lock_waits", 1),
     "Innodb_row_lock_time": ("lock_s", 1e-3),
     "Innodb_deadlocks": ("deadlocks", 1),
-    "lock_deadlocks": ("deadlocks", 1),
     "Select_scan": ("full_scans:", 1),
     "Handler_read_rnd_next": ("scanned_rows:", 1),
     **dict.fromkeys(("Handler_read_next", "Handler_read_prev"), ("indexed_rows", 1)),
@@ -39,8 +38,6 @@ _FILES = (
     "FROM performance_schema.file_summary_by_event_name "
     "WHERE event_name LIKE 'wait/io/file/innodb/%' AND sum_timer_wait > 0"
 )
-_DEADLOCKS = "SELECT name, count FROM information_schema.innodb_metrics WHERE name = 'lock_deadlocks'"
-"""MySQL has no status variable for them. This needs the privilege PROCESS."""
 _CACHE = "innodb_buffer_pool_size"
 _SIZES = (_CACHE, "innodb_log_file_size", "innodb_redo_log_capacity")
 _SETTINGS = (*_SIZES, "innodb_flush_method", "innodb_doublewrite", "log_bin")
@@ -64,8 +61,9 @@ async def read_mysql(query: Query, address: str, engine: str) -> Reading:
     gap = "the server's counters (only those of InnoDB are known)"
     if engine in ("InnoDB", ""):
         files = await _file_counters(query) if variables.get("performance_schema") == "ON" else {}
-        metrics = {} if "Innodb_deadlocks" in status else {name: count for name, count, *_ in await query(_DEADLOCKS)}
-        counters, gap = translated(_COUNTERS, status | files | metrics), ""
+        counters, gap = translated(_COUNTERS, status | files), ""
+        if "deadlocks" not in counters:  # MySQL does not count them, but its only conflicts are deadlocks
+            counters["serialization_failures"] = 0.0
         counters["untimed_misses"] = counters.get("misses", 0.0)
     sample = Sample(counters | translated(mysql_writes.COUNTERS, status), identity)
     return Reading({address: sample}, setup, gap, cache_setting=_CACHE, confirm=writes.confirm)
