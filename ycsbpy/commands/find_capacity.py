@@ -490,9 +490,10 @@ class RateSearch:
         problem if more operations failed than the user's ``plan`` allows."""
         summary = summary_of(counts_of(whole).since(step.settling, step.series, step.inner))
         if (known := whole.diagnosis) is not None:
-            if (counters := counters_of(known)) is not None:  # the server has counted the settling too
+            if (counters := counters_of(known)) is not None:
+                # The server has counted the settling too. Samples of its waits would blame those on the later seconds.
                 lag_s = counters.lag_s + step.settling.elapsed_ns / NS_PER_SECOND
-                known = replace(known, _counters=replace(counters, lag_s=lag_s))
+                known = replace(known, _counters=replace(counters, lag_s=lag_s, waits=None))
             summary = replace(summary, diagnosis=diagnose_again(summary, known))
         if any(objective.figure == "errors" for objective in self._objectives):
             plan = replace(plan, allowed_errors=AllowedErrors(percent=100))

@@ -148,7 +148,7 @@ class Member:
         reported, counts = counts.accounting, counts.cut_off(planned=plan.operations, due=_due(plan, others_ns))
         details = ""
         if unknown := counts.accounting.unknown - reported.unknown:
-            details += f"; it may have sent {counted(unknown, 'operation')} more, whose outcome is unknown"
+            details += f"; it may have sent {counted(unknown, 'more operation')}, whose outcome is unknown"
         if not figures.are_complete and plan.operations is None and plan.own_target is None:
             details += "; the operations of its last second are missing"
         if dropped := counts.accounting.dropped:

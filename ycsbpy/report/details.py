@@ -156,8 +156,9 @@ def _client_text(summary: Summary) -> str:
         parts.append(load_text(summary.client_load))
         if summary.client_load.is_limit and not is_too_short(summary):
             parts.append("which limited the rate")
-    if summary.accounting.done and summary.cpu_ns:
-        parts.append(f"{duration(summary.cpu_ns / summary.accounting.done)} of CPU time per operation")
+    unreported = summary.accounting.unknown - sum(ended.unknown for ended in summary.by_kind.values())
+    if (done := summary.accounting.done - unreported) and summary.cpu_ns:
+        parts.append(f"{duration(summary.cpu_ns / done)} of CPU time per operation")
     if summary.engine == "native":
         parts.append("in the native engine")
     elif summary.why_python:

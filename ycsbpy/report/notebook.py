@@ -46,7 +46,7 @@ def _table(rows: Iterable[Sequence[str]], numbers: Container[int] = ()) -> str:
     for number, row in enumerate(rows):
         tag = "th" if numbers and number == 0 else "td"
         sides = ("right" if column in numbers else "left" for column in range(len(row)))
-        styles = (f"text-align:{side};padding:2px 14px 2px 0" for side in sides)
+        styles = (f"text-align:{side};vertical-align:top;padding:2px 14px 2px 0" for side in sides)
         cells = (f'<{tag} style="{style}">{cell}</{tag}>' for style, cell in zip(styles, row, strict=True))
         lines.append(f"<tr>{''.join(cells)}</tr>")
     return f'<table style="margin:8px 0">{"".join(lines)}</table>'
