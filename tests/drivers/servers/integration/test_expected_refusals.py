@@ -116,8 +116,8 @@ def test_a_rollback_that_the_engine_cannot_do_is_a_failure(server, with_one, end
 
 
 @on(*SQL)
-@pytest.mark.parametrize("writes", [False, True])
-def test_a_setting_of_before_run_reaches_no_client(server, writes):
+@pytest.mark.parametrize(("writes", "statements"), [(False, 1), (True, 1), (True, 2)])
+def test_a_setting_of_before_run_reaches_no_client(server, writes, statements):
     scenario, seen = ycsbpy.Scenario("settings"), set()
     name, query = ("lock_timeout", "SHOW lock_timeout")
     if server.database == "mysql":
@@ -125,7 +125,7 @@ def test_a_setting_of_before_run_reaches_no_client(server, writes):
 
     @scenario.before_run(writes=writes)
     async def configure(db):
-        await db.sql(f"SET {name} = 77")
+        await db.sql("; ".join([f"SET {name} = 77"] * statements))
 
     @scenario.operation
     async def look(db, draw):
@@ -249,6 +249,7 @@ def test_each_connection_of_the_clients_is_set_up_and_no_other(server, table):
 
     @scenario.load
     async def add(db, draw):
+        await insert(db, server, table, draw.number)
         of_clients.append(await mark_of(db))
 
     @scenario.before_run

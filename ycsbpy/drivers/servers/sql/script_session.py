@@ -12,6 +12,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.drivers.own_tables import GUARD
 from ycsbpy.drivers.servers.sql.own_statements import Effect, refuse_unsupported
 from ycsbpy.drivers.servers.sql.scripts import Step, split_script
+from ycsbpy.drivers.servers.sql.session_changes import changes_session
 from ycsbpy.drivers.servers.sql.sessions import SqlSession, SqlTransaction
 from ycsbpy.drivers.sessions import StatementError
 from ycsbpy.errors import UsageError
@@ -64,6 +65,8 @@ class ScriptSession(SqlSession):
             raise UsageError("db.sql: a script has a connection of its own; write BEGIN and COMMIT into the script")
         for step in steps:
             refuse_unsupported(step.text, syntax)
+        if steps and all(changes_session(step.text, syntax) for step in steps):  # they are meant for other statements
+            self.sessions.first_setting = self.sessions.first_setting or steps[0].text
         return self._run(steps, _guard())
 
     async def _run(self, steps: Sequence[Step], guard: ScriptGuard) -> Rows:
