@@ -177,5 +177,5 @@ def test_the_lesson_of_the_manual(server, tmp_path, monkeypatch):
             assert result.exit_code == 0, result.output
             said += result.output
     assert "books_agree holds" in said
-    ((number, statement),) = re.findall(r"average.*\n +\(store.py:(\d+)\):\n +(.*)", lesson)
+    ((number, statement),) = re.findall(r"\(store.py:(\d+)\):\n +(.*)", lesson)
     assert statement in script.read_text().splitlines()[int(number) - 1]
