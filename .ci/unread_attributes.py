@@ -15,8 +15,8 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
 
-_ONLY_KEPT = ("__getattr__", "_responding")
-"""Python reads the first, and the second keeps a task alive."""
+_EXCEPTIONS = re.compile(r"_\w+_|_responding")
+"""Python itself reads names such as ``__getattr__`` and ``_value_``. The other one only keeps a task alive."""
 _READ_BY_USERS = "ycsbpy/testing/"
 _LEAVES = {ast.Name, ast.Constant, ast.Load, ast.Store, ast.ImportFrom, ast.arg}
 
@@ -62,7 +62,8 @@ class Uses:
 
     def is_read(self, assignment: Assignment) -> bool:
         readers = self.readers[assignment.name]
-        if assignment.owner in readers or assignment.name in _ONLY_KEPT or assignment.file.startswith(_READ_BY_USERS):
+        is_excepted = _EXCEPTIONS.fullmatch(assignment.name) or assignment.file.startswith(_READ_BY_USERS)
+        if is_excepted or assignment.owner in readers:
             return True
         if not assignment.owner:
             return bool(readers) or not (assignment.name.startswith("_") or assignment.name in self.declared)
