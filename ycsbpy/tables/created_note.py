@@ -28,6 +28,8 @@ class CreatedNote:
     """Whether the schema has ended without an error."""
     is_unfinished: bool = False
     """Whether a schema has begun, and its load has not lived to note what it has created."""
+    was_left_empty: bool = False
+    """Whether the last load has written nothing into ``tables``, so that it is no loss if they are empty."""
     lacks_objects: bool = False
     """Whether the load was that of a release before 0.6.0, which noted only ``tables``."""
     may_replace: bool = False
@@ -49,6 +51,7 @@ class CreatedNote:
                 ),
                 is_ready=bool(stored.get("ready")),
                 is_unfinished=bool(stored.get("unfinished")),
+                was_left_empty=bool(stored.get("empty")),
                 lacks_objects=not stored.get("whole"),
                 may_replace=bool(stored.get("replace")),
                 sent=None if stored.get("sent") is None else frozenset(map(str, stored["sent"])),
@@ -60,6 +63,7 @@ class CreatedNote:
         """The form in which it is stored."""
         note = {**FORMAT.marker, "tables": self.tables, "objects": [each._asdict() for each in self.objects]}
         note |= {"ready": self.is_ready, "unfinished": self.is_unfinished, "whole": not self.lacks_objects}
+        note["empty"] = self.was_left_empty
         return json.dumps(
             note | {"replace": self.may_replace, "sent": None if self.sent is None else sorted(self.sent)}
         )

@@ -225,6 +225,8 @@ class ScenarioLife(Life):
                 if (own := _own_tables(table)) is not None and CREATED not in table.notes:
                     await own.restore_note(table.name)
                     await own.claim_appeared(table.name)
+                if own is not None and self.tables and self._config.is_of_load and not table.is_lost:
+                    await own.note_emptiness(table.name)
                 if table.is_lost and DESCRIPTION in table.known:
                     await _note_loss(table)
 

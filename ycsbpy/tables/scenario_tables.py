@@ -336,6 +336,12 @@ class ScenarioTables(Catalog):
             await asyncio.sleep(_PAUSE_S)
         raise ClusterError(f"no part of the load has created its tables within {_WAIT_S:.0f} s; start the first one")
 
+    async def note_emptiness(self, table: str) -> None:
+        """Call this at the end of a load."""
+        note = CreatedNote.parse((await self.notes(table)).get(CREATED, ""), table)
+        if note is not None and note.is_ready and note.was_left_empty != await self.is_empty(table):
+            await self._write(table, replace(note, was_left_empty=not note.was_left_empty))
+
     async def restore_note(self, table: str) -> None:
         """Store the note of the created tables again if the database has lost it, as Redis does in a restart. What
         a command has written since then can be dropped, and the next load replaces it."""

@@ -19,6 +19,7 @@ from ycsbpy.tables.scenario_tables import ScenarioTables
 
 if TYPE_CHECKING:
     from ycsbpy.config import Config
+    from ycsbpy.tables.created_note import CreatedNote
     from ycsbpy.tables.scenario_tables import Ownership
     from ycsbpy.tables.table import Table
 
@@ -110,13 +111,14 @@ async def _loss_of_tables(
         return TableState(
             Condition.INCOMPLETE, "the load is unfinished: it has stopped after its schema; load it again"
         )
-    return await _loss_of_records(table, config) if state.condition is Condition.COMPLETE else None
+    return await _loss_of_records(table, config, ownership.note) if state.condition is Condition.COMPLETE else None
 
 
-async def _loss_of_records(table: Table, config: ScenarioConfig) -> TableState | None:
+async def _loss_of_records(table: Table, config: ScenarioConfig, note: CreatedNote) -> TableState | None:
     """Look for the records of a complete load. A scenario with a reset may begin with empty tables."""
     scenario, log = config.scenario, await table.load_log()
-    if scenario._loads_records and not scenario._resets and await table.is_empty():  # noqa: SLF001  ours
+    was_filled = not (note.was_left_empty or note.lacks_objects)  # an earlier release has not noted that
+    if was_filled and not scenario._resets and await table.is_empty():  # noqa: SLF001  ours
         return _lost(table, "the tables were emptied since their load")
     written = range(0) if log is None or not log.loaded else _written_records(table, config)
     if log is not None and (gone := sum(map(len, log.missing(written)))):

@@ -25,7 +25,7 @@ def write(db, kind, name, number):
     return db.put(b"item/%d" % number, b"1")
 
 
-def shop(server, table, *parts, calls=None):
+def shop(server, table, *parts, calls=None, writes=True):
     """A scenario with one load step and the further ``parts``, which add their names to ``calls``."""
     kind, calls = server.database, [] if calls is None else calls
     scenario = ycsbpy.Scenario(table, recordcount=3, tables=[] if kind in ("tikv", "etcd") else [f"{table}_a"])
@@ -37,7 +37,8 @@ def shop(server, table, *parts, calls=None):
 
     @scenario.load
     async def first(db, draw):
-        await write(db, kind, f"{table}_a", draw.number)
+        if writes:
+            await write(db, kind, f"{table}_a", draw.number)
 
     @scenario.operation
     async def look(db, draw):
@@ -80,6 +81,7 @@ def create_as_application(server, table):
 
 
 @on_all
+@pytest.mark.in_ci_with(server=[None, PostgreSQL, Redis])
 def test_a_run_needs_the_parts_that_were_added_since_the_load(server, table):
     calls = []
     load(server, shop(server, table))
@@ -119,6 +121,16 @@ def test_tables_that_are_gone_or_replaced_are_not_complete(server, table):
         for command in (resume, run):
             with pytest.raises(UsageError):
                 command(server, shop(server, table, "reset"))
+
+
+@on(PostgreSQL, Redis)
+def test_empty_tables_are_lost_only_if_their_load_has_filled_them(server, table):
+    load(server, shop(server, table))
+    server.sql(f"TRUNCATE {table}_a") if server.database == "pg" else remove(server, table)
+    with pytest.raises(RunError, match="emptied"):
+        run(server, shop(server, table))
+    load(server, scenario := shop(server, table, writes=False), dropdata=True)
+    assert run(server, scenario).accounting.ok == 1
 
 
 @on_all
