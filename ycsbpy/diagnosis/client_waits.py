@@ -69,10 +69,13 @@ def with_client_waits(breakdowns: Sequence[Breakdown], summary: Summary, rest: s
         busy_ns = busy * summary.elapsed_ns * load.threads
         waited_ns = busy_ns / (1 - busy * (clients - 1) / clients or 1) - min(own_ns, busy_ns)
         waited_ns = max(waited_ns, load.waiting * calls_ns)  # a wait for a core is long enough for all answers to come
-    share, for_core = min(1.0, waited_ns / rest_ns), min(1.0, load.waiting / busy)
-    thread = "engine" if summary.engine == "native" else "python"
-    shares = {thread: share * (1 - for_core), "core": share * for_core, rest: 1 - share}
-    return tuple(
-        with_parts(each, {part: each.parts_ns.get(rest, 0) * of_rest for part, of_rest in shares.items()})
-        for each in breakdowns
-    )
+    # An operation can wait only while the thread is busy. With few operations, it is busy just when they are there.
+    most = min(1.0, busy * max(1.0, summary.elapsed_ns * load.threads / calls_ns))
+    thread, for_core = "engine" if summary.engine == "native" else "python", min(1.0, load.waiting / busy)
+
+    def with_waits(each: Breakdown) -> Breakdown:
+        left_ns = each.parts_ns.get(rest, 0)
+        ns = min(left_ns, left_ns * waited_ns / rest_ns, most * (each.service_ns - each.of("scenario")))
+        return with_parts(each, {thread: ns * (1 - for_core), "core": ns * for_core, rest: left_ns - ns})
+
+    return tuple(map(with_waits, breakdowns))

@@ -49,16 +49,16 @@ def _divided(whole: Breakdown, server: ServerFigures, rest: str) -> Breakdown:
 
 
 def _round_trips(calls: Sequence[Call], server: ServerFigures) -> float:
-    """How many one operation makes."""
+    """How many one operation makes, one after the other."""
     if not calls:
         return 0.0
-    summary, counters, first = server.run.summary, server.counters, calls[0]
-    round_trip_ns = server.round_trip_ns
-    if counts := summary.calls.get(first.operation):  # a pipeline is one call, and a commit is none
+    summary, first = server.run.summary, calls[0]
+    least = 1.0
+    most = server.counters.requests_per_record.get(first.operation.removeprefix("BATCH_"), math.inf) * summary.batch
+    if (counts := summary.calls.get(first.operation)) and summary.phase != "load":  # a load merges its calls
         commits = sum(call.counts.count for call in calls if call.is_commit)
-        return min(sum(call.counts.count for call in calls), counts.calls + commits) / first.operations
-    if round_trip_ns < FAR_NS:
-        return 1.0
-    # Only the most requests are known. The fastest operation shows how many of them followed each other.
-    most = counters.requests_per_record.get(first.operation.removeprefix("BATCH_"), math.inf) * summary.batch
-    return min(most, math.floor(first.fastest_operation_ns / round_trip_ns + 0.25))
+        most = min(sum(call.counts.count for call in calls), counts.calls + commits) / first.operations  # pipelines
+        least = min(most, sum(call.ns / call.mean_ns for call in calls if call.ns) / first.operations)  # calls at once
+    if server.round_trip_ns < FAR_NS:
+        return least
+    return max(least, min(most, math.floor(first.fastest_operation_ns / server.round_trip_ns + 0.25)))

@@ -98,8 +98,9 @@ def _fits(server: ServerFigures, call: Call, reads: _Reads) -> bool:
     if rows < max(_MANY_ROWS * count, _WASTEFUL * _rows_used(server, call)):
         return False
     # On a full machine, samples miss short statements. But the fastest operation has hardly waited for a core.
-    worked_ns = max(server.spent_ns(call, *_WORKING), call.fastest_operation_ns * call.operations * call.share)
-    if not rows * _LEAST_ROW_NS <= worked_ns or call.fastest_operation_ns * call.share > rows / count * _MOST_ROW_NS:
+    fastest_ns = call.fastest_operation_ns * call.share / call.per_operation - server.round_trip_ns
+    worked_ns = max(server.spent_ns(call, *_WORKING) / count, fastest_ns if fastest_ns >= _SLOW_NS / 5 else 0.0)
+    if worked_ns < rows / count * _LEAST_ROW_NS or fastest_ns > rows / count * _MOST_ROW_NS:
         return False
     # MySQL counts the scans of queries only. Those of our samples are among them.
     is_uncounted = not reads.table and not _QUERY.match(call.text)
