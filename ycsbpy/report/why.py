@@ -183,7 +183,7 @@ def _sentence(time: Breakdown, rate: str) -> str:
 def _in_place(time: Breakdown, place: str) -> str:
     """``27 ms waiting in the server for locks``"""
     ns, largest = _of(time, _PLACES[place]), max(_PLACES[place], key=time.of)
-    text = f"{duration(ns)} {place}"
+    text = f"{duration(ns)} {'unexplained' if largest == 'rest' and time.of('network') else place}"
     if largest not in _AWAITED or time.of(largest) < ns / 2:
         return text
     return f"{text} {_AWAITED[largest]}" if time.of(largest) >= 0.9 * ns else f"{text} (mostly {_AWAITED[largest]})"
