@@ -123,7 +123,7 @@ def test_details_tell_how_operations_ended() -> None:
     told = details(
         summary(
             accounting=Accounting(10, 4, 1, 2, 1, 1, 1),
-            by_kind={"READ": Accounting(7, 4, 1, 2), "UPDATE": Accounting(1, unknown=1)},
+            by_kind={"READ": Accounting(2, failed=2), "UPDATE": Accounting(6, 4, 1, unknown=1)},
             errors=(
                 ErrorCount("READ", "FAILED", "timeout", 2, "after\n2 s"),
                 ErrorCount("UPDATE", "UNKNOWN", "reset", 1),
