@@ -36,6 +36,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.catalog import Selection
     from ycsbpy.tables.load_parts import Part
     from ycsbpy.tables.load_progress import ProgressKeeper
+    from ycsbpy.tables.state import TableState
     from ycsbpy.tables.table import Table
     from ycsbpy.tables.work import Share, Work
     from ycsbpy.workload.base import Workload
@@ -116,26 +117,25 @@ class ScenarioLife(Life):
         adds_records = job.config.was_set("insertstart")
         is_first = _is_first(job) or (self._config.continues_load() and job.config.integer("insertstart") > 0)
         if is_first:  # the other parts may see its schema half done
-            ours = await self._loaded_tables(table)
-            if ours and not (job.drops or adds_records) and not await table.is_empty():
+            found = (await self._state_for_load(table, self._config)).ownership
+            is_new_load = not (job.drops or adds_records)
+            if is_new_load and found and found.note.is_ready and found.ours and not await table.is_empty():
                 raise UsageError(
-                    f"an earlier load has filled {own.names_text(ours)}; -p dropdata=true loads anew, and --resume "
-                    "continues that load"
+                    f"an earlier load has filled {own.names_text(found.ours)}; -p dropdata=true loads anew, and "
+                    "--resume continues that load"
                 )
         if _is_first(job) and not (job.drops or _is_alone(job)):  # then the tables and their log stay
             await check_log_has_tables(table, self._config)
         if adds_records and not job.drops and table.description is not None:
             table.description.check_same_schema(job.config)
 
-    async def _loaded_tables(self, table: Table) -> Sequence[str]:
-        """The tables of a schema that has ended. Raises ``UsageError`` if somebody else has one of their names."""
-        own, ownership = _own_tables(table), (await state_of(table, self._config)).ownership
-        if own is None or ownership is None:
-            return ()
-        if ownership.foreign:
+    async def _state_for_load(self, table: Table, config: Config) -> TableState:
+        """Raises ``UsageError`` if somebody else has a table with one of the scenario's names."""
+        own, state = _own_tables(table), await state_of(table, config)
+        if own is not None and state.ownership is not None and state.ownership.foreign:
             consequence = "so nothing is loaded; use another database, or run without a load"
-            raise await own.refusal(table.name, ownership, consequence)
-        return ownership.ours if ownership.note.is_ready else ()
+            raise await own.refusal(table.name, state.ownership, consequence)
+        return state
 
     async def create_table(self, table: Table) -> None:
         """Other databases than TiKV get no table of records."""
@@ -175,8 +175,7 @@ class ScenarioLife(Life):
 
     async def check_resume(self, table: Table, config: Config) -> None:
         check_same_steps(table, self._config)
-        await self._loaded_tables(table)
-        state = await state_of(table, config)
+        state = await self._state_for_load(table, config)
         if state.condition is Condition.LOST and state.ownership and state.ownership.ours and state.ownership.missing:
             raise UsageError(f"--resume: {state.reason}")
 
@@ -238,9 +237,8 @@ class ScenarioLife(Life):
         return super().not_loaded_text(table, is_empty=is_empty)
 
     async def loaded_tables_text(self, table: Table) -> str:
-        await self._loaded_tables(table)
-        ours = () if (own := _own_tables(table)) is None else (await own.ownership(table.name)).ours
-        return own.names_text(ours) if own is not None and ours else ""
+        own, found = _own_tables(table), (await self._state_for_load(table, self._config)).ownership
+        return own.names_text(found.ours) if own is not None and found is not None and found.ours else ""
 
     def key_pattern(self, *, of_load: bool) -> Callable[[bytes], bool] | None:
         return key_pattern(self._config, of_load=of_load)
