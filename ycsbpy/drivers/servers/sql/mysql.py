@@ -3,15 +3,12 @@
 from __future__ import annotations
 
 import copy
-import json
 import re
 from collections import Counter
-from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, ClassVar, Self
 
-from asyncmy.connection import Connection
 from asyncmy.constants import CLIENT, ER
 from asyncmy.errors import MySQLError
 
@@ -23,7 +20,6 @@ from ycsbpy.drivers.servers.settings import host_and_port
 from ycsbpy.drivers.servers.sql.dialect import (
     NO_TABLE,
     NOT_ALLOWED,
-    STATEMENTS,
     Dialect,
     NoTlsError,
     SqlConnection,
@@ -32,15 +28,18 @@ from ycsbpy.drivers.servers.sql.dialect import (
 from ycsbpy.drivers.servers.sql.driver import SqlDriver
 from ycsbpy.drivers.servers.sql.layout import Column, Design, KeyIndex
 from ycsbpy.drivers.servers.sql.mysql_cancel import WHO_AM_I, MysqlLeftover, SessionName, session_name
+from ycsbpy.drivers.servers.sql.mysql_connection import Library, MysqlConnection, query_texts, whole_number
 from ycsbpy.drivers.servers.sql.mysql_counters import read_mysql
 from ycsbpy.drivers.servers.sql.mysql_design import NONCLUSTERED, design_of
 from ycsbpy.drivers.servers.sql.mysql_login import log_in, with_remedy
-from ycsbpy.drivers.servers.sql.mysql_session import IN_TRANSACTION, STATE, USUAL_SETUP, corrections, set_up
+from ycsbpy.drivers.servers.sql.mysql_session import STATE, USUAL_SETUP, corrections, set_up
 from ycsbpy.drivers.servers.sql.mysql_waits import mysql_sampler
 from ycsbpy.drivers.servers.sql.native import SqlPath
 from ycsbpy.drivers.servers.sql.own_statements import MYSQL
 from ycsbpy.drivers.servers.sql.own_tables import MysqlTables
 from ycsbpy.drivers.servers.sql.settings import KEY, Login, login_properties
+from ycsbpy.drivers.servers.sql.tidb import errors as tidb_errors
+from ycsbpy.drivers.servers.sql.tidb.limits import limits_of
 from ycsbpy.errors import NotSupportedError
 from ycsbpy.ops import Outcome, Result
 
@@ -58,25 +57,11 @@ __all__ = ["MysqlDriver"]
 
 _PORT = 3306
 _ERROR_NAMES = {number: name.lower() for name, number in vars(ER).items() if isinstance(number, int)}
-_ERROR_NAMES |= {ER.NO_SUCH_TABLE: NO_TABLE, 9007: "write_conflict"}
-_TIDB_DENIED = 8121
-_ERROR_NAMES |= dict.fromkeys((ER.TABLEACCESS_DENIED_ERROR, ER.COLUMNACCESS_DENIED_ERROR, _TIDB_DENIED), NOT_ALLOWED)
-_NOT_APPLIED = frozenset({1114, 1205, 1364, 1366, 8002, 8004, 8005, 8022, 8025, 8028, 8121, 9007})
-"""Errors with the general SQLSTATE that prove a failure: a full table, a lock that was not free, values that a
-column cannot hold or needs, and TiDB's write conflicts, size limits, changed schema and missing rights."""
-_TIDB_FAILURES = {
-    8027: "schema_out_of_date",
-    8113: "schema_changed",
-    9001: "pd_timeout",
-    9002: "tikv_timeout",
-    9003: "tikv_busy",
-    9004: "resolve_lock_timeout",
-    9005: "region_unavailable",
-}
-"""These prove a failure too: if TiDB does not know what became of a commit, it closes the connection instead. ProxySQL
-has some of the numbers for errors that prove nothing."""
-_TIDB_LOST_TABLE = "Schema change caused error: [schema:1146]"
-"""How error 8113 begins if the table was dropped after the statement was prepared."""
+_ERROR_NAMES |= dict.fromkeys((ER.TABLEACCESS_DENIED_ERROR, ER.COLUMNACCESS_DENIED_ERROR), NOT_ALLOWED)
+_ERROR_NAMES |= {ER.NO_SUCH_TABLE: NO_TABLE, **tidb_errors.NAMES}
+_NOT_APPLIED = frozenset({1114, 1205, 1364, 1366, *tidb_errors.NOT_APPLIED})
+"""Errors with the general SQLSTATE that prove a failure: a full table, a lock that was not free, and values that a
+column cannot hold or needs."""
 _WRONG_SERVER = {1047: "unknown_com_error", 1290: "option_prevents_statement", 1792: "mysql_1792", 1836: "mysql_1836"}
 """The errors of a server that only reads, and of a node of Galera that is not ready. They prove a failure."""
 _CLOSING = frozenset({1927, 4031})
@@ -97,72 +82,12 @@ _HAS_TRIGGER = (
 _MARK_OR_NAME = re.compile(r"\?|(`[^`]*`)")
 _CHARACTER_BYTES = {"utf8mb4": 4, "utf8mb3": 3, "utf8": 3}
 _MOST_COLUMNS = 1017
-_TIDB_ROW_BYTES = 6 * 2**20
 _INNODB_POINTER = 22
 """What stays in a row of a value that InnoDB has moved to a page of its own."""
 _INNODB_NEVER_MOVED = 40
 """Values of up to this many bytes always stay in their row."""
 _INNODB_SHORT_COLUMN = 255
 """So do those of a VARCHAR that holds at most this many bytes."""
-
-
-class _Library(Connection):
-    _transport: Any
-
-    def close(self) -> None:
-        """The library calls this if its login fails. Abort, because the event loop may end before TLS has shut down."""
-        if self._transport is not None:
-            self._transport.abort()
-        super().close()
-
-
-class _Connection(SqlConnection):
-    session: SessionName | None = None
-
-    def __init__(self, library: Any, host: str, port: int) -> None:
-        self.library, self.host, self.port = library, host, port
-        self._transport = library._transport  # noqa: SLF001  close() waits for the server
-        self._statements: dict[str, Any] = {}
-
-    async def rows(self, sql: str, parameters: Sequence[object]) -> Sequence[Sequence[Any]]:
-        statement = self._statements.get(sql) or await self._prepare(sql)
-        result = await statement.execute(parameters)
-        self.check_committed()
-        return result.rows  # type: ignore[no-any-return]
-
-    async def change(self, sql: str, parameters: Sequence[object]) -> int:
-        statement = self._statements.get(sql) or await self._prepare(sql)
-        result = await statement.execute(parameters)
-        self.check_committed()
-        return result.affected_rows  # type: ignore[no-any-return]
-
-    def is_in_transaction(self) -> bool:
-        return bool(self.library.server_status & IN_TRANSACTION)
-
-    async def command(self, sql: str) -> None:
-        await self.library.query(sql)  # a cursor would print the server's notes, which TiDB has for each ANALYZE
-
-    async def query(self, sql: str) -> Sequence[Sequence[Any]]:
-        async with self.library.cursor() as cursor:
-            await cursor.execute(sql)
-            return list(await cursor.fetchall())
-
-    async def _prepare(self, sql: str) -> Any:
-        if len(self._statements) >= STATEMENTS:
-            await self._statements.pop(next(iter(self._statements))).close()
-        statement = self._statements[sql] = await self.library.prepare(sql)
-        return statement
-
-    async def leave(self) -> None:
-        await self.library.ensure_closed()
-
-    def abort(self) -> None:
-        if not self._transport.is_closing() or self._transport.get_write_buffer_size():
-            self._transport.abort()
-        self.library.close()
-
-    def is_open(self) -> bool:
-        return not self._transport.is_closing()
 
 
 class _Mysql(Dialect):
@@ -173,6 +98,8 @@ class _Mysql(Dialect):
     note_type = "MEDIUMTEXT CHARACTER SET utf8mb4"
     find_schema = "SELECT 1 FROM information_schema.schemata WHERE schema_name = ?"
     session_setup = USUAL_SETUP
+    is_tidb = False
+    """Known after ``identify``."""
     names_sessions = False
     """Whether the server is known to tell which session a connection has."""
 
@@ -187,7 +114,7 @@ class _Mysql(Dialect):
         self._chooses_key = config.was_set("tidb.cluster_index")
         self._version = ""
         self._usual_engine = "InnoDB"
-        self._ignores_case = self._is_tidb = False
+        self._ignores_case = False
         self._most_columns = 4096
         self._page_bytes = 0
         """The size of InnoDB's pages, if new tables are InnoDB's."""
@@ -197,9 +124,9 @@ class _Mysql(Dialect):
         if config.boolean("mysql.force_index"):
             self.index_hint = " FORCE INDEX(`PRIMARY`)"
 
-    async def connect_to(self, host: str, port: int) -> _Connection:
+    async def connect_to(self, host: str, port: int) -> MysqlConnection:
         login = self.login
-        library = _Library(  # type: ignore[no-untyped-call]
+        library = Library(  # type: ignore[no-untyped-call]
             host=host,
             port=port,
             unix_socket=self.socket or None,
@@ -220,7 +147,7 @@ class _Mysql(Dialect):
             if message := with_remedy(error, self, getattr(library, "server_version", "")):
                 raise ConnectionError(message) from None
             raise
-        connection = _Connection(library, host, port)
+        connection = MysqlConnection(library, host, port)
         try:
             await self._set_up(connection, self.session_setup)
             if self.names_sessions:
@@ -232,13 +159,13 @@ class _Mysql(Dialect):
 
     async def name_session(self, connection: SqlConnection) -> None:
         """Ask which session a connection has. If the server tells it, all later connections ask too."""
-        assert isinstance(connection, _Connection)
-        for (answer,) in await _query_texts(connection, WHO_AM_I):
+        assert isinstance(connection, MysqlConnection)
+        for (answer,) in await query_texts(connection, WHO_AM_I):
             connection.session = session_name(str(answer), connection.library.thread_id())
         self.names_sessions |= connection.session is not None
 
     def cancel_call(self, connection: SqlConnection) -> None:
-        assert isinstance(connection, _Connection)
+        assert isinstance(connection, MysqlConnection)
         self.kill(connection.host, connection.port, connection.session)
 
     def kill(self, host: str, port: int, session: SessionName | None) -> None:
@@ -253,9 +180,9 @@ class _Mysql(Dialect):
                 raise ConnectionError(self.why_not(error)) from error
             return connection, connection.session
 
-        self.cancellations.add(MysqlLeftover(self.place_at(host, port), session, connect, is_tidb=self._is_tidb))
+        self.cancellations.add(MysqlLeftover(self.place_at(host, port), session, connect, is_tidb=self.is_tidb))
 
-    async def _set_up(self, connection: _Connection, statements: Sequence[str]) -> None:
+    async def _set_up(self, connection: MysqlConnection, statements: Sequence[str]) -> None:
         async def status_after(sql: str) -> int:
             try:
                 await connection.command(sql)
@@ -269,8 +196,8 @@ class _Mysql(Dialect):
 
     async def correct_sessions(self, connection: SqlConnection) -> None:
         """Find out what else this session and all later ones need."""
-        assert isinstance(connection, _Connection)
-        for state in await _query_texts(connection, STATE):
+        assert isinstance(connection, MysqlConnection)
+        for state in await query_texts(connection, STATE):
             needed = corrections(*state)
             await self._set_up(connection, needed)
             self.session_setup = (*USUAL_SETUP, *needed)
@@ -293,39 +220,32 @@ class _Mysql(Dialect):
             return Result(Outcome.FAILED, error=_WRONG_SERVER[number], detail=detail)
         if sqlstate.startswith("08") or number in _CLOSING:
             return None
-        if self._is_tidb and number in _TIDB_FAILURES:
-            name = NO_TABLE if message.startswith(_TIDB_LOST_TABLE) else _TIDB_FAILURES[number]
+        if self.is_tidb and (name := tidb_errors.failure_name(number, message)):
             return Result(Outcome.FAILED, error=name, detail=detail)
         outcome = Outcome.FAILED if proves_failure(sqlstate) or number in _NOT_APPLIED else Outcome.UNKNOWN
         return Result(outcome, error=_ERROR_NAMES.get(number, f"mysql_{number}"), detail=detail)
 
     async def identify(self, connection: SqlConnection) -> str:
-        ((self._version,),) = await _query_texts(connection, "SELECT VERSION()")
+        ((self._version,),) = await query_texts(connection, "SELECT VERSION()")
         self.learn(self._version, {})
         return server_name(safe_text(self._version))
 
     async def read_limits(self, connection: SqlConnection) -> None:
-        self.learn(self._version, {name: value for name, value, *_ in await _query_texts(connection, _VARIABLES)})
+        self.learn(self._version, {name: value for name, value, *_ in await query_texts(connection, _VARIABLES)})
 
     def learn(self, version: str, variables: Mapping[str, str]) -> None:
         """Take the server's limits from those of its variables that it has."""
-        self._is_tidb = "-TiDB-" in version
-        self._ignores_case = _number(variables.get("lower_case_table_names")) != 0
-        self.statement_bytes = _number(variables.get("max_allowed_packet")) or self.statement_bytes
-        self.prepared_limit = _number(variables.get("max_prepared_stmt_count")) or None  # TiDB says -1
+        self.is_tidb = "-TiDB-" in version
+        self._ignores_case = whole_number(variables.get("lower_case_table_names")) != 0
+        self.statement_bytes = whole_number(variables.get("max_allowed_packet")) or self.statement_bytes
+        self.prepared_limit = whole_number(variables.get("max_prepared_stmt_count")) or None  # TiDB says -1
         self._usual_engine = variables.get("default_storage_engine", "InnoDB")
-        if self._is_tidb:
+        if self.is_tidb:
             self.lost_with_rows = "Regions from SPLIT TABLE"
-        if self._is_tidb and variables:
-            settings = {}
-            with suppress(ValueError, KeyError, TypeError):  # TiDB can hide them
-                everything = json.loads(variables["tidb_config"])
-                settings = everything | everything["performance"]
-            self._most_columns = _number(settings.get("table-column-count-limit")) or _MOST_COLUMNS
-            usual = _number(settings.get("txn-entry-size-limit")) or _TIDB_ROW_BYTES
-            self._tidb_row_bytes = _number(variables.get("tidb_txn_entry_size_limit")) or usual
+        if self.is_tidb and variables:
+            self._most_columns, self._tidb_row_bytes = limits_of(variables)
         elif variables.get("default_storage_engine") == "InnoDB":
-            self._most_columns, self._page_bytes = _MOST_COLUMNS, _number(variables.get("innodb_page_size"))
+            self._most_columns, self._page_bytes = _MOST_COLUMNS, whole_number(variables.get("innodb_page_size"))
             self._is_strict = variables.get("innodb_strict_mode") == "ON"
             self._character_bytes = _CHARACTER_BYTES.get(variables.get("character_set_database", ""), 1)
 
@@ -355,7 +275,7 @@ class _Mysql(Dialect):
         return "ON DUPLICATE KEY UPDATE " + ", ".join(f"{name} = VALUES({name})" for name in others)
 
     async def columns(self, connection: SqlConnection, table: TableName) -> dict[str, Column]:
-        rows = await _query_texts(connection, f"SHOW COLUMNS FROM {self.qualified(table)}")
+        rows = await query_texts(connection, f"SHOW COLUMNS FROM {self.qualified(table)}")
         columns = {}
         for name, kind, nullable, _, default, extra, *_ in rows:
             is_required = nullable == "NO" and default is None and not extra
@@ -364,17 +284,17 @@ class _Mysql(Dialect):
 
     async def key_index(self, connection: SqlConnection, table: TableName) -> KeyIndex:
         unique: dict[str, list[str]] = {}
-        for _, is_not_unique, index, _, column, *_ in await _query_texts(
+        for _, is_not_unique, index, _, column, *_ in await query_texts(
             connection, f"SHOW INDEX FROM {self.qualified(table)}"
         ):
-            if not _number(is_not_unique):
+            if not whole_number(is_not_unique):
                 unique.setdefault(index, []).append(str(column).upper())
         return KeyIndex(is_unique=[KEY] in unique.values(), is_primary=unique.get("PRIMARY", [])[:1] == [KEY])
 
     async def design(self, connection: SqlConnection, table: TableName) -> Design:
-        ((_, definition, *_),) = await _query_texts(connection, f"SHOW CREATE TABLE {self.qualified(table)}")
+        ((_, definition, *_),) = await query_texts(connection, f"SHOW CREATE TABLE {self.qualified(table)}")
         design = design_of(definition, self._usual_engine)
-        if not self._is_tidb:  # which has no triggers
+        if not self.is_tidb:  # which has no triggers
             has_trigger = await connection.rows(_HAS_TRIGGER, [table.schema or None, table.name])
             return replace(design, traits=(*design.traits, "triggers")) if has_trigger else design
         may_differ = NONCLUSTERED in design.traits if self._key_option else not design.traits
@@ -426,8 +346,8 @@ class _Mysql(Dialect):
 
     async def may_create(self, connection: SqlConnection, table: TableName) -> bool:
         """The server checks rights when it prepares a statement. TiDB does so only when it runs one."""
-        assert isinstance(connection, _Connection)
-        if self._is_tidb:
+        assert isinstance(connection, MysqlConnection)
+        if self.is_tidb:
             return True
         try:
             await (await connection.library.prepare(self.definition(table, (), ""))).close()
@@ -472,17 +392,6 @@ async def _create_if_fits(connection: SqlConnection, definition: str) -> bool:
             raise
         return False
     return True
-
-
-async def _query_texts(connection: SqlConnection, sql: str) -> list[list[Any]]:
-    """The rows of a query that cannot be prepared everywhere, with ``str`` for text."""
-    assert isinstance(connection, _Connection)
-    rows = await connection.query(sql)
-    return [[cell.decode(errors="replace") if isinstance(cell, bytes) else cell for cell in row] for row in rows]
-
-
-def _number(value: object) -> int:
-    return int(str(value)) if str(value).isdecimal() else 0
 
 
 def _column(kind: str, *, is_required: bool) -> Column:
@@ -572,7 +481,7 @@ class MysqlDriver(SqlDriver):
 
     async def reading(self) -> Reading:
         def query(sql: str) -> Awaitable[Sequence[Sequence[Any]]]:
-            return self._rows_if_allowed(self._spare, lambda connection: _query_texts(connection, sql))
+            return self._rows_if_allowed(self._spare, lambda connection: query_texts(connection, sql))
 
         reading = await read_mysql(query, self.dialect.address, (await self._written_table()).design.engine)
         if reading.setup is None:  # it is neither MySQL nor MariaDB
