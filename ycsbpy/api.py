@@ -43,8 +43,9 @@ from ycsbpy.measure.problems import Kind, make_problem
 from ycsbpy.measure.summary import Accounting, Summary
 from ycsbpy.report.document import other_warnings
 from ycsbpy.runner.stop import StopSignal
-from ycsbpy.scenario.config import AUTO, configured
+from ycsbpy.scenario.config import configured
 from ycsbpy.scenario.definition import Scenario
+from ycsbpy.scenario.workers_property import AUTO
 from ycsbpy.workload.base import Workload
 from ycsbpy.workload.given_table import borrowed_workload
 

@@ -18,7 +18,6 @@ exceptions. They return an ``Outcome`` (``ycsbpy.ops``) and are counted, and the
 
 from __future__ import annotations
 
-import difflib
 from typing import TYPE_CHECKING
 
 from ycsbpy.deprecated import keep_old_names
@@ -124,6 +123,8 @@ def of_exit_code(code: object, text: str, default: type[YcsbpyError] = ClusterEr
 def did_you_mean(word: str, known: Iterable[str]) -> str:
     """Return ``'; did you mean "…"?'`` with the most similar of ``known``, or an empty string if none is similar or
     several are equally similar."""
+    import difflib
+
     near = difflib.get_close_matches(word, list(known), n=2, cutoff=0.6)
     similar = [difflib.SequenceMatcher(None, one, word).ratio() for one in near]
     return f'; did you mean "{near[0]}"?' if near and similar[0] not in similar[1:] else ""

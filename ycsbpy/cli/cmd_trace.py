@@ -16,6 +16,7 @@ from ycsbpy.cli.options import MEASURING, BenchArguments, bench_options, without
 from ycsbpy.commands.replay import replay_job
 from ycsbpy.config.database_url import is_url
 from ycsbpy.config.properties import MAX_COUNT
+from ycsbpy.config.shipped_workloads import is_script
 from ycsbpy.drivers.memory import MemoryDriver
 from ycsbpy.drivers.registry import DATABASE_TIKV, driver_names
 from ycsbpy.errors import NotSupportedError, UsageError
@@ -23,7 +24,6 @@ from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.ops import Phase
 from ycsbpy.runner.pacing import due_times
-from ycsbpy.scenario.script import is_script
 from ycsbpy.workload.trace import traced
 
 if TYPE_CHECKING:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import os
 from dataclasses import dataclass, field, replace
 from functools import partial, wraps
@@ -97,15 +96,19 @@ class BenchArguments:
 
     def config(self) -> Config:
         """Read the files and build the configuration. Raises ``UsageError`` for invalid input."""
-        from ycsbpy.config import written_value
+        from ycsbpy.config import load_config, written_value
+        from ycsbpy.config.shipped_workloads import is_script
         from ycsbpy.drivers.registry import driver_properties
-        from ycsbpy.scenario.config import configured
-        from ycsbpy.scenario.script import is_script
 
         files, given = self.property_files, (self.properties, self.flags)
         plain = [file for file in files if not is_script(file)]
         extra = driver_properties(self.database, written_value("tikv.driver", plain, *given, user_file=self.user_file))
-        return configured(
+        read: Callable[..., Config] = load_config
+        if len(plain) < len(files):
+            from ycsbpy.scenario.config import configured
+
+            read = configured
+        return read(
             files, *given, user_file=self.user_file, lenient=self.lenient, extra=extra, as_go_ycsb=self.as_go_ycsb
         )
 
@@ -192,8 +195,8 @@ def _check_cluster(pd: str | None, properties: tuple[str, ...]) -> None:
 
 
 def _is_scenario(name: str) -> bool:
+    from ycsbpy.config.shipped_workloads import is_script
     from ycsbpy.drivers.registry import driver_names
-    from ycsbpy.scenario.script import is_script
 
     return is_script(name) and name not in driver_names()
 
@@ -501,6 +504,8 @@ def cluster_http(pd: str | None, tls: TlsFiles | None = None) -> PdHttp:
 
     Raises ``UsageError`` if the address or a certificate is invalid, and ``ClusterError`` if there is no PD.
     """
+    import asyncio
+
     from ycsbpy.cluster.locate import Kind, locate
     from ycsbpy.observe.pd_http import PdHttp
 

@@ -7,8 +7,6 @@ from pathlib import Path
 
 import click
 
-from ycsbpy.config.user_folders import config_folder
-from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
 
 __all__ = ["user_file"]
@@ -21,6 +19,9 @@ def user_file() -> Path | None:
 
     Raises ``UsageError`` if the file given by ``--config`` does not exist.
     """
+    from ycsbpy.config.user_folders import config_folder
+    from ycsbpy.config.values import printable
+
     named = click.get_current_context().find_root().params.get("config_file")
     if named is None and "YCSBPY_CONFIG" not in os.environ:  # click ignores an empty variable, but here it means none
         default = config_folder() / FILE_NAME

@@ -10,7 +10,7 @@ from ycsbpy.commands.verify_data import check_table
 from ycsbpy.config import Rank
 from ycsbpy.errors import RunError, UsageError
 from ycsbpy.jobs.job import Job
-from ycsbpy.scenario.config import AUTO, WORKERS, workers_of
+from ycsbpy.scenario.workers_property import AUTO, WORKERS, workers_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable

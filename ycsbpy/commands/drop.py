@@ -8,7 +8,7 @@ from ycsbpy.errors import NotSupportedError
 from ycsbpy.jobs.database import Database, database_of
 from ycsbpy.jobs.event_loop import run_blocking
 from ycsbpy.tables.deletion import Deletion, Dropped
-from ycsbpy.tables.scenario_life import open_table
+from ycsbpy.tables.which_life import open_table
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-__all__ = ["shipped_models", "shipped_workload", "shipped_workloads"]
+__all__ = ["is_script", "shipped_models", "shipped_workload", "shipped_workloads"]
 
 _PACKAGE = Path(__file__).resolve().parents[1]
 _FOLDERS = (_PACKAGE / "_workloads", _PACKAGE.parent / "workloads")
@@ -27,6 +27,11 @@ def shipped_workloads() -> list[str]:
 def shipped_models() -> dict[str, Path]:
     """The files of the shipped scenarios, by their names without ``.py``."""
     return {path.stem: path for folder in reversed(_FOLDERS) for path in sorted(folder.glob("*.py"))}
+
+
+def is_script(name: str) -> bool:
+    """Whether this names a Python file or a shipped model, and not a file of properties."""
+    return name.lower().endswith(".py") or (name in shipped_models() and not Path(name).is_file())
 
 
 def _names(folder: Path) -> list[str]:

@@ -17,7 +17,7 @@ from ycsbpy.jobs.job_files import inputs_of, measurement_files
 from ycsbpy.report.distinct_files import SWEEP_STATE, check_distinct, named
 from ycsbpy.report.files import check_writable
 from ycsbpy.report.sweep_state import CSV_FILE, PAGE_FILE, STATE_FILE, PlannedVariant, SweepState
-from ycsbpy.tables.scenario_life import life_of
+from ycsbpy.tables.which_life import life_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

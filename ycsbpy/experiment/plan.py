@@ -29,9 +29,10 @@ from ycsbpy.jobs.job_checks import check_job
 from ycsbpy.jobs.job_files import measurement_files
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.report.variants import WORKLOAD, name_of
-from ycsbpy.scenario.config import WORKERS, ScenarioConfig, workers_of
+from ycsbpy.scenario.config import ScenarioConfig
 from ycsbpy.scenario.definition import Scenario
 from ycsbpy.scenario.model_identity import CHECKSUM, Identity, identity_of
+from ycsbpy.scenario.workers_property import WORKERS, workers_of
 from ycsbpy.tables.description import description_of
 from ycsbpy.wording import counted, seconds
 

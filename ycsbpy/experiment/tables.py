@@ -21,7 +21,7 @@ from ycsbpy.ops import Phase
 from ycsbpy.report.sweep_state import OwnTable
 from ycsbpy.scenario.model_identity import CHECKSUM
 from ycsbpy.tables.description import Description, is_explicit
-from ycsbpy.tables.scenario_life import life_of
+from ycsbpy.tables.which_life import life_of
 from ycsbpy.workload.core import CoreWorkload
 from ycsbpy.workload.given_table import with_default_table
 from ycsbpy.workload.registry import make_workload

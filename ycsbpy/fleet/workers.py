@@ -17,7 +17,7 @@ from ycsbpy.jobs.worker_limits import obstacle_to_workers
 from ycsbpy.ops import Phase
 from ycsbpy.runner.native_choice import not_native
 from ycsbpy.runner.processes import most_processes, useful_processes
-from ycsbpy.scenario.config import AUTO, WORKERS, workers_of
+from ycsbpy.scenario.workers_property import AUTO, WORKERS, workers_of
 from ycsbpy.wording import counted
 
 if TYPE_CHECKING:

@@ -6,7 +6,6 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.errors import RunError, UsageError
-from ycsbpy.jobs.baseline import Baseline
 from ycsbpy.jobs.checks_after import with_hint_for_checks
 from ycsbpy.jobs.conflicts import with_conflicts_allowed
 from ycsbpy.jobs.existing_table import is_described
@@ -17,14 +16,13 @@ from ycsbpy.measure.problems import Kind, has_problem
 from ycsbpy.report.distinct_files import check_distinct, report_files
 from ycsbpy.report.document import write_document
 from ycsbpy.report.files import SavedElsewhereError, check_writable, write_somewhere
-from ycsbpy.report.junit import write_junit
-from ycsbpy.report.page.run_report import write_page
 from ycsbpy.report.recording import check_outputs
-from ycsbpy.tables.scenario_life import life_of
+from ycsbpy.tables.which_life import life_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
+    from ycsbpy.jobs.baseline import Baseline
     from ycsbpy.jobs.job import Job
     from ycsbpy.report.document import Document
     from ycsbpy.report.sources import Sources
@@ -38,6 +36,8 @@ _ADVICE_FOR_SCENARIO = "To go on: --resume continues the load if that is safe, o
 def baseline_of(reports: Sources | None, fail_on: str | Sequence[str], *, fail_inconclusive: bool) -> Baseline | None:
     """Read the reports to compare a job with, if there are any. Raises ``UsageError``."""
     if reports is not None:
+        from ycsbpy.jobs.baseline import Baseline
+
         return Baseline.read(reports, fail_on, fail_inconclusive=fail_inconclusive)
     if fail_on or fail_inconclusive:
         raise UsageError(
@@ -78,6 +78,8 @@ def concluded(job: Job, document: Document) -> tuple[Document, list[str]]:
         job = replace(job, json_file=json_file)
     document = _save_reports(job, document)
     if job.junit_file:
+        from ycsbpy.report.junit import write_junit
+
         document, _ = _save_one(document, job.junit_file, write_junit)
     return document, comparison
 
@@ -98,13 +100,19 @@ def with_advice(job: Job, document: Document) -> Document:
 def _save_reports(job: Job, document: Document) -> Document:
     """Save the JSON report and the page of a job. The job's journal stays only if neither could be written anywhere."""
     is_safe = not (job.json_file or job.html_file)
-    for file, write in ((job.json_file, write_document), (job.html_file, write_page)):
+    for file, write in ((job.json_file, write_document), (job.html_file, _write_page)):
         if file:
             document, is_written = _save_one(document, file, write)
             is_safe |= is_written
     if is_safe:
         job.journal.remove()
     return document
+
+
+def _write_page(document: Document, path: str) -> None:
+    from ycsbpy.report.page.run_report import write_page
+
+    write_page(document, path)
 
 
 def _save_one(document: Document, path: str, write: Callable[[Document, str], None]) -> tuple[Document, bool]:

@@ -12,7 +12,7 @@ from ycsbpy.jobs.connection import connected
 from ycsbpy.jobs.event_loop import run_blocking
 from ycsbpy.tables.as_loaded import as_loaded
 from ycsbpy.tables.extent import Undeleted, undeleted_records
-from ycsbpy.tables.scenario_life import open_table
+from ycsbpy.tables.which_life import open_table
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable

@@ -19,7 +19,7 @@ from ycsbpy.measure.objectives import Objective, for_operations, objectives_of
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.report.document import Document, environment
 from ycsbpy.runner.phase_runner import PhaseOrder, PhaseRunner, Search, run_here
-from ycsbpy.tables.scenario_life import life_of
+from ycsbpy.tables.which_life import life_of
 from ycsbpy.workload.gaps import Gaps
 from ycsbpy.workload.given_table import table_warnings
 from ycsbpy.workload.namesakes import settings_of, without_namesakes

@@ -17,7 +17,7 @@ from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.runner.batches import check_batches
 from ycsbpy.runner.native_choice import check_python_allowed, not_native, operations_of
-from ycsbpy.tables.scenario_life import life_of
+from ycsbpy.tables.which_life import life_of
 from ycsbpy.workload.namesakes import settings_of
 
 if TYPE_CHECKING:

@@ -7,7 +7,6 @@ import re
 from typing import TYPE_CHECKING
 from urllib.parse import unquote
 
-from ycsbpy.cluster.marker import MARKER
 from ycsbpy.config.property_class import Section
 from ycsbpy.config.values import Kind
 from ycsbpy.drivers.registry import login_files
@@ -67,6 +66,8 @@ def _is_used(config: Config, name: str) -> bool:
 
 def playground_files(spec: Spec) -> list[NamedFile]:
     """The files that a command's own playground is started with."""
+    from ycsbpy.cluster.marker import MARKER
+
     programs = named("a program", spec.pd_binpath, spec.kv_binpath, spec.tiup)
     if spec.bin_dir:
         programs += named("a program", spec.bin_dir / "pd-server", spec.bin_dir / "tikv-server")

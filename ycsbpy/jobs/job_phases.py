@@ -28,7 +28,7 @@ from ycsbpy.runner.run_problems import commonest_error
 from ycsbpy.runner.stop import INCOMPLETE_STEP
 from ycsbpy.tables.load_proof import RefusedCalls, why_log_proves_nothing
 from ycsbpy.tables.refill import can_find_holes, plan_refill
-from ycsbpy.tables.scenario_life import life_of
+from ycsbpy.tables.which_life import life_of
 from ycsbpy.wording import counted
 
 if TYPE_CHECKING:

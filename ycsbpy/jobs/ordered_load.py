@@ -10,7 +10,7 @@ from ycsbpy.errors import ClusterError, Interrupted, RunError, UsageError
 from ycsbpy.measure.problems import Kind, make_problem
 from ycsbpy.runner.stop import INCOMPLETE_STEP, INTERRUPT
 from ycsbpy.tables.load_in_steps import StepsKeeper
-from ycsbpy.tables.scenario_life import life_of
+from ycsbpy.tables.which_life import life_of
 from ycsbpy.wording import counted
 
 if TYPE_CHECKING:

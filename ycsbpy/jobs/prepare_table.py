@@ -14,9 +14,9 @@ from ycsbpy.tables.deletion import Deletion
 from ycsbpy.tables.inserted_records import noting_inserts
 from ycsbpy.tables.load_check import LoadCheck
 from ycsbpy.tables.losses import loss_after
-from ycsbpy.tables.scenario_life import life_of
 from ycsbpy.tables.table import Table
 from ycsbpy.tables.users import Presence, using
+from ycsbpy.tables.which_life import life_of
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator

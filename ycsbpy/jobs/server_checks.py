@@ -25,8 +25,8 @@ from ycsbpy.tables.extent import on_remaining
 from ycsbpy.tables.insert_position import first_free
 from ycsbpy.tables.load_parts import Part
 from ycsbpy.tables.loaded_records import check_records
-from ycsbpy.tables.scenario_life import life_of, open_table
 from ycsbpy.tables.users import User, check_not_dropped, check_not_used
+from ycsbpy.tables.which_life import life_of, open_table
 from ycsbpy.workload.core import CoreWorkload, on_records, records_of
 from ycsbpy.workload.given_table import keep_given_table
 

@@ -19,8 +19,6 @@ from ycsbpy.errors import ClusterError
 from ycsbpy.measure.events import ClusterEvent
 from ycsbpy.measure.progress import Observers
 from ycsbpy.measure.recovery import COMPLETE, PD_ANSWERS, recovery_of
-from ycsbpy.observe.pd_http import PdHttp
-from ycsbpy.observe.snapshot import regions_of, stores_of, wanted_voters
 from ycsbpy.ops import Outcome
 from ycsbpy.wording import counted
 
@@ -116,6 +114,9 @@ def recorded_events(
 
 
 def _ask_regularly(endpoints: Sequence[str], tls: TlsFiles | None, log: EventLog, ended: threading.Event) -> None:
+    from ycsbpy.observe.pd_http import PdHttp
+    from ycsbpy.observe.snapshot import regions_of, stores_of, wanted_voters
+
     changes, turn = Changes(), 0
     try:
         pd = PdHttp(endpoints, TIMEOUT_S, tls)

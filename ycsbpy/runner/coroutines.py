@@ -16,8 +16,8 @@ from ycsbpy.runner.phase_state import NOT_STARTED, ClientsResult
 from ycsbpy.runner.python_delays import DelayWatch
 from ycsbpy.runner.read_modify_write import with_inner_times
 from ycsbpy.scenario.awaits import noticing_awaits
+from ycsbpy.scenario.client_count import counting_clients
 from ycsbpy.scenario.db import CLIENT_NUMBER
-from ycsbpy.scenario.steps import counting_clients
 from ycsbpy.workload.base import Workload
 
 if TYPE_CHECKING:

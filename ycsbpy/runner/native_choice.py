@@ -9,7 +9,6 @@ from ycsbpy.drivers.native_path import NativeWork
 from ycsbpy.errors import NotSupportedError
 from ycsbpy.ops import KIND_NAMES, Phase
 from ycsbpy.workload.base import Workload
-from ycsbpy.workload.trace import ReplayWorkload
 
 if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
@@ -34,8 +33,11 @@ def not_native(driver: DriverBase, workload: Workload, plan: PhasePlan) -> str:
 
 def _why_results_are_needed(workload: Workload) -> str:
     """Why a workload must see the result of each operation, which the engine does not give it."""
-    if _function_of(workload.own_calls) not in (Workload.own_calls, ReplayWorkload.own_calls):  # the engine has TTLs
-        return "the workload makes its own calls"
+    if (own_calls := _function_of(workload.own_calls)) is not Workload.own_calls:
+        from ycsbpy.workload.trace import ReplayWorkload
+
+        if own_calls is not ReplayWorkload.own_calls:  # the engine has TTLs
+            return "the workload makes its own calls"
     if workload.checks:
         return "the workload checks each answer (check)"
     if _function_of(workload.completed) is not Workload.completed:

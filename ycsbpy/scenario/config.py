@@ -7,13 +7,15 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config.config import Config, Rank, Setting, load_config, make_config
 from ycsbpy.config.property_class import Property, Section
+from ycsbpy.config.shipped_workloads import is_script
 from ycsbpy.config.values import Kind, printable, shown
 from ycsbpy.errors import PropertyError, UsageError
 from ycsbpy.scenario.definition import RETRIES, Step, checked_weight
 from ycsbpy.scenario.load_config import DEFAULT_BLOCKS, LoadConfig
 from ycsbpy.scenario.model_identity import CHECKSUM, IDENTITIES, identity_of, model_with_checksum
-from ycsbpy.scenario.script import Script, check_no_script_is_loading, is_script, scenario_in
+from ycsbpy.scenario.script import Script, check_no_script_is_loading, scenario_in
 from ycsbpy.scenario.signatures import check_signature
+from ycsbpy.scenario.workers_property import AUTO, WORKERS, workers_of, workers_property
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
@@ -22,12 +24,8 @@ if TYPE_CHECKING:
     from ycsbpy.scenario.definition import Scenario
     from ycsbpy.scenario.workload import ScenarioWorkload
 
-__all__ = ["AUTO", "WORKERS", "ScenarioConfig", "configured", "settings_as_today", "workers_of"]
+__all__ = ["ScenarioConfig", "configured", "settings_as_today"]
 
-AUTO = "auto"
-WORKERS = "workers"
-"""A property of each scenario, unless a parameter or a driver's property has this name."""
-_ABOUT_WORKERS = "The processes that run the scenario without --workers: a number or auto."
 _SCENARIO_ORIGIN = "the scenario"
 """The origin of the values that a scenario sets."""
 _REFUSED_PROPERTIES = {
@@ -44,6 +42,10 @@ _USED_PROPERTIES = {"workload", "table", "seed", "profile", "ignoremanifest", "p
 @dataclass(frozen=True, kw_only=True)
 class ScenarioConfig(LoadConfig):
     """A configuration that carries a scenario, and has its parameters and weights as further properties."""
+
+    @property
+    def scenario(self) -> Scenario:
+        return scenario_in(self.source) if isinstance(self.source, Script) else self.source
 
     def is_example(self, name: str) -> bool:
         return self.origin(name) in (_SCENARIO_ORIGIN, DEFAULT_BLOCKS)
@@ -112,7 +114,7 @@ def configured(files: Sequence[str | Scenario], *more: Any, extra: Sequence[Prop
     scenario = scenario_in(source) if isinstance(source, Script) else source
     extra = [*extra, *_properties(scenario, _checksum_of(source))]
     if all(entry.name != WORKERS for entry in extra):
-        extra.append(_workers_property(source))
+        extra.append(workers_property(is_shipped=identity_of(source) is not None))
     config = _with_defaults(load_config(others, *more, extra=extra, **options), scenario, extra)
     _check(config, scenario)
     config = _with_chosen_weights(config, scenario)
@@ -121,12 +123,6 @@ def configured(files: Sequence[str | Scenario], *more: Any, extra: Sequence[Prop
     read = (*config.files, source.path) if isinstance(source, Script) else config.files
     config = replace(config, settings=settings, warnings=warnings, files=read)
     return ScenarioConfig(**{each.name: getattr(config, each.name) for each in fields(Config)}, source=source)
-
-
-def workers_of(config: Config) -> str | None:
-    """The processes that a scenario's property asks for: a number or ``auto``. ``None`` without that property."""
-    entry = config.properties.get(WORKERS)
-    return config.text(WORKERS) if entry is not None and entry.meaning == _ABOUT_WORKERS else None
 
 
 def settings_as_today(settings: Mapping[str, str]) -> dict[str, str]:
@@ -143,12 +139,6 @@ def _checksum_of(source: Script | Scenario) -> str | None:
     if (identity := identity_of(source)) is not None:
         return identity.checksum
     return source.checksum if isinstance(source, Script) else None
-
-
-def _workers_property(source: Script | Scenario) -> Property:
-    """Only the shipped models are known to count nothing in a global variable."""
-    is_shipped = identity_of(source) is not None
-    return Property(WORKERS, Kind.TEXT, AUTO if is_shipped else "1", _ABOUT_WORKERS, affects_result=False)
 
 
 def _properties(scenario: Scenario, checksum: str | None) -> list[Property]:

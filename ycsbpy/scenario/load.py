@@ -7,12 +7,13 @@ from bisect import bisect_right
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
+from ycsbpy.config.resumed import REPEATS
 from ycsbpy.config.shard import WHOLE, Shard
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.measure.load_steps import StepSize, records_in
 from ycsbpy.ops import Operation, Phase
 from ycsbpy.scenario.blocks import Blocks, block_size
-from ycsbpy.scenario.repeating import REPEATS, RepeatingTable
+from ycsbpy.scenario.repeating import RepeatingTable
 from ycsbpy.scenario.step_order import StepOrder
 from ycsbpy.scenario.steps import Performer, table_of, with_parameters
 from ycsbpy.scenario.workload import ScenarioWorkload

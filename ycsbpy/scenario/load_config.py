@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
+from abc import abstractmethod
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.resumed import set_by_resume
 from ycsbpy.errors import UsageError
-from ycsbpy.scenario.script import Script, scenario_in
 from ycsbpy.workload.registry import ConfigWithWorkload
 
 if TYPE_CHECKING:
     from ycsbpy.scenario.definition import Scenario
     from ycsbpy.scenario.load_steps import NumberedStep
+    from ycsbpy.scenario.script import Script
 
 __all__ = ["DEFAULT_BLOCKS", "LoadConfig"]
 
@@ -22,14 +23,14 @@ DEFAULT_BLOCKS = "the size of the load"
 
 @dataclass(frozen=True, kw_only=True)
 class LoadConfig(ConfigWithWorkload):
-    """The part of ``ScenarioConfig`` that its workloads read."""
+    """The part of ``ScenarioConfig`` that its workloads and tables read. It imports no other code of scenarios."""
 
     source: Script | Scenario
     is_of_load: bool = False
 
     @property
-    def scenario(self) -> Scenario:
-        return scenario_in(self.source) if isinstance(self.source, Script) else self.source
+    @abstractmethod
+    def scenario(self) -> Scenario: ...
 
     def numbered_steps(self) -> list[NumberedStep]:
         """The load steps in their order. Raises ``UsageError`` if the function of a ``count`` fails."""

@@ -9,7 +9,7 @@ from __future__ import annotations
 from dataclasses import dataclass, fields
 from typing import TYPE_CHECKING, Any, NoReturn
 
-from ycsbpy.config.resumed import Resumed
+from ycsbpy.config.resumed import CHANGES_KEY, NOT_REPEATABLE
 from ycsbpy.drivers.sessions import StatementError
 from ycsbpy.ops import Outcome
 from ycsbpy.scenario.db import Db, Table
@@ -20,12 +20,7 @@ if TYPE_CHECKING:
     from ycsbpy._native.channels import Rows
     from ycsbpy.drivers.access import Pair
 
-__all__ = ["CHANGES_KEY", "NOT_REPEATABLE", "REPEATS", "RepeatingDb", "RepeatingTable"]
-
-REPEATS = Resumed("--resume, which repeats records")
-"""The origin of ``insertcount`` in a load that needs this ``db``."""
-NOT_REPEATABLE, CHANGES_KEY = "not_repeatable", "changes_what_it_read"
-"""The errors of a refused statement or command, and of a refused call on keys."""
+__all__ = ["RepeatingDb", "RepeatingTable"]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

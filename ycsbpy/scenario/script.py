@@ -22,14 +22,9 @@ from ycsbpy.scenario.own_modules import OwnModules
 if TYPE_CHECKING:
     from ycsbpy.scenario.definition import Function
 
-__all__ = ["Script", "check_no_script_is_loading", "file_of", "is_script", "located", "place_of", "scenario_in"]
+__all__ = ["Script", "check_no_script_is_loading", "file_of", "located", "place_of", "scenario_in"]
 
 _MOST_BYTES = 16 << 20
-
-
-def is_script(name: str) -> bool:
-    """Whether this names a Python file or a shipped model, and not a file of properties."""
-    return name.lower().endswith(".py") or (name in shipped_models() and not Path(name).is_file())
 
 
 @dataclass(frozen=True, slots=True)

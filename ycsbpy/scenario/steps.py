@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from contextlib import contextmanager
-from contextvars import ContextVar
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -17,6 +15,7 @@ from ycsbpy.drivers.sessions import Sessions, StatementError
 from ycsbpy.errors import NotSupportedError, UsageError, did_you_mean
 from ycsbpy.ops import Outcome, Phase, Result
 from ycsbpy.scenario.awaits import CLIENT
+from ycsbpy.scenario.client_count import ALL_CLIENTS
 from ycsbpy.scenario.db import Db, MissingAwaitError, Table, database_failure, ends_as_expected, is_mistake
 from ycsbpy.scenario.definition import checked_tables
 from ycsbpy.scenario.expected import NOTHING_TO_ROLL_BACK, ROLLBACK, Rollback
@@ -26,7 +25,7 @@ from ycsbpy.scenario.settings import CallSettings
 from ycsbpy.scenario.unawaited import unawaited_line
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Mapping
 
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import DriverBase
@@ -35,7 +34,6 @@ if TYPE_CHECKING:
 __all__ = [
     "Performer",
     "call_plain",
-    "counting_clients",
     "exception_text",
     "table_names",
     "table_of",
@@ -43,7 +41,6 @@ __all__ = [
 ]
 
 _DONE = Result(Outcome.OK)
-_ALL_CLIENTS = ContextVar("all_clients", default=0)
 
 
 def table_of(scenario: Scenario, config: Config, driver: DriverBase) -> Table:
@@ -68,17 +65,6 @@ def table_of(scenario: Scenario, config: Config, driver: DriverBase) -> Table:
     return replace(table, seconds=access.seconds, has_sessions=True)
 
 
-@contextmanager
-def counting_clients(count: int) -> Iterator[None]:
-    """Let ``with_parameters`` give this ``threadcount`` while the block runs. A phase can have more clients than the
-    property says, such as a step of a search, and each ``db.client`` must be below that number."""
-    token = _ALL_CLIENTS.set(count)
-    try:
-        yield
-    finally:
-        _ALL_CLIENTS.reset(token)
-
-
 def with_parameters(
     step: Step, scenario: Scenario, config: Config, found: Mapping[str, object] | None = None
 ) -> Function:
@@ -100,8 +86,8 @@ def with_parameters(
             )
             raise UsageError(f"{place_of(step.function)}: {step.name}: there is no parameter {name}{hint}")
         values[name] = config.value(name)
-        if name == "threadcount" and _ALL_CLIENTS.get():
-            values[name] = _ALL_CLIENTS.get()
+        if name == "threadcount" and ALL_CLIENTS.get():
+            values[name] = ALL_CLIENTS.get()
     return partial(step.function, **values) if values else step.function
 
 

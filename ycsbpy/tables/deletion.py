@@ -18,8 +18,8 @@ from ycsbpy.formats import Format
 from ycsbpy.tables.created_note import CreatedNote
 from ycsbpy.tables.description import CREATED, DROPPING, Description
 from ycsbpy.tables.own_records import OwnRecords
-from ycsbpy.tables.scenario_life import life_of
 from ycsbpy.tables.users import Presence, User, using
+from ycsbpy.tables.which_life import life_of
 from ycsbpy.wording import counted
 
 if TYPE_CHECKING:

@@ -12,10 +12,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
+from ycsbpy.config.resumed import CHANGES_KEY, NOT_REPEATABLE
 from ycsbpy.errors import UsageError
 from ycsbpy.measure.progress import Silent
 from ycsbpy.runner.stop import REFUSED_CALL
-from ycsbpy.scenario.repeating import CHANGES_KEY, NOT_REPEATABLE
 from ycsbpy.tables.load_progress import FORMAT, stored_parts, stored_suspects
 from ycsbpy.tables.scenario_tables import ScenarioTables
 

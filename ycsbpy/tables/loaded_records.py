@@ -16,9 +16,9 @@ from ycsbpy.tables.deleted_records import deletes
 from ycsbpy.tables.insert_position import SAMPLE, exist, missing_share
 from ycsbpy.tables.load_parts import Part
 from ycsbpy.tables.load_progress import stored_parts, stored_suspects
-from ycsbpy.tables.scenario_life import life_of, open_table
 from ycsbpy.tables.state import Condition, state_of
 from ycsbpy.tables.users import check_not_dropped
+from ycsbpy.tables.which_life import life_of, open_table
 from ycsbpy.workload.registry import make_workload
 
 if TYPE_CHECKING:

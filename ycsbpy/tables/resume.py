@@ -8,20 +8,19 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.resumed import RESUME
+from ycsbpy.config.resumed import REPEATS, RESUME
 from ycsbpy.config.settings import RunSettings
 from ycsbpy.config.shard import Shard
 from ycsbpy.config.values import printable
 from ycsbpy.errors import ClusterError, UsageError
-from ycsbpy.scenario.repeating import REPEATS
 from ycsbpy.tables.description import Description, is_explicit
 from ycsbpy.tables.holes import Acknowledged, HoleSearch, numbers_its_records, stretch_of
 from ycsbpy.tables.insert_position import missing_share
 from ycsbpy.tables.load_parts import Part, first_missing
 from ycsbpy.tables.load_progress import stored_parts, stored_suspects, suspects_of_resume
 from ycsbpy.tables.refill import can_find_holes, kept_records
-from ycsbpy.tables.scenario_life import life_of
 from ycsbpy.tables.users import check_not_dropped
+from ycsbpy.tables.which_life import life_of
 from ycsbpy.workload.registry import make_workload
 
 if TYPE_CHECKING:

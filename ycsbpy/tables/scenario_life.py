@@ -18,7 +18,6 @@ from ycsbpy.scenario.config import ScenarioConfig
 from ycsbpy.scenario.load import ScenarioLoad
 from ycsbpy.scenario.settings import scenario_warnings, unused_defaults
 from ycsbpy.scenario.unmeasured import call_once
-from ycsbpy.scenario.workload import ScenarioWorkload
 from ycsbpy.tables.description import CREATED, DESCRIPTION, DROPPING
 from ycsbpy.tables.life import Life
 from ycsbpy.tables.load_in_steps import StepsKeeper, check_same_steps
@@ -34,28 +33,17 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.drivers.capabilities import Capabilities, Intent
     from ycsbpy.drivers.catalog import Selection
+    from ycsbpy.scenario.workload import ScenarioWorkload
     from ycsbpy.tables.load_parts import Part
     from ycsbpy.tables.load_progress import ProgressKeeper
     from ycsbpy.tables.state import TableState
     from ycsbpy.tables.table import Table
     from ycsbpy.tables.work import Share, Work
-    from ycsbpy.workload.base import Workload
 
-__all__ = ["ScenarioLife", "life_of", "open_table"]
+__all__ = ["ScenarioLife"]
 
 _LAST_NOTE_S = 60.0
 """Redis may have to look through all keys for that."""
-
-
-def life_of(source: Workload | Config) -> Life:
-    """The life of a workload, or of the one that a configuration names."""
-    workload = source.make_workload(0) if isinstance(source, ScenarioConfig) else source
-    return ScenarioLife(workload) if isinstance(workload, ScenarioWorkload) else Life()
-
-
-def open_table(driver: DriverBase, config: Config, name: str = "") -> Table | None:
-    """The table of a configuration, or the one with this name; ``None`` if the driver has no catalog."""
-    return life_of(config).open_table(driver, config, name)
 
 
 class ScenarioLife(Life):

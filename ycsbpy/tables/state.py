@@ -10,7 +10,7 @@ from enum import Enum, auto
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.config.values import printable
-from ycsbpy.scenario.config import ScenarioConfig
+from ycsbpy.scenario.load_config import LoadConfig
 from ycsbpy.tables.load_in_steps import added_steps_text, unfinished_steps_text
 from ycsbpy.tables.load_parts import PREFIX, first_missing
 from ycsbpy.tables.load_progress import stored_parts
@@ -56,7 +56,7 @@ async def state_of(
     catalog = table.catalog
     if not isinstance(catalog, ScenarioTables) or not catalog.names or not looks_at_tables:
         return state
-    assert isinstance(config, ScenarioConfig)
+    assert isinstance(config, LoadConfig)
     ownership = await catalog.ownership(table.name)
     if ownership.foreign:
         reason = await catalog.why_foreign(table.name, ownership)
@@ -87,13 +87,13 @@ def _state_by_progress(table: Table, config: Config, records: range | None) -> T
             f"of {rest.stop:,}; load --resume continues it"
         )
         return TableState(Condition.INCOMPLETE, text, rest)
-    if is_of_scenario and isinstance(config, ScenarioConfig) and (text := added_steps_text(table, config, parts)):
+    if is_of_scenario and isinstance(config, LoadConfig) and (text := added_steps_text(table, config, parts)):
         return TableState(Condition.INCOMPLETE, text)
     return TableState(Condition.COMPLETE)
 
 
 async def _loss_of_tables(
-    table: Table, config: ScenarioConfig, ownership: Ownership, state: TableState
+    table: Table, config: LoadConfig, ownership: Ownership, state: TableState
 ) -> TableState | None:
     """Compare what the notes say about a scenario's tables with the tables themselves."""
     assert isinstance(table.catalog, ScenarioTables)
@@ -114,7 +114,7 @@ async def _loss_of_tables(
     return await _loss_of_records(table, config, ownership.note) if state.condition is Condition.COMPLETE else None
 
 
-async def _loss_of_records(table: Table, config: ScenarioConfig, note: CreatedNote) -> TableState | None:
+async def _loss_of_records(table: Table, config: LoadConfig, note: CreatedNote) -> TableState | None:
     """Look for the records of a complete load. A scenario with a reset may begin with empty tables."""
     scenario, log = config.scenario, await table.load_log()
     was_filled = not (note.was_left_empty or note.lacks_objects)  # an earlier release has not noted that
@@ -128,7 +128,7 @@ async def _loss_of_records(table: Table, config: ScenarioConfig, note: CreatedNo
     return None
 
 
-def _written_records(table: Table, config: ScenarioConfig) -> range:
+def _written_records(table: Table, config: LoadConfig) -> range:
     """The numbers of the records of a complete load, without that of ``after_load``."""
     parts = [part for part in stored_parts(table, config).values() if part is not None]
     first = min((part.first for part in parts), default=0)
