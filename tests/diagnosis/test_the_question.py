@@ -53,7 +53,7 @@ def test_the_headline_of_an_exception_has_its_line():
         raise KeyError("price")
 
     summary = ycsbpy.run(scenario, database="memory", operationcount=5)
-    assert "the most frequent error: test_the_question.py:" in summary.problems[0].text
+    assert summary.problems[0].text.startswith("test_the_question.py:")
     assert "KeyError: 'price'" in summary.problems[0].text
     assert summary.recovery is None
 

@@ -29,6 +29,8 @@ from ycsbpy.jobs.bench import perform, verdict
 from ycsbpy.jobs.conclusion import baseline_of, concluded, with_reports
 from ycsbpy.jobs.described_job import LoadComplete, job_for, resumed_job
 from ycsbpy.jobs.running_job import not_written
+from ycsbpy.measure.mistakes import MistakeError, mistakes_among
+from ycsbpy.measure.problems import Kind
 from ycsbpy.report.live import live_line
 from ycsbpy.runner.stop import StopSignal
 
@@ -38,6 +40,7 @@ if TYPE_CHECKING:
     from ycsbpy.config import Command
     from ycsbpy.jobs.baseline import Baseline
     from ycsbpy.jobs.job import Job, Perform
+    from ycsbpy.measure.problems import Problem
     from ycsbpy.report.document import Document
 
 
@@ -142,6 +145,14 @@ def _warning_on_failure(warnings: Sequence[str], notify: Callable[[str], None]) 
         raise
 
 
+def _only_mistakes(document: Document) -> list[Problem]:
+    """The mistakes in a scenario, unless the command has also failed for a reason that does not follow from them."""
+    mistakes = mistakes_among(document.headlines)
+    consequences = (Kind.LOAD_INCOMPLETE, Kind.GAVE_UP, Kind.SHARD_MISSING, Kind.NOT_COMPARED)
+    others = (one for one in document.headlines if one.exit_code and one.kind not in consequences)
+    return mistakes if all(problem in mistakes for problem in others) else []
+
+
 def report(
     job: Job,
     arguments: BenchArguments,
@@ -188,6 +199,9 @@ def report(
         document = checked(document)
         with saving_first():  # before anything else, so that problems with standard output cannot prevent it
             document, comparison = concluded(job, document)
+        if mistakes := _only_mistakes(document):
+            printer.spoiled_result(document)
+            raise MistakeError(mistakes, job.config.files)
         printer.result(document)
         if comparison:
             click.echo("\n" + "\n".join(comparison), err=not printer.shows_problems)

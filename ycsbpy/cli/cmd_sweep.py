@@ -19,6 +19,7 @@ from ycsbpy.experiment.plan import RELOADS, Options, Plan, parse_vary
 from ycsbpy.experiment.released_sweeps import default_folder
 from ycsbpy.experiment.sweeping import perform_sweep
 from ycsbpy.jobs.event_loop import JobLoop, run_and_close, stopped_by_signals
+from ycsbpy.measure.mistakes import MistakeError, mistakes_among
 from ycsbpy.measure.progress import Silent
 from ycsbpy.report.live import live_line
 from ycsbpy.report.sweep_state import CSV_FILE, PAGE_FILE
@@ -131,6 +132,9 @@ def sweep(
     printer, stop, loop = _Printer(), StopSignal(last_resort=end_at_once), JobLoop()
     with printer.line or nullcontext(), stopped_by_signals(loop, stop, printer.say):
         result = run_and_close(loop, perform_sweep(plan, folder, stop=stop, say=printer.say, observer=printer))
+    failures = [failure for variant in result.variants for failure in variant.failures]
+    if result.points and len(mistakes_among(failures)) == len(result.points):
+        raise MistakeError(dict.fromkeys(failures), [file for case in plan.cases for file in case.config.files])
     echo.say(f"wrote {folder / PAGE_FILE} and {folder / CSV_FILE}\n")
     click.echo(str(result))
     raise click.exceptions.Exit(result.exit_code)

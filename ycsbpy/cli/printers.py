@@ -14,6 +14,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.masking import safe_text
 from ycsbpy.config.values import Latency
 from ycsbpy.errors import UsageError
+from ycsbpy.measure.mistakes import is_from_scenario
 from ycsbpy.measure.problems import (
     Kind,
 )
@@ -25,13 +26,14 @@ from ycsbpy.report.stages import stage_lines
 from ycsbpy.report.text import headlines, interval_lines, properties_lines
 from ycsbpy.report.why import why_lines
 from ycsbpy.runner.run_problems import after_early_warning
+from ycsbpy.runner.stop import MISTAKE
 from ycsbpy.wording import per_second
 
 if TYPE_CHECKING:
     from ycsbpy.jobs.job import Job
     from ycsbpy.measure.problems import Problem
     from ycsbpy.measure.progress import Progress
-    from ycsbpy.measure.summary import Interval
+    from ycsbpy.measure.summary import Interval, Summary
     from ycsbpy.report.document import Document
     from ycsbpy.report.live import LiveLine
 
@@ -44,12 +46,15 @@ _LINES_IN_SIGHT = 20
 def printer_for(job: Job, line: LiveLine | None, *, verbose: bool, summary: bool = False) -> Printer:
     """Choose ``ForPeople`` if standard output is a terminal or the user asks for the ``summary``, and no other format
     is set. Raises ``UsageError`` if the user asks for both."""
-    outputs = job.outputs
-    form_given = job.config.was_set("outputstyle") or outputs.stdout_is_data or not outputs.summary
+    form_given = _has_asked_for_format(job)
     if summary and form_given:
         raise UsageError("--summary: another format is set for standard output; leave one of them out")
     kind = ForPeople if summary or (sys.stdout.isatty() and not form_given) else ForPrograms
     return kind(job, line, verbose=verbose)
+
+
+def _has_asked_for_format(job: Job) -> bool:
+    return job.config.was_set("outputstyle") or job.outputs.stdout_is_data or not job.outputs.summary
 
 
 class Printer(ABC):
@@ -77,6 +82,9 @@ class Printer(ABC):
     @abstractmethod
     def result(self, document: Document) -> None:
         """Print the final result."""
+
+    def spoiled_result(self, document: Document) -> None:  # noqa: B027  people need nothing
+        """Print what readers still need of a result that a mistake in the scenario has made worthless."""
 
     def notify(self, text: str) -> None:
         """Print a message to standard error."""
@@ -193,8 +201,19 @@ class ForPrograms(Printer):
             self._echo(properties_lines(self._job.shown_properties(all_of_them=self._verbose)))
 
     def progress(self, progress: Progress) -> None:
-        self._begin()
+        if not any(map(is_from_scenario, progress.error_counts)):  # a mistake may end the run before its first result
+            self._begin()
         super().progress(progress)
+
+    def spoiled_result(self, document: Document) -> None:
+        """A program gets the figures if it has asked for a format, or if the run has succeeded in part to its end."""
+        has_figures = document.command == "run" and any(
+            phase.accounting.ok and phase.stopped_by != MISTAKE for phase in document.phases
+        )
+        if has_figures or _has_asked_for_format(self._job):
+            self._begin()
+            for phase in document.phases:
+                self._print_figures(phase)
 
     def interval(self, interval: Interval) -> None:
         outputs, show = self._outputs, self._job.settings.shown_latency
@@ -205,19 +224,22 @@ class ForPrograms(Printer):
             self.notify(self._figures(interval))
 
     def result(self, document: Document) -> None:
-        outputs, show = self._outputs, self._job.settings.shown_latency
+        show = self._job.settings.shown_latency
         self._begin()
         if document.capacity is not None:
             self._echo(search_lines(document))
             return
         for phase in document.phases:
-            self._echo(headlines(phase))
-            if outputs.summary and not outputs.tables_file:
-                click.echo(final_figures(outputs, phase, show), nl=False)
+            self._print_figures(phase)
             for line in stage_lines(phase, service=show is Latency.OP):
                 click.echo(line, err=True)
             for title, text in [*details(phase, show), *notes(document), *why_lines(phase)]:
                 click.echo(f"{title}: {text}", err=True)
+
+    def _print_figures(self, phase: Summary) -> None:
+        self._echo(headlines(phase))
+        if self._outputs.summary and not self._outputs.tables_file:
+            click.echo(final_figures(self._outputs, phase, self._job.settings.shown_latency), nl=False)
 
     def _echo(self, lines: list[str]) -> None:
         click.echo("\n".join(lines), err=self._job.outputs.stdout_is_data)

@@ -27,13 +27,20 @@ from ycsbpy.measure.diagnosis import counters_of
 from ycsbpy.measure.histogram import percentiles
 from ycsbpy.measure.objectives import Late
 from ycsbpy.measure.phase_counts import PhaseCounts
-from ycsbpy.measure.problems import Kind, Problem, make_problem
+from ycsbpy.measure.problems import Kind, Problem, make_problem, worst_first
 from ycsbpy.measure.progress import Silent
 from ycsbpy.measure.sinks import Sinks
 from ycsbpy.measure.summary import TOTAL, counts_of, summary_of
 from ycsbpy.measure.windows import added
 from ycsbpy.runner.client_estimate import needed
-from ycsbpy.runner.run_problems import FOUND_IN_FIGURES, client_is_limit, cpu_advice, most_frequent, problems_of
+from ycsbpy.runner.run_problems import (
+    FOUND_IN_FIGURES,
+    client_is_limit,
+    cpu_advice,
+    mistakes_of,
+    most_frequent,
+    problems_of,
+)
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.statistics.capacity_search import CapacitySearch, Ending
 from ycsbpy.tables.extent import after_deletes
@@ -375,6 +382,8 @@ class RateSearch:
         plan, stop = order.plan, order.stop
         steps = _Steps(run, order, self._say)
         summary = await steps.probe(self._max_rate)
+        mistakes = mistakes_of(plan, summary)  # the steps allow all errors, but the user's plan may not
+        summary = replace(summary, problems=worst_first((*mistakes, *summary.problems)))
         if _is_worthless(summary):
             return summary
         if not summary.accounting.ok:

@@ -19,7 +19,8 @@ from ycsbpy.experiment.clusters import Clusters
 from ycsbpy.experiment.folder import Folder, locked
 from ycsbpy.experiment.tables import Tables
 from ycsbpy.fleet.workers import check_scheduler, on_workers
-from ycsbpy.measure.problems import Kind, make_problem
+from ycsbpy.measure.mistakes import MistakeError, mistakes_among
+from ycsbpy.measure.problems import Cause, Kind, make_problem
 from ycsbpy.report.capacity_curve import answer
 from ycsbpy.report.document import write_document
 from ycsbpy.report.files import write_somewhere
@@ -43,7 +44,9 @@ async def perform_sweep(
     plan: Plan, path: Path, *, stop: StopSignal, say: Say, observer: Observer | None = None, is_temporary: bool = False
 ) -> SweepResult:
     """Do the runs whose reports are not in the folder yet, and write the page and the CSV file. A stopped sweep keeps
-    its tables, unless its folder ``is_temporary``. Raises ``YcsbpyError`` if it cannot begin, or cannot save."""
+    its tables, unless its folder ``is_temporary``. A sweep ends early if all its scenarios have mistakes.
+
+    Raises ``YcsbpyError`` if it cannot begin, or cannot save."""
     with locked(path):
         folder = Folder(path, plan)
         for line in plan.lines(folder.left):
@@ -69,13 +72,16 @@ class _Sweep:
         self._stop, self._say, self._observer = stop, say, observer
         self._clusters = Clusters(stack, say)
         self._tables = Tables(plan, folder, self._load, self._detail)
+        self._may_work = {_source_of(case) for case in plan.cases}
+        """Without those whose scenario has shown a mistake."""
+        self._has_report = len(folder.left) < len(plan.runs)
 
     async def perform(self, *, is_temporary: bool) -> None:
         await self._stop.unless_requested(self._begin())
         left, total, began = self._folder.left, len(self._plan.runs), time.monotonic()
         last_use = {self._tables.key[run.case]: run for run in left}
         for done, run in enumerate(left):
-            if self._stop.reason:
+            if self._stop.reason or not (self._may_work or self._has_report):
                 break
             rest = f" (about {seconds((time.monotonic() - began) / done * (len(left) - done))} left)" if done else ""
             self._say(f"[{total - len(left) + done + 1}/{total}] {run.case.name}{rest}")
@@ -103,15 +109,24 @@ class _Sweep:
             document = await self._measured(run)
         except YcsbpyError as error:
             if not self._stop.reason:
-                exit_code = RunError.exit_code if isinstance(error, UsageError) else error.exit_code
-                self._folder.state.failures[run.file] = failure = make_problem(Kind.FAILED, str(error), exit_code)
-                self._folder.save()
-                self._detail(f"✗ {failure}")
+                self._note_failure(run, error)
             document = None
         if document is not None and not self._stop.reason:
             document = replace(document, environment={**document.environment, "arguments": _command(self._plan)})
             write_somewhere(str(self._folder.path / run.file), lambda path: write_document(document, path))
+            self._has_report = True
             self._detail(_outcome(document))
+
+    def _note_failure(self, run: Run, error: YcsbpyError) -> None:
+        exit_code = RunError.exit_code if isinstance(error, UsageError) else error.exit_code
+        failure = make_problem(Kind.FAILED, str(error), exit_code)
+        if isinstance(error, MistakeError):
+            failure = make_problem(Kind.FAILED, error.problems[0].text, exit_code, cause=Cause.MISTAKE)
+            self._may_work.discard(_source_of(run.case))
+        self._folder.state.failures[run.file] = failure
+        self._folder.save()
+        if self._may_work or self._has_report:  # otherwise the sweep ends with this failure
+            self._detail(f"✗ {failure}")
 
     async def _measured(self, run: Run) -> Document | None:
         options, case, config = self._options, run.case, self._clusters.config(run.case)
@@ -126,7 +141,10 @@ class _Sweep:
             config = config.with_value("label", case.name, "the sweep")
         how = on_workers(options.workers)
         how = capacity_search(options.minutes, how, options.max_rate) if options.capacity else how
-        return await self._job(options.job(case.database, config), how)
+        document = await self._job(options.job(case.database, config), how)
+        if mistakes := mistakes_among(document.headlines):
+            raise MistakeError(mistakes)
+        return document
 
     async def _load(self, job: Job) -> Document:
         """The tables are loaded from this machine, and the runs' number of workers may not suit a load."""
@@ -147,6 +165,11 @@ class _Sweep:
 
     def _detail(self, line: str) -> None:
         self._say(f"  {line}")
+
+
+def _source_of(case: Case) -> tuple[str, ...]:
+    """What the variants have in common that would all meet the same mistake: their files, and the kind of database."""
+    return (case.database, *case.config.files)
 
 
 def _command(plan: Plan) -> list[str]:

@@ -17,6 +17,7 @@ from ycsbpy.jobs.described_job import LoadComplete, resumed_job
 from ycsbpy.jobs.existing_table import ask, is_empty, stored_description
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.plans import phase_plans
+from ycsbpy.measure.mistakes import MistakeError, mistakes_among
 from ycsbpy.ops import Phase
 from ycsbpy.report.sweep_state import OwnTable
 from ycsbpy.scenario.model_identity import CHECKSUM
@@ -194,7 +195,10 @@ class Tables:
     async def _perform_load(self, job: Job) -> None:
         records = phase_plans(job, load_first=False)[-1].count or 0
         self._say(f"loading {records:,} records into the table {job.workload.table}")
-        if (error := verdict(await self._perform(job))) is not None:
+        document = await self._perform(job)
+        if mistakes := mistakes_among(document.headlines):
+            raise MistakeError(mistakes, job.config.files)
+        if (error := verdict(document)) is not None:
             raise type(error)(f"its table was not loaded: {error}")
 
     def _mark(self, key: str, state: str) -> OwnTable:

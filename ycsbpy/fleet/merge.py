@@ -27,7 +27,7 @@ from ycsbpy.ops import Phase
 from ycsbpy.report.document import other_warnings, revised
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.runner.run_problems import FOUND_IN_FIGURES, problems_of
-from ycsbpy.runner.stop import INTERRUPT, NO_PROGRESS
+from ycsbpy.runner.stop import INTERRUPT, MISTAKE, NO_PROGRESS
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
@@ -112,7 +112,7 @@ def _merged_phase(title: str, documents: Mapping[Shard, Document]) -> Summary:
     )
     merged = summary_of(sum(others, first))
     reasons = {part.stopped_by for part in parts.values()}
-    if worst := next((reason for reason in (INTERRUPT, NO_PROGRESS) if reason in reasons), ""):
+    if worst := next((reason for reason in (INTERRUPT, NO_PROGRESS, MISTAKE) if reason in reasons), ""):
         merged = replace(merged, stopped_by=worst)  # the others may have ended at their time limit
     ended_ns = max(part.started_wall_ns + part.elapsed_ns for part in parts.values())
     seen = [*_named({shard: _kept(part.problems) for shard, part in parts.items()})]

@@ -20,12 +20,13 @@ from ycsbpy.jobs.ordered_load import steps_in_order
 from ycsbpy.jobs.plans import phase_plans, with_steps
 from ycsbpy.jobs.running_job import not_written
 from ycsbpy.jobs.strict_checks import save_log
+from ycsbpy.measure.mistakes import MistakeError, mistakes_among
 from ycsbpy.measure.progress import Observers
 from ycsbpy.ops import Phase
 from ycsbpy.runner.phase_runner import PhaseOrder
 from ycsbpy.runner.phases import run_phase
 from ycsbpy.runner.run_problems import commonest_error
-from ycsbpy.runner.stop import INCOMPLETE_STEP
+from ycsbpy.runner.stop import INCOMPLETE_STEP, MISTAKE
 from ycsbpy.tables.load_proof import RefusedCalls, why_log_proves_nothing
 from ycsbpy.tables.refill import can_find_holes, plan_refill
 from ycsbpy.tables.which_life import life_of
@@ -112,6 +113,11 @@ async def _run_unmeasured(
     is_load = plan.phase == Phase.LOAD
     start = None if is_load else running.start
     summary = await run_phase(plan, workload, driver, clock, stop=running.stop, observer=running.observer, start=start)
+    if mistakes := mistakes_among(summary.problems):
+        if is_load:
+            raise MistakeError(mistakes, running.job.config.files)
+        if not running.stop.reason:
+            running.stop.request(MISTAKE)
     if running.stop.reason not in ("", INCOMPLETE_STEP):
         running.phases.append(summary)
     elif bad := summary.accounting.failed + summary.accounting.unknown:

@@ -127,7 +127,8 @@ class Kind(StrEnum):
 
 
 class Cause(StrEnum):
-    """Why a phase has missed its target. Reports store these values."""
+    """Why a phase has missed its target, or that its operations have failed for a ``MISTAKE`` in the scenario. Reports
+    store these values."""
 
     LOAD_GENERATOR = auto()
     NO_ANSWERS = auto()
@@ -139,6 +140,7 @@ class Cause(StrEnum):
     FEW_CLIENTS = auto()
     CLUSTER = auto()
     UNKNOWN = auto()
+    MISTAKE = auto()
 
 
 EVENT_KINDS = {RESTART: Kind.SERVER_RESTARTED, EVICTIONS: Kind.KEYS_EVICTED}
@@ -164,7 +166,8 @@ class Problem:
     ``exit_code`` is the exit code that the problem causes; 0 means that it is only a warning.
 
     A program should decide by ``kind``, such as ``target_missed``, because titles and texts can be reworded. A missed
-    target also has a ``cause``, such as ``few_clients``. Without a ``kind``, the title is turned into one.
+    target also has a ``cause``, such as ``few_clients``, and failed operations have the cause ``mistake`` if the
+    scenario's file is wrong. Without a ``kind``, the title is turned into one.
     """
 
     title: str

@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.drivers.access import CONFLICTS
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.events import ClusterEvent
+from ycsbpy.measure.mistakes import mistakes_among
 from ycsbpy.measure.progress import Observers
 from ycsbpy.measure.recovery import COMPLETE, PD_ANSWERS, recovery_of
 from ycsbpy.ops import Outcome
@@ -42,6 +43,8 @@ _LATEST = 3
 def with_recovery(summary: Summary, events: Sequence[ClusterEvent]) -> Summary:
     """Add to a phase how it recovered, if a store did not answer, or an operation failed for another reason than a
     conflict with another transaction or an exception in a scenario's own code."""
+    if mistakes_among(summary.problems):
+        return summary
     harmless = sum(
         count.count
         for count in summary.errors

@@ -1,4 +1,5 @@
-"""Watches a phase while it runs: reports problems early, and stops a phase in which no operation succeeds."""
+"""Watches a phase while it runs: reports problems early, and stops a phase in which no operation succeeds or whose
+scenario has a mistake."""
 
 from __future__ import annotations
 
@@ -9,8 +10,8 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import YcsbpyError
 from ycsbpy.measure.problems import Kind, Problem, make_problem
 from ycsbpy.measure.summary import Accounting, LostStore
-from ycsbpy.runner.run_problems import failed_operations, missing_records
-from ycsbpy.runner.stop import INTERRUPT, NO_PROGRESS
+from ycsbpy.runner.run_problems import ENOUGH_FAILURES, failed_operations, missing_records, suspected_mistakes
+from ycsbpy.runner.stop import INTERRUPT, MISTAKE, NO_PROGRESS
 from ycsbpy.wording import counted
 
 if TYPE_CHECKING:
@@ -31,6 +32,9 @@ ENOUGH = 100
 STUCK_NS = 2 * NS_PER_SECOND
 """After this time without a successful operation, the stores are checked."""
 
+FEW_FAILURES, FEW_FAILURES_AFTER_NS = 3, 3 * NS_PER_SECOND
+"""At a low rate, this many failures are enough for a mistake after this time."""
+
 PATIENCE_NS = 5 * NS_PER_SECOND
 """After Ctrl-C, operations in flight are given up if none has succeeded for this time. Docker kills a
 container 10 s after SIGTERM."""
@@ -49,7 +53,7 @@ class Watch:
         self._told: set[str] = set()
         self._stores = _Stores(observer)
         self._probe = None if unreachable is None else _Probe(unreachable)
-        self._good_ns = self._looked_ns = now_ns
+        self._began_ns = self._good_ns = self._looked_ns = now_ns
         self._answered = self._errors = self._affected = 0
         self._in_vain_ns = 0
 
@@ -66,7 +70,10 @@ class Watch:
         ended = sum(by_kind.values(), Accounting())
         if ended.done >= ENOUGH:
             self._tell_once(missing_records(self._plan, by_kind, so_far=True))
-        self._tell_once(failed_operations(self._plan, ended, errors, so_far=True))
+        if failing := suspected_mistakes(self._plan, by_kind, errors):
+            self._stop_if_certain(now_ns, sum(by_kind[name].done for name in failing))
+        else:
+            self._tell_once(failed_operations(self._plan, ended, errors, so_far=True))
         self._measure_standstill(now_ns, ended, begun)
         self._stores.update(now_ns, [*self._probed_stores(), *lost])
         limit_ns = self._plan.give_up_after * NS_PER_SECOND
@@ -78,6 +85,11 @@ class Watch:
     def lost_stores(self, now_ns: int) -> list[Problem]:
         """Return all stores that could not be reached for some time, for the report."""
         return self._stores.problems(now_ns)
+
+    def _stop_if_certain(self, now_ns: int, failures: int) -> None:
+        enough = FEW_FAILURES if now_ns - self._began_ns >= FEW_FAILURES_AFTER_NS else ENOUGH_FAILURES
+        if failures >= enough and not self._stop.reason:  # a second request would interrupt the operations in flight
+            self._stop.request(MISTAKE)
 
     def _measure_standstill(self, now_ns: int, ended: Accounting, begun: int) -> None:
         """Measure the time in which operations were in flight or failed and none succeeded. Time without operations

@@ -16,6 +16,7 @@ from ycsbpy.errors import DataIntegrityError, Interrupted, RunError
 from ycsbpy.measure.call_counts import reads_rows
 from ycsbpy.measure.count_types import WAITING_SHARE
 from ycsbpy.measure.diagnosis import CALL_RULES, FEW_CLIENTS
+from ycsbpy.measure.mistakes import always_failing, mistake_problems, mistakes_among
 from ycsbpy.measure.problems import (
     EVENT_KINDS,
     Cause,
@@ -31,7 +32,7 @@ from ycsbpy.ops import OpKind, Phase
 from ycsbpy.runner.calls import INTERRUPTED
 from ycsbpy.runner.client_estimate import has_slow_writes, is_unsteady, records_per_call, too_few_clients
 from ycsbpy.runner.contention import contention
-from ycsbpy.runner.stop import INCOMPLETE_STEP, INTERRUPT, NO_PROGRESS
+from ycsbpy.runner.stop import INCOMPLETE_STEP, INTERRUPT, MISTAKE, NO_PROGRESS
 from ycsbpy.wording import counted, duration, per_second
 
 if TYPE_CHECKING:
@@ -43,6 +44,7 @@ if TYPE_CHECKING:
     from ycsbpy.runner.plan import PhasePlan
 
 __all__ = [
+    "ENOUGH_FAILURES",
     "FOR_A_CACHE",
     "FOUND_IN_FIGURES",
     "after_early_warning",
@@ -52,9 +54,11 @@ __all__ = [
     "cpu_advice",
     "failed_operations",
     "missing_records",
+    "mistakes_of",
     "most_frequent",
     "problems_of",
     "started_late",
+    "suspected_mistakes",
     "target_missed",
     "with_diagnosis",
     "without_more_clients",
@@ -106,12 +110,18 @@ _PLACE = re.compile(r"[^:]+:\d+: ")
 """How the example of an exception in a scenario begins."""
 _LONGEST_EXCEPTION = 160
 
+ENOUGH_FAILURES = 10
+"""An operation that has failed so often, and never succeeded, is not just unlucky."""
+
 BUSY_SHARE = 0.9
 """If the clients in Python use more than this share of one core, CPU time is the limit: they share one interpreter."""
 
 
 def problems_of(plan: PhasePlan, summary: Summary, seen: Sequence[Problem] = ()) -> tuple[Problem, ...]:
     """Return the problems, the worst first. ``seen`` are problems that were detected while the phase ran."""
+    if mistakes := mistakes_of(plan, summary):  # nothing that the figures say about the database is true then
+        others = (_wrong_data(summary), _stop_problem(plan, summary, seen), *seen)
+        return worst_first([*mistakes, *filter(None, others)])
     silence, missed = no_answers(summary), _find_missed_target(summary, seen)
     if silence is not None and missed is not None and missed.cause == Cause.NO_ANSWERS:
         silence = None
@@ -128,6 +138,23 @@ def problems_of(plan: PhasePlan, summary: Summary, seen: Sequence[Problem] = ())
         *(verdict.problem for verdict in summary.objectives),
     )
     return worst_first([*(problem for problem in problems if problem is not None), *seen])
+
+
+def suspected_mistakes(plan: PhasePlan, by_kind: Mapping[str, Accounting], errors: Sequence[ErrorCount]) -> list[str]:
+    """The operations that have only failed so far, for a mistake in the scenario; none if the user allows errors."""
+    if plan.allowed_errors.count or plan.allowed_errors.percent:
+        return []
+    return always_failing(by_kind, errors, is_load=plan.phase == Phase.LOAD)
+
+
+def mistakes_of(plan: PhasePlan, summary: Summary) -> list[Problem]:
+    """The problems of a phase that has ended, if a mistake in the scenario has made it worthless."""
+    names = suspected_mistakes(plan, summary.by_kind, summary.errors)
+    if summary.stopped_by == MISTAKE:  # perhaps in only one of the workers
+        return mistake_problems(summary, names or summary.by_kind)
+    is_enough = sum(summary.by_kind[name].done for name in names) >= ENOUGH_FAILURES
+    is_certain = is_enough or plan.phase == Phase.LOAD or not summary.accounting.ok
+    return mistake_problems(summary, names) if is_certain else []
 
 
 def _reported(summary: Summary) -> Accounting:
@@ -275,6 +302,8 @@ def _stop_problem(plan: PhasePlan, summary: Summary, seen: Sequence[Problem]) ->
 
 def with_diagnosis(summary: Summary, diagnosis: Diagnosis) -> Summary:
     """Add the diagnosis to a phase. It knows the servers, so it can tell the reason of a silence or a missed target."""
+    if mistakes_among(summary.problems):
+        return summary
     diagnosed = replace(summary, diagnosis=diagnosis)
     if events := _events(diagnosed):
         diagnosed = replace(diagnosed, problems=worst_first([*events, *summary.problems]))

@@ -16,6 +16,7 @@ __all__ = [
     "INTERRUPT",
     "LOW_DISK",
     "MISSED_OBJECTIVE",
+    "MISTAKE",
     "NO_PROGRESS",
     "REFUSED_CALL",
     "TABLE_LOST",
@@ -31,6 +32,7 @@ LOW_DISK = "low disk space"
 TABLE_LOST = "the loss of its table"
 REFUSED_CALL = "a refused call"
 INCOMPLETE_STEP = "an incomplete step"
+MISTAKE = "a mistake in the scenario"
 
 
 class StopSignal:

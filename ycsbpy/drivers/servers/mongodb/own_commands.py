@@ -52,6 +52,7 @@ _REFUSED_FIELDS = {
 
 _CONFLICTS = {24: "LockTimeout", 112: "WriteConflict", 239: "MigrationConflict", 246: "SnapshotUnavailable"}
 _OF_THE_MOMENT = NOT_PRIMARY | {
+    1: "InternalError",
     6: "HostUnreachable",
     7: "HostNotFound",
     43: "CursorNotFound",
@@ -63,6 +64,7 @@ _OF_THE_MOMENT = NOT_PRIMARY | {
     290: "TransactionExceededLifetimeLimitSeconds",
     9001: "SocketException",
     11601: "Interrupted",
+    14031: "OutOfDiskSpace",
 }
 """These errors are no mistakes in the command."""
 _NOT_UNDERSTOOD = {

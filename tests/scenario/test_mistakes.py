@@ -1,0 +1,107 @@
+"""A mistake in a scenario's file ends a command early, and is shown as a compiler shows an error."""
+
+import json
+from pathlib import Path
+
+import pytest
+from click.testing import CliRunner
+
+import ycsbpy
+from ycsbpy.cli.app import app
+from ycsbpy.config.values import AllowedErrors
+from ycsbpy.measure.progress import Silent
+from ycsbpy.measure.summary import Accounting, ErrorCount
+from ycsbpy.ops import Phase
+from ycsbpy.runner.plan import PhasePlan
+from ycsbpy.runner.run_monitor import Watch
+from ycsbpy.runner.stop import MISTAKE, StopSignal
+
+SHOP = """import ycsbpy
+shop = ycsbpy.Scenario("shop", recordcount=50)
+@shop.load
+async def add(db, draw):
+    await db.put(b"%d" % draw.number, b"1")
+@shop.operation(weight=80)
+async def view(db, draw):
+    await db.get(b"1")
+@shop.operation(weight=20)
+async def buy(db, draw):
+    await db.put(b"1", price)
+"""
+SHOWN = "ycsbpy: shop.py:11: NameError: name 'price' is not defined\n    await db.put(b\"1\", price)\n"
+TYPO, LOST = 'shop.py:11: column "stok" does not exist', "mysql at 127.0.0.1:3306: connection lost"
+
+
+@pytest.fixture(autouse=True)
+def _with_a_scenario(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    Path("shop.py").write_text(SHOP)
+
+
+@pytest.mark.parametrize(
+    ("views", "buys", "message", "seconds", "plan", "stops"),
+    [
+        (0, Accounting(failed=10), TYPO, 1, {}, True),
+        (0, Accounting(unknown=10), TYPO, 1, {}, True),
+        (400, Accounting(failed=100), TYPO, 1, {}, True),
+        (0, Accounting(failed=3), TYPO, 1, {}, False),
+        (0, Accounting(failed=3), TYPO, 3, {}, True),
+        (990, Accounting(failed=10), TYPO, 1, {}, False),
+        (990, Accounting(failed=10), TYPO, 1, {"phase": Phase.LOAD}, True),
+        (0, Accounting(ok=1, failed=100), TYPO, 1, {}, False),
+        (0, Accounting(failed=100), LOST, 1, {}, False),
+        (0, Accounting(failed=100), TYPO, 1, {"allowed_errors": AllowedErrors(count=5)}, False),
+        (0, Accounting(failed=100), TYPO, 1, {"allowed_errors": AllowedErrors(percent=1)}, False),
+    ],
+)
+def test_which_failures_stop_a_phase(views, buys, message, seconds, plan, stops):
+    stop = StopSignal()
+    watch = Watch(PhasePlan(**{"phase": Phase.RUN, "count": None, **plan}), stop, Silent(), 0)
+    errors = [ErrorCount("buy", "FAILED", "any", buys.failed + buys.unknown, message)]
+    for _ in range(2):
+        watch.look(seconds * 10**9, {"view": Accounting(ok=views), "buy": buys}, views + buys.done, errors)
+    assert (stop.reason, stop.forced) == (MISTAKE if stops else "", False)
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        "run --duration 1h --target 500",
+        "run --warmup 1h --target 500",
+        "run --summary",
+        "run -p weight.view=0",
+        pytest.param("capacity --slo p99<1s --max-rate 500", marks=pytest.mark.long),
+    ],
+)
+def test_only_the_mistake_is_shown(command):
+    name, _, flags = command.partition(" ")
+    done = CliRunner().invoke(app, f"{name} memory -P shop.py {flags}")
+    assert (done.exit_code, done.stdout) == (1, "")
+    assert done.stderr == f"loading 50 records first, unmeasured\n{SHOWN}"
+
+
+def test_a_program_still_gets_its_figures():
+    done = CliRunner().invoke(app, "run memory -P shop.py -p outputstyle=json --json r.json")
+    assert "view" in {row["Operation"] for row in json.loads(done.stdout.splitlines()[-1])}
+    assert done.stderr.endswith(SHOWN)
+    assert ycsbpy.read_document("r.json").exit_code == done.exit_code == 1
+
+
+@pytest.mark.parametrize("command", ["load", "run"])
+def test_a_mistake_in_a_load_step(command):
+    Path("shop.py").write_text(SHOP.replace('draw.number, b"1"', 'draw.numbr, b"1"'))
+    done = CliRunner().invoke(app, f"{command} memory -P shop.py")
+    assert (done.exit_code, done.stdout) == (1, "")
+    *_, message, source = done.stderr.splitlines()
+    assert message.startswith("ycsbpy: shop.py:5: AttributeError")
+    assert source == '    await db.put(b"%d" % draw.numbr, b"1")'
+
+
+def test_a_sweep_ends_when_all_its_scenarios_have_mistakes():
+    done = CliRunner().invoke(app, "sweep memory -P shop.py --vary threads=1,2 --repeat 2 --out one")
+    assert done.exit_code == 1
+    assert done.stderr.endswith(SHOWN)
+    assert "[2/4]" not in done.stderr
+    Path("good.py").write_text(SHOP.replace("price", 'b"2"'))
+    result = ycsbpy.sweep(database="memory", vary={"workload": ["shop.py", "good.py"]}, out="two")
+    assert [[failure.cause for failure in each.failures] for each in result.variants] == [["mistake"], []]
