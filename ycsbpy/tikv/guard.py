@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.cluster.benchmark_feed import playground_at
 from ycsbpy.config import Rank
-from ycsbpy.drivers.tikv.keyspace import KeyCodec
+from ycsbpy.drivers.tikv.keyspace import TABLES_OF_TIDB, KeyCodec
 from ycsbpy.drivers.tikv.pd_directory import PdDirectory
 from ycsbpy.drivers.tikv.storage_api import refuses_ttl
 from ycsbpy.drivers.tikv.tikv_driver import TikvDriver
@@ -62,10 +62,12 @@ class Guard:
             raise kind(f"{danger}; {advice} (--force overrides this check)")
         self.warn(make_problem(Kind.CHECK_OVERRIDDEN, f"{danger} (--force)"))
 
-    def check_writes(self) -> None:
-        """Refuse raw writes to the column families of transactions. TiKV's resolved-ts worker takes them for parts of
-        transactions, and panics."""
+    def check_writes(self, table: str = "") -> None:
+        """Refuse writes among TiDB's keys, and raw writes to the column families of transactions. TiKV's resolved-ts
+        worker takes those for parts of transactions, and panics."""
         tikv = self.cluster.tikv
+        if (name := table.partition(":")[0]) in TABLES_OF_TIDB:
+            self.refuse(f'TiDB keeps its schema in the keys that begin with "{name}:"', "take another table")
         if tikv.cf != "default" and not (self.cluster.is_embedded and self.is_own()):
             danger = f"tikv.cf={tikv.cf}: raw writes to this column family crash TiKV's stores"
             self.refuse(danger, "write tikv.cf=default")

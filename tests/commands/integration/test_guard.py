@@ -12,14 +12,14 @@ import ycsbpy
 from ycsbpy.cli.app import app
 from ycsbpy.config import TikvSettings
 from ycsbpy.drivers.tikv import transaction_signs as signs
-from ycsbpy.drivers.tikv.keyspace import memcomparable
+from ycsbpy.drivers.tikv.keyspace import is_of_tidb, memcomparable
 from ycsbpy.drivers.tikv.pd_client import Calls, PdClient
 from ycsbpy.drivers.tikv.pd_directory import Disk, PdDirectory
 from ycsbpy.drivers.tikv.region_calls import CallFailed
 from ycsbpy.drivers.tikv.tikv_errors import UNREACHABLE_PD
 from ycsbpy.drivers.tikv.tikv_python import TikvPythonDriver
 from ycsbpy.errors import ClusterError, UsageError
-from ycsbpy.jobs.existing_table import is_empty
+from ycsbpy.jobs.existing_table import ask, is_empty
 from ycsbpy.measure.progress import Progress
 from ycsbpy.minicluster import MiniCluster
 from ycsbpy.proto import pdpb_pb2 as pdpb
@@ -155,6 +155,47 @@ def test_the_other_signs_and_a_new_cluster():
 )
 def test_only_bounds_that_a_dropped_table_can_leave_are_no_sign(key, is_sign):
     assert signs._is_sign(memcomparable(key)) == is_sign
+
+
+def test_the_schema_of_tidb_is_neither_written_nor_dropped():
+    schema = memcomparable(b"DB:1")[3:] + b"\0\0\0\0\0\0\0h" + memcomparable(b"Table:2")  # after "mDB:"
+
+    async def put(driver, _):
+        await driver.access("mDB").put(schema, b"{}")
+
+    async def get(driver, _):
+        return await driver.access("mDB").get(schema)
+
+    with MiniCluster(stores=1) as cluster:
+        pd, txn = cluster.pd_address, "-p tikv.type=txn"
+        config = config_of(pd, **{"tikv.type": "txn"})
+        ask("tikv", config, None, put, None)
+        for line in (
+            ["drop --table mDB --all-keys --yes"],
+            ["drop --table mDB:1 --all-keys --yes"],
+            ["load -P workloada --table mDiff"],
+            ["run -P workloada --table mDB"],
+            ["shell -c", "table mDB", "-c", "delete 1"],
+        ):
+            refused = command(pd, *line, *txn.split())
+            assert refused.exit_code, line
+            assert "TiDB keeps its schema" in refused.output, line
+        assert command(pd, f"load -P workloada -p recordcount=3 --table mDB --force {txn}").exit_code == 0
+        assert "3 " in command(pd, f"drop --table mDB --all-keys --yes --force {txn}").stdout
+        assert ask("tikv", config, None, get, None) == b"{}"
+
+
+@pytest.mark.parametrize(
+    ("key", "expected"),
+    [
+        (b"m" + memcomparable(b"Diff:123456") + b"\0\0\0\0\0\0\0s", True),
+        (b"t\x80\0\0\0\0\0\0:_r\x80", True),
+        (b"main:\1\2\3\4\xfa\5", False),
+        (b"mDB:user1", False),
+    ],
+)
+def test_only_whole_keys_of_tidb_are_kept_from_a_drop(key, expected):
+    assert is_of_tidb(key) == expected
 
 
 def test_data_behind_many_empty_regions_and_notes_are_found(monkeypatch):

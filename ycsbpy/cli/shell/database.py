@@ -48,7 +48,8 @@ class Database:
         self._thread = threading.Thread(target=self._run, name="database")
         self._calls = ThreadPoolExecutor(1, thread_name_prefix="blocking driver")
         self._given_up = False
-        self._unchecked: list[database.Database] = []
+        self._connected: list[database.Database] = []
+        self._may_write: set[str] = set()
         self._existing: set[object] = set()
 
     def __enter__(self) -> Self:
@@ -78,9 +79,9 @@ class Database:
     def call(self, method: str, *arguments: object) -> Result:
         """Call a method of the driver and wait for the result. Ctrl-C cancels the call and raises
         ``KeyboardInterrupt``."""
-        if self._unchecked and method not in ("read", "scan"):
-            self._unchecked[0].check_writes(self._notify)
-            self._unchecked.clear()
+        if method not in ("read", "scan") and (table := str(arguments[0])) not in self._may_write:
+            self._connected[0].check_writes(self._notify, table)
+            self._may_write.add(table)
         function: Callable[..., Any] = getattr(self._driver, method)
         catalog = catalog_of(self._driver, self._config) if method == "insert" and not self._driver.needs_tikv else None
         with _noted_interrupts() as interrupts:
@@ -130,7 +131,7 @@ class Database:
         if self._given_up:
             return
         closing = asyncio.Event()
-        async with connected(self._name, self._config, self._notify, on_open=self._unchecked.append) as driver:
+        async with connected(self._name, self._config, self._notify, on_open=self._connected.append) as driver:
             self._opened.set_result((driver, asyncio.get_running_loop(), closing))
             await closing.wait()
 

@@ -15,7 +15,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.drivers.tikv.data_kind import is_version
-from ycsbpy.drivers.tikv.keyspace import KeyCodec, memcomparable
+from ycsbpy.drivers.tikv.keyspace import KeyCodec, is_of_tidb, memcomparable
 from ycsbpy.drivers.tikv.pd_client import PdClient, credentials
 from ycsbpy.drivers.tikv.pd_directory import PdDirectory
 from ycsbpy.drivers.tikv.region_calls import Call, CallFailed, KeysSplitError
@@ -111,7 +111,7 @@ class Keys(ABC):
         return done
 
     def is_other_kind(self, key: bytes) -> bool:
-        """Whether a key of a page belongs to the other kind of data."""
+        """Whether a key of a page belongs to the other kind of data, or to TiDB. No table has such a key."""
         return False
 
     @abstractmethod
@@ -185,6 +185,9 @@ class _TransactionalKeys(Keys):
         super().__init__(client.regions, settings)
         self._client = client
         self._raw = raw
+
+    def is_other_kind(self, key: bytes) -> bool:
+        return is_of_tidb(key)
 
     async def values(self, keys: Sequence[bytes]) -> Mapping[bytes, bytes]:
         return await (await self._client.begin(self._deadline())).get_many(keys)

@@ -11,14 +11,28 @@ b'r\\x00\\x00\\x01k'
 
 from __future__ import annotations
 
+import re
 from dataclasses import dataclass
 
-__all__ = ["DEFAULT_KEYSPACE", "MAX_KEYSPACE", "KeyCodec", "from_memcomparable", "memcomparable"]
+__all__ = [
+    "DEFAULT_KEYSPACE",
+    "MAX_KEYSPACE",
+    "TABLES_OF_TIDB",
+    "KeyCodec",
+    "from_memcomparable",
+    "is_of_tidb",
+    "memcomparable",
+]
 
 DEFAULT_KEYSPACE = "DEFAULT"
 """The keyspace that exists in every cluster. Its number is 0."""
 
 MAX_KEYSPACE = 2**24 - 1
+
+TABLES_OF_TIDB = ("mDB", "mDiff")
+"""TiDB's schema has keys that begin like the records of these tables, such as ``mDB:1``."""
+_OF_TIDB = re.compile(rb"m(?:.{8}\xff)*.{8}[\xf7-\xfe]\0{7}[SsHhLl]|t[\x7f\x80].{7}_[ri]", re.DOTALL)
+"""TiDB's metadata are ``m``, an encoded name and a type. Its rows and indexes are ``t``, a table's id and a type."""
 
 _GROUP = 8
 _V2 = 2
@@ -47,6 +61,11 @@ def from_memcomparable(encoded: bytes) -> bytes:
                 break
             return bytes(key)
     raise ValueError(f"no memcomparable key: {encoded.hex()}")
+
+
+def is_of_tidb(key: bytes) -> bool:
+    """Whether a transactional key, without its keyspace, is one of TiDB's."""
+    return _OF_TIDB.match(key) is not None
 
 
 @dataclass(frozen=True, slots=True)
