@@ -32,7 +32,7 @@ from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.report.distinct_files import check_distinct, check_files, report_files
 from ycsbpy.report.files import write_whole
 from ycsbpy.wording import counted, per_second, seconds
-from ycsbpy.workload.boundaries import region_boundaries, suggested_regions
+from ycsbpy.workload.boundaries import USUAL_STORES, region_boundaries, suggested_regions
 from ycsbpy.workload.explain import EARLIER_REGION_MIB, HOT, REGION_MIB, Explanation
 
 if TYPE_CHECKING:
@@ -43,7 +43,6 @@ if TYPE_CHECKING:
 __all__ = ["dry_run", "explain_command", "show"]
 
 MIB = 1 << 20
-_USUAL_STORES = 3
 _SHOWN_SPLITS = 3
 
 
@@ -141,6 +140,10 @@ def _job(command: Command, arguments: BenchArguments) -> Job | UsageError:
         return error
 
 
+def _may_be_tidb(job: Job) -> bool:
+    return capabilities_of(driver_class(job.database)).may_be_tidb
+
+
 def _is_tikv(job: Job) -> bool:
     return job.database == DATABASE_TIKV or capabilities_of(driver_class(job.database)).needs_tikv
 
@@ -165,9 +168,9 @@ def _records(plan: Explanation, *, has_regions: bool) -> list[str]:
 def _boundaries(jobs: dict[Command, Job | UsageError], workload: Workload) -> list[bytes]:
     """The keys at which the load would split the table. A number that depends on the cluster is not known here."""
     load = jobs.get("load")
-    if not isinstance(load, Job) or not load.splits or not _is_tikv(load):
+    if not isinstance(load, Job) or not load.splits or not (_is_tikv(load) or _may_be_tidb(load)):
         return []
-    return region_boundaries(workload, load.settings.pre_split or suggested_regions(workload, stores=_USUAL_STORES))
+    return region_boundaries(workload, load.settings.pre_split or suggested_regions(workload, stores=USUAL_STORES))
 
 
 def _splits(boundaries: list[str]) -> list[str]:

@@ -39,6 +39,8 @@ _SHIPPED = "shipped "
 _ARGUMENT = "argument"
 IN_URL = "the URL"
 """The place of the values that a database's URL has set."""
+BY_SCHEME = "the URL's scheme"
+"""The place of the defaults that come with a kind of URL. Whatever the user sets overrides them."""
 _MOST_WARNINGS = 20
 
 
@@ -270,7 +272,9 @@ def load_config(
     hosts = {entry.name: entry for entry in extra if isinstance(entry, ServerHost)}
     in_url = {name for name, text in (flags or {}).items() if _place(text, "") == IN_URL}
     set_flags = {name: text for name, text in (flags or {}).items() if text or name not in in_url & hosts.keys()}
+    by_scheme = {name: set_flags.pop(name) for name, text in (flags or {}).items() if _place(text, "") == BY_SCHEME}
     written = [
+        *(_Written(name, text, BY_SCHEME, Rank.USER) for name, text in by_scheme.items()),
         *_written_by_user(user_file, notes),
         *_written_by_program_name(as_go_ycsb=as_go_ycsb),
         *_written_in_files(files, notes, as_go_ycsb=as_go_ycsb),

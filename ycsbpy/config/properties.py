@@ -481,7 +481,8 @@ _RUN_PROPERTIES = (
         Kind.INT,
         "1",
         "Number of Regions into which a load first splits the table, with the same number of records in each. PD "
-        "distributes them, so all stores are used from the start. auto derives it from the size of the records.",
+        "distributes them, so all stores are used from the start. auto derives it from the size of the records. "
+        "For TiKV and TiDB.",
         _RUN,
         aliases=(("auto", "0"),),
         minimum=0,

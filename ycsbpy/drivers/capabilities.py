@@ -50,6 +50,7 @@ _FLAGS = {
 _TIKV_CATALOG = "ycsbpy.drivers.tikv.catalog:TikvCatalog"
 _TIKV_DATABASE = "ycsbpy.tikv.database:TikvDatabase"
 """What each driver that ``needs_tikv`` gets. They are imported when they are needed."""
+_TIDB_DATABASE = "ycsbpy.tidb.database:TidbDatabase"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -152,6 +153,7 @@ class Capabilities:
     """Waits until the server has ended the calls that were given up. Returns a warning if it may not have."""
     watcher: Callable[[Any], Watcher] | None = None
     native: Callable[[Any], NativePath] | None = None
+    may_be_tidb: bool = False
 
     def __set_name__(self, driver: type, _name: str) -> None:
         """Programs and subclasses know the flags as attributes of the driver."""
@@ -167,7 +169,9 @@ class Capabilities:
     @property
     def database_class(self) -> str:
         """The subclass of ``jobs.database.Database`` that finds and observes the database; empty if it needs none."""
-        return _TIKV_DATABASE if self.needs_tikv else ""
+        if self.needs_tikv:
+            return _TIKV_DATABASE
+        return _TIDB_DATABASE if self.may_be_tidb else ""
 
 
 _USUAL = Capabilities()

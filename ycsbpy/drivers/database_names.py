@@ -6,7 +6,7 @@
 
 from __future__ import annotations
 
-from ycsbpy.config.config import IN_URL, Placed
+from ycsbpy.config.config import BY_SCHEME, IN_URL, Placed
 from ycsbpy.config.database_url import DatabaseUrl, is_url, scheme_of
 from ycsbpy.config.masking import remember
 from ycsbpy.drivers.servers.names import SERVERS
@@ -24,8 +24,9 @@ def split_database(text: str) -> tuple[str, dict[str, str]]:
     scheme = scheme_of(text)
     for server in SERVERS:
         if server.url is not None and scheme in server.url.schemes:
-            values = server.url.read(DatabaseUrl(text))
-            return server.name, {f"{server.name}.{name}": Placed(value, IN_URL) for name, value in values.items()}
+            values = {name: Placed(value, BY_SCHEME) for name, value in server.url.defaults.get(scheme, {}).items()}
+            values |= {name: Placed(value, IN_URL) for name, value in server.url.read(DatabaseUrl(text)).items()}
+            return server.name, {f"{server.name}.{name}": value for name, value in values.items()}
     raise UsageError(f"{scheme}:// is not the URL of a database{_scheme_hint(scheme)}")
 
 

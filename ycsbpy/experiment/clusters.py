@@ -47,6 +47,8 @@ class Clusters:
                 continue
             database.check_writes(lambda _: None)  # each run warns
             await database.check_calls(lambda _: None)
+            if case.job.settings.pre_split != 1:
+                await database.check_splits(lambda _: None)
             database.check_beside(self._found.values())
             self._found[place] = database
         if len(errors) == len(places) and not may_be_down:

@@ -99,7 +99,7 @@ class Database:
     def check_job(self, job: Job, warn: Say) -> None:
         """Raise ``UsageError`` for a job that this kind of database cannot do."""
         if job.splits:
-            raise NotSupportedError(f"presplit: needs the driver native or python, not {self.choice.name}")
+            raise NotSupportedError(f"presplit: needs TiKV or TiDB, not {self.choice.name}")
 
     @property
     def is_named(self) -> bool:
@@ -135,8 +135,11 @@ class Database:
     async def check_calls(self, say: Say) -> None:
         """Raise ``UsageError`` if any call on the table would harm the database."""
 
-    def check_writes(self, say: Say) -> None:
-        """Raise ``UsageError`` if writes would harm the database."""
+    def check_writes(self, say: Say, table: str = "") -> None:
+        """Raise ``UsageError`` if writes would harm the database. ``table`` replaces that of the properties."""
+
+    async def check_splits(self, say: Say) -> None:
+        """Raise ``UsageError`` if only the server can tell that it cannot do ``--pre-split``."""
 
     def check_beside(self, others: Iterable[Database]) -> None:
         """Raise ``UsageError`` if commands on this database would harm the work of commands on the ``others``."""

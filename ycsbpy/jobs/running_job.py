@@ -58,6 +58,11 @@ class RunningJob:
     proofs: list[str] = field(default_factory=list)
     events: list[ClusterEvent] = field(default_factory=list)
 
+    @property
+    def splits_table(self) -> bool:
+        """Whether this job does ``--pre-split``. Of several workers, the others wait for the first."""
+        return self.job.splits and not (self.is_worker and self.job.settings.shard.index > 0)
+
     async def agree(self, is_ok: bool) -> bool:
         """Wait until all workers have called this, and return whether ``is_ok`` for all of them. The answer is False if
         a worker has ended, and after a stop. A job without workers does not wait."""

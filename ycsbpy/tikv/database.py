@@ -126,7 +126,7 @@ class TikvDatabase(Database):
     async def guarded(self, running: RunningJob, driver: Driver | SyncDriver, intent: Intent) -> AsyncIterator[None]:
         job, guard = running.job, Guard(self._cluster(), running.report, driver, running.say)
         if job.writes:
-            guard.check_writes()
+            guard.check_writes(intent.table)
         await guard.check_raw_keys(intent.table, splits=job.splits)
         if intent.writes:
             sets_ttl = job.workload.sets_ttl(Phase.LOAD if job.command == "load" else Phase.RUN)
@@ -142,8 +142,8 @@ class TikvDatabase(Database):
     async def check_calls(self, say: Say) -> None:
         await self._guard(say).check_raw_keys(self.config.text("table"))
 
-    def check_writes(self, say: Say) -> None:
-        self._guard(say).check_writes()
+    def check_writes(self, say: Say, table: str = "") -> None:
+        self._guard(say).check_writes(table or self.config.text("table"))
 
     def check_beside(self, others: Iterable[Database]) -> None:
         guard, tikv = self._guard(lambda _: None), self.tikv
@@ -178,8 +178,7 @@ class TikvDatabase(Database):
             yield driver, _without_colon(self.config)
 
     async def prepare(self, running: RunningJob, driver: Driver | SyncDriver) -> None:
-        waits_for_first = running.is_worker and running.job.settings.shard.index > 0
-        if running.job.splits and not waits_for_first:
+        if running.splits_table:
             assert isinstance(driver, TikvPythonDriver)  # check_job has seen to it
             running.say(await pre_split(running.job.workload, driver, running.job.settings.pre_split))
 

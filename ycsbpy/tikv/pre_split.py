@@ -18,7 +18,7 @@ from ycsbpy.observe.pd_http import PdHttp, answer_or
 from ycsbpy.observe.snapshot import wanted_voters
 from ycsbpy.runner.blocking import to_its_end
 from ycsbpy.wording import counted
-from ycsbpy.workload.boundaries import region_boundaries, suggested_regions
+from ycsbpy.workload.boundaries import SCATTER_S, check_load_keys, region_boundaries, suggested_regions
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -30,7 +30,6 @@ if TYPE_CHECKING:
 
 __all__ = ["check_pre_split", "pre_split", "split_and_scatter"]
 
-_WITHIN_S = 60.0
 _OPERATORS_S = 10.0
 _PAUSE_S = 0.2
 _SCATTER_RETRIES = 6
@@ -40,8 +39,7 @@ def check_pre_split(workload: Workload, driver: type[DriverBase]) -> None:
     """Raise ``NotSupportedError`` for a workload or a driver with which no table can be split."""
     if not issubclass(driver, TikvPythonDriver):
         raise NotSupportedError(f"presplit: needs the driver native or python, not {driver.name}")
-    if not workload.load_keys():
-        raise NotSupportedError(f"presplit: {type(workload).__name__} does not say which keys it loads (load_keys)")
+    check_load_keys(workload)
 
 
 async def pre_split(workload: Workload, driver: TikvPythonDriver, regions: int) -> str:
@@ -90,7 +88,7 @@ def split_and_scatter(
     first_key: bytes,
     boundaries: Sequence[bytes],
     *,
-    seconds: float = _WITHIN_S,
+    seconds: float = SCATTER_S,
     sleep: Callable[[float], object] = time.sleep,
 ) -> str:
     """Split at the boundaries and let PD distribute the Regions. Wait until PD has finished, at most ``seconds``.

@@ -5,15 +5,26 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.properties import MAX_PRE_SPLIT
+from ycsbpy.errors import NotSupportedError
 from ycsbpy.workload.explain import EARLIER_REGION_MIB
 
 if TYPE_CHECKING:
     from ycsbpy.workload.base import Workload
 
-__all__ = ["region_boundaries", "suggested_regions"]
+__all__ = ["SCATTER_S", "USUAL_STORES", "check_load_keys", "region_boundaries", "suggested_regions"]
 
+SCATTER_S = 60.0
+"""How long a load waits until PD has distributed the Regions."""
+USUAL_STORES = 3
+"""For a cluster that cannot be asked."""
 _PER_STORE = 4
 """With a few Regions on each store, one more or less does not matter."""
+
+
+def check_load_keys(workload: Workload) -> None:
+    """Raise ``NotSupportedError`` for a workload that has no keys to split at."""
+    if not workload.load_keys():
+        raise NotSupportedError(f"presplit: {type(workload).__name__} does not say which keys it loads (load_keys)")
 
 
 def suggested_regions(workload: Workload, stores: int) -> int:

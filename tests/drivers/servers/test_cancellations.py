@@ -80,6 +80,6 @@ def test_mysql_is_asked_again_only_after_an_error_that_may_pass(number, may_pass
 
     session, connection = SessionName(7, "process", "host"), mock.AsyncMock(abort=mock.Mock())
     connection.command.side_effect = errors.OperationalError(number, "no")
-    leftover = MysqlLeftover("mysql", session, mock.AsyncMock(return_value=(connection, session)), is_tidb=False)
+    leftover = MysqlLeftover("mysql", session, mock.AsyncMock(return_value=(connection, session)))
     with pytest.raises(errors.OperationalError if may_pass else CannotCancelError):
         asyncio.run(leftover.cancel())

@@ -25,6 +25,8 @@ class UrlForm:
     example: str
     read: Callable[[DatabaseUrl], dict[str, str]]
     """Returns the properties that a URL sets, without their prefix. Raises ``UsageError``."""
+    defaults: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
+    """For a scheme, the properties that have other defaults with it."""
 
 
 @dataclass(frozen=True, kw_only=True)

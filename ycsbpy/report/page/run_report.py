@@ -92,7 +92,8 @@ def headline(summary: Summary) -> str:
 def _origin(document: Document) -> str:
     """When and on what the command ran."""
     cluster = document.cluster
-    where = "an embedded cluster" if cluster.get("kind") == "embedded" else cluster.get("pd", document.database)
+    where = document.driver.get("server") or cluster.get("pd", document.database)
+    where = "an embedded cluster" if document.is_embedded else where
     version = f", PD {cluster['version']}" if cluster.get("version") and not document.is_embedded else ""
     when = f'<time datetime="{escape(document.written_at)}">{escape(document.written_at)}</time>'
     label = f"<b>{escape(document.config['label'])}</b> · " if document.config.get("label") else ""

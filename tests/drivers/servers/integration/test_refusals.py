@@ -49,10 +49,12 @@ class Picky(Plain):
 
 ALL = {"tikv", *(kind.database for kind in FIVE_DATABASES)}
 OTHERS = ALL - {"tikv"}
-SQL = {"mysql", "pg", "postgresql", "mariadb"}
+MYSQL = {"mysql", "mariadb"}
+SQL = {*MYSQL, "pg", "postgresql"}
 WITHOUT_SERVER = [
-    (OTHERS, f"{LOAD} --pre-split 4", "presplit: needs the driver native"),
-    ({"tikv"}, f"{LOAD} --pre-split 4 -p workload=own:Plain", "which keys it loads"),
+    (OTHERS - MYSQL, f"{LOAD} --pre-split 4", "presplit: needs TiKV or TiDB"),
+    (MYSQL, f"{LOAD} --pre-split 4 -P scenario.py", "splits no table of a scenario"),
+    ({"tikv", *MYSQL}, f"{LOAD} --pre-split 4 -p workload=own:Plain", "which keys it loads"),
     ({"redis", "mongodb"}, f"{LOAD} -P scenario.py", "no calls on keys and values"),
     (ALL, f"{LOAD} -p workload=own:Plain -p batch.size=2", "draws no batches"),
     (ALL, f"{LOAD} -p dataintegrity=strict -p core_workload_insertion_retry_limit=1", "retries of inserts"),
@@ -65,7 +67,7 @@ WITHOUT_SERVER = [
     (SQL, f"{LOAD} -p zeropadding=400", "keys have up to"),
     ({"etcd", "mongodb"}, f"{LOAD} -p fieldlength=20000000", "records have up to"),
     ({"redis"}, "run -p scanproportion=1", "in key order"),
-    ({"mysql", "mariadb"}, f"{LOAD} -p mysql.db=test?tls=true", "Go's library"),
+    (MYSQL, f"{LOAD} -p mysql.db=test?tls=true", "Go's library"),
     (ALL, f"run {INSERTS} --shard 0/2 --seed 1", "need --start-at"),
 ]
 BY_SERVER = [
@@ -76,6 +78,7 @@ BY_SERVER = [
     (ALL, "capacity --slo p99<5ms -p fieldcount=2", "was loaded with 1"),
     (ALL, "load --resume -p fieldcount=2", "was loaded with 1"),
     (SQL, "load -p fieldcount=2", "has no column field1"),
+    (MYSQL, f"{LOAD} --pre-split 4", "the server is MariaDB"),
     (OTHERS, "sweep --vary threadcount=1,2 --pre-split 4", "presplit"),
 ]
 

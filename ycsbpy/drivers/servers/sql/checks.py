@@ -71,7 +71,10 @@ class Checks:
             raise UsageError(f"{self.dialect.place} only reads, and this workload writes; connect to the primary")
         layout = await self.catalog.look_at(self.intent.table)
         is_replaced = self.intent.drops and not self.catalog.plan_reload(self.intent.table, self.intent.longest_key)
-        if is_replaced or not layout.exists:
+        is_new = is_replaced or not layout.exists
+        if unmet := self.dialect.unmet_wish(None if is_new else layout.design):
+            self.intent.warn(unmet)
+        if is_new:
             await self._check_new_table(layout, operations)
             return
         if operations or self.intent.writes:

@@ -78,7 +78,15 @@ class SqlConnection(ABC):
     async def end(self, sql: str) -> None:
         """End the transaction with ``COMMIT`` or ``ROLLBACK``."""
         self._has_begun = False
-        await self.command(sql)
+        try:
+            await self.command(sql)
+        except Exception:
+            if self.is_open() and self.is_in_transaction():  # as TiDB's session is after a conflict at COMMIT
+                try:
+                    await self.command("ROLLBACK")
+                except Exception:  # noqa: BLE001  the first error tells the outcome
+                    self.abort()
+            raise
 
     def check_committed(self) -> None:
         """Close the connection and raise ``NotCommittedError`` if the last reply came in a transaction that is not
@@ -150,12 +158,15 @@ class Dialect(Connector[SqlConnection]):
         self.socket = login.socket
         self.tls = login.tls
         self.address = self.socket or ",".join(address_text(*one) for one in self.addresses)
-        self.place = f"{name} at {self.address}"
+        self.call_it(name)
         self.seconds = min(self.seconds, login.seconds)
         self.cancellations = Cancellations()
-        self._name = name
         self._turns = itertools.cycle(self.addresses)
         self._is_tls_settled = login.needs_tls
+
+    def call_it(self, name: str) -> None:
+        """Give the server the name that it has in messages."""
+        self._name, self.place = name, f"{name} at {self.address}"
 
     def connections_for(self, clients: int) -> int:
         """Each server gets the same number of connections, also if that makes more than there are clients."""
@@ -279,6 +290,10 @@ class Dialect(Connector[SqlConnection]):
 
     @abstractmethod
     async def design(self, connection: SqlConnection, table: TableName) -> Design: ...
+
+    def unmet_wish(self, design: Design | None) -> str:
+        """A warning if the table is not as the user's properties ask. A new table has no ``design`` yet."""
+        return ""
 
     async def explain(self, connection: SqlConnection, sql: str, parameters: int) -> None:
         """Let the server plan a statement with that many parameters, which checks the user's rights. It is not run."""

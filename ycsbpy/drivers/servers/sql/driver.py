@@ -185,7 +185,8 @@ class SqlDriver(Driver):
 
     async def reading_with_layout(self) -> Reading:
         reading = await self.reading()
-        if not self._own_tables and (traits := self.statements.layout(self._table).traits):
+        layout = self.statements.layout(self._table)
+        if not self._own_tables and (traits := (*layout.design.usual_traits, *layout.traits)):
             return replace(reading, setup=replace(reading.setup or Setup(), layout=printable(", ".join(traits), 400)))
         return reading
 

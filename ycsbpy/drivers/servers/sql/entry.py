@@ -12,7 +12,10 @@ from ycsbpy.drivers.servers.sql import libpq
 if TYPE_CHECKING:
     from ycsbpy.config.database_url import DatabaseUrl
 
-__all__ = ["MYSQL", "POSTGRESQL"]
+__all__ = ["MYSQL", "POSTGRESQL", "TIDB_PORT"]
+
+TIDB_PORT = 4000
+"""The usual port in ``tidb://``. The bare name ``tidb`` has MySQL's, as in go-ycsb."""
 
 _OTHER_NAMES = {
     "dbname": "db",
@@ -67,7 +70,12 @@ MYSQL = ServerEntry(
     driver="ycsbpy.drivers.servers.sql.mysql:MysqlDriver",
     libraries=("asyncmy", "cryptography"),
     extra=("asyncmy>=0.3", "cryptography>=42"),
-    url=UrlForm(schemes=("mysql",), example="mysql://USER@HOST/DATABASE", read=_read_mysql_url),
+    url=UrlForm(
+        schemes=("mysql", "tidb"),
+        example="mysql://USER@HOST/DATABASE",
+        read=_read_mysql_url,
+        defaults={"tidb": {"port": str(TIDB_PORT)}},
+    ),
     other_names=("jdbc", "sql", "percona", "vitess"),
 )
 POSTGRESQL = ServerEntry(

@@ -53,6 +53,8 @@ class Design:
     """Why ``dropdata`` cannot keep the table, whatever its columns are."""
     counts_inserts: bool = True
     """False if triggers may pass rows on to child tables. The server does not count those rows as inserted."""
+    usual_traits: tuple[str, ...] = ()
+    """What a report names too, although a new table would also have it."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, Self
 from asyncmy.constants import CLIENT, ER
 from asyncmy.errors import MySQLError
 
+from ycsbpy.config.config import BY_SCHEME, IN_URL
 from ycsbpy.config.masking import safe_text
 from ycsbpy.config.property_class import Property, Tool
 from ycsbpy.config.values import Kind
@@ -26,11 +27,12 @@ from ycsbpy.drivers.servers.sql.dialect import (
     proves_failure,
 )
 from ycsbpy.drivers.servers.sql.driver import SqlDriver
+from ycsbpy.drivers.servers.sql.entry import TIDB_PORT
 from ycsbpy.drivers.servers.sql.layout import Column, Design, KeyIndex
 from ycsbpy.drivers.servers.sql.mysql_cancel import WHO_AM_I, MysqlLeftover, SessionName, session_name
 from ycsbpy.drivers.servers.sql.mysql_connection import Library, MysqlConnection, query_texts, whole_number
 from ycsbpy.drivers.servers.sql.mysql_counters import read_mysql
-from ycsbpy.drivers.servers.sql.mysql_design import NONCLUSTERED, design_of
+from ycsbpy.drivers.servers.sql.mysql_design import design_of
 from ycsbpy.drivers.servers.sql.mysql_login import log_in, with_remedy
 from ycsbpy.drivers.servers.sql.mysql_session import STATE, USUAL_SETUP, corrections, set_up
 from ycsbpy.drivers.servers.sql.mysql_waits import mysql_sampler
@@ -39,6 +41,8 @@ from ycsbpy.drivers.servers.sql.own_statements import MYSQL
 from ycsbpy.drivers.servers.sql.own_tables import MysqlTables
 from ycsbpy.drivers.servers.sql.settings import KEY, Login, login_properties
 from ycsbpy.drivers.servers.sql.tidb import errors as tidb_errors
+from ycsbpy.drivers.servers.sql.tidb.cancel import WHO_AM_I_IN_CLUSTER, TidbLeftover
+from ycsbpy.drivers.servers.sql.tidb.layout import KeyChoice
 from ycsbpy.drivers.servers.sql.tidb.limits import limits_of
 from ycsbpy.errors import NotSupportedError
 from ycsbpy.ops import Outcome, Result
@@ -73,7 +77,7 @@ _TEXT_BYTES = {"tiny": 2**8 - 1, "": 2**16 - 1, "medium": 2**24 - 1}
 _VARIABLES = (
     "SHOW VARIABLES WHERE Variable_name IN ('lower_case_table_names', 'max_allowed_packet', 'default_storage_engine', "
     "'innodb_page_size', 'innodb_strict_mode', 'character_set_database', 'max_prepared_stmt_count', "
-    "'tidb_txn_entry_size_limit', 'tidb_config')"
+    "'tidb_txn_entry_size_limit', 'tidb_config', 'tidb_enable_clustered_index')"
 )
 _HAS_TRIGGER = (
     "SELECT 1 FROM information_schema.triggers "
@@ -100,18 +104,19 @@ class _Mysql(Dialect):
     session_setup = USUAL_SETUP
     is_tidb = False
     """Known after ``identify``."""
-    names_sessions = False
-    """Whether the server is known to tell which session a connection has."""
+    who_am_i = ""
+    """The query for a connection's session, if the server is known to answer it."""
 
     def __init__(self, config: Config) -> None:
         socket = str(Path(config.text("mysql.socket")).expanduser()) if config.value("mysql.socket") else ""
-        instances = [host_and_port(config, "tidb.instances", one, _PORT) for one in config.items("tidb.instances")]
+        is_in_url = config.origin("mysql.port") in (IN_URL, BY_SCHEME)
+        port = TIDB_PORT if is_in_url and config.integer("mysql.port") == TIDB_PORT else _PORT
+        instances = [host_and_port(config, "tidb.instances", one, port) for one in config.items("tidb.instances")]
         if socket and instances:
             raise config.error("mysql.socket", "names another server than tidb.instances; set only one")
         super().__init__("mysql", Login.from_config(config, "mysql", socket), instances)
-        self._key_option = " /*T![clustered_index] CLUSTERED */" if config.boolean("tidb.cluster_index") else ""
+        self._key = KeyChoice(config.boolean("tidb.cluster_index"), config.was_set("tidb.cluster_index"))
         self.renewals = Renewals(_WRONG_SERVER.values())
-        self._chooses_key = config.was_set("tidb.cluster_index")
         self._version = ""
         self._usual_engine = "InnoDB"
         self._ignores_case = False
@@ -125,6 +130,9 @@ class _Mysql(Dialect):
             self.index_hint = " FORCE INDEX(`PRIMARY`)"
 
     async def connect_to(self, host: str, port: int) -> MysqlConnection:
+        return await self._log_in(host, port, self.who_am_i)
+
+    async def _log_in(self, host: str, port: int, who_am_i: str) -> MysqlConnection:
         login = self.login
         library = Library(  # type: ignore[no-untyped-call]
             host=host,
@@ -150,8 +158,8 @@ class _Mysql(Dialect):
         connection = MysqlConnection(library, host, port)
         try:
             await self._set_up(connection, self.session_setup)
-            if self.names_sessions:
-                await self.name_session(connection)
+            if who_am_i:
+                await _name_session(connection, who_am_i)
         except BaseException:
             connection.abort()
             raise
@@ -160,9 +168,10 @@ class _Mysql(Dialect):
     async def name_session(self, connection: SqlConnection) -> None:
         """Ask which session a connection has. If the server tells it, all later connections ask too."""
         assert isinstance(connection, MysqlConnection)
-        for (answer,) in await query_texts(connection, WHO_AM_I):
-            connection.session = session_name(str(answer), connection.library.thread_id())
-        self.names_sessions |= connection.session is not None
+        for who_am_i in (WHO_AM_I, WHO_AM_I_IN_CLUSTER) if self.is_tidb else (WHO_AM_I,):
+            await _name_session(connection, who_am_i)
+            if connection.session is not None:
+                self.who_am_i = who_am_i
 
     def cancel_call(self, connection: SqlConnection) -> None:
         assert isinstance(connection, MysqlConnection)
@@ -173,14 +182,15 @@ class _Mysql(Dialect):
 
         async def connect() -> tuple[SqlConnection, SessionName | None]:
             try:
-                connection = await self.connect_to(host, port)
+                connection = await self._log_in(host, port, WHO_AM_I)
             except MySQLError as error:
                 if isinstance(error.__cause__, ConnectionRefusedError | FileNotFoundError):
                     raise ConnectionRefusedError from error
                 raise ConnectionError(self.why_not(error)) from error
             return connection, connection.session
 
-        self.cancellations.add(MysqlLeftover(self.place_at(host, port), session, connect, is_tidb=self.is_tidb))
+        leftover = TidbLeftover if self.is_tidb else MysqlLeftover
+        self.cancellations.add(leftover(self.place_at(host, port), session, connect))
 
     async def _set_up(self, connection: MysqlConnection, statements: Sequence[str]) -> None:
         async def status_after(sql: str) -> int:
@@ -241,7 +251,9 @@ class _Mysql(Dialect):
         self.prepared_limit = whole_number(variables.get("max_prepared_stmt_count")) or None  # TiDB says -1
         self._usual_engine = variables.get("default_storage_engine", "InnoDB")
         if self.is_tidb:
+            self.call_it("TiDB")
             self.lost_with_rows = "Regions from SPLIT TABLE"
+            self._key = replace(self._key, server_clusters=variables.get("tidb_enable_clustered_index") == "ON")
         if self.is_tidb and variables:
             self._most_columns, self._tidb_row_bytes = limits_of(variables)
         elif variables.get("default_storage_engine") == "InnoDB":
@@ -297,10 +309,10 @@ class _Mysql(Dialect):
         if not self.is_tidb:  # which has no triggers
             has_trigger = await connection.rows(_HAS_TRIGGER, [table.schema or None, table.name])
             return replace(design, traits=(*design.traits, "triggers")) if has_trigger else design
-        may_differ = NONCLUSTERED in design.traits if self._key_option else not design.traits
-        if self._chooses_key and may_differ:
-            return replace(design, why_not_emptied="tidb.cluster_index asks for another primary key")
-        return design
+        return self._key.applied_to(design, definition)
+
+    def unmet_wish(self, design: Design | None) -> str:
+        return self._key.why_not_met(design) if self.is_tidb else ""
 
     async def explain(self, connection: SqlConnection, sql: str, parameters: int) -> None:
         """The statement is sent as text. TiDB 6.0 to 6.4 close the connection if an EXPLAIN is prepared."""
@@ -360,17 +372,22 @@ class _Mysql(Dialect):
     async def create(self, connection: SqlConnection, table: TableName, fields: Sequence[str], length: int) -> None:
         """The fields are VARCHAR as in go-ycsb, if rows can be that wide."""
         needs_moving = not self._fits_in_row(len(fields), length + 1)
-        as_in_go = self.definition(table, fields, f"VARCHAR({length})", self._key_option)
+        as_in_go = self.definition(table, fields, f"VARCHAR({length})", self._key.option)
         if (length > _INNODB_SHORT_COLUMN or not needs_moving) and await _create_if_fits(connection, as_in_go):
             return
         long_type = "LONGTEXT"
         if needs_moving and length <= _INNODB_NEVER_MOVED:
             long_type += " CHARACTER SET utf16"  # with two bytes for each character, values are long enough to be moved
-        definition = self.definition(table, fields, long_type, self._key_option)
+        definition = self.definition(table, fields, long_type, self._key.option)
         if await _create_if_fits(connection, definition):
             return
         await _set_strict_mode(connection, "OFF", len(fields))
         await connection.command(definition)
+
+
+async def _name_session(connection: MysqlConnection, who_am_i: str) -> None:
+    for (answer,) in await query_texts(connection, who_am_i):
+        connection.session = session_name(str(answer), connection.library.thread_id())
 
 
 async def _set_strict_mode(connection: SqlConnection, value: str, count: int) -> None:
@@ -427,7 +444,7 @@ class MysqlPath(SqlPath):
         self._failures[number] += 1
         with self._dialect.trying(host, port):
             await wire.connect(self._dialect.socket or (host, port))
-            session = await log_in(wire, self._dialect, host, names_session=self._dialect.names_sessions)
+            session = await log_in(wire, self._dialect, host, who_am_i=self._dialect.who_am_i)
         del self._failures[number]
 
         def cancel_call(kept: socket.socket | None) -> None:
@@ -440,7 +457,9 @@ class MysqlPath(SqlPath):
 
 
 class MysqlDriver(SqlDriver):
-    _ycsbpy_capabilities = replace(SqlDriver._ycsbpy_capabilities, native=MysqlPath, skips_equal_writes=True)
+    _ycsbpy_capabilities = replace(
+        SqlDriver._ycsbpy_capabilities, native=MysqlPath, skips_equal_writes=True, may_be_tidb=True
+    )
     name: ClassVar[str] = "mysql"
     own_tables = MysqlTables
     properties: ClassVar[Sequence[Property]] = (
@@ -461,7 +480,8 @@ class MysqlDriver(SqlDriver):
             "tidb.cluster_index",
             Kind.BOOL,
             "true",
-            "Whether a new table in TiDB gets a clustered primary key. With false, the server decides.",
+            "Whether a new table in TiDB gets a clustered primary key. With false, it usually gets one too: the server "
+            "decides.",
             tools=(Tool.GO,),
         ),
     )
@@ -469,6 +489,21 @@ class MysqlDriver(SqlDriver):
     @classmethod
     def from_config(cls, config: Config) -> Self:
         return cls(_Mysql(config), config)
+
+    @property
+    def is_tidb(self) -> bool:
+        """Known when the driver is open."""
+        return isinstance(self.dialect, _Mysql) and self.dialect.is_tidb
+
+    async def rows_after(self, statements: Sequence[str], query: str) -> Sequence[Sequence[Any]]:
+        """Run statements that may take long, and then a query on the same connection. Raises ``ClusterError``."""
+
+        async def work(connection: SqlConnection) -> Sequence[Sequence[Any]]:
+            for sql in statements:
+                await connection.command(sql)
+            return await query_texts(connection, query)
+
+        return await self._catalog.work_on_whole(work)
 
     async def _identify(self) -> str:
         dialect, ask = self.dialect, self._catalog.optional.ask

@@ -1,4 +1,4 @@
-"""Cancels a statement on MySQL, MariaDB or TiDB, with ``KILL`` on a new connection.
+"""Cancels a statement on MySQL or MariaDB, with ``KILL`` on a new connection.
 
 ``KILL`` takes only a number. On another server behind the same address, or after a restart, that number is somebody
 else's. So each connection asks after its login which process it has reached, and ``KILL`` goes only to that process.
@@ -20,12 +20,13 @@ if TYPE_CHECKING:
 
     from ycsbpy.drivers.servers.sql.dialect import SqlConnection
 
-__all__ = ["WHO_AM_I", "MysqlLeftover", "SessionName", "session_name"]
+__all__ = ["LOOKS_S", "SESSION", "WHO_AM_I", "MysqlLeftover", "SessionName", "session_name"]
 
-WHO_AM_I = "SELECT CONCAT_WS(' ', CONNECTION_ID(), RIGHT(UUID(), 17), @@port, LEFT(@@hostname, 100)) LIMIT 1"
+SESSION = "CONCAT_WS(' ', CONNECTION_ID(), RIGHT(UUID(), 17), @@port, LEFT(@@hostname, 100))"
 """A UUID ends with the address of the machine, and with a number that the server draws at its start."""
+WHO_AM_I = f"SELECT {SESSION} LIMIT 1"
 
-_LOOKS_S = (0.005, 0.02, 0.1)
+LOOKS_S = (0.005, 0.02, 0.1)
 _PASSING = (ER.SERVER_SHUTDOWN, ER.QUERY_INTERRUPTED, 1927, 1969, 3024)
 """The server stops, or has ended the ``KILL`` or its connection."""
 _OF_LIBRARY = range(2000, 3000)
@@ -37,15 +38,21 @@ class SessionName(NamedTuple):
     number: int
     process: str
     port_and_host: str
+    client: str = ""
+    """Only in TiDB: the address from which the server sees the connection come."""
+    nodes: frozenset[str] = frozenset()
+    """Only in TiDB: the ids of the nodes that its cluster had at the login."""
 
 
 def session_name(answer: str, announced: int) -> SessionName | None:
     """Read the answer to ``WHO_AM_I``. ``announced`` is the number in the server's greeting. A proxy invents that, and
     may lend the server's session to others later. The result is then ``None``."""
-    words = answer.split(" ", 2)
+    own, _, in_cluster = answer.partition("\n")
+    words = own.split(" ", 2)
     if len(words) < 3 or not words[0].isdecimal() or int(words[0]) % 2**32 != announced:
         return None
-    return SessionName(int(words[0]), process=words[1], port_and_host=words[2])
+    client, _, nodes = in_cluster.partition("\n")
+    return SessionName(int(words[0]), words[1], words[2], client, frozenset(nodes.split(",")))
 
 
 class MysqlLeftover(Leftover):
@@ -58,43 +65,39 @@ class MysqlLeftover(Leftover):
         place: str,
         session: SessionName | None,
         connect: Callable[[], Awaitable[tuple[SqlConnection, SessionName | None]]],
-        *,
-        is_tidb: bool,
     ) -> None:
-        self.place, self._session, self._connect, self._is_tidb = place, session, connect, is_tidb
+        self.place, self._session, self._connect = place, session, connect
 
     async def cancel(self) -> bool:
         if self._session is None:
             raise CannotCancelError("a proxy, or the server, hides which of its sessions is ours")
         connection, reached = await self._connect()
         try:
-            if reached is None or reached.port_and_host != self._session.port_and_host:
-                has_ended = False
-            elif reached.process != self._session.process:  # it has restarted
-                has_ended = True
-            else:
-                has_ended = await self._kill(connection, self._session.number)
+            has_ended = reached is not None and await self.end_session(connection, self._session, reached)
             with suppress(MySQLError, OSError):
                 await connection.leave()
+        except MySQLError as error:
+            if _is_refusal(error.args[0]):
+                raise CannotCancelError(f"it refuses KILL: {error.args[-1]}") from error
+            raise
         finally:
             connection.abort()
         return has_ended
 
-    async def _kill(self, connection: SqlConnection, number: int) -> bool:
-        """The session has ended when the server no longer knows its number. TiDB never says that."""
-        try:
-            if self._is_tidb:
-                await connection.command(f"KILL TIDB CONNECTION {number}")
-                return True
-            for seconds in _LOOKS_S:
-                await connection.command(f"KILL CONNECTION {number}")
-                await asyncio.sleep(seconds)
-        except MySQLError as error:
-            if error.args[0] == ER.NO_SUCH_THREAD:
-                return True
-            if _is_refusal(error.args[0]):
-                raise CannotCancelError(f"it refuses KILL: {error.args[-1]}") from error
-            raise
+    async def end_session(self, connection: SqlConnection, session: SessionName, reached: SessionName) -> bool:
+        """Try to end ``session`` from the new connection, whose own is ``reached``."""
+        if reached.port_and_host != session.port_and_host:
+            return False
+        if reached.process != session.process:  # it has restarted
+            return True
+        for seconds in LOOKS_S:
+            try:
+                await connection.command(f"KILL CONNECTION {session.number}")
+            except MySQLError as error:
+                if error.args[0] == ER.NO_SUCH_THREAD:
+                    return True
+                raise
+            await asyncio.sleep(seconds)
         return False
 
 

@@ -12,7 +12,7 @@ from asyncmy.constants import CLIENT, COMMAND, ER
 
 from ycsbpy.drivers.native_path import NeedsPythonError
 from ycsbpy.drivers.servers.entry import install_command
-from ycsbpy.drivers.servers.sql.mysql_cancel import WHO_AM_I, SessionName, session_name
+from ycsbpy.drivers.servers.sql.mysql_cancel import SessionName, session_name
 from ycsbpy.drivers.servers.sql.mysql_session import set_up
 
 if TYPE_CHECKING:
@@ -28,6 +28,7 @@ _WANTED = CLIENT.LONG_PASSWORD | CLIENT.LONG_FLAG | CLIENT.TRANSACTIONS | CLIENT
 _UTF8MB4, _LONGEST_PACKET = 45, 1 << 30
 _OK, _MORE, _SWITCH, _ERROR = b"\x00", b"\x01", b"\xfe", b"\xff"
 _IS_CACHED, _NOT_CACHED, _ASK_FOR_KEY = b"\x01\x03", b"\x01\x04", b"\x02"
+_TWO_BYTES_OF_LENGTH = b"\xfc"
 _NATIVE, _SHA2 = b"mysql_native_password", b"caching_sha2_password"
 _hashes: Any = auth
 _SCRAMBLES = {_NATIVE: _hashes.scramble_native_password, _SHA2: _hashes.scramble_caching_sha2}
@@ -68,14 +69,14 @@ class _Packets:
         return await self.ask(bytes([COMMAND.COM_QUERY]) + sql.encode())
 
     async def short_text(self, sql: str) -> str:
-        """The answer to a query that has one row, with one text of at most 250 bytes."""
+        """The answer to a query that has one row, with one text of less than 64 KiB."""
         await self.command(sql)
         _column, _end, row, _end = [await self.receive() for _ in range(4)]
-        return row[1:].decode(errors="replace")
+        return row[3 if row.startswith(_TWO_BYTES_OF_LENGTH) else 1 :].decode(errors="replace")
 
 
-async def log_in(wire: Wire, dialect: Dialect, host: str, *, names_session: bool) -> SessionName | None:
-    """Log in. With ``names_session``, return what is needed to cancel the session's statements."""
+async def log_in(wire: Wire, dialect: Dialect, host: str, *, who_am_i: str) -> SessionName | None:
+    """Log in. With the query ``who_am_i``, return what is needed to cancel the session's statements."""
     login, packets = dialect.login, _Packets(wire)
     number, offered, salt, plugin = _read_greeting(await packets.receive())
     if offered & _NEEDED != _NEEDED:
@@ -106,7 +107,7 @@ async def log_in(wire: Wire, dialect: Dialect, host: str, *, names_session: bool
 
     _status(reply)  # it must be an OK
     await set_up(partial(_status_after, packets, dialect), dialect.session_setup)
-    return session_name(await packets.short_text(WHO_AM_I), number) if names_session else None
+    return session_name(await packets.short_text(who_am_i), number) if who_am_i else None
 
 
 def with_remedy(error: Exception, dialect: Dialect, server_version: str) -> str:

@@ -96,6 +96,8 @@ _EFFECTS = {
     **dict.fromkeys(("begin", "start", "rollback", "abort", "savepoint", "release", "set"), Effect.STEERS),
     **dict.fromkeys(("commit", "end"), Effect.COMMITS),
 }
+_INSPECTIONS = (["admin", "check"], ["admin", "checksum"], ["admin", "show"], ["check", "table"], ["checksum", "table"])
+"""How the statements begin with which TiDB and MySQL verify a table. They only read, and not all can be prepared."""
 MOST_VALUES = 65_535
 _MARK_OR_WORD = r"\$(?P<mark>[0-9]+)|(?P<word>[^\W0-9][\w$]*)|(?P<end>;)"
 _SIGN = re.compile(r"[<>=!]+|\S")
@@ -122,7 +124,8 @@ def parse(text: str, syntax: Syntax) -> Parsed:
         text = "?".join(text[start:end] for start, end in zip(starts, ends, strict=True))
     else:
         order = sorted(set(order))
-    is_plain = effect in (Effect.STEERS, Effect.COMMITS) and not order and not any(token["end"] for token in tokens)
+    may_be_plain = effect in (Effect.STEERS, Effect.COMMITS) or words[:2] in _INSPECTIONS
+    is_plain = may_be_plain and not order and not any(token["end"] for token in tokens)
     returns_changed = effect is Effect.WRITES and words[0] != "with"
     return Parsed(text.encode(), 0 if is_plain else next(_ids), effect, tuple(order), returns_changed)
 
@@ -221,6 +224,8 @@ def refuse_unsupported(text: str, syntax: Syntax) -> None:
 def _effect(words: list[str]) -> Effect:
     if words[:3] == ["begin", "not", "atomic"]:
         return Effect.UNKNOWN
+    if words[:2] in _INSPECTIONS:
+        return Effect.READS
     effect = _EFFECTS.get(words[0], Effect.UNKNOWN) if words else Effect.UNKNOWN
     if effect is Effect.READS and words[0] in ("with", "explain"):
         after_no_lock = (word for before, word in itertools.pairwise(words) if before not in ("for", "key"))
