@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from ycsbpy.config import Rank
+from ycsbpy.config.config import BY_SCHEME
 from ycsbpy.config.masking import MASK
 from ycsbpy.config.property_class import Section
 from ycsbpy.config.shipped_workloads import shipped_models
@@ -94,7 +95,8 @@ def _verify_command(job: Job, document: Document) -> str:
     for name, text in config.non_default().items():
         is_for_runs = config.properties[name].section in _NOT_FOR_CHECKS or name.startswith("weight.")
         is_derived = config.settings[name]._is_derived  # noqa: SLF001  the command finds such a value again
-        if config.rank(name) < Rank.OPTION or is_for_runs or is_derived:
+        is_in_command = config.rank(name) >= Rank.OPTION or config.origin(name) == BY_SCHEME
+        if not is_in_command or is_for_runs or is_derived:
             continue
         if text == MASK:
             secrets.append(name)
