@@ -6,9 +6,9 @@ from __future__ import annotations
 import platform
 import re
 import sys
-from dataclasses import dataclass
 from importlib.machinery import EXTENSION_SUFFIXES
 from pathlib import Path
+from typing import NamedTuple
 
 from ycsbpy.version import __version__
 
@@ -16,12 +16,13 @@ __all__ = ["NATIVE", "NativeModule", "native_modules", "version_lines"]
 
 NATIVE = ("workload", "recording", "engine", "calls", "channels", "nullstore")
 
-_COMPILER = re.compile(rb"GCC: \([^)\0]{1,80}\) ([0-9.]+)|((?:Apple )?clang version [0-9.]+)")
+_GCC = re.compile(rb"GCC: \([^)\0]{1,80}\) ([0-9.]+)")
+_CLANG = re.compile(rb"clang version [0-9.]+")
+"""A pattern that begins with a fixed text is found many times faster in a large file."""
 _FOLDER = Path(__file__).resolve().parents[1] / "_native"
 
 
-@dataclass(frozen=True, slots=True)
-class NativeModule:
+class NativeModule(NamedTuple):
     """A native module. ``compiler`` is read from its file (empty if stripped); ``why`` explains why it is missing."""
 
     name: str
@@ -63,12 +64,15 @@ def _native_module(name: str, folder: Path) -> NativeModule:
 
 def _compiler(file: Path) -> str:
     try:
-        match = _COMPILER.search(file.read_bytes())
+        content = file.read_bytes()
     except OSError:
         return ""
-    if match is None:
-        return ""
-    return f"GCC {match[1].decode()}" if match[1] else match[2].decode()
+    if gcc := _GCC.search(content):
+        return f"GCC {gcc[1].decode()}"
+    if clang := _CLANG.search(content):
+        is_of_apple = content.endswith(b"Apple ", 0, clang.start())
+        return f"Apple {clang[0].decode()}" if is_of_apple else clang[0].decode()
+    return ""
 
 
 def _c_library() -> str:
