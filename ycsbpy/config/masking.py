@@ -14,7 +14,6 @@ Masked text is for showing and storing. Compare and pass on the real values: two
 
 from __future__ import annotations
 
-import difflib
 import hashlib
 import json
 import re
@@ -97,13 +96,20 @@ _harmless: set[str] = set()
 
 def is_secret(name: str, text: str = "") -> bool:
     """Whether a property or flag with this name, and with this value if it is known, seems to be a secret."""
-    if not _SECRET.search(name) or _ABOUT_SECRET.search(name) or _SWITCH.fullmatch(text.strip()):
+    if not _is_name_of_secret(name) or _SWITCH.fullmatch(text.strip()):
         return False
     return not (_AMOUNT.search(name) and _NUMBERS.fullmatch(text.strip()))
 
 
+@lru_cache(maxsize=1024)
+def _is_name_of_secret(name: str) -> bool:
+    return bool(_SECRET.search(name)) and not _ABOUT_SECRET.search(name)
+
+
 def resembles_secret(name: str) -> bool:
     """Like ``is_secret``, also for a misspelt name."""
+    import difflib
+
     last_word = re.split("[._-]", name.lower())[-1]
     return is_secret(name) or bool(difflib.get_close_matches(last_word, ("password", "secret", "token"), cutoff=0.7))
 
@@ -229,6 +235,8 @@ def _without(text: str, places: Iterable[tuple[int, int]]) -> str:
 def _places(text: str, name: str) -> Iterator[tuple[int, int]]:
     """Where secrets begin and end: in ``password=S``, ``Bearer S`` and ``user:S@host``. ``name`` is that of the
     property; it is empty for other text."""
+    if "=" not in text and ":" not in text and "Bearer" not in text:  # most values of properties
+        return
     yield from _named_places(text, is_secret)
     yield from (token.span(1) for token in _BEARER.finditer(text))
     for option in _MECHANISM.finditer(text):  # MongoDB's AWS_SESSION_TOKEN:S
