@@ -19,7 +19,7 @@ import time
 from abc import ABC, abstractmethod
 from typing import TYPE_CHECKING
 
-if TYPE_CHECKING:
+if TYPE_CHECKING or sys.platform == "linux":
     from ycsbpy.timerfd import TimerFd
 
 __all__ = ["NS_PER_SECOND", "Clock", "SystemClock"]
@@ -136,6 +136,4 @@ class _LoopAlarm:
 def _new_timer() -> TimerFd | None:
     if sys.platform != "linux":
         return None
-    from ycsbpy.timerfd import TimerFd
-
     return TimerFd()
