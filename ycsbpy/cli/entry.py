@@ -9,12 +9,15 @@ import os
 import signal
 import sys
 
+from ycsbpy.garbage import collect_seldom
+
 __all__ = ["main"]
 
 
 def main() -> None:
     """Run the ``ycsbpy`` command."""
     signal.signal(signal.SIGINT, signal.SIG_DFL)
+    collect_seldom()
     os.environ.setdefault("GRPC_VERBOSITY", "NONE")  # otherwise gRPC prints its own messages
     from ycsbpy.cli import output
     from ycsbpy.cli.app import app

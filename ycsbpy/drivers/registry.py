@@ -26,6 +26,7 @@ from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.database_names import database_hint
 from ycsbpy.drivers.servers.names import SERVER_DRIVERS, SERVERS, incomplete_extra, missing_library
 from ycsbpy.errors import DriverError, NotSupportedError, UsageError, did_you_mean
+from ycsbpy.garbage import before_foreign_code
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -100,6 +101,7 @@ def driver_class(name: str) -> type[DriverBase]:
     if len(entries) > 1:
         homes = ", ".join(sorted(_package_of(entry) for entry in entries))
         raise DriverError(f'driver "{name}" is declared by several packages: {homes}')
+    before_foreign_code()
     return _load_driver_class(name, _package_of(entries[0]), entries[0].load)
 
 

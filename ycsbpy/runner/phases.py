@@ -17,6 +17,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.drivers.base import Driver, SyncDriver
 from ycsbpy.drivers.capabilities import capabilities_of, native_path_of, unwrapped
 from ycsbpy.drivers.connection_log import connection_log, logging_to
+from ycsbpy.garbage import collect_as_usual
 from ycsbpy.measure.collector import Collector
 from ycsbpy.measure.load_steps import RecentRecords, mean_blocks
 from ycsbpy.measure.phase_counts import PhaseCounts
@@ -35,6 +36,7 @@ from ycsbpy.runner.processes import advice_on_processes
 from ycsbpy.runner.run_monitor import Watch
 from ycsbpy.runner.run_problems import problems_of, started_late
 from ycsbpy.runner.stop import StopSignal
+from ycsbpy.runner.threads import run_threads
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -81,6 +83,7 @@ async def run_phase(
         clients = await stack.enter_async_context(connected_clients(plan, workload, driver, path, stop, sinks))
         engine = clients.engine
         counting = engine or await clients.serving_engine()
+        collect_as_usual()
         origin_ns, late_ns = await _wait_for_start(start, plan, clock, stop, engine)
         in_engine = engine is not None
         state = PhaseState(plan, clients.workload, driver, clock, stop, sinks, in_engine=in_engine, origin_ns=origin_ns)
@@ -201,8 +204,6 @@ class _PhaseRun:
     async def _run_in_python(self) -> ClientsResult:
         state = self._state
         if isinstance(state.driver, SyncDriver):
-            from ycsbpy.runner.threads import run_threads
-
             return await run_threads(state)
         result = await run_coroutines(state, state.driver)
         return result if self._counting is None else replace(result, attempts=self._counting.attempts())

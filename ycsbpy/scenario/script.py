@@ -16,6 +16,7 @@ from ycsbpy.config.masking import safe_data
 from ycsbpy.config.shipped_workloads import shipped_models
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError, YcsbpyError
+from ycsbpy.garbage import before_foreign_code
 from ycsbpy.scenario.definition import Scenario
 from ycsbpy.scenario.own_modules import OwnModules
 
@@ -107,6 +108,7 @@ def _run(file: str, source: bytes) -> _LoadedScript:
     path = Path(file)
     module, modules = ModuleType(f"scenario_{Script(file, source).checksum}"), OwnModules(path.parent)
     module.__file__ = file
+    before_foreign_code()
     loading = _is_loading.set(True)
     try:
         code = compile(source, file, "exec", dont_inherit=True, optimize=0)  # checks need assert
