@@ -24,7 +24,7 @@ own = ycsbpy.Scenario("own")
 
 @own.operation
 async def look(db, draw):
-    await db.get("key")
+    await db.get(b"key")
 """
 WORKLOAD = "class Own(ycsbpy.CoreWorkload): ..."
 DRIVER = "class Own(ycsbpy.MemoryDriver): ..."
