@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import re
+from contextlib import contextmanager
 from importlib import import_module
 from itertools import pairwise
 from typing import TYPE_CHECKING, Any, NamedTuple
@@ -16,6 +17,8 @@ from ycsbpy.cli.variables import name_variables
 from ycsbpy.errors import DriverError, Interrupted, UsageError, YcsbpyError
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator
+
     from click.shell_completion import CompletionItem
 
 __all__ = ["COMMANDS", "app"]
@@ -89,12 +92,8 @@ class LazyGroup(click.Group):
         if cmd_name not in COMMANDS:
             return None
         module, _, attribute = COMMANDS[cmd_name].where.partition(":")
-        try:
+        with _missing_build_in_one_line():
             command: click.Command = getattr(import_module(module), attribute)
-        except ImportError as error:
-            if type(error).__name__ != "NativeModuleMissingError":  # it is defined in the module that failed to import
-                raise
-            raise ShownError(DriverError(str(error))) from error
         name_variables(command, [cmd_name])
         group_flags(command)
         return command
@@ -121,7 +120,7 @@ class LazyGroup(click.Group):
         for word in (word.partition("=")[0] for word in rest if not ctx.resilient_parsing):
             if word.startswith("-") and f"-{word}" in flags:  # Java YCSB's flags have one dash
                 ctx.fail(f'unknown flag "{word}"; did you mean "-{word}"?')
-        if "--prop" in flags and not ctx.resilient_parsing:
+        if "--prop" in flags and {"-p", "--prop"} & set(rest) and not ctx.resilient_parsing:
             _check_for_loose_secrets(rest)
         ctx.meta[SHORT] = "-h" in rest
         return name, command, rest
@@ -130,7 +129,7 @@ class LazyGroup(click.Group):
         from ycsbpy.processes.memory_limit import memory_errors_in_one_line
 
         try:
-            with memory_errors_in_one_line():
+            with memory_errors_in_one_line(), _missing_build_in_one_line():
                 return super().invoke(ctx)
         except YcsbpyError as error:
             raise ShownError(error) from error
@@ -141,6 +140,16 @@ class LazyGroup(click.Group):
             raise
         except KeyboardInterrupt:  # load and run handle Ctrl-C themselves
             raise ShownError(Interrupted("interrupted")) from None
+
+
+@contextmanager
+def _missing_build_in_one_line() -> Iterator[None]:
+    try:
+        yield
+    except ImportError as error:
+        if type(error).__name__ != "NativeModuleMissingError":  # it is defined in the module that failed to import
+            raise
+        raise ShownError(DriverError(str(error))) from error
 
 
 def _check_for_loose_secrets(words: list[str]) -> None:

@@ -6,7 +6,8 @@ from typing import TYPE_CHECKING
 
 import click
 
-from ycsbpy.cli.cmd_load_run import gate_options, report
+from ycsbpy.cli.cmd_load_run import gate_options
+from ycsbpy.cli.job_report import report
 from ycsbpy.cli.options import bench_options, set_help, without_options, workers_option
 from ycsbpy.cli.time_flags import TimeRange
 from ycsbpy.commands.find_capacity import capacity_job, capacity_search

@@ -9,8 +9,8 @@ from typing import Any
 import click
 
 from ycsbpy.cli import echo
-from ycsbpy.cli.cmd_load_run import report
 from ycsbpy.cli.cmd_verify import check_logs
+from ycsbpy.cli.job_report import report
 from ycsbpy.cli.options import FILE, BenchArguments, playground_options, report_option
 from ycsbpy.cli.time_flags import TimeRange
 from ycsbpy.cluster.topology import Spec

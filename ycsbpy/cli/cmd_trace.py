@@ -11,7 +11,7 @@ import click
 from click.core import ParameterSource
 
 from ycsbpy.cli import complete_words, echo
-from ycsbpy.cli.cmd_load_run import report
+from ycsbpy.cli.job_report import report
 from ycsbpy.cli.options import MEASURING, BenchArguments, bench_options, without_options
 from ycsbpy.commands.replay import replay_job
 from ycsbpy.config.database_url import is_url

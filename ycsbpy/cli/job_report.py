@@ -1,0 +1,137 @@
+"""Does the job of a command, and shows its progress and its result."""
+
+from __future__ import annotations
+
+import errno
+from contextlib import contextmanager, nullcontext
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+import click
+
+from ycsbpy.cli.output import output_may_be_lost
+from ycsbpy.cli.printers import printer_for
+from ycsbpy.cli.signals import end_at_once, saving_first, stopped_by_sigterm
+from ycsbpy.errors import ClusterError
+from ycsbpy.fleet.workers import on_workers
+from ycsbpy.jobs.bench import perform, verdict
+from ycsbpy.jobs.conclusion import concluded, with_reports
+from ycsbpy.jobs.described_job import LoadComplete, job_for, resumed_job
+from ycsbpy.jobs.running_job import not_written
+from ycsbpy.measure.mistakes import MistakeError, mistakes_among
+from ycsbpy.measure.problems import Kind
+from ycsbpy.report.live import live_line
+from ycsbpy.runner.stop import StopSignal
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator, Sequence
+
+    from ycsbpy.cli.options import BenchArguments
+    from ycsbpy.jobs.baseline import Baseline
+    from ycsbpy.jobs.job import Job, Perform
+    from ycsbpy.measure.problems import Problem
+    from ycsbpy.report.document import Document
+
+__all__ = ["report", "report_load", "report_run"]
+
+
+def report_load(arguments: BenchArguments, workers: str | None, *, resume: bool) -> None:
+    """Do what ``ycsbpy load`` does."""
+    if not resume:
+        report(job_for("load", arguments.database, arguments.config()), arguments, on_workers(workers))
+        return
+    try:
+        job = resumed_job(arguments.database, arguments.config())
+        report(job, arguments, on_workers(workers), first_line=_resume_line)
+    except LoadComplete:
+        click.echo("the load is complete; nothing was written")
+
+
+def _resume_line(job: Job) -> str:
+    return f"--resume: the load begins at {job.config._place_in_load(job.config.integer('insertstart'))}"  # noqa: SLF001  ours
+
+
+def report_run(arguments: BenchArguments, workers: str | None, baseline: Baseline | None, junit_file: str) -> None:
+    """Do what ``ycsbpy run`` does."""
+    job = job_for("run", arguments.database, arguments.config())
+    report(job, arguments, on_workers(workers), baseline, junit_file=junit_file)
+
+
+@contextmanager
+def _warning_on_failure(warnings: Sequence[str], notify: Callable[[str], None]) -> Iterator[None]:
+    """Print the warnings if the database fails. One may be the cause, such as an unset variable in a password."""
+    try:
+        yield
+    except ClusterError:
+        for warning in warnings:
+            notify(f"warning: {warning}")
+        raise
+
+
+def _only_mistakes(document: Document) -> list[Problem]:
+    """The mistakes in a scenario, unless the command has also failed for a reason that does not follow from them."""
+    mistakes = mistakes_among(document.headlines)
+    consequences = (Kind.LOAD_INCOMPLETE, Kind.GAVE_UP, Kind.SHARD_MISSING, Kind.NOT_COMPARED)
+    others = (one for one in document.headlines if one.exit_code and one.kind not in consequences)
+    return mistakes if all(problem in mistakes for problem in others) else []
+
+
+def report(
+    job: Job,
+    arguments: BenchArguments,
+    how: Perform | None = None,
+    baseline: Baseline | None = None,
+    checked: Callable[[Document], Document] = lambda document: document,
+    junit_file: str = "",
+    first_line: Callable[[Job], str] | None = None,
+) -> None:
+    """Do a job, show its progress and its result, and write the report. ``how`` is the argument of ``perform``.
+    ``checked`` adds the results of checks after the run. Raises the job's worst problem, which can be a change since
+    the ``baseline``."""
+    job = with_reports(job, arguments.json_file, arguments.html_file, baseline, junit_file)
+    line = live_line()
+    printer = printer_for(job, line, verbose=arguments.verbose, summary=arguments.summary)
+
+    unprinted_warnings = list(job.config.warnings)
+
+    def begin(complete: Job) -> None:
+        """Start to print, once the job has taken its properties from the table."""
+        unprinted_warnings.clear()
+        printer.follow(complete)
+        if first_line is not None:
+            printer.notify(first_line(complete))
+        for warning in complete.warnings:
+            printer.notify(f"warning: {warning}")
+
+    if job.completion is None:
+        begin(job)
+    else:
+        job = replace(job, completion=replace(job.completion, then=begin))
+    stop, problems = StopSignal(last_resort=end_at_once), []
+
+    def on_lost_output(error: OSError) -> None:
+        if error.errno in (errno.EPIPE, errno.EIO):  # the reader or the terminal was closed
+            if not stop.reason:  # a second request would interrupt the operations in flight
+                stop.request()
+        else:
+            problems.append(not_written(f"standard output: {error.strerror}"))
+
+    with stopped_by_sigterm(), output_may_be_lost(on_lost_output):
+        with line or nullcontext(), _warning_on_failure(unprinted_warnings, printer.notify):
+            document = perform(job, observer=printer, say=printer.notify, stop=stop, how=how)
+        document = checked(document)
+        with saving_first():  # before anything else, so that problems with standard output cannot prevent it
+            document, comparison = concluded(job, document)
+        if mistakes := _only_mistakes(document):
+            printer.spoiled_result(document)
+            raise MistakeError(mistakes, job.config.files)
+        printer.result(document)
+        if comparison:
+            click.echo("\n" + "\n".join(comparison), err=not printer.shows_problems)
+    if printer.shows_problems and not problems:
+        raise click.exceptions.Exit(document.exit_code)
+    document = replace(document, problems=(*document.problems, *problems))
+    printer.warnings(document)
+    problem = verdict(document)
+    if problem is not None:
+        raise problem
