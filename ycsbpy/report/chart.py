@@ -15,9 +15,11 @@ from typing import TYPE_CHECKING, Any, Literal
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-__all__ = ["COLOURS", "Band", "Level", "Line", "Mark", "Panel", "bars", "figure"]
+__all__ = ["BARS_WIDTH", "COLOURS", "Band", "Level", "Line", "Mark", "Panel", "bars", "figure"]
 
 COLOURS = 8
+BARS_WIDTH = 0.72
+"""``page.js`` has this number too."""
 _DIGITS = 3
 
 
@@ -67,9 +69,9 @@ class Panel:
 
     ``unit`` is ``count``, ``us`` for latencies in microseconds, ``change`` for differences in percent, or ``factor``.
     With ``stepped``, a value holds until the next one, as for counts. ``log`` makes the axis logarithmic. With
-    ``dots``, each point is drawn, and with ``apart`` no line between them. ``filled`` fills the area below the first
-    line. With ``unordered``, the points of a line are joined in any order of their positions. With ``stacked``, each
-    line is an area on top of those before it; all must have the same positions.
+    ``dots``, each point is drawn; with ``bars``, as a bar. The bars at one position share ``BARS_WIDTH``.
+    ``filled`` fills the area below the first line. With ``unordered``, the points of a line are joined in any order of
+    their positions. With ``stacked``, each line is an area on top of those before it; all must have the same positions.
     """
 
     title: str
@@ -80,7 +82,7 @@ class Panel:
     dots: bool = False
     filled: bool = False
     levels: Sequence[Level] = ()
-    apart: bool = False
+    bars: bool = False
     unordered: bool = False
     stacked: bool = False
 
@@ -165,7 +167,7 @@ def figure(
 
 def _panel(panel: Panel, axes: _Axes) -> dict[str, Any]:
     data: dict[str, Any] = {"title": panel.title, "unit": panel.unit}
-    flags = ("stepped", "log", "dots", "filled", "apart", "unordered", "stacked")
+    flags = ("stepped", "log", "dots", "filled", "bars", "unordered", "stacked")
     data |= {name: True for name in flags if getattr(panel, name)}
     if panel.levels:
         data["levels"] = [[_rounded_value(level.value), level.text] for level in panel.levels]

@@ -9,6 +9,9 @@ const RIGHT = 10;
 const TOP = 7;
 const HEIGHT = 132;
 const HEIGHT_ALONE = 300; // of a figure with a single panel
+const HEIGHT_OF_BARS = 190;
+const BARS_WIDTH = 0.72; // the share of a position that the bars of all lines fill
+const WIDEST_BAR = 130;
 const AXIS_HEIGHT = 22;
 const LANE_HEIGHT = 25;
 const CHARACTER = 6.6; // the average width in pixels of a character in a chart
@@ -251,7 +254,7 @@ class Chart {
       }
     const names = JSON.stringify(data.panels.map((panel) => [panel.title, panel.lines.map((line) => line.name)]));
     this.data = data;
-    this.height = data.panels.length > 1 ? HEIGHT : HEIGHT_ALONE;
+    this.height = data.panels.length > 1 ? HEIGHT : data.panels[0]?.bars ? HEIGHT_OF_BARS : HEIGHT_ALONE;
     this.whole = data.range.map(this.axis.place);
     if (names !== this.names) this.build();
     this.names = names;
@@ -360,6 +363,7 @@ class Chart {
       });
     const low = values.reduce((a, b) => Math.min(a, b), Infinity);
     const high = values.reduce((a, b) => Math.max(a, b), -Infinity);
+    if (panel.bars) return roundSteps(0, high > 0 ? 1.1 * high : 1, 4); // with room for the figure above a bar
     if (panel.log && high > 0) return logSteps(Math.max(low, high / 1e6, 0.01), high);
     const top = high > 0 || low < 0 ? Math.max(0, high) : 1;
     const ticks = roundSteps(Math.min(0, low === Infinity ? 0 : low), top, 4);
@@ -442,8 +446,9 @@ class Chart {
       if (value) points.push([this.xOf(Math.max(this.whole[1], line.x[end - 1])), value[1], end - 1]);
     }
     const colour = escaped(line.colour);
+    if (panel.bars) return points.filter(Boolean).map((point) => this.drawBar(panel, line, point)).join("");
     const joined = line.turn ? [...points].sort((a, b) => line.turn[a[2]] - line.turn[b[2]]) : thinned(points);
-    const path = panel.apart ? "" : pathOf(joined, panel.stepped);
+    const path = pathOf(joined, panel.stepped);
     const bottom = panel.yOf(panel.log ? 0 : Math.max(0, 0));
     // Lower layers are drawn later, and cover the foot of this one.
     if (panel.stacked) return points.length ? `<path class="layer ${colour}" d="${path}V${bottom}H${points[0][0].toFixed(1)}z"/>` : "";
@@ -457,6 +462,19 @@ class Chart {
       return `${interval}<circle class="${kind} ${colour}" cx="${x.toFixed(1)}" cy="${y.toFixed(1)}" r="4"/>`;
     }).join("");
     return `${area}<path class="line ${colour}" d="${path}"/>${dots}`;
+  }
+
+  // A bar with its interval, and with its figure if that fits.
+  drawBar(panel, line, [x, y, index]) {
+    const room = ((this.xOf(1) - this.xOf(0)) * BARS_WIDTH) / panel.lines.length;
+    const width = Math.min(WIDEST_BAR, 0.9 * room);
+    const [low, high] = line.low ? [line.low[index], line.high[index]].map(panel.yOf) : [y, y];
+    const text = UNITS[panel.unit].text(line.y[index]);
+    const label = CHARACTER * text.length > room ? ""
+      : `<text class="note" x="${x.toFixed(1)}" y="${(high - 5).toFixed(1)}" text-anchor="middle">${text}</text>`;
+    const size = `x="${(x - width / 2).toFixed(1)}" y="${y.toFixed(1)}" width="${width.toFixed(1)}" height="${(panel.yOf(0) - y).toFixed(1)}"`;
+    return `<rect class="${line.hollow?.[index] ? "hollow" : "layer"} ${escaped(line.colour)}" ${size}/>` +
+      `<path class="zero" d="M${x.toFixed(1)} ${low.toFixed(1)}V${high.toFixed(1)}"/>${label}`;
   }
 
   // Show the values at the cursor, in all panels. Without a cursor, show those of the whole chart.

@@ -120,12 +120,12 @@ def verdict(document: Document, title: str) -> str:
 
 def _phase(summary: Summary, events: Sequence[ClusterEvent], number: int) -> str:
     name = f"-{number}" if number else ""
-    parts = [_operations(summary.glance(), summary.glances()), why_section(summary), _calls(summary)]
+    parts = [_operations(summary.glance(), summary.glances()), why_section(summary)]
     if rows := stage_rows(summary):
         parts.append(f"<h2>Stages</h2>\n{table(rows[0], rows[1:], kind='operations')}")
     if chart := time_figure(f"time{name}", summary, events):
         parts.append(f"<h2>Over time</h2>\n{_time_notes(summary)}\n{chart}\n{_events(summary, events)}")
-    parts += [key_map_section(summary), _stores(summary), _errors(summary)]
+    parts += [_calls(summary), key_map_section(summary), _stores(summary), _errors(summary)]
     if chart := spectrum_figure(f"spectrum{name}", summary):
         parts.append(f"<h2>Latency spectrum</h2>\n<p class=soft>{_SPECTRUM}</p>\n{chart}")
     return "\n".join(["<section>", *filter(None, parts), "</section>"])

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.measure.server_facts import Setup
 from ycsbpy.report.caveats import some_of
-from ycsbpy.report.chart import Line, Panel, figure
+from ycsbpy.report.chart import BARS_WIDTH, Line, Panel, figure
 from ycsbpy.report.page.capacity_chart import overlaid_curves
 from ycsbpy.report.page.parts import heading, page_title, table, verdict_list
 from ycsbpy.report.page.setup_section import setup_section
@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 
 __all__ = ["sweep_report"]
 
-_INTERVALS = "Bars are 95 % intervals. They assume how much runs differ, and each further run corrects that."
+_INTERVALS = "Vertical lines are 95 % intervals. They assume how much runs differ, and each further run corrects that."
 _NOT_KNOWN = "not known"
 _MOST_COMMANDS = 5
 _LONGEST_TITLE = 110
@@ -123,19 +123,20 @@ def _over_values(variants: Sequence[Variant]) -> list[str]:
     for variant in variants:
         others = {name: value for name, value in variant.values.items() if name != axis}
         groups.setdefault(name_of(others) if others else "", []).append(variant)
-    step = min(0.02 * len(names), 0.5 / len(groups))  # so that intervals do not hide each other
+    has_bars = not is_numeric[axis]
+    step = BARS_WIDTH / len(groups) if has_bars else min(0.02 * len(names), 0.5 / len(groups))  # side by side
     series = {
         name: [_Dot(names.index(each.values[axis]) + step * (at - (len(groups) - 1) / 2), each) for each in group]
         for at, (name, group) in enumerate(groups.items())
     }
     charts: list[str] = []
     for name in dict.fromkeys([deciding_figure(variants), *_FIGURES]):
-        panel, title = _panel(series, name, apart=not is_numeric[axis]), f"{_FIGURES[name]} against {axis}"
+        panel, title = _panel(series, name, bars=has_bars), f"{_FIGURES[name]} against {axis}"
         notes = [] if charts else [_INTERVALS]
         if not charts and any(variant.failures and variant.figures for variant in variants):
-            notes.append("A hollow dot has a failed run.")
+            notes.append(f"A hollow {'bar' if has_bars else 'dot'} has a failed run.")
         if any(run.at_least for variant in variants for run in variant.estimates(name)):
-            notes.append("A lower bound has no bar.")
+            notes.append("A lower bound has no interval.")
         if panel.log and name == RATE:
             notes.append("The scale is logarithmic.")
         note = f'<p class="soft">{" ".join(notes)}</p>\n' if notes else ""
@@ -175,13 +176,13 @@ def _over_dates(variants: Sequence[Variant]) -> str:
     return f'<h2>Trend</h2>\n<p class="soft">Each dot is a run, with its 95 % interval.</p>\n{chart}'
 
 
-def _panel(series: _Series, name: str, *, apart: bool = False) -> Panel:
+def _panel(series: _Series, name: str, *, bars: bool = False) -> Panel:
     lines = _lines({title: sorted(dots, key=lambda dot: dot.position) for title, dots in series.items()}, name)
     if name != RATE:
-        return Panel(name, lines, unit="us", log=True, dots=True, apart=apart)
+        return Panel(name, lines, unit="us", log=not bars, dots=True, bars=bars)
     rates = [rate for line in lines for _, rate in line.points if rate]
-    is_wide = (apart or len(lines) > 1) and bool(rates) and max(rates) > _FAR_APART * min(rates)
-    return Panel(_FIGURES[name], lines, log=is_wide, dots=True, apart=apart)
+    is_wide = not bars and len(lines) > 1 and bool(rates) and max(rates) > _FAR_APART * min(rates)
+    return Panel(_FIGURES[name], lines, log=is_wide, dots=True, bars=bars)
 
 
 def _lines(series: _Series, name: str) -> list[Line]:
