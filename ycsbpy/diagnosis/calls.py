@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING, NamedTuple
 
+from ycsbpy.drivers.catalog import NOTES
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS, StatementCounts, timed_calls
 from ycsbpy.measure.diagnosis import Subject
 from ycsbpy.measure.series_names import kind_of
@@ -24,8 +25,6 @@ _TAKING = {
     Activity.GLOBAL_LOCK: re.compile(r"^(FLUSH|BACKUP|fsync)\b", re.IGNORECASE),
 }
 _ON_DOCUMENTS = re.compile(r"(find|aggregate|count|distinct|findAndModify|insert|update|delete) ([^\s:]+)($|:| by )")
-_OUR_NOTES = "ycsbpy_notes"
-"""A load logs its blocks in this table. The user has not written those statements, and cannot change them."""
 _LEAST_NAMED_SHARE = 0.2
 _SHORT_TEXT = 40
 
@@ -126,7 +125,7 @@ def subject_of(calls: Sequence[Call], blame: Blame | None, operations: Collectio
     else:
         candidates = (call for call in calls if call.operation in operations or TOTAL in operations)
         call, server_share = next(candidates, None), 0.0  # type: ignore[assignment]
-        if call is None or call.share < _LEAST_NAMED_SHARE or _OUR_NOTES in call.text:
+        if call is None or call.share < _LEAST_NAMED_SHARE or NOTES in call.text:  # the user cannot change those
             return None
     if call.text in ("", OTHER_STATEMENTS):
         return None

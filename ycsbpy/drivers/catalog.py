@@ -13,7 +13,10 @@ if TYPE_CHECKING:
 
     from ycsbpy.ops import Row
 
-__all__ = ["Catalog", "Selection"]
+__all__ = ["NOTES", "Catalog", "Selection"]
+
+NOTES = "ycsbpy_notes"
+"""In an SQL database, the table with the notes about all others."""
 
 
 class Selection(Protocol):

@@ -13,6 +13,7 @@ import re
 from collections import Counter
 from typing import TYPE_CHECKING, Any
 
+from ycsbpy.drivers.catalog import NOTES
 from ycsbpy.drivers.servers.sampler import Look, Sampler, Seen, without_values
 from ycsbpy.drivers.servers.sql.sample_connection import SampleConnection
 from ycsbpy.errors import ClusterError
@@ -82,7 +83,7 @@ def _look_of(sessions: Sequence[Sequence[Any]], row_locks: Sequence[Sequence[Any
         command, state, text = ((each or b"").decode(errors="replace") for each in texts)
         if command == "Execute":
             ours.add(number)
-        if (number in ours or _ALWAYS_UNPREPARED.match(text)) and "ycsbpy_notes" not in text:
+        if (number in ours or _ALWAYS_UNPREPARED.match(text)) and NOTES not in text:
             activities[number] = _activity(state.lower(), text, waits_for_row=number in waiting)
             found[activities[number], without_values(text)] += 1
     seen = [Seen(activity, text, count) for (activity, text), count in found.items()]

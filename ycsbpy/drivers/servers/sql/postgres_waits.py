@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
+from ycsbpy.drivers.catalog import NOTES
 from ycsbpy.drivers.servers.sampler import Look, Sampler, Seen
 from ycsbpy.drivers.servers.sql.sample_connection import SampleConnection
 from ycsbpy.measure.waits import LOCKS, Activity
@@ -19,7 +20,7 @@ __all__ = ["SAMPLE", "postgres_sampler"]
 
 _PAUSE_S = 0.25
 
-SAMPLE = """WITH RECURSIVE ours AS (
+SAMPLE = f"""WITH RECURSIVE ours AS (
 SELECT pid, state, wait_event_type, wait_event, query, query_start FROM pg_catalog.pg_stat_get_activity(NULL)
 WHERE application_name = current_setting('application_name') AND pg_get_userbyid(usesysid) = session_user
 AND datid = (SELECT datid FROM pg_catalog.pg_stat_get_activity(pg_backend_pid()))
@@ -29,9 +30,9 @@ AND backend_type = 'client backend' AND pid <> pg_backend_pid()
 UNION ALL SELECT (pg_blocking_pids(pid))[1], depth + 1 FROM queue WHERE pid IS NOT NULL AND depth < 8
 )
 SELECT state, wait_event_type, wait_event, CASE WHEN state = 'active' THEN left(query, 300) END, count(*)
-FROM ours WHERE state <> 'active' OR strpos(query, 'ycsbpy_notes') = 0 GROUP BY 1, 2, 3, 4
+FROM ours WHERE state <> 'active' OR strpos(query, '{NOTES}') = 0 GROUP BY 1, 2, 3, 4
 UNION ALL (SELECT state, wait_event_type, wait_event, pid::text, 0 FROM queue LEFT JOIN ours USING (pid)
-WHERE depth > 0 AND pid IS NOT NULL ORDER BY depth DESC LIMIT 1)"""
+WHERE depth > 0 AND pid IS NOT NULL ORDER BY depth DESC LIMIT 1)"""  # noqa: S608  our own name
 """Our sessions in groups, and then the head of the oldest queue for a lock, with its pid and the count 0. Asking for
 the holders of all locks would stop the server's lock manager for each waiting session. The view ``pg_stat_activity``
 has joins, which take longer to plan."""

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Literal, NamedTuple
 from ycsbpy.config.lengths import read_length_histogram
 from ycsbpy.config.property_class import Property, Section, Tool
 from ycsbpy.config.values import Kind
+from ycsbpy.drivers.catalog import NOTES
 from ycsbpy.drivers.servers.settings import host_and_port, timeout_property
 from ycsbpy.drivers.servers.tls import tls_context
 
@@ -34,8 +35,6 @@ __all__ = [
 Check = Literal["nothing", "issuer", "name"]
 
 KEY, KEY_LENGTH = "YCSB_KEY", 64
-NOTES = "ycsbpy_notes"
-"""The table with the notes about all others."""
 
 NAME_BYTES = 63
 """PostgreSQL silently cuts longer names, so two tables could become one."""
