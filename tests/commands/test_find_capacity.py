@@ -208,7 +208,7 @@ def test_all_operations_fail() -> None:
     assert [str(problem) for problem in found.problems] == [
         (
             "Operations failed: none succeeded in 2 s; the most frequent error: write_conflict "
-            "(set txn.retries to repeat such transactions)"
+            "(on TiKV, txn.retries says how often such a transaction is repeated)"
         )
     ]
     assert found.problems[0].exit_code == 1

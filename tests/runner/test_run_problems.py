@@ -19,7 +19,7 @@ from ycsbpy.ops import OpKind, Outcome, Phase, Result
 from ycsbpy.runner.client_estimate import _reach, is_unsteady
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.runner.run_monitor import Watch
-from ycsbpy.runner.run_problems import commonest_error, problems_of
+from ycsbpy.runner.run_problems import commonest_error, most_frequent, problems_of
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.testing import VirtualClock
 
@@ -176,7 +176,7 @@ def test_the_target_of_a_load_is_judged_by_the_real_sizes_of_its_blocks(block_ms
     load = replace(blocks, target=10_000, batch=190, short_batch=500 * 180, records_by_kind=steps, problems=())
     problems = problems_of(plan, load)
     assert [problem.cause for problem in problems] == causes
-    assert all("a batch of 100 can reach 6,667" in problem.text for problem in problems)
+    assert all("a block of 100 can reach 6,667" in problem.text for problem in problems)
 
 
 def with_loaded_records(summary, records_by_kind):
@@ -402,3 +402,16 @@ def test_the_commonest_error_counts_all_kinds_of_operations_and_outcomes():
     assert commonest_error([single, *spread]).error == "timeout"
     lines = [ErrorCount(f"op{line}", "FAILED", "raised_KeyError", 16, f"shop.py:{line}: KeyError") for line in (1, 2)]
     assert commonest_error([single, *lines]) == single
+
+
+@pytest.mark.parametrize(
+    ("calls", "advice"),
+    [
+        ({}, "on TiKV, txn.retries"),
+        ({"buy": CallCounts(calls=5)}, "write transaction=True"),
+        ({"buy": CallCounts(transactions=5)}, "outside the transaction"),
+        ({"buy": CallCounts(transactions=5, repeated_transactions=500)}, "fewer clients"),
+    ],
+)
+def test_the_advice_on_a_conflict_fits_what_was_repeated(calls, advice):
+    assert advice in most_frequent([ErrorCount("buy", "FAILED", "deadlock", 5)], calls)

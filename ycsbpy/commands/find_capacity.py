@@ -521,7 +521,7 @@ def _is_worthless(summary: Summary) -> bool:
 
 
 def _nothing_succeeded(summary: Summary) -> Problem:
-    text = f"none succeeded in {_PROBE_SECONDS} s{most_frequent(summary.errors)}"
+    text = f"none succeeded in {_PROBE_SECONDS} s{most_frequent(summary.errors, summary.calls)}"
     return make_problem(Kind.OPERATIONS_FAILED, text, RunError.exit_code)
 
 

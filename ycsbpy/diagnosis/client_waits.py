@@ -9,6 +9,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from ycsbpy.config.shipped_workloads import shipped_models
 from ycsbpy.measure.diagnosis import PARTS, Breakdown
 from ycsbpy.measure.problems import Kind, has_problem
 from ycsbpy.measure.summary import ClientLoad
@@ -19,7 +20,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["load_of", "own_share_of_thread", "with_client_waits", "with_parts"]
+__all__ = ["is_shipped_model", "load_of", "own_share_of_thread", "with_client_waits", "with_parts"]
 
 _LONG_OWN_NS = 1_000_000
 
@@ -35,6 +36,13 @@ def load_of(summary: Summary) -> ClientLoad:
     processes = max(1, len(summary.load_generators))
     cpu = min(1.0, summary.cpu_ns / max(1, summary.elapsed_ns) / processes)
     return summary.client_load or ClientLoad(processes, cpu, 0.0)
+
+
+def is_shipped_model(summary: Summary) -> bool:
+    """Whether only the file of a shipped model has made calls. Its code is not for the user to improve."""
+    calls = (call for each in summary.calls.values() for call in (*each.statements.values(), *each.key_calls.values()))
+    files = {place.partition(":")[0] for call in calls for place in call.places}
+    return bool(files) and files <= {path.name for path in shipped_models().values()}
 
 
 def own_share_of_thread(summary: Summary) -> float:

@@ -19,7 +19,12 @@ __all__ = ["NativeEngine", "NativePath", "NativeWork", "NeedsPythonError", "Reco
 
 
 class NeedsPythonError(NotSupportedError):
-    """The engine cannot connect, but the driver can. The text says why, like an ``obstacle``."""
+    """The engine cannot connect, but the driver can. The text says why, like an ``obstacle``. The ``remedy`` lets
+    the engine connect."""
+
+    def __init__(self, text: str, remedy: str = "") -> None:
+        super().__init__(text)
+        self.remedy = remedy
 
 
 @dataclass(frozen=True, slots=True)

@@ -50,7 +50,7 @@ def _limits_by_work(plan: PhasePlan) -> Iterator[int]:
 def advice_on_processes(plan: PhasePlan, *, shares_data: bool) -> str:
     """What helps if Python has delayed a phase. ``shares_data`` is False if each process has its own database."""
     if not plan.shard.is_whole:
-        return f"use more than these {plan.shard.count} processes (--workers N), each with a core of its own"
+        return f"use more than these {plan.shard.count} processes, each with a core of its own"
     if not plan.allows_workers:
         return "lower the load, because --workers cannot divide this kind of run"
     if most_processes() == 1:

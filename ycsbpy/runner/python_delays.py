@@ -17,9 +17,11 @@ import sys
 import threading
 import time
 from collections import Counter
+from functools import cache
 from pathlib import Path
 from typing import TYPE_CHECKING, Self
 
+from ycsbpy.config.shipped_workloads import shipped_models
 from ycsbpy.drivers.capabilities import capabilities_of, native_path_of, unwrapped
 from ycsbpy.measure.problems import Kind, Problem, make_problem
 from ycsbpy.measure.summary import ClientLoad
@@ -215,7 +217,8 @@ def _answers_waited_ns(path: NativePath | None) -> int:
 
 
 def _users_line(frame: FrameType | None) -> str:
-    """``files.py:12`` if the stack ends in users' code, or in a library that it has called; otherwise empty."""
+    """``files.py:12`` if the stack ends in users' code, or in a library that it has called; otherwise empty. A
+    shipped model is not the user's code, and never blocks."""
     frames = []
     while frame is not None and not _module(frame).startswith(("ycsbpy.", "asyncio.")):
         frames.append(frame)
@@ -226,7 +229,13 @@ def _users_line(frame: FrameType | None) -> str:
     if not is_own_task and not _module(frame).startswith(_CALLERS):
         return ""
     last = next(one for one in frames if one.f_globals is frames[-1].f_globals)
-    return f"{Path(last.f_code.co_filename).name}:{last.f_lineno}"
+    file = last.f_code.co_filename
+    return "" if _is_shipped(file) else f"{Path(file).name}:{last.f_lineno}"
+
+
+@cache
+def _is_shipped(file: str) -> bool:
+    return Path(file).resolve() in shipped_models().values()
 
 
 def _module(frame: FrameType) -> str:

@@ -39,6 +39,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
     from ycsbpy._native.recording import LatencyCounts
+    from ycsbpy.measure.call_counts import CallCounts
     from ycsbpy.measure.diagnosis import Diagnosis
     from ycsbpy.measure.summary import ErrorCount, Summary
     from ycsbpy.runner.plan import PhasePlan
@@ -88,7 +89,6 @@ _ON_PURPOSE = {
     "UPDATE": "; -p blindupdates=true writes without a load",
 }
 _ADVICE = {
-    **dict.fromkeys(CONFLICTS, " (set txn.retries to repeat such transactions)"),
     "ttl_not_enabled": " (times to live need a cluster with storage.enable-ttl = true)",
     "disk_full": " (a store has less free space than its storage.reserve-space)",
 }
@@ -132,7 +132,7 @@ def problems_of(plan: PhasePlan, summary: Summary, seen: Sequence[Problem] = ())
         missing_records(plan, summary.by_kind),
         *_events(summary),
         _nothing_found(summary),
-        failed_operations(plan, _reported(summary), summary.errors),
+        failed_operations(plan, _reported(summary), summary.errors, summary.calls),
         silence,
         missed,
         *(verdict.problem for verdict in summary.objectives),
@@ -201,10 +201,15 @@ def _nothing_found(summary: Summary) -> Problem | None:
 
 
 def failed_operations(
-    plan: PhasePlan, ended: Accounting, errors: Sequence[ErrorCount], *, so_far: bool = False
+    plan: PhasePlan,
+    ended: Accounting,
+    errors: Sequence[ErrorCount],
+    calls: Mapping[str, CallCounts] | None = None,
+    *,
+    so_far: bool = False,
 ) -> Problem | None:
-    """Return a problem if more operations failed than allowed. ``so_far`` gives the short text for a phase that is
-    still running."""
+    """Return a problem if more operations failed than allowed. ``calls`` are those of ``most_frequent``. ``so_far``
+    gives the short text for a phase that is still running."""
     if plan.allowed_errors.allows(ended.failed + ended.unknown, ended.done):
         return None
     kind, count, more = Kind.OPERATIONS_FAILED, ended.failed, ""
@@ -216,7 +221,7 @@ def failed_operations(
         return make_problem(
             kind, f"{count:,} of {ended.done:,} so far{more}{most_frequent(errors)}", RunError.exit_code
         )
-    text = f"{count:,} of {ended.done:,}{more}{most_frequent(errors)}"
+    text = f"{count:,} of {ended.done:,}{more}{most_frequent(errors, calls)}"
     if raised := next(filter(_is_in_scenario, errors), None):  # a mistake is to be corrected, not allowed
         if (place := printable(raised.example, _LONGEST_EXCEPTION)) not in text:
             text += f"; also {place}"
@@ -243,15 +248,30 @@ def commonest_error(errors: Iterable[ErrorCount]) -> ErrorCount | None:
     return max(same_errors.values(), key=lambda same: sum(error.count for error in same))[0]
 
 
-def most_frequent(errors: Sequence[ErrorCount]) -> str:
-    """Name the most frequent error, except interruptions by the user, and say what helps or where it was raised."""
+def most_frequent(errors: Sequence[ErrorCount], calls: Mapping[str, CallCounts] | None = None) -> str:
+    """Name the most frequent error, except interruptions by the user, and say what helps or where it was raised. What
+    helps against conflicts is said only if the phase's ``calls`` are known."""
     first = commonest_error(count for count in errors if count.error != INTERRUPTED)
     if first is None:
         return ""
     text = first.error + _ADVICE.get(first.error, "")
+    if first.error in CONFLICTS and calls is not None:
+        text += f" ({_advice_on_conflict(first.error, calls.get(first.kind))})"
     if _is_in_scenario(first):
         text = printable(first.example, _LONGEST_EXCEPTION)
     return f"; the most frequent error: {text}"
+
+
+def _advice_on_conflict(name: str, calls: CallCounts | None) -> str:
+    """``calls`` are those of the operation that has failed; built-in operations have none."""
+    if calls is None:
+        return "on TiKV, txn.retries says how often such a transaction is repeated"
+    expect = f'expect=["{name}"] if that is a normal answer'
+    if calls.repeated_transactions:
+        return f"although transactions were repeated; let fewer clients compete for the same rows, or write {expect}"
+    if calls.transactions:
+        return f"nothing was repeated, because it came outside the transaction, or txn.retries is 0; write {expect}"
+    return f"only a transaction is repeated: write transaction=True, and with it {expect}"
 
 
 def _is_in_scenario(error: ErrorCount) -> bool:
@@ -281,11 +301,13 @@ def _stop_problem(plan: PhasePlan, summary: Summary, seen: Sequence[Problem]) ->
     if summary.stopped_by == NO_PROGRESS:
         symptoms = (Kind.CONNECTIONS_LOST, Kind.CONNECTIONS_RENEWED, Kind.SERVER_LEFT_OUT)
         causes = [problem for problem in seen if problem.kind not in symptoms]
-        why = f"; {causes[0].text}" if causes else most_frequent(summary.errors)
+        why = f"; {causes[0].text}" if causes else most_frequent(summary.errors, summary.calls)
         text = f"nothing succeeded for {plan.give_up_after:g} s{why}"
         return make_problem(Kind.GAVE_UP, text, RunError.exit_code)
     if summary.stopped_by == INCOMPLETE_STEP:
-        text = f"a step is not complete, so the later steps were not begun{most_frequent(summary.errors)}"
+        text = (
+            f"a step is not complete, so the later steps were not begun{most_frequent(summary.errors, summary.calls)}"
+        )
         return make_problem(Kind.LOAD_INCOMPLETE, text, RunError.exit_code)
     if summary.stopped_by and plan.phase == Phase.LOAD:
         records = "records" if plan.batch == 1 else "batches of records"
@@ -376,8 +398,8 @@ def cpu_advice(summary: Summary) -> str:
     unless it waits for Python to draw."""
     if summary.engine != "native" or _is_delayed_by_python(summary):
         if summary.load_generators:
-            return "more cores or machines, with a worker on each core (--workers)"
-        return "more cores or a machine of its own, or use --workers"
+            return f"more than these {len(summary.load_generators)} processes, each with a core of its own"
+        return "more cores or a machine of its own, or more processes (--workers N)"
     load = summary.client_load
     if load is not None and load.waiting < WAITING_SHARE:
         return "more threads (native.threads), each with a core"

@@ -9,6 +9,7 @@ from typing import Generic, TypeVar
 
 from ycsbpy.config.masking import safe_text
 from ycsbpy.drivers.connection_log import connection_log
+from ycsbpy.drivers.native_path import NeedsPythonError
 from ycsbpy.drivers.servers.renewals import Renewals
 from ycsbpy.errors import ClusterError
 
@@ -73,6 +74,9 @@ class Connector(ABC, Generic[C]):
         try:
             async with asyncio.timeout(self.seconds):
                 return await self.connect()
+        except NeedsPythonError as error:  # only the connections of a scenario are the engine's
+            reason = f"a scenario needs the native engine, but {error}" + (f"; {error.remedy}" if error.remedy else "")
+            raise ClusterError(f"cannot connect to {self.place}: {reason}") from error
         except TimeoutError:
             raise ClusterError(f"cannot connect to {self.place}: no answer within {self.seconds:g} s") from None
         except ClusterError:

@@ -58,7 +58,10 @@ class Wire:
 
     async def start_tls(self, context: TlsContext, host: str, *, http2: bool = False) -> None:
         if not engine.HAS_TLS:
-            raise NeedsPythonError("the engine was built without OpenSSL, so it has no TLS")
+            raise NeedsPythonError(
+                "the engine was built without OpenSSL, so it has no TLS",
+                "install OpenSSL's headers, and then ycsbpy again",
+            )
         with _as_os_error():
             self.native.start_tls(context.for_engine(http2=http2), host)
             while not self.native.handshake():

@@ -98,7 +98,10 @@ async def log_in(wire: Wire, dialect: Dialect, host: str, *, who_am_i: str) -> S
     if reply.startswith(_SWITCH):
         plugin, _, salt = reply[1:].partition(b"\0")
         if plugin not in _SCRAMBLES:
-            raise NeedsPythonError(f"the engine does not know the login {plugin[:64].decode(errors='replace')!r}")
+            raise NeedsPythonError(
+                f"the engine does not know the login {plugin[:64].decode(errors='replace')!r}",
+                "use a user with caching_sha2_password or mysql_native_password",
+            )
         reply = await packets.ask(_SCRAMBLES[plugin](password, salt))
     if plugin == _SHA2 and reply == _IS_CACHED:
         reply = await packets.receive()

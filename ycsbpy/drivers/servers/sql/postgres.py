@@ -357,7 +357,9 @@ class PostgresPath(SqlPath):
 
         async def log_in_by(attempt: Attempt) -> None:
             if attempt.tls is not None and settings.beyond_engine:
-                raise NeedsPythonError(f"the engine's TLS cannot honour {settings.beyond_engine}")
+                raise NeedsPythonError(
+                    f"the engine's TLS cannot honour {settings.beyond_engine}", "leave that setting out"
+                )
             handshake = Handshake(wire, settings, attempt)
             request = await handshake.begin()
             await handshake.authenticate(request, wire.native.peer_certificate)

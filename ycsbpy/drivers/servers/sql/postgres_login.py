@@ -137,7 +137,9 @@ class Handshake:
         if request.method == _OK:
             return request
         if not request.needs_password:
-            raise NeedsPythonError("the engine knows only PostgreSQL's logins with a password or a certificate")
+            raise NeedsPythonError(
+                "the engine knows only PostgreSQL's logins with a password or a certificate", "use such a user"
+            )
         password = self._settings.password_for(self._attempt.server)
         if request.method == _CLEAR:
             await self._send(b"p", password.encode() + b"\0")
@@ -165,7 +167,9 @@ class Handshake:
             client.set_server_first((await self._request(_SASL_MORE)).data.decode())
             await self._send(b"p", client.get_client_final().encode())
         except ScramException:
-            raise NeedsPythonError("scramp does not take this password, or this server's challenge") from None
+            raise NeedsPythonError(
+                "scramp does not take this password, or this server's challenge", "try another password"
+            ) from None
         client.set_server_final((await self._request(_SASL_END)).data.decode())
 
     async def finish(self) -> None:
@@ -216,7 +220,7 @@ class Handshake:
             pass
         request = Request(int.from_bytes(message.body[:4], "big"), message.body[4:])
         if message.kind != b"R" or len(message.body) < 4 or expected not in (None, request.method):
-            raise ConnectionError("its answer to the login is not understood")
+            raise ConnectionError("its answer to the login is not understood; is this the port of PostgreSQL?")
         return request
 
 
