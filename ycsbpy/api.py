@@ -42,6 +42,7 @@ from ycsbpy.jobs.event_loop import run_blocking
 from ycsbpy.measure.problems import Kind, make_problem
 from ycsbpy.measure.summary import Accounting, Summary
 from ycsbpy.report.document import other_warnings
+from ycsbpy.report.file_names import misleading_ending
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.scenario.config import configured
 from ycsbpy.scenario.definition import Scenario
@@ -401,6 +402,8 @@ def _has_event_loop() -> bool:
 
 def _concluded(job: Job, document: Document) -> Document:
     own = {**document.environment, "arguments": []}  # sys.argv belongs to the program that uses the library
+    if warning := misleading_ending(job.json_file, "JSON"):
+        document = replace(document, warnings=(*document.warnings, f"save={warning}"))
     return concluded(job, replace(document, environment=own))[0]
 
 

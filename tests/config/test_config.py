@@ -139,11 +139,14 @@ def test_a_pipe_is_a_file_too() -> None:
     assert config.integer("recordcount") == 9
 
 
+MODELS = "economy, filesystem, indexed, leaderboard, oltp, sessions, tpcb, tpcc"
+
+
 @pytest.mark.parametrize(
     ("name", "message"),
     [
         ("worklaoda", '-P worklaoda: no such file, and no shipped workload of that name; did you mean "workloada"?'),
-        ("x", "-P x: no such file, and no shipped workload of that name; shipped are workloada, workloadb"),
+        ("x", f"-P x: no such file, and no shipped workload of that name; shipped are workloada, workloadb, {MODELS}"),
         (".", "-P .: is a folder, not a file"),
         ("", "-P : is a folder, not a file"),
         ("n" * 300, f"-P {'n' * 197}…: File name too long"),

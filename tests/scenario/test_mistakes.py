@@ -93,7 +93,7 @@ def test_a_mistake_in_a_load_step(command):
     done = CliRunner().invoke(app, f"{command} memory -P shop.py")
     assert (done.exit_code, done.stdout) == (1, "")
     *_, message, source = done.stderr.splitlines()
-    assert message.startswith("ycsbpy: shop.py:5: AttributeError")
+    assert message.startswith("ycsbpy: shop.py:5: draw has no numbr; it has between, ")
     assert source == '    await db.put(b"%d" % draw.numbr, b"1")'
 
 

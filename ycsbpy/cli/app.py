@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 import click
 
-from ycsbpy.cli.echo import ShownError
+from ycsbpy.cli.echo import ShownError, ShownUsageError
 from ycsbpy.cli.help_pages import SHORT, group_flags
 from ycsbpy.cli.variables import name_variables
 from ycsbpy.errors import DriverError, Interrupted, UsageError, YcsbpyError
@@ -111,10 +111,15 @@ class LazyGroup(click.Group):
     def resolve_command(
         self, ctx: click.Context, args: list[str]
     ) -> tuple[str | None, click.Command | None, list[str]]:
+        if args == ["help"] and not ctx.resilient_parsing:
+            click.echo(ctx.get_help())
+            ctx.exit()
+        if args[:1] == ["help"] and args[1:]:
+            args = [*args[1:], "--help"]
         if args and args[0] not in COMMANDS and not ctx.resilient_parsing:
-            from ycsbpy.errors import did_you_mean
+            from ycsbpy.cli.other_words import command_hint
 
-            ctx.fail(f'unknown command "{args[0]}"{did_you_mean(args[0], COMMANDS)}')
+            ctx.fail(f'unknown command "{args[0]}"{command_hint(args[0], COMMANDS)}')
         name, command, rest = super().resolve_command(ctx, args)
         flags = {flag for parameter in command.params for flag in parameter.opts} if command else set()
         for word in (word.partition("=")[0] for word in rest if not ctx.resilient_parsing):
@@ -134,10 +139,11 @@ class LazyGroup(click.Group):
         except YcsbpyError as error:
             raise ShownError(error) from error
         except click.UsageError as error:  # it can quote an argument
-            from ycsbpy.config.masking import safe_text
+            from ycsbpy.cli.other_words import with_hint
 
-            error.message = safe_text(error.message)  # type: ignore[misc]  # click declares it as final
-            raise
+            if type(error).show is not click.UsageError.show:  # it stands for the help of a group
+                raise
+            raise ShownUsageError(with_hint(error)) from None
         except KeyboardInterrupt:  # load and run handle Ctrl-C themselves
             raise ShownError(Interrupted("interrupted")) from None
 

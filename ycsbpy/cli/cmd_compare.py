@@ -6,9 +6,11 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from ycsbpy.cli import echo
 from ycsbpy.cli.options import FILE, fail_on_option, report_option
 from ycsbpy.commands import compare_reports
 from ycsbpy.errors import UsageError
+from ycsbpy.report.file_names import written_line
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -64,9 +66,11 @@ def compare(files: tuple[str, ...], old: tuple[str, ...], new: tuple[str, ...], 
     comparison = compare_reports.compare(old, new, **rest)
     stdout_is_data = "/dev/stdout" in (rest["json_file"], rest["junit_file"], rest["html_file"])
     click.echo(comparison.to_markdown() if markdown else str(comparison), err=stdout_is_data)
+    if line := written_line([rest["html_file"], rest["json_file"], rest["junit_file"]]):
+        echo.say(line)
     problems = comparison.problems
     for problem in problems:
         if not problem.exit_code:
-            click.echo(f"warning: {problem}", err=True)
+            echo.say(f"warning: {problem}")
     if problems and (error := problems[0].error()):
         raise error

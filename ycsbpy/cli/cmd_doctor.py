@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from ycsbpy.cli import checkup
+from ycsbpy.cli import checkup, echo
 from ycsbpy.cli.checkup import Check, State
 from ycsbpy.cli.options import given_endpoints, pd_option
 from ycsbpy.cli.tls import tls_options
@@ -49,7 +49,7 @@ def doctor(ctx: click.Context, pd: str | None, as_json: bool, tls: TlsFiles | No
         report = {"version": __version__, "ok": not broken, "checks": [check.to_json() for check in checks]}
         click.echo(json.dumps(report, indent=2))
     else:
-        click.echo("\n".join(_lines(checks)))
+        echo.show("\n".join(_lines(checks)))
     if broken:
         first = broken[0]
         error = type(of_exit_code(first.exit_code, "", DriverError))

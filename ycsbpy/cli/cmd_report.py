@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from functools import partial
+
 import click
 
 from ycsbpy.cli import echo
-from ycsbpy.cli.options import FILE
+from ycsbpy.cli.options import FILE, warn_of_ending
 
 __all__ = ["report"]
 
@@ -17,6 +19,7 @@ __all__ = ["report"]
     "--output",
     metavar="FILE",
     type=FILE,
+    callback=partial(warn_of_ending, "a web page"),
     help="The HTML file. [default: the name of the document, with .html; for several, report.html]",
 )
 @click.option("--csv", "csv_file", metavar="FILE", type=FILE, help="Also write the figures as CSV.")

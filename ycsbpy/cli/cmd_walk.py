@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from ycsbpy.cli.echo import fitted
 from ycsbpy.cli.options import FILE, playground_options, report_option
 from ycsbpy.cli.progress import ProgressLine, loading
 from ycsbpy.cli.share_flags import SHARE
@@ -151,7 +152,7 @@ class _Waiting:
 
 
 def _notify(line: str) -> None:
-    click.echo(line, err=True)
+    click.echo(fitted(line, sys.stderr), err=True)
 
 
 def _show(columns: str, text: str) -> None:
@@ -160,4 +161,4 @@ def _show(columns: str, text: str) -> None:
     if sys.stdout.isatty():
         width = max(shutil.get_terminal_size().columns, len(columns) + 20)
         line = textwrap.fill(line, width, subsequent_indent=" " * len(columns))
-    click.echo(line)
+    click.echo(fitted(line, sys.stdout))

@@ -20,6 +20,7 @@ from ycsbpy.jobs.described_job import LoadComplete, job_for, resumed_job
 from ycsbpy.jobs.running_job import not_written
 from ycsbpy.measure.mistakes import MistakeError, mistakes_among
 from ycsbpy.measure.problems import Kind
+from ycsbpy.report.file_names import written_line
 from ycsbpy.report.live import live_line
 from ycsbpy.runner.stop import StopSignal
 
@@ -76,6 +77,13 @@ def _only_mistakes(document: Document) -> list[Problem]:
     return mistakes if all(problem in mistakes for problem in others) else []
 
 
+def _name_files(job: Job, document: Document, notify: Callable[[str], None]) -> None:
+    """Say that the files of the result are written, unless a problem says where they are instead."""
+    are_elsewhere = any(problem.kind in (Kind.FILE_NOT_WRITTEN, Kind.BASELINE_KEPT) for problem in document.headlines)
+    if not are_elsewhere and (line := written_line([job.html_file, job.json_file, job.junit_file])):
+        notify(line)
+
+
 def report(
     job: Job,
     arguments: BenchArguments,
@@ -128,6 +136,7 @@ def report(
         printer.result(document)
         if comparison:
             click.echo("\n" + "\n".join(comparison), err=not printer.shows_problems)
+        _name_files(job, document, printer.notify)
     if printer.shows_problems and not problems:
         raise click.exceptions.Exit(document.exit_code)
     document = replace(document, problems=(*document.problems, *problems))

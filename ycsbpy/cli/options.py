@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from ycsbpy.cli import complete_words
+from ycsbpy.cli import complete_words, echo
 from ycsbpy.cli.time_flags import TimeRange
 from ycsbpy.cli.userfile import user_file
 from ycsbpy.cli.variables import SharedOption, WordsOption, placed
@@ -43,6 +43,7 @@ __all__ = [
     "report_option",
     "set_help",
     "warmup_option",
+    "warn_of_ending",
     "without_options",
     "workers_option",
 ]
@@ -210,6 +211,15 @@ def _check_database(name: str) -> None:
         raise UsageError(f"{name} is a workload, not a database; write -P {name}")
 
 
+def warn_of_ending(content: str, ctx: click.Context, option: click.Parameter, file: str | None) -> str | None:
+    """The callback of a flag that writes a file. It warns if the file's name promises another ``content``."""
+    from ycsbpy.report.file_names import misleading_ending
+
+    if file and not ctx.resilient_parsing and (warning := misleading_ending(file, content)):
+        echo.say(f"warning: {option.opts[0]} {warning}")
+    return file
+
+
 def report_option(command: Callable[..., None]) -> Callable[..., None]:
     """Add the flag ``--report`` to a command, which is called with ``html_file``."""
     return click.option(
@@ -217,6 +227,7 @@ def report_option(command: Callable[..., None]) -> Callable[..., None]:
         "html_file",
         metavar="FILE",
         type=FILE,
+        callback=partial(warn_of_ending, "a web page"),
         help="Write a report with charts to this HTML file.",
     )(command)
 
@@ -318,6 +329,7 @@ def bench_options(command: Callable[..., None]) -> Callable[..., None]:
         "json_file",
         metavar="FILE",
         type=FILE,
+        callback=partial(warn_of_ending, "JSON"),
         help="Write the full report, histograms included, as JSON.",
     )
     @report_option
@@ -516,7 +528,7 @@ def cluster_http(pd: str | None, tls: TlsFiles | None = None) -> PdHttp:
         raise ClusterError(f"{located.why}, and no playground is running: choose a cluster with --pd HOST:PORT, or "
                            "start one with ycsbpy playground -d")  # fmt: skip
     if located.kind is not Kind.GIVEN:
-        click.echo(located.why, err=True)
+        echo.say(located.why)
     return PdHttp(located.endpoints, tls=tls)
 
 

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 
 import click
 
+from ycsbpy.cli.echo import fitted
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.masking import safe_text
 from ycsbpy.config.values import Latency
@@ -91,9 +92,9 @@ class Printer(ABC):
         text = safe_text(text)
         self._told.add(text.removeprefix(_WARNING))
         if self._line is not None:
-            self._line.print(text)
+            self._line.print(fitted(text, sys.stderr), whole=True)
         else:
-            click.echo(text, err=True)
+            click.echo(fitted(text, sys.stderr), err=True)
 
     def progress(self, progress: Progress) -> None:
         """Show the progress."""
@@ -233,8 +234,11 @@ class ForPrograms(Printer):
             self._print_figures(phase)
             for line in stage_lines(phase, service=show is Latency.OP):
                 click.echo(line, err=True)
-            for title, text in [*details(phase, show), *notes(document), *why_lines(phase)]:
-                click.echo(f"{title}: {text}", err=True)
+            for title, text in [*details(phase, show), *notes(document)]:
+                click.echo(fitted(f"{title}: {text}", sys.stderr), err=True)
+            for place, (title, text) in enumerate(why_lines(phase)):
+                label = f"{title}:" if place == 0 else ""
+                click.echo(fitted(f"{label:{len(title) + 1}} {text}", sys.stderr), err=True)
 
     def _print_figures(self, phase: Summary) -> None:
         self._echo(headlines(phase))

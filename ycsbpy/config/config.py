@@ -23,7 +23,7 @@ from ycsbpy.config.masking import MASK, is_secret, masked, masked_unless_name, r
 from ycsbpy.config.properties import MAX_COUNT, PROPERTY_TABLE, find_property
 from ycsbpy.config.property_class import Property
 from ycsbpy.config.propsfile import read_properties
-from ycsbpy.config.shipped_workloads import shipped_workload, shipped_workloads
+from ycsbpy.config.shipped_workloads import shipped_models, shipped_workload, shipped_workloads
 from ycsbpy.config.unknown_names import Misnomer, hint_for
 from ycsbpy.config.values import AllowedErrors, Kind, MeasurementInterval, Value, printable, shown
 from ycsbpy.errors import DriverError, NotSupportedError, PropertyError, UsageError, did_you_mean
@@ -34,6 +34,12 @@ if TYPE_CHECKING:
 __all__ = ["Config", "Placed", "Rank", "Setting", "load_config", "make_config", "written_value"]
 
 
+_NO_WORKLOADS = {
+    ".sql": 'a few lines of Python run it: see "A file of statements" in docs/own-statements.md',
+    **dict.fromkeys((".lua", ".js"), "docs/coming-from-pgbench.md shows how to translate a script"),
+    ".jsonl": "ycsbpy replay runs a trace",
+}
+"""The endings of files that people pass to ``-P``, with what helps."""
 _SHIPPED = "shipped "
 """The names of shipped workloads begin with this where a value's origin is told."""
 _ARGUMENT = "argument"
@@ -376,6 +382,8 @@ def _find_file(name: str) -> tuple[Path, str]:
         path = Path(name).expanduser()
         if stat.S_ISDIR(path.stat().st_mode):
             raise UsageError(f"{place} {shown_name}: is a folder, not a file")
+        if advice := _NO_WORKLOADS.get(path.suffix.lower()):
+            raise UsageError(f"{place} {shown_name}: is neither a file of properties nor a scenario; {advice}")
         return path, shown_name  # not necessarily a regular file: a shell's <(…) is a pipe
     except (FileNotFoundError, NotADirectoryError):
         pass
@@ -386,8 +394,10 @@ def _find_file(name: str) -> tuple[Path, str]:
     base = path.name if str(path.parent) == "workloads" else name
     if base == Path(base).name and (shipped := shipped_workload(base)) is not None:
         return shipped, f"{_SHIPPED}{base}"
-    known = shipped_workloads()
+    known = [*shipped_workloads(), *shipped_models()]
     hint = did_you_mean(base, known) or (f"; shipped are {', '.join(known)}" if known else "")
+    if os.path.isfile(f"{name}.py"):  # noqa: PTH113  it raises nothing
+        hint = f'; did you mean "{shown_name}.py"?'
     raise UsageError(f"{place} {shown_name}: no such file, and no shipped workload of that name{hint}")
 
 

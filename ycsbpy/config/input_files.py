@@ -46,6 +46,8 @@ _ENCODINGS = {
     codecs.BOM_UTF16_LE: "utf-16",
     codecs.BOM_UTF16_BE: "utf-16",
 }
+_OUR_OTHER_OUTPUTS = {"<!doctype html>": "a web page", "*****": "the printed result", "\n✓ ": "the printed result"}
+"""How these begin."""
 _MARK = "\ufeff"
 
 
@@ -88,8 +90,11 @@ def numbered_lines(path: str | PathLike[str], longest: int) -> Generator[tuple[i
 
 def read_json(path: str | PathLike[str], limit: int) -> Any:
     """Read a file of at most ``limit`` characters with ``parse_json``. Raises ``UsageError``."""
+    text = read_text(path, limit)
+    if form := next((form for beginning, form in _OUR_OTHER_OUTPUTS.items() if text.startswith(beginning)), ""):
+        raise UsageError(f"{file_name(path)}: is {form}; give the JSON document of the run, which --json writes")
     try:
-        return parse_json(read_text(path, limit))
+        return parse_json(text)
     except ValueError as error:
         raise UsageError(f"{file_name(path)}: {error}") from None
 

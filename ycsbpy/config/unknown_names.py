@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter
+from difflib import get_close_matches
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.property_class import Property, Section
@@ -12,22 +13,24 @@ from ycsbpy.errors import did_you_mean
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-__all__ = ["Misnomer", "hint_for"]
+__all__ = ["Misnomer", "hint_for", "meant_property"]
 
 _OTHER_WORDS = {
-    "threadcount": ("thread", "clients", "concurrency", "numthreads"),
-    "recordcount": ("records", "rows", "rowcount"),
-    "operationcount": ("operations", "ops", "opcount"),
-    "target": ("rate", "qps", "throughput"),
-    "maxexecutiontime": ("time", "runtime", "seconds"),
-    "fieldlength": ("valuesize", "fieldsize"),
+    "threadcount": ("thread", "clients", "client", "concurrency", "numthreads", "vus", "users"),
+    "recordcount": ("records", "rows", "rowcount", "tablesize", "scale"),
+    "operationcount": ("operations", "ops", "opcount", "iterations", "transactions", "requests"),
+    "target": ("rate", "qps", "rps", "tps", "throughput", "ratelimiting"),
+    "maxexecutiontime": ("time", "runtime", "seconds", "testtime", "maxtime"),
+    "fieldlength": ("valuesize", "fieldsize", "datasize"),
     "updateproportion": ("writeproportion",),
-    "requestdistribution": ("distribution",),
+    "requestdistribution": ("distribution", "randtype"),
     "tikv.pd": ("endpoint", "endpoints", "address", "addresses", "host", "hosts", "pdaddr", "pdaddress"),
     "tikv.cf": ("columnfamily",),
     "tikv.type": ("mode",),
     "tikv.conncount": ("connections",),
 }
+_LEAST_SIMILARITY = 0.7
+"""Less similar names share only a few letters, as ``smile`` and ``silence`` do."""
 _SEPARATOR = re.compile(r"[._-]")
 
 _OTHER_ENDINGS = {
@@ -64,8 +67,15 @@ def hint_for(name: str, table: Mapping[str, Property], extra: Sequence[Property]
         return "; write --workers"
     if hint := _hint_for_database(name.lower(), table, extra):
         return hint
-    known = [entry for entry in table.values() if not entry.name.endswith(".*")]
-    effective = [entry for entry in known if not entry.ignored]
+    if meant := meant_property(name, table):
+        return f'; did you mean "{meant}"?'
+    known = [entry.name for entry in table.values() if not entry.name.endswith(".*")]
+    return did_you_mean(name.lower(), get_close_matches(name.lower(), known, cutoff=_LEAST_SIMILARITY))
+
+
+def meant_property(name: str, table: Mapping[str, Property]) -> str:
+    """The property for which a name is a flag, a usual word, or the same word with other separators; or nothing."""
+    effective = [entry for entry in table.values() if not entry.name.endswith(".*") and not entry.ignored]
     meanings = {word: meant for meant, words in _OTHER_WORDS.items() for word in words}
     meanings |= {_plain(entry.flag): entry.name for entry in effective if entry.flag}
     meanings |= {_plain(entry.name.removeprefix("tikv.")): entry.name for entry in effective}
@@ -74,10 +84,7 @@ def hint_for(name: str, table: Mapping[str, Property], extra: Sequence[Property]
     spellings = [name, name.removeprefix("tikv.")]
     if name.startswith(("tikv.", "pd.")):  # tikv.pd.addresses, tikv.tls.ca
         spellings += [f"tikv.{word}" for word in _SEPARATOR.split(name)]
-    for spelling in map(_plain, spellings):
-        if spelling in meanings:
-            return f'; did you mean "{meanings[spelling]}"?'
-    return did_you_mean(name, [entry.name for entry in known])
+    return next((meanings[spelling] for spelling in map(_plain, spellings) if spelling in meanings), "")
 
 
 def _hint_for_database(name: str, table: Mapping[str, Property], extra: Sequence[Property]) -> str:

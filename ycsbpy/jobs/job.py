@@ -137,7 +137,9 @@ class Job:
         workload = make_workload(config, seed) if workload is None else without_namesakes(workload)
         names = workload.operation_names(Phase.LOAD if command == "load" else Phase.RUN)
         if not names:
-            lacks = "load step; run it without a load" if command == "load" else "operation to run"
+            lacks = "operation to run; in a scenario, write @NAME.operation above a function, with a weight above 0"
+            if command == "load":
+                lacks = "load step; run it without a load"
             raise UsageError(f"this workload has no {lacks}")
         if command == "run":  # a load may share its file with a run
             objectives = for_operations(objectives, names)

@@ -6,7 +6,7 @@ import math
 from typing import TYPE_CHECKING
 
 from ycsbpy.measure.capacity import Limit
-from ycsbpy.report.text_table import wrapped
+from ycsbpy.report.text_table import pair_lines, wrapped
 from ycsbpy.report.why import why_lines
 from ycsbpy.report.write_cost import setup_of, write_text
 from ycsbpy.wording import counted, duration
@@ -34,9 +34,9 @@ def capacity_lines(capacity: Capacity, phases: Sequence[Summary] = ()) -> list[s
     """Return the result in lines of at most 80 characters: a sentence, its interval, a table with a bar chart, and
     what limits the rate according to the ``phases`` of its document."""
     pairs = [pair for phase in phases for pair in (("Writes", write_text(setup_of(phase))), *why_lines(phase))]
-    why = [line for title, text in pairs if text for line in wrapped(f"{title}: {text}")]
-    higher = [line for text in higher_rate(capacity) for line in wrapped(text)]
-    lines = [*answer(capacity), *higher, "", *_curve(capacity)]
+    why = pair_lines([(title, text) for title, text in pairs if text])
+    sentences = [line for text in (*answer(capacity), *higher_rate(capacity)) for line in wrapped(text)]
+    lines = [*sentences, "", *_curve(capacity)]
     return [*lines, "", *why] if why else lines
 
 
@@ -89,9 +89,9 @@ def _curve(capacity: Capacity) -> list[str]:
     shown = [point for point in capacity.points if point.percentiles_ns[rank]]
     if not shown:
         return []
-    kind = "" if capacity.kind == "TOTAL" else f"  ({capacity.kind})"
     scale = _Scale(shown, rank, objective.limit)
-    lines = [f"{'ops/s':>11}  {'p50':>7}  {objective.figure:>7}  {'late':>6}  {scale.title}{kind}"]
+    lines = [] if capacity.kind == "TOTAL" else [f"{'':13}latencies of {capacity.kind}"]
+    lines.append(f"{'ops/s':>11}  {'p50':>7}  {objective.figure:>7}  {'late':>6}  {scale.title}")
     for point in shown:
         latencies = (duration(point.percentiles_ns[each]) for each in (50.0, rank))
         p50, high = (f"{text:>7}" for text in latencies)

@@ -10,7 +10,7 @@ from ycsbpy.config.values import printable
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
 
-__all__ = ["table_lines", "wrapped"]
+__all__ = ["pair_lines", "table_lines", "wrapped"]
 
 _WIDTH = 80
 
@@ -18,6 +18,18 @@ _WIDTH = 80
 def wrapped(text: str) -> list[str]:
     """A sentence in lines, without control characters."""
     return textwrap.wrap(printable(text, 2000), _WIDTH, subsequent_indent="  ", break_on_hyphens=False)
+
+
+def pair_lines(pairs: Sequence[tuple[str, str]]) -> list[str]:
+    """Titles with their texts beside them. A title that the pair before has too is left out."""
+    margin, lines, before = 3 + max((len(title) for title, _ in pairs), default=0), [], ""
+    for title, text in pairs:
+        first = f"{title if title != before else '':{margin}}"
+        lines += textwrap.wrap(
+            printable(text, 2000), _WIDTH, initial_indent=first, subsequent_indent=" " * margin, break_on_hyphens=False
+        )
+        before = title
+    return lines
 
 
 def table_lines(rows: Sequence[Sequence[str]], numbers: Collection[int]) -> list[str]:

@@ -128,8 +128,10 @@ def shown_breakdowns(summary: Summary) -> list[Breakdown]:
 
 
 def where_time_went(summary: Summary) -> Lead:
-    """Say where the time of the ``shown_breakdowns`` went; empty if there are none."""
+    """Say where the time of the ``shown_breakdowns`` went, or that the phase was too short for that."""
     diagnosis, shown = summary.diagnosis, shown_breakdowns(summary)
+    if diagnosis is not None and diagnosis.is_short and summary.accounting.ok:
+        return Lead(_too_short(summary))
     if diagnosis is None or not shown:
         return Lead("")
     # A search for the capacity explains the step that was too much.
@@ -148,6 +150,12 @@ def where_time_went(summary: Summary) -> Lead:
     if is_one_word:
         return Lead(f"{text}. {ending}".strip())
     return Lead(f"{text}:", printable(subject.text, _LONGEST_STATEMENT), ending)
+
+
+def _too_short(summary: Summary) -> str:
+    if summary.phase == "load":
+        return "The load was too short to name a cause."
+    return "The run was too short to name a cause" + ("." if summary.stopped_by else "; try --duration 10s.")
 
 
 def _share_of(subject: Subject) -> str:

@@ -7,7 +7,7 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from ycsbpy._native.workload import DrawSource, StepCall
+from ycsbpy._native.workload import Draw, DrawSource, StepCall
 from ycsbpy.drivers.access import AccessError
 from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.capabilities import capabilities_of
@@ -154,7 +154,15 @@ def exception_text(step: Step, error: BaseException) -> str:
         return f"{_line_text(*error.line)}: {error.result.detail}"
     if isinstance(error, AccessError):
         return located(error, file_of(step.function), error.result.detail)
-    return located(error, file_of(step.function))
+    return located(error, file_of(step.function), _missing_call(error))
+
+
+def _missing_call(error: BaseException) -> str:
+    """The message for a call that ``db`` or ``draw`` does not have, such as ``db.execute``; otherwise empty."""
+    if not isinstance(error, AttributeError) or not isinstance(error.obj, Db | Draw):
+        return ""
+    name, kind = ("db", Db) if isinstance(error.obj, Db) else ("draw", Draw)
+    return f"{name} has no {error.name}; it has {', '.join(each for each in dir(kind) if not each.startswith('_'))}"
 
 
 def _line_text(file: str, number: int) -> str:

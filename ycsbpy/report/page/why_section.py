@@ -14,7 +14,7 @@ from ycsbpy.measure.store_facts import overview
 from ycsbpy.measure.waits import NAMES
 from ycsbpy.report.chart import Line, Panel, figure
 from ycsbpy.report.page.parts import table
-from ycsbpy.report.why import Lead, shown_findings, shown_gap, where_time_went
+from ycsbpy.report.why import shown_findings, shown_gap, where_time_went
 from ycsbpy.wording import clock, counted, duration, per_second
 
 if TYPE_CHECKING:
@@ -33,7 +33,7 @@ def why_section(summary: Summary) -> str:
     diagnosis = summary.diagnosis
     if diagnosis is None or not (diagnosis.breakdowns or diagnosis.gap):
         return ""
-    lead = Lead("The run was too short to name a cause.") if diagnosis.is_short else where_time_went(summary)
+    lead = where_time_went(summary)
     findings = "".join(
         f"<li><b>{escape(each.title)}:</b> {escape(each.evidence)}. <span class=soft>{escape(each.advice)}.</span></li>"
         for each in shown_findings(summary)

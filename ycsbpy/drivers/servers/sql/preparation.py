@@ -29,7 +29,10 @@ def check_call(syntax: Syntax, text: str, values: Sequence[object]) -> list[str]
         return [step.text for step in steps]
     marks = len(set(parse(text, syntax).order))
     if marks != len(values):
-        raise TypeError(f"the statement has {marks} marks such as $1, but the values are {len(values)}")
+        raise TypeError(
+            f"the statement has {marks} placeholders, but the values are {len(values)}; write $1, $2 and so on, not ? "
+            "or %s, and pass each value as an argument of its own"
+        )
     for value in values:
         if value is not None:
             syntax.plain_value(value)

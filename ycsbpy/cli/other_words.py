@@ -1,0 +1,139 @@
+"""Says what to write for a command, a flag or an argument that ycsbpy does not have.
+
+People arrive with the words of pgbench, sysbench, memtier_benchmark and k6. The words for properties are in
+``config/unknown_names.py``, where the library uses them too; here are those that only a command line has. A hint is an
+ending for a message, such as ``"; write --target OPS"``, and is empty if nothing is likely to be meant.
+"""
+
+from __future__ import annotations
+
+import difflib
+import re
+from typing import TYPE_CHECKING
+
+import click
+
+from ycsbpy.config.database_url import is_url
+from ycsbpy.config.properties import PROPERTY_TABLE
+from ycsbpy.config.shipped_workloads import is_script, shipped_workload
+from ycsbpy.config.unknown_names import meant_property
+from ycsbpy.drivers.registry import driver_names
+
+if TYPE_CHECKING:
+    from collections.abc import Collection
+
+__all__ = ["command_hint", "with_hint"]
+
+_COMMANDS = {
+    "load": "prepare init initialize populate",
+    "run": "bench benchmark test",
+    "drop": "cleanup delete destroy",
+    "compare": "diff",
+    "--version": "version",
+}
+_URL = "URL"
+_FLAGS = {
+    "--threads": "-c --connections",
+    "--duration": "-T",
+    "--target": "-R",
+    "--workers": "-j --jobs --processes",
+    "--interval": "--progress --report-interval",
+    "--seed": "--random-seed --rand-seed",
+    "--slo": "--threshold --thresholds --latency-limit",
+    "--report": "--html",
+    "--json": "-o --out --output --summary-export --json-out-file",
+    "-P": "-f -b --file --script --builtin --workload --scenario",
+    "-p NAME=VALUE": "-D --define --property",
+    "-p operationcount=N": "-t --events",
+    "-p tables=N": "--tables",
+    "-p warehouses=N": "--warehouses",
+    "-p test=select_only": "-S --select-only",
+    "-p txn.retries=N": "--max-tries",
+    _URL: "-H -U -db --host --port --user --username --password --db --dbname --database --db-driver --url --server",
+}
+"""What we have, and the flags of other tools for it. A letter is here only if the tools agree on its meaning."""
+_OF_CONNECTION = re.compile(r"--(mysql|pgsql|pg|postgres|redis)-(host|port|user|password|db)")
+_EXTRA_ARGUMENTS = re.compile(r"Got unexpected extra arguments? \((\S+).*\)")
+_LEAST_SIMILARITY = 0.82
+
+
+def command_hint(word: str, commands: Collection[str]) -> str:
+    """The hint for an unknown command."""
+    for ours, others in _COMMANDS.items():
+        if word.lower() in others.split():
+            return f"; write ycsbpy {ours}"
+    if _is_workload(word) or _is_database(word):
+        return "; write load or run before it"
+    return _spelling_hint(word.lower(), commands)
+
+
+def with_hint(error: click.UsageError) -> click.UsageError:
+    """An error of click's parser with our hint in place of click's guess."""
+    if error.ctx is None:
+        return error
+    command = error.ctx.command
+    if isinstance(error, click.NoSuchOption):
+        flag = error.option_name
+        return click.UsageError(f"No such option '{flag}'{_flag_hint(flag, command)}", error.ctx)
+    extra = _EXTRA_ARGUMENTS.fullmatch(error.message)
+    if extra is not None and "-P" in _usages(command):
+        return click.UsageError(error.message + _argument_hint(extra[1]), error.ctx)
+    return error
+
+
+def _flag_hint(flag: str, command: click.Command) -> str:
+    usages = _usages(command)
+    meant = next((ours for ours, others in _FLAGS.items() if flag in others.split()), "")
+    if meant == _URL or _OF_CONNECTION.fullmatch(flag):
+        return _connection_hint(usages)
+    if not meant and (entry := PROPERTY_TABLE.get(meant_property(flag.lstrip("-"), PROPERTY_TABLE))):
+        meant = entry.flag or f"-p {entry.name}=…"
+    if meant.partition(" ")[0] in usages:
+        return f"; write {usages.get(meant, meant)}"
+    if not flag.startswith("--"):
+        return ""
+    return _spelling_hint(flag, [known for known in usages if known.startswith("--")])
+
+
+def _connection_hint(usages: Collection[str]) -> str:
+    if "-P" in usages:
+        return "; name the server by a URL after the command, such as postgres://USER@HOST:PORT/DB, or TiKV by --pd"
+    return "; write --pd HOST:PORT" if "--pd" in usages else ""
+
+
+def _argument_hint(word: str) -> str:
+    if _is_database(word):
+        return "; write the database directly after the command, and -P before a workload"
+    if _is_workload(word):
+        return f"; write -P {word}"
+    if re.match(r"[\w.]+=", word):
+        return "; write -p before each property"
+    return ""
+
+
+def _usages(command: click.Command) -> dict[str, str]:
+    """Each flag of a command as it is written, such as ``--target OPS``."""
+    options = (one for one in command.params if isinstance(one, click.Option) and not one.hidden)
+    return {flag: f"{flag} {option.metavar or ''}".strip() for option in options for flag in option.opts}
+
+
+def _is_workload(word: str) -> bool:
+    return is_script(word) or shipped_workload(word.removeprefix("workloads/")) is not None
+
+
+def _is_database(word: str) -> bool:
+    return is_url(word) or word in driver_names()
+
+
+def _spelling_hint(word: str, known: Collection[str]) -> str:
+    """For an abbreviation or a typing error. The dashes of flags count for nothing."""
+    names, name = {each.lstrip("-"): each for each in known}, word.lstrip("-")
+    meant = [each for each in names if (len(name) > 2 and each.startswith(name)) or _is_slip(name, each)]
+    if len(meant) != 1:
+        meant = difflib.get_close_matches(name, names, n=1, cutoff=_LEAST_SIMILARITY)
+    return f'; did you mean "{names[meant[0]]}"?' if meant else ""
+
+
+def _is_slip(word: str, known: str) -> bool:
+    """Whether a word has the same letters in another order, or one wrong letter. Similarity misses short words."""
+    return len(word) == len(known) and (sorted(word) == sorted(known) or sum(map(str.__ne__, word, known)) == 1)

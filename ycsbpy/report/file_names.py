@@ -1,0 +1,39 @@
+"""What a user is told about the files of a result: that a name promises another format, and that they are written."""
+
+from __future__ import annotations
+
+from pathlib import PurePath
+from typing import TYPE_CHECKING
+
+from ycsbpy.config.values import printable
+from ycsbpy.report.files import is_stream
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+__all__ = ["misleading_ending", "written_line"]
+
+_ENDINGS = {"a web page": ".html", "JSON": ".json"}
+_WAYS = {
+    ".html": "--report writes a web page",
+    ".json": "--json writes JSON",
+    ".xml": "--junit writes JUnit XML",
+    ".csv": "ycsbpy report RUN.json --csv FILE writes CSV",
+    ".md": "ycsbpy compare --markdown prints Markdown",
+    ".txt": "--summary prints text into a pipe",
+    **dict.fromkeys((".pdf", ".png", ".svg"), "a browser can print or capture the web page"),
+}
+
+
+def misleading_ending(file: str, content: str) -> str:
+    """A warning for a file that gets ``"a web page"`` or ``"JSON"``; empty if its name does not mislead."""
+    ending = PurePath(file).suffix.lower()
+    if ending == _ENDINGS[content] or ending not in _WAYS:
+        return ""
+    return f"{printable(file)}: this file gets {content}, so end its name with {_ENDINGS[content]}; {_WAYS[ending]}"
+
+
+def written_line(files: Iterable[str | None]) -> str:
+    """``wrote run.html and run.json``; empty without a file. Who reads a pipe or a terminal has seen it already."""
+    names = [printable(file, 400) for file in files if file and not is_stream(file)]
+    return f"wrote {' and '.join(names)}" if names else ""
