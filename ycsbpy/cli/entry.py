@@ -18,6 +18,8 @@ def main() -> None:
     """Run the ``ycsbpy`` command."""
     signal.signal(signal.SIGINT, signal.SIG_DFL)
     collect_seldom()
+    if sys.argv[1:] == ["--version"] and _print_version():
+        return
     os.environ.setdefault("GRPC_VERBOSITY", "NONE")  # otherwise gRPC prints its own messages
     from ycsbpy.cli import output
     from ycsbpy.cli.app import app
@@ -26,3 +28,14 @@ def main() -> None:
 
     signal.signal(signal.SIGINT, signal.default_int_handler)
     app(prog_name="go-ycsb" if sys.argv[0].rpartition("/")[2] == "go-ycsb" else "ycsbpy")
+
+
+def _print_version() -> bool:
+    """Answer without click, whose import would double the time. If the output fails, the usual way says why."""
+    from ycsbpy.cli.system_info import version_lines
+
+    try:
+        os.write(1, os.fsencode("".join(f"{line}\n" for line in version_lines())))
+    except OSError:
+        return False
+    return True
