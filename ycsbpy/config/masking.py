@@ -143,8 +143,10 @@ def remember(name: str, text: str, *, secret: bool = False) -> None:
 
 def masked(name: str, text: str) -> str:
     """The value of a property with secrets masked."""
+    if not text:
+        return ""
     if is_secret(name, text):
-        return MASK if text else ""
+        return MASK
     # The password "ycsb" must not hide profile=ycsb or mysql.user=ycsb, which would even give it away.
     is_setting = (name in PROPERTY_TABLE and name != "label") or _ACCOUNT_NAME.search(name) or _NUMBERS.fullmatch(text)
     return _without_places(text if is_setting else _without_known(text), name)
@@ -220,6 +222,8 @@ def _without_beginnings(text: str) -> str:
 
 
 def _without_places(text: str, name: str = "") -> str:
+    if "=" not in text and ":" not in text and "Bearer" not in text:  # ``_places`` would find nothing
+        return text
     return _without(text, _places(text, name))
 
 
@@ -235,8 +239,6 @@ def _without(text: str, places: Iterable[tuple[int, int]]) -> str:
 def _places(text: str, name: str) -> Iterator[tuple[int, int]]:
     """Where secrets begin and end: in ``password=S``, ``Bearer S`` and ``user:S@host``. ``name`` is that of the
     property; it is empty for other text."""
-    if "=" not in text and ":" not in text and "Bearer" not in text:  # most values of properties
-        return
     yield from _named_places(text, is_secret)
     yield from (token.span(1) for token in _BEARER.finditer(text))
     for option in _MECHANISM.finditer(text):  # MongoDB's AWS_SESSION_TOKEN:S

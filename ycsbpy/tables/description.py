@@ -92,7 +92,8 @@ def as_in_releases(description: Mapping[str, str]) -> dict[str, str]:
 def _parameters(config: Config) -> list[str]:
     """The parameters of a scenario's load, without secrets."""
     names = config.table_properties() if isinstance(config, ConfigWithWorkload) else ()
-    return [name for name in sorted(names) if MASK not in config.everything()[name]]
+    everything = config.everything() if names else {}
+    return [name for name in sorted(names) if MASK not in everything[name]]
 
 
 def _schema_parameters(config: Config) -> list[str]:
