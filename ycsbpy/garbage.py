@@ -1,4 +1,4 @@
-"""Spares the ``ycsbpy`` command the garbage collections at its start and its exit, a fifth of a short run's CPU time.
+"""Spares our programs the garbage collections at their start and their exit, a fifth of a short run's CPU time.
 
 Imports make many objects and no garbage. At its exit, Python searches all objects for garbage several times. That
 matters only for the code of users and plugins, whose open files may be written out only then.
