@@ -116,6 +116,20 @@ def test_the_processes_of_another_tiup_are_not_taken_over(
     assert cast("Any", backend)._instances == {}
 
 
+def test_the_start_ends_when_a_store_has_ended(backend: TiupBackend, tmp_path: Path) -> None:
+    log = tmp_path / "output.log"
+    log.write_text(
+        "PD Endpoints:   127.0.0.1:1\n\x1b[31mtikv-0 quit: exit status 1\n\x1b[0m[INFO] starting\n"
+        "[FATAL] can't disable ttl\n\x1b[33m...\ncheck detail log from: /data/tikv-0/tikv.log\n\x1b[0m"
+    )
+    cast("Any", backend)._child = SimpleNamespace(log=log, returncode=None)
+    with pytest.raises(ClusterError, match=r"^tikv-0 ended \(exit status 1\).* \[FATAL\] can't disable ttl$"):
+        backend._wait(lambda: False, float("inf"), "")
+    backend._change_from = len(log.read_text())
+    with pytest.raises(ClusterError, match="too late"):
+        backend._wait(lambda: False, 0, "too late")
+
+
 def test_only_one_starts_at_a_time(backend: TiupBackend) -> None:
     with tiup._only_start(), pytest.raises(ClusterError, match="start this one when the other is ready"):
         backend.start()

@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from ycsbpy.cluster.backends.base import BackendContext
     from ycsbpy.processes.child import Child
 
-__all__ = ["Launch", "ProcessBackend", "how_it_ended", "local_environment"]
+__all__ = ["Launch", "ProcessBackend", "ended_with", "how_it_ended", "local_environment"]
 
 POLL_S = 0.1
 PD_PORT, KV_PORT = 2379, 20160
@@ -59,6 +59,12 @@ class _Running:
     place: Place
     child: Child
     reported: bool = False
+
+
+def ended_with(name: str, how: str, last_line: str) -> str:
+    """The message about a process that was needed and has ended, with the last line of its log."""
+    ending = f"; its log ends: {' '.join(last_line.split())[-LOG_TAIL_CHARACTERS:]}" if last_line.strip() else ""
+    return f"{name} ended ({how}){ending}"
 
 
 def how_it_ended(status: int) -> str:
@@ -319,8 +325,7 @@ class ProcessBackend(ABC):
         if reason:
             return f"{running.instance.name}: {reason}"
         tail = log_tail(running.child.log, 1) or log_tail(running.place.folder / f"{running.instance.role}.log", 1)
-        ending = f"; its log ends: {' '.join(tail.split())[-LOG_TAIL_CHARACTERS:]}" if tail.strip() else ""
-        return f"{running.instance.name} ended ({how_it_ended(status)}){ending}"
+        return ended_with(running.instance.name, how_it_ended(status), tail)
 
     def _reported_problem(self, child: Child) -> str:
         """The error message that the child reported, if its program can do that."""

@@ -30,7 +30,7 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.cluster import statedir
 from ycsbpy.cluster.backends.base import Availability
-from ycsbpy.cluster.backends.local_processes import KV_PORT, PD_PORT, how_it_ended
+from ycsbpy.cluster.backends.local_processes import KV_PORT, PD_PORT, ended_with, how_it_ended
 from ycsbpy.cluster.ports import usual_port
 from ycsbpy.cluster.tikv import pd_config, read_toml, tikv_config, write_toml
 from ycsbpy.cluster.topology import Instance, Role
@@ -57,6 +57,8 @@ CLEAN_S = 60.0
 ANSI = re.compile(r"\x1b\[[0-9;?]*[A-Za-z]|\x1b\][^\x07]*\x07")
 ENDPOINTS = re.compile(r"^PD (?:API )?Endpoints:\s*(\S+)\s*$", re.MULTILINE)
 LEFT_OUT = re.compile(r"PD .*Endpoints:|Grafana:|receive command:")
+QUIT = re.compile(r"^(?P<name>(?:pd|tikv)(?:-\d+)?) quit: (?P<how>.+)$", re.MULTILINE)
+LOG_OF_QUIT = re.compile(r"(?P<last_line>.*)\n\.\.\.\ncheck detail log from: ")
 ROW = re.compile(r"^\s*(\d+)\s+(\S+)\s+(\S.*?)\s*$")
 
 
@@ -70,6 +72,15 @@ def parse_display(text: str) -> list[tuple[int, str, str]]:
     """The rows of ``tiup playground display``: pid, role, and uptime or exit status."""
     rows = [ROW.match(line) for line in ANSI.sub("", text).splitlines()]
     return [(int(row[1]), row[2], row[3]) for row in rows if row]
+
+
+def _first_failure(output: str) -> str:
+    """The message about the first process whose end TiUP reports, with the end of its log; empty if there is none."""
+    plain = ANSI.sub("", output)
+    if (ended := QUIT.search(plain)) is None:
+        return ""
+    log = LOG_OF_QUIT.search(plain, ended.end())
+    return ended_with(ended["name"], ended["how"], log["last_line"] if log else "")
 
 
 def new_lines(output: str, start: int) -> tuple[list[str], int]:
@@ -104,6 +115,8 @@ class TiupBackend:
         self._watched: set[int] = set()
         self._reported = False
         self._read_to = 0
+        self._change_from = 0
+        """Where TiUP's output about the current start or scale-out begins."""
 
     @staticmethod
     def availability(spec: Spec) -> Availability:
@@ -169,6 +182,7 @@ class TiupBackend:
         deadline = time.monotonic() + self._context.spec.wait_s
         pd = PdHttp(self._endpoints)
         before = {view.id for view in pd.stores()}
+        self._change_from = len(self._output())
         config = self._context.data / "tiup" / "tikv.toml"
         fields: dict[str, Any] = {"ConfigPath": str(config), "Num": 1}
         if self._context.spec.kv_binpath is not None:
@@ -256,9 +270,12 @@ class TiupBackend:
         return max(self._context.spec.kv, len(list(self._folder.glob("tikv-*"))))
 
     def _printed_endpoints(self) -> bool:
-        assert self._child is not None
-        self._endpoints = parse_endpoints(self._child.log.read_text(errors="replace"))
+        self._endpoints = parse_endpoints(self._output())
         return bool(self._endpoints) and (self._folder / "port").exists()
+
+    def _output(self) -> str:
+        assert self._child is not None
+        return self._child.log.read_text(errors="replace")
 
     def _status(self) -> int | None:
         return self._child.returncode if self._child is not None else None
@@ -269,6 +286,9 @@ class TiupBackend:
             self._forward_output()
             if self._context.stopping.is_set():
                 raise ClusterError("the start was cancelled before the cluster was ready")
+            if _first_failure(self._output()[self._change_from :]):  # TiUP goes on without that process
+                self._context.stopping.wait(POLL_S)  # its log follows
+                raise ClusterError(_first_failure(self._output()[self._change_from :]))
             status = self._status()
             if status is not None:
                 tail = " | ".join(ANSI.sub("", log_tail(self._child.log, 3)).split("\n"))
@@ -279,8 +299,7 @@ class TiupBackend:
 
     def _forward_output(self) -> None:
         """Forward TiUP's output to the user, because a download can take minutes."""
-        assert self._child is not None
-        lines, self._read_to = new_lines(self._child.log.read_text(errors="replace"), self._read_to)
+        lines, self._read_to = new_lines(self._output(), self._read_to)
         for line in lines:
             self._context.notify(line)
 
