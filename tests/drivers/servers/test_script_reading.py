@@ -76,6 +76,10 @@ def test_statements_of_postgresql(script, expected):
         ),
         ("DROP /*!99999 TEMPORARY */ TABLE t", {"drops table t"}),
         ("/*T![placement] CREATE PLACEMENT POLICY p FOLLOWERS=2 */", {"creates placement p"}),
+        ("BATCH ON id LIMIT 10 DELETE FROM t", {"empties table t"}),
+        ("TRACE FORMAT='row' DELETE FROM t WHERE 1", {"deletes from table t"}),
+        ("ALTER TABLE t /*T![ttl] TTL = made + INTERVAL 1 DAY */", {"changes table t"}),
+        ("IMPORT INTO app.t FROM 't.csv'", {"writes to table app.t"}),
         ("SET STATEMENT lock_wait_timeout=1 FOR TRUNCATE app.t", {"empties table app.t"}),
         ("DELETE a FROM t a WHERE 1", {"deletes from table a", "deletes from table t"}),
         (

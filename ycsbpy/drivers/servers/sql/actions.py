@@ -6,6 +6,7 @@ This needs no whole grammar, because such statements name their objects at the b
 from __future__ import annotations
 
 from enum import Enum
+from itertools import pairwise
 from typing import TYPE_CHECKING, NamedTuple
 
 if TYPE_CHECKING:
@@ -62,6 +63,7 @@ _TAKES_AWAY = frozenset(
     "drop rename truncate exchange discard convert modify change type owned schema as do disable detach".split()  # noqa: SIM905  shorter
 )
 """The words in an ``ALTER`` after which an object may not be as it was."""
+_TAKES_ROWS_IN_TIDB = frozenset({("ttl", "="), ("ttl_enable", "="), ("first", "partition")})
 _OPTIONS_OF_DATABASE = frozenset({"default", "character", "charset", "collate"})
 _SECOND_WORDS = {"event": "trigger", "aggregate": "function", "placement": "policy", "resource": "group"}
 _NO_OBJECTS = frozenset({"prepare", "stats", "binding", "privileges", "language", ""})
@@ -101,6 +103,7 @@ class _Reader:
     def actions(self) -> Iterator[Action]:
         if self._skip("set", "statement"):  # MariaDB's settings for one statement
             self._go_after("for")
+        self._skip_prefix_of_tidb()
         verb = self._next_word()
         readers = {"create": self._create, "drop": self._drop, "alter": self._alter, "rename": self._rename}
         if verb in readers:
@@ -115,9 +118,19 @@ class _Reader:
                 yield from self._delete()
         elif verb == "delete":
             yield from self._delete()
-        elif verb in ("insert", "replace", "update", "merge") or (verb == "load" and self._go_after("into", "table")):
+        elif verb in ("insert", "replace", "update", "merge") or self._begins_import(verb):
             self._skip_any(_BEFORE_TABLE)
             yield self._named(Verb.DELETES if verb == "merge" and "delete" in self._words else Verb.WRITES, "table")
+
+    def _skip_prefix_of_tidb(self) -> None:
+        """``BATCH`` runs the statement after it in parts, and ``TRACE`` measures it."""
+        if self._skip("trace") and self._skip("format", "="):
+            self._at += 1
+        if self._skip("batch") and self._go_after("limit"):
+            self._at += 1
+
+    def _begins_import(self, verb: str) -> bool:
+        return (verb == "load" and self._go_after("into", "table")) or (verb == "import" and self._skip("into"))
 
     def _create(self) -> Iterator[Action]:
         verb = Verb.REPLACES if self._skip("or", "replace") else Verb.CREATES
@@ -140,7 +153,8 @@ class _Reader:
         self._skip("if", "exists")
         action = self._named(Verb.WRITES, family)
         outside = set(_outside_parentheses(self._words[self._at :]))
-        yield action if _TAKES_AWAY.isdisjoint(outside) else action._replace(verb=Verb.CHANGES)
+        takes_away = _TAKES_AWAY & outside or _TAKES_ROWS_IN_TIDB.intersection(pairwise(self._words[self._at :]))
+        yield action._replace(verb=Verb.CHANGES) if takes_away else action
         if self._skip("set", "schema"):
             yield action._replace(verb=Verb.CREATES, schema=self._identifier())
         elif self._skip("rename") and (self._skip("to") or self._skip("as") or "to" not in outside):

@@ -22,6 +22,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from ycsbpy.drivers.own_tables import DatabaseObject
 from ycsbpy.drivers.servers.sql.dialect import NOT_ALLOWED
 from ycsbpy.drivers.servers.sql.objects import (
+    SHARED_KINDS,
     Dependent,
     Objects,
     SessionState,
@@ -57,6 +58,8 @@ _LISTS = {
     "index": """SELECT 'index', index_name, table_name, '', GROUP_CONCAT(column_name ORDER BY seq_in_index)
         FROM information_schema.statistics WHERE table_schema = ? GROUP BY index_name, table_name""",
     "schema": "SELECT 'schema', schema_name, '', '', '' FROM information_schema.schemata WHERE schema_name = ?",
+    "placement": """SELECT 'placement policy', policy_name, '', policy_id, ''
+        FROM information_schema.placement_policies WHERE ? <> ''""",  # TiDB's, which belong to no database
 }
 """For each family but tables: the kind, the name, the table, and two signs of the identity."""
 _FOREIGN_KEYS = """SELECT DISTINCT table_schema, table_name, constraint_name, referenced_table_schema,
@@ -130,12 +133,11 @@ class MysqlObjects(Objects):
 
     def _other_object(self, schema: str, kind: str, name: str, table: str, *signs: str) -> DatabaseObject:
         parent = self._reference(schema, table) if table else ""
-        references = {"schema": self.dialect.quoted(name), "index": f"{self.dialect.quoted(name)} ON {parent}"}
-        reference = references.get(kind) or self._reference(schema, name)
-        identity = _checksum("/".join(signs))
-        return DatabaseObject(
-            kind.lower(), "" if kind == "schema" else schema, name, reference, identity, table, parent
-        )
+        if kind in SHARED_KINDS:
+            schema, reference = "", self.dialect.quoted(name)
+        else:
+            reference = f"{self.dialect.quoted(name)} ON {parent}" if kind == "index" else self._reference(schema, name)
+        return DatabaseObject(kind.lower(), schema, name, reference, _checksum("/".join(signs)), table, parent)
 
     async def _tables_in(self, schema: str, names: Collection[str]) -> list[DatabaseObject]:
         """The tables, views and sequences with these names in any spelling."""
@@ -244,7 +246,7 @@ class MysqlObjects(Objects):
                 return False
             return True
 
-        rest = await drop_in_turns([each for each in objects if each.kind != "schema"], try_to_drop)
+        rest = await drop_in_turns([each for each in objects if each.kind not in SHARED_KINDS], try_to_drop)
         tables = {each.reference for each in rest}
         keys = await self._foreign_keys_to(tables)
         if keys and all(key.table in tables for key in keys):
@@ -254,8 +256,8 @@ class MysqlObjects(Objects):
             rest = await drop_in_turns(rest, try_to_drop)
         if rest:
             raise refusals[-1]
-        for each in objects:  # a database would take everything in it along
-            if each.kind == "schema" and not await self.dependents([each]):
+        for each in sorted(objects, key=lambda each: each.kind != "schema"):  # a database can have a policy
+            if each.kind in SHARED_KINDS and not await self.dependents([each]):  # a database would take these along
                 await try_to_drop([each])
 
 

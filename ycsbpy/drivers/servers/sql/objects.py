@@ -34,7 +34,7 @@ __all__ = [
     "name_parts",
 ]
 
-SHARED_KINDS = ("extension", "schema")
+SHARED_KINDS = ("extension", "schema", "placement policy")
 """Other programs begin to use these without asking. One that they use stays, and the drop goes on."""
 _PART = r'[^\W0-9][\w$]*|"[^"\0]+"|`[^`\0]+`'
 _NAME = re.compile(rf"(?:(?P<schema>{_PART})\.)?(?P<table>{_PART})")

@@ -113,6 +113,8 @@ class ScriptReader:
             return "has a backslash before a quote, and a setting leaves it unclear where that text ends"
         if words[0] in ("set", "change") and not _OF_REPLICATION.isdisjoint(words):
             return "changes the replication of the whole server"
+        if words[0] == "flashback" and (words[1:2] == ["cluster"] or {"timestamp", "tso"} & set(words)):
+            return "takes back the writes of others too"
         return ""
 
     def _follow_settings(self, tokens: Sequence[str], words: Sequence[str]) -> None:
