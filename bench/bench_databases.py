@@ -3,6 +3,9 @@
     YCSBPY_GO_YCSB=/path/to/go-ycsb python bench/bench_databases.py     # about 25 minutes
     YCSBPY_GO_YCSB=/path/to/go-ycsb python bench/bench_databases.py --only etcd --workloads C --clients 32
 
+With ``--only tidb``, it runs on TiDB over one store. ``YCSBPY_TIDB_SERVER``, ``YCSBPY_TIKV_SERVER`` and
+``YCSBPY_PD_SERVER`` name the programs.
+
 It starts the servers of the tests (``.ci/install-servers``), one at a time. Workloads C and A have 10,000 records of
 1 kB and uniform keys; a load begins without a table. All programs make the same number of operations, on the same
 number of connections, and take turns. Only ``redis-shared`` differs: there, go-ycsb keeps a connection for each client.
@@ -38,6 +41,7 @@ from rounds import times_less, with_range
 
 WORKLOADS = ("C", "A", "load")
 """In this order, because a load removes the tables of the others."""
+USUAL = [name for name in DATABASES if name != "tidb"]
 OURS, GO, FLOOR = "ycsbpy", "go-ycsb", "bare TCP"
 SERVER_LIMIT = 1.2
 REQUEST_BYTES, ROW_BYTES = 80, 1000
@@ -135,7 +139,7 @@ def loopback_bytes() -> int:
 
 def arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--only", nargs="+", choices=DATABASES, default=list(DATABASES), help="default: all")
+    parser.add_argument("--only", nargs="+", choices=DATABASES, default=USUAL, help="default: all but tidb")
     parser.add_argument("--workloads", nargs="+", choices=WORKLOADS, default=WORKLOADS, help="default: all")
     parser.add_argument("--clients", nargs="+", type=int, default=[32, 256], help="up to 512 (default: 32 256)")
     parser.add_argument("--rounds", type=int, default=3, help="runs of each program (default: 3)")

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, ClassVar
 import psutil
 from contestants import ServerMeter
 from servers import Etcd, MariaDB, MongoDB, PostgreSQL, Redis
+from tidb_cluster import TiDB
 
 if TYPE_CHECKING:
     from servers import Server
@@ -108,6 +109,19 @@ class _MariaDB(Database):
         self.server.sql(f"DROP TABLE IF EXISTS {LOADED}, ycsbpy_notes")
 
 
+class _OneTiDB(TiDB):
+    """One node without the balancer of the tests, which is slow. The server's time is only the node's."""
+
+    def prepare(self) -> None:
+        super().prepare()
+        self.node_ports = self.node_ports[:1]
+        self.port, self.address = self.node_ports[0], f"127.0.0.1:{self.node_ports[0]}"
+
+
+class _TiDB(_MariaDB):
+    kind = _OneTiDB
+
+
 class _PostgreSQL(_MariaDB):
     kind = _RoomyPostgreSQL
     budgets: ClassVar = {"C": 2.5, "A": 2.5}
@@ -177,6 +191,7 @@ class _MongoDB(Database):
 
 DATABASES: dict[str, type[Database]] = {
     "mariadb": _MariaDB,
+    "tidb": _TiDB,
     "postgresql": _PostgreSQL,
     "redis": _Redis,
     "redis-shared": _SharedRedis,
