@@ -36,6 +36,7 @@ settings.load_profile("quick")
 OURS = (
     "PD_SERVER",
     "TIKV_SERVER",
+    "TIDB_SERVER",
     "TIUP",
     "GO_YCSB",
     "NEED_ALL",
@@ -189,7 +190,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    for plugin in ("fewer_cases", "left_open", "skipped_tests"):
+    for plugin in ("fewer_cases", "left_open", "skipped_tests", "also_on_tidb"):
         config.pluginmanager.import_plugin(plugin)
     config.addinivalue_line("markers", "real(only=False): .ci/real runs it; with only=True, it is skipped elsewhere")
 

@@ -12,7 +12,7 @@ jobs:
       matrix:
         version: [v7.5.7, v8.5.3] # releases with long-term support
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-python@v5
@@ -22,15 +22,9 @@ jobs:
           curl --proto '=https' --tlsv1.2 -sSf -o "$RUNNER_TEMP/install.sh" https://tiup-mirrors.pingcap.com/install.sh
           sh "$RUNNER_TEMP/install.sh"
           echo "$HOME/.tiup/bin" >>"$GITHUB_PATH"
+      - run: sudo apt-get update -qq && sudo apt-get install -qq -y --no-install-recommends mariadb-client-core
       - run: make dev
       - run: .ci/real ${{ matrix.version }} --basetemp "$RUNNER_TEMP/real"
-      - name: Both paths on TiDB
-        if: ${{ !cancelled() }}
-        env: {YCSBPY_TIDB: "${{ matrix.version }}", YCSBPY_NEED_ALL: "1"}
-        run: |
-          tiup install "tidb:$YCSBPY_TIDB"
-          sudo apt-get update -qq && sudo apt-get install -qq -y --no-install-recommends mariadb-client-core
-          .venv/bin/python -m pytest -n 0 -m long -k tidb tests/drivers/servers/integration/test_both_paths.py
       - name: Keep the logs of PD and TiKV
         if: failure()
         uses: actions/upload-artifact@v4

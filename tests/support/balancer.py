@@ -1,8 +1,9 @@
-"""A balancer of TCP connections in front of one server, which stands for several, or which a test replaces."""
+"""A balancer of TCP connections in front of several servers, or of one that stands for several or is replaced."""
 
 from __future__ import annotations
 
 import contextlib
+import itertools
 import select
 import socket
 import socketserver
@@ -15,12 +16,12 @@ if TYPE_CHECKING:
 
 class Balancer(socketserver.ThreadingTCPServer):
     """Gives new connections to its ``ways`` in turn. ``keys`` counts for each way the keys of records that it has seen
-    in requests. A test may set ``to``, the server's port for new connections, ``on_connection`` and
-    ``change_answer``."""
+    in requests. A test may set ``to``, the server's port for new connections or several that get them in turn,
+    ``on_connection`` and ``change_answer``."""
 
     request_queue_size = 128
 
-    def __init__(self, port: int, ways: int, word: bytes) -> None:
+    def __init__(self, port: int | tuple[int, ...], ways: int, word: bytes) -> None:
         super().__init__(("127.0.0.1", 0), socketserver.BaseRequestHandler)
         self.port = self.server_address[1]
         self.to, self._ways, self._word = port, ways, word
@@ -28,6 +29,7 @@ class Balancer(socketserver.ThreadingTCPServer):
         self.change_answer: Callable[[bytes], bytes] = lambda data: data
         self._events: list[tuple[int, Callable[[], object]]] = []
         self._lock = threading.Lock()
+        self._turns = itertools.count()
         self._counts: dict[socket.socket, int] = {}
 
     @property
@@ -49,7 +51,8 @@ class Balancer(socketserver.ThreadingTCPServer):
         super().process_request(request, client_address)
 
     def finish_request(self, request: Any, client_address: Any) -> None:
-        with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", self.to)) as server:
+        port = self.to if isinstance(self.to, int) else self.to[next(self._turns) % len(self.to)]
+        with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", port)) as server:
             for end in (request, server):
                 end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             while True:
@@ -71,7 +74,7 @@ class Balancer(socketserver.ThreadingTCPServer):
 
 
 @contextlib.contextmanager
-def balancer(port: int, ways: int = 1, word: bytes = b"balanced") -> Iterator[Balancer]:
+def balancer(port: int | tuple[int, ...], ways: int = 1, word: bytes = b"balanced") -> Iterator[Balancer]:
     """``keys`` counts the ``word``, with which the records' keys should begin."""
     with Balancer(port, ways, word) as running:
         thread = threading.Thread(target=running.serve_forever, args=(0.02,))

@@ -24,23 +24,3 @@ class MySQL(MariaDB):
 
     def set_up(self):
         self.sql(f"CREATE USER bench IDENTIFIED BY '{PASSWORD}'; GRANT ALL ON test.* TO bench")
-
-
-class TiDB(MariaDB):
-    """A playground of TiUP, of the version in ``YCSBPY_TIDB``."""
-
-    name = "tidb"
-    programs = ("tiup", "mariadb")
-
-    def prepare(self):
-        pass
-
-    def commands(self):
-        ports = ["--host", "127.0.0.1", "--db.port", self.port, "--pd.port", self.reserve_port()]
-        return [["tiup", "playground", os.environ["YCSBPY_TIDB"], *ports, "--tiflash", 0, "--without-monitor"]]
-
-    def set_up(self):
-        pass
-
-
-FAMILY = (MySQL, TiDB) if os.environ.get("YCSBPY_TIDB") else (MySQL,)

@@ -4,6 +4,7 @@ import contextlib
 
 import pytest
 from servers import Etcd, MariaDB, MongoDB, PostgreSQL, Redis, Server
+from tidb_cluster import with_tidb
 
 TIKV = pytest.param(None, marks=pytest.mark.real, id="tikv")
 """Stands for TiKV among the kinds of server."""
@@ -13,7 +14,9 @@ FIVE_DATABASES = (MariaDB, PostgreSQL, Redis, Etcd, MongoDB)
 
 def on(*kinds, fixture="server"):
     """Run a test once on each of these kinds of server, instead of on those of its fixture."""
-    return pytest.mark.parametrize(fixture, kinds, indirect=True, ids=lambda kind: kind.name)
+    return pytest.mark.parametrize(
+        fixture, with_tidb(kinds) if fixture == "server" else kinds, indirect=True, ids=lambda kind: kind.name
+    )
 
 
 def kind_of(test):

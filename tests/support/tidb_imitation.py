@@ -1,6 +1,6 @@
-"""A proxy in front of MariaDB with those habits of TiDB that are known from its source. No package has a real TiDB.
+"""A proxy in front of MariaDB that fails as TiDB does in its versions 6.0 to 6.4, and in some logins.
 
-It shows what ycsbpy does about these habits. It proves nothing about others.
+The real TiDB of ``.ci/real`` is newer. These habits are known from the source; others are not imitated.
 """
 
 import contextlib
@@ -11,7 +11,6 @@ import threading
 
 VERSION = b"5.7.25-TiDB-v6.1.0"
 _QUERY, _PREPARE = b"\x03", b"\x16"
-_TABLE_DENIED = b"\xff" + struct.pack("<H", 1142)
 
 
 def _error(number, sqlstate, text):
@@ -99,7 +98,4 @@ class _Session(socketserver.BaseRequestHandler):
             _, greeting = next(replies, (0, b""))
             _send(self.request, 0, b"\x0a" + VERSION + b"\0" + greeting.partition(b"\0")[2])
             for sequence, body in replies:
-                if body.startswith(_TABLE_DENIED) and b"UPDATE command denied" in body:
-                    _send(self.request, sequence, _error(8121, "HY000", "privilege check for 'Update' fail"))
-                else:
-                    _send(self.request, sequence, body)
+                _send(self.request, sequence, body)

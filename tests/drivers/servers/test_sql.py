@@ -129,6 +129,10 @@ def test_errors_that_prove_a_failure_only_in_tidb(number):
     assert dialect("mysql").error_result(number, "HY000", "text").outcome is Outcome.UNKNOWN
 
 
+def test_a_missing_right_in_tidb():
+    assert tidb().error_result(8121, "HY000", "privilege check for 'Update' fail").error == "not_allowed"
+
+
 def test_a_table_that_tidb_has_lost_since_the_statement_was_prepared():
     lost = "Schema change caused error: [schema:1146]Table 'test.usertable' doesn't exist"
     assert tidb().error_result(8113, "HY000", lost).error == "no_such_table"

@@ -5,9 +5,10 @@ from types import SimpleNamespace
 
 import pytest
 from servers import PASSWORD, SERVERS, MongoDB, RedisStrings
+from tidb_cluster import with_tidb
 
 
-@pytest.fixture(params=SERVERS, ids=lambda kind: kind.name)
+@pytest.fixture(params=with_tidb(SERVERS), ids=lambda kind: kind.name)
 def server(request, shared_servers):
     """A running server that tests share. The decorator ``shared_servers.on`` chooses other kinds for a test."""
     return shared_servers.of(request.param) if request.param else request.getfixturevalue("tikv")

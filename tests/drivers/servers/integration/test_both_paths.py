@@ -3,17 +3,18 @@
 from base64 import b64encode
 
 import pytest
-from mysql_family import FAMILY
+from mysql_family import MySQL
 from serverkit import invoke, session_on
 from servers import SERVERS, MariaDB, Redis, RedisCluster
 from shared_servers import on
 from slow_proxy import Proxy
+from tidb_cluster import with_tidb
 
 import ycsbpy
 from ycsbpy.ops import Outcome
 
 pytestmark = pytest.mark.long
-KINDS = (*SERVERS, *FAMILY)
+KINDS = with_tidb((*SERVERS, MySQL))
 on_each = on(*KINDS)
 without_redis_cluster = on(*(kind for kind in KINDS if kind is not RedisCluster))
 """The engine leaves a batch for several nodes to Python. A proxy is of no use, because the nodes name each other."""

@@ -40,15 +40,6 @@ def test_a_check_that_ends_the_connection_does_not_end_the_command(server, table
 
 
 @on(MariaDB)
-def test_a_missing_right_to_update_is_one_refusal(server, table):
-    invoke(server, "load", table=table, **SMALL)
-    server.sql(f"CREATE USER {table}; GRANT SELECT ON test.* TO {table}")
-    with TiDBImitation(server) as tidb:
-        refused = invoke(tidb, "run -P workloada", 2, table=table, **SMALL, **{"mysql.user": table})
-    assert f"grant UPDATE on the table {table}" in words_of(refused)
-
-
-@on(MariaDB)
 @pytest.mark.parametrize(
     ("login", "advice"),
     [(b"caching_sha2_password", "set mysql.sslmode=require"), (b"client_ed25519", "needs pynacl; install with")],

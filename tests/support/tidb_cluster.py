@@ -1,0 +1,60 @@
+"""A real TiDB in its usual form, for ``.ci/real``."""
+
+import os
+
+from balancer import balancer
+from realcluster import RealCluster, missing_programs
+from servers import MariaDB, output_of
+
+TIDB_SERVER = "YCSBPY_TIDB_SERVER"
+"""The variable with the path of the program."""
+
+
+class TiDB(MariaDB):
+    """Two nodes with ``enable-sem`` behind a balancer, on a real ``cluster`` with PD at ``pd_address``. ``port`` is
+    the balancer's, and ``node_ports`` are the nodes'. The user ``app`` has rights only on the database ``test``.
+    ``kill`` and ``frozen`` act on the nodes."""
+
+    name = "tidb"
+    programs = ("mariadb",)
+    stores = 1
+    settings = "enable-telemetry = false\n[security]\nenable-sem = true\n"
+
+    @classmethod
+    def missing(cls):
+        if not os.access(os.environ.get(TIDB_SERVER, ""), os.X_OK):
+            return f"it needs a real TiKV and TiDB: {TIDB_SERVER} names no program"
+        return missing_programs() or super().missing()
+
+    def prepare(self):
+        self.cluster = self._exits.enter_context(RealCluster(self.folder, stores=self.stores))
+        self.pd_address = self.cluster.pd_address
+        self.node_ports = (self.port, self.reserve_port())
+        self._status_ports = (self.reserve_port(), self.reserve_port())
+        self.balancer = self._exits.enter_context(balancer(self.node_ports))
+        self.port, self.address = self.balancer.port, f"127.0.0.1:{self.balancer.port}"
+        (self.folder / "tidb.toml").write_text(self.settings)
+
+    def commands(self):
+        return list(map(self._command, self.node_ports, self._status_ports))
+
+    def _command(self, port, status_port):
+        files = self.folder / f"tidb-{port}"
+        return [
+            *(os.environ[TIDB_SERVER], "--config", self.folder / "tidb.toml", "--store", "tikv"),
+            *("--path", self.pd_address, "--host", "127.0.0.1", "--advertise-address", "127.0.0.1", "-P", port),
+            *("--status-host", "127.0.0.1", "--status", status_port, "--socket", f"{files}.sock"),
+            *("--temp-dir", files, "--log-slow-query", f"{files}.slow.log"),
+        ]
+
+    def is_ready(self):
+        login = ("mariadb", "--no-defaults", "--host=127.0.0.1", "--user=root", "--skip-ssl")
+        return all(output_of(*login, f"--port={port}", "-e", "SELECT 1") for port in self.node_ports)
+
+    def set_up(self):
+        self.sql("CREATE USER app; GRANT ALL ON test.* TO app")
+
+
+def with_tidb(kinds):
+    """Add TiDB to kinds that include MariaDB, if there is a program. ``also_on_tidb.py`` chooses the tests."""
+    return (*kinds, TiDB) if MariaDB in kinds and TiDB not in kinds and os.environ.get(TIDB_SERVER) else tuple(kinds)
