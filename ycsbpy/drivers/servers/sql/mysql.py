@@ -238,6 +238,8 @@ class _Mysql(Dialect):
     async def identify(self, connection: SqlConnection) -> str:
         ((self._version,),) = await query_texts(connection, "SELECT VERSION()")
         self.learn(self._version, {})
+        assert isinstance(connection, MysqlConnection)
+        connection.place = self.place_at(connection.host, connection.port)  # the server may have another name now
         return server_name(safe_text(self._version))
 
     async def read_limits(self, connection: SqlConnection) -> None:
