@@ -48,10 +48,12 @@ nav:
   - Workloads:
       - workloads.md
       - scenarios.md
+      - keys.md
       - own-statements.md
       - traces.md
   - Results:
       - report.md
+      - outputs.md
       - why.md
       - capacity.md
       - sweep.md
@@ -68,6 +70,7 @@ nav:
       - plugins.md
   - Reference:
       - glossary.md
+      - problems.md
       - cli.md
       - properties.md
       - limits.md

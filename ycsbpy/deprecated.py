@@ -1,6 +1,6 @@
 """The old names of released versions. They keep working, with a ``DeprecationWarning``.
 
-All are in the tables below, and ``docs/upgrading.md`` lists them. A module that has old names ends with
+All are in the tables below, and ``CHANGELOG.md`` lists them. A module that has old names ends with
 ``keep_old_names(__name__)``. Type checkers do not see them, so that new code does not use them.
 """
 

@@ -4,7 +4,8 @@ import ast
 from pathlib import Path
 
 import ycsbpy
-from ycsbpy.measure.problems import Kind, make_problem
+from ycsbpy.docgen import problems
+from ycsbpy.measure.problems import Kind
 
 DOCS = Path(__file__).parents[2] / "docs"
 
@@ -19,7 +20,7 @@ def test_each_problem_has_a_declared_kind():
             assert has_kind, f"{file}:{call.lineno}: use make_problem"
 
 
-def test_each_kind_of_problem_is_in_the_manual():
-    manual = "".join(page.read_text() for page in DOCS.glob("*.md"))
-    titles = {make_problem(kind, "").title for kind in Kind}
-    assert {title for title in titles if title not in manual} == set()
+def test_the_reference_has_each_kind_of_problem():
+    page = (DOCS / "problems.md").read_text()
+    assert page == problems.page()
+    assert [kind for kind in Kind if page.count(f"| `{kind}` |") != 1] == []

@@ -6,7 +6,9 @@
 A secret is recognised by the name of its property, or by its place in an address. The process remembers the secrets of
 all properties that it has parsed, because a driver's error can repeat them in any form.
 
-Masked text is for showing and storing. Compare and pass on the real values: two secrets look the same.
+Masked text is for showing and storing. Compare and pass on the real values: two secrets look the same, so a
+sweep numbers them, as ``*** (1)``. In labels, image names and key prefixes, ``a:b@c`` counts as an address only with a
+scheme, a port, a path or an IP address.
 
 >>> masked("tokens", "500"), masked("label", "nightly 02:00 @rack3"), masked("env.image", "tikv:v8.1@prod")
 ('500', 'nightly 02:00 @rack3', 'tikv:v8.1@prod')

@@ -1,5 +1,6 @@
-"""Generates the documentation of all commands and of the Python interface.  ``python -m ycsbpy.docgen.reference``
-writes the pages; with ``--check`` it only checks that they are up to date.
+"""Generates the documentation of all commands, of the Python interface and of the problems.
+
+``python -m ycsbpy.docgen.reference`` writes the pages; with ``--check`` it only checks that they are up to date.
 """
 
 from __future__ import annotations
@@ -10,7 +11,7 @@ from pathlib import Path
 import click
 
 from ycsbpy.cli.app import app
-from ycsbpy.docgen import api_reference
+from ycsbpy.docgen import api_reference, problems
 
 __all__ = ["page"]
 
@@ -42,7 +43,7 @@ def _sections(command: click.Command, name: str, parent: click.Context | None) -
 def main() -> int:
     """Write the pages, or report which ones are out of date."""
     old = 0
-    for name, text in (("cli.md", page()), ("api.md", api_reference.page())):
+    for name, text in (("cli.md", page()), ("api.md", api_reference.page()), ("problems.md", problems.page())):
         if sys.argv[1:] != ["--check"]:
             (DOCS / name).write_text(text, encoding="utf-8")
         elif (DOCS / name).read_text(encoding="utf-8") != text:

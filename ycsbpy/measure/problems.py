@@ -69,7 +69,7 @@ class Kind(StrEnum):
     MEMBER_LEFT_OUT = "member_left_out", "A member of etcd was unreachable; the others got its load."
     STORE_UNREACHABLE = "store_unreachable", "A store of TiKV did not answer for a while."
     NOT_CANCELLED = "not_cancelled", "Calls that were given up may still run in the server."
-    SETTINGS_NOT_KEPT = "settings_not_kept", "A setting of a session may not reach all clients."
+    SETTINGS_NOT_KEPT = "settings_not_kept", "A pooler, or a SET in before_run, keeps a setting from some clients."
     STATEMENTS_NOT_KEPT = "statements_not_kept", "A scenario has more SQL texts than stay prepared."
     # several load generators
     WORKER_LOST = "worker_lost", "A worker has ended without a complete result."
@@ -83,8 +83,8 @@ class Kind(StrEnum):
     LOAD_COMPLETE = "load_complete", "A continued load had nothing left to write."
     LOAD_NOT_CHECKED = "load_not_checked", "Connections broke in a load, and its records are unchecked."
     OTHER_KEYS = "other_keys", "The table was loaded with keys that this run does not ask for."
-    NO_DESCRIPTION = "no_description", "A cache has no description of the table."
-    NOTES_EVICTED = "notes_evicted", "A cache has evicted the notes about the table."
+    NO_DESCRIPTION = "no_description", "A cache has nothing stored about the load of the table."
+    NOTES_EVICTED = "notes_evicted", "A cache has evicted what ycsbpy stores about the table."
     RECORDS_LOST = "records_lost", "Records that the database acknowledged to a load are gone."
     RECORDS_IN_DOUBT = "records_in_doubt", "It is not known which records earlier runs added or deleted."
     WRITES_LOST = "writes_lost", "The database has lost writes that it had acknowledged."
@@ -117,7 +117,7 @@ class Kind(StrEnum):
     UNEQUAL_RUNS = "unequal_runs", "The runs differ in something that was not to vary."
     DIFFERENT_PATHS = "different_paths", "Some variants ran in the native engine, and others in Python."
     # reports and their comparison
-    GOT_SLOWER = "got_slower", "A change that --fail-on forbids is proven."
+    GOT_SLOWER = "got_slower", "A change that --fail-on forbids is proven, or the run fell behind its target."
     NOT_COMPARED = "not_compared", "The run cannot be compared with its baseline."
     INCONCLUSIVE = "inconclusive", "A change that --fail-on forbids is not excluded."
     BASELINE_KEPT = "baseline_kept", "The run failed, so it was saved beside its baseline, not over it."

@@ -87,7 +87,8 @@ PGBENCH_TABLE = "CREATE TABLE pgbench_accounts AS SELECT aid, 0 AS abalance FROM
 
 ELSEWHERE = {
     "docs/databases.md": "it needs database servers; tests/drivers/servers/integration starts them",
-    "docs/scenarios.md": "test_own_sql_models.py runs the lesson, and test_scenario_commands.py the commands on TiKV",
+    "docs/scenarios.md": "test_own_sql_models.py runs the lesson",
+    "docs/keys.md": "test_scenario_commands.py runs its commands",
     "docs/kubernetes.md": "it needs a Kubernetes cluster",
     "docs/machines.md": "it needs machines; tests/fleet/integration/test_workers.py has a scheduler and workers",
 }
