@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.store_facts import Store
     from ycsbpy.measure.summary import Series, Summary
 
-__all__ = ["breakdown_of", "breakdowns"]
+__all__ = ["breakdown_of", "breakdowns", "stages_of_request"]
 
 Parts = dict[str, float]
 
@@ -55,7 +55,7 @@ def breakdowns(summary: Summary, stores: Sequence[Store]) -> tuple[Breakdown, ..
     sums: Mapping[str, Mapping[str, float]] = times or _estimated(summary, stores, series)
     used = [kind for kind in (*READS, *WRITES) if any(each.get(f"{kind}.count") for each in sums.values())]
     current = [store for store in stores if _is_current(store, used)]
-    stages = {kind: _from_metrics(kind, current, used) for kind in used}
+    stages = {kind: stages_of_request(kind, current, used) for kind in used}
     trip_ns = round_trip_ns(summary, pings_s(stores))
     return tuple(
         _with_network(
@@ -134,7 +134,7 @@ def _from_answers(kind: str, sums: Mapping[str, float], from_metrics: Parts) -> 
     return added([parts, _filled(untold, unexplained, "store_rest")])
 
 
-def _from_metrics(kind: str, stores: Sequence[Store], used: Collection[str]) -> Parts:
+def stages_of_request(kind: str, stores: Sequence[Store], used: Collection[str]) -> Parts:
     """The stages of a mean request according to the metrics."""
     rate = sum(store.rate(f"{kind}.count") for store in stores)
     return added(

@@ -17,6 +17,7 @@ from ycsbpy.diagnosis.server_rules import events, server_causes
 from ycsbpy.diagnosis.server_time import server_time
 from ycsbpy.measure.diagnosis import IN_CLIENT, SHORTEST_S, Diagnosis, counters_of
 from ycsbpy.measure.server_facts import Setup
+from ycsbpy.measure.store_facts import later_by
 from ycsbpy.ops import TOTAL
 from ycsbpy.wording import counted
 
@@ -66,7 +67,7 @@ def diagnose_again(summary: Summary, recorded: Diagnosis, *, is_whole: bool = Tr
     counters = counters_of(recorded)
     if counters is None:
         return replace(diagnose(summary, recorded.stores, recorded.keys), gap=recorded.gap, setup=recorded.setup)
-    undivided = Figures(summary, breakdowns(replace(summary, times={}), ()), is_whole=is_whole)
+    undivided = Figures(summary, breakdowns(replace(summary, times={}), ()), recorded.stores, is_whole=is_whole)
     if not undivided.breakdowns or not undivided.service_ns:
         return replace(recorded, rate=summary.throughput, findings=events(counters), is_short=True, _subject=None)
     server = ServerFigures(undivided, counters, recorded.setup or Setup())
@@ -76,15 +77,15 @@ def diagnose_again(summary: Summary, recorded: Diagnosis, *, is_whole: bool = Tr
     run = replace(undivided, breakdowns=parts, focus=() if TOTAL in late else _focus(missed))
     is_short = _is_short(run, few_slow_calls_are_enough=True)
     causes = [] if is_short or counters.restarted else server_causes(replace(server, run=run))
-    gap = recorded.gap
-    if server.has_namesakes and _NAMESAKES not in gap:
-        gap = ", and ".join(filter(None, (gap, _NAMESAKES)))
+    further = (_NAMESAKES * server.has_namesakes, _unreachable(run.stores) or _missing(run))
+    gap = ", and ".join(filter(None, (recorded.gap, *(text for text in further if text not in recorded.gap))))
     return replace(
         recorded,
         rate=summary.throughput,
         findings=(*events(counters), *(cause.finding for cause in causes))[:3],
         breakdowns=parts,
         missed=missed,
+        ruled_out="" if is_short else _ruled_out(run, [cause.finding for cause in causes]),
         gap=gap,
         is_short=is_short,
         _subject=None if is_short or counters.restarted else _subject(run, causes),
@@ -121,14 +122,7 @@ def diagnose_merged(
     if keys is not None:
         factor = merged.accounting.done / max(1, first.accounting.done)
         keys = replace(keys, rates=tuple(tuple(round(rate * factor, 1) for rate in column) for column in keys.rates))
-    later = [
-        replace(
-            store,
-            begin_s=store.begin_s + late_s,
-            points=tuple(point._replace(second=round(point.second + late_s, 1)) for point in store.points),
-        )
-        for store in stores
-    ]
+    later = [later_by(store, late_s) for store in stores]
     diagnosis = diagnose(merged, later, keys, problem="" if stores else first.diagnosis.gap)
     return replace(diagnosis, setup=first.diagnosis.setup)
 

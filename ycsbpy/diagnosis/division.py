@@ -10,8 +10,11 @@ import math
 from collections import defaultdict
 from typing import TYPE_CHECKING
 
+from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.diagnosis.breakdown import stages_of_request
 from ycsbpy.diagnosis.causes import FAR_NS
 from ycsbpy.diagnosis.client_waits import with_client_waits, with_parts
+from ycsbpy.diagnosis.metrics import READS, WRITES
 from ycsbpy.measure.waits import PART_OF
 from ycsbpy.runner.contention import share_of_lost_attempts
 
@@ -21,6 +24,7 @@ if TYPE_CHECKING:
     from ycsbpy.diagnosis.calls import Call
     from ycsbpy.diagnosis.server_figures import ServerFigures
     from ycsbpy.measure.diagnosis import Breakdown
+    from ycsbpy.measure.store_facts import Store
 
 __all__ = ["divided"]
 
@@ -28,7 +32,8 @@ __all__ = ["divided"]
 def divided(server: ServerFigures) -> tuple[Breakdown, ...]:
     """The run's breakdowns, in which all time of the calls is still the part ``rest``, with that part divided."""
     times_work = any(name.startswith(("running_s", "command_s")) for name in server.counters.growth)
-    rest = "unexplained" if server.waits.samples or times_work else "server"
+    has_samples = server.waits.samples and not server.counters.is_tidb  # which show only locks there
+    rest = "unexplained" if has_samples or times_work else "server"
     return with_client_waits([_divided(each, server, rest) for each in server.run.breakdowns], server.run.summary, rest)
 
 
@@ -38,6 +43,8 @@ def _divided(whole: Breakdown, server: ServerFigures, rest: str) -> Breakdown:
     for call in calls:
         for activity, ns in server.spent[call].items():
             parts[PART_OF[activity]] += ns / whole.count
+    if server.counters.is_tidb:
+        _divide_behind_tidb(parts, server.run.stores)
     left_ns = max(0.0, whole.of("rest") - sum(parts.values()))
     parts["network"] = min(left_ns, _round_trips(calls, server) * server.round_trip_ns)
     parts[rest] = left_ns - parts["network"]
@@ -46,6 +53,21 @@ def _divided(whole: Breakdown, server: ServerFigures, rest: str) -> Breakdown:
     lost_ns = lost * (whole.of("rest") - parts["lock_waits"])
     kept = {part: ns if part == "lock_waits" else ns * (1 - lost) for part, ns in parts.items()}
     return with_parts(whole, {**kept, "locks": whole.of("locks") + lost_ns, "rest": 0})
+
+
+def _divide_behind_tidb(parts: defaultdict[str, float], stores: Sequence[Store]) -> None:
+    """What TiDB does not time may be spent in a store. The stores' metrics divide what TiDB has timed for them."""
+    parts["tidb"] = parts.pop("running", 0.0)
+    for part, kinds in (("store_reads", READS), ("store_writes", ("kv_prewrite", "kv_commit"))):
+        seen_s = {kind: sum(store.figures.get(f"tidb.{kind}.sum", 0.0) for store in stores) for kind in kinds}
+        whole_ns = parts[part]
+        for kind in filter(seen_s.__getitem__, kinds):
+            stages = stages_of_request(kind, stores, (*READS, *WRITES))
+            seen_ns = seen_s[kind] * NS_PER_SECOND / sum(store.count(f"tidb.{kind}") for store in stores)
+            factor = whole_ns * seen_s[kind] / sum(seen_s.values()) / max(seen_ns, sum(stages.values()))
+            for stage, ns in stages.items():
+                parts[stage] += ns * factor
+                parts[part] -= ns * factor
 
 
 def _round_trips(calls: Sequence[Call], server: ServerFigures) -> float:

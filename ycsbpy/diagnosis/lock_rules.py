@@ -101,6 +101,9 @@ def _repetitions(server: ServerFigures) -> tuple[str, list[str], str]:
     if is_frequent and others:
         evidence = counted(others, "serialization failure") + f" and {counted(deadlocks, 'deadlock')}" * bool(deadlocks)
         advice = "Let transactions share fewer rows, use fewer clients, or a lower isolation level if that is safe"
+        if counters.is_tidb:
+            advice = "Let transactions share fewer rows, use fewer clients, or tidb_txn_mode=pessimistic"
+            return "Write conflicts", [f"TiDB refused {counted(others, 'commit')}", *facts], advice
         return "Serialization failures", [f"the server reported {evidence}", *facts], advice
     if is_frequent and not lost:
         facts.append(f"{failed:,} of {counted(run.operations, 'operation')} failed with a conflict")
@@ -143,7 +146,7 @@ def _waits_for_locks(server: ServerFigures, operation: Breakdown) -> tuple[str, 
         evidence += ", which no statement of this run takes" * _is_held_by_others(server, operation)
         return evidence, _IF_UNKNOWN[kind]
     evidence += ", held by other clients of this run"
-    if PART_OF.get(holder) in ("log", "replicas"):
+    if PART_OF.get(holder) in ("log", "replicas", "store_writes"):
         evidence += " while they commit"
     counts = run.summary.calls.get(operation.operation)
     rows = server.counters.of("changed_rows") / run.operations + (counts.keys_found / operation.count if counts else 0)

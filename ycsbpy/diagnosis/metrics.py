@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 __all__ = ["POOLS", "READS", "SLOW_SYNC_S", "WRITES", "Growth", "Pool", "parse"]
 
-READS = ("raw_get", "raw_batch_get", "raw_scan", "kv_get", "kv_batch_get", "kv_scan")
+READS = ("raw_get", "raw_batch_get", "raw_scan", "kv_get", "kv_batch_get", "kv_scan", "coprocessor")
 WRITES = (
     *("raw_put", "raw_batch_put", "raw_delete", "raw_batch_delete", "raw_compare_and_swap"),
     *("kv_prewrite", "kv_commit", "kv_pessimistic_lock"),
@@ -57,6 +57,7 @@ _TIMERS = {
     "tikv_grpc_msg_duration_seconds": "call",
     "tikv_grpc_batch_commands_wait_duration_seconds": "grpc",
     "tikv_scheduler_command_duration_seconds": "work",
+    "tikv_coprocessor_request_handle_seconds": "coprocessor.work",
     "tikv_scheduler_latch_wait_duration_seconds": "latch",
     "tikv_scheduler_throttle_duration_seconds": "throttle",
     "tikv_yatp_pool_schedule_wait_duration": "queue",

@@ -38,7 +38,7 @@ if TYPE_CHECKING:
     from ycsbpy.diagnosis.figures import Figures, Host, Time
     from ycsbpy.measure.store_facts import Store
 
-__all__ = ["RULES", "client_cpu", "few_clients", "store_causes"]
+__all__ = ["FULL", "RULES", "client_cpu", "few_clients", "most_important", "named", "overloaded", "store_causes"]
 
 FULL = 0.8
 """Queues grow quickly in front of threads and cores that are busier than this."""
@@ -69,10 +69,10 @@ def store_causes(run: Figures) -> list[Blame]:
     if dearest.of("network") >= NOTABLE * dearest.service_ns:
         blames.append(slow_network(run, dearest, run.round_trip_ns))
     findings = [rule(run) for rule in RULES]
-    return _most_important([*filter(None, blames), *map(Blame, filter(None, findings))], run)
+    return most_important([*filter(None, blames), *map(Blame, filter(None, findings))], run)
 
 
-def _most_important(found: Sequence[Blame], run: Figures) -> list[Blame]:
+def most_important(found: Sequence[Blame], run: Figures) -> list[Blame]:
     """At most three, ordered by the time that they explain."""
     causes = [one for one in found if not any(_is_symptom(one, other, run) for other in found)]
     if has_outage(run.summary):
@@ -194,7 +194,7 @@ def conflicts(run: Figures) -> Finding | None:
 
 def hot_keys(run: Figures) -> Finding | None:
     """A few keys get most requests, and these queue. No split can spread one key."""
-    store, excess = _overloaded(run)
+    store, excess = overloaded(run)
     keys = _hot_keys(run)
     if not keys or not (store or run.in_flight >= max(8, FULL * run.summary.clients)):
         return None
@@ -205,11 +205,11 @@ def hot_keys(run: Figures) -> Finding | None:
 
 def uneven_load(run: Figures) -> Finding | None:
     """One store gets far more than its share of the requests, and these queue."""
-    store, excess = _overloaded(run)
+    store, excess = overloaded(run)
     if not store or _hot_keys(run):
         return None
     share, ns = run.share_of_requests([store]), _needs_cpu(run) * excess
-    gets = f"{_named(run, [store])} gets {share:.0%} of the requests"
+    gets = f"{named(run, [store])} gets {share:.0%} of the requests"
     leaders = {each.id: each.leaders for each in run.stores}
     regions = run.keys.hot_regions if run.keys else ()
     hottest, region = max(((part, region) for region, leader, part in regions if leader == store), default=(0.0, 0))
@@ -229,7 +229,7 @@ def slow_store(run: Figures) -> Finding | None:
     if excess < 0.8 * NOTABLE:
         return None
     served, usual = run.served[store], run.usual_ns(store)
-    evidence = f"{_named(run, [store])} takes {duration(served.mean_ns)} for a request"
+    evidence = f"{named(run, [store])} takes {duration(served.mean_ns)} for a request"
     if usual:
         evidence += f", the others {duration(usual)}"
     if served.latencies is not None and served.stalled_ns > NOTABLE * served.mean_ns:
@@ -250,7 +250,7 @@ def full_host(run: Figures) -> Finding | None:
     if ns < NOTABLE * run.service_ns:
         return None
     evidence = f"{hosts[0].used:.1f} of {hosts[0].cores:g} cores are busy on "
-    evidence += f"{'the machine of ' * (len(hosts) == 1)}{_named(run, stores)}"
+    evidence += f"{'the machine of ' * (len(hosts) == 1)}{named(run, stores)}"
     if queued := run.time_in(*_QUEUES).ns:
         evidence += f"; an operation waits {duration(queued)} for threads"
     advice = "Give each store a machine of its own" if len(hosts[0].stores) > 1 else "Add cores or stores"
@@ -281,7 +281,7 @@ def full_pool(run: Figures) -> Finding | None:
             continue
         used, size = max((store.rate(f"cpu.{name}"), pool_size(store, name)) for store in full)
         threads = f" with {counted(size, 'thread')}" if size else ""
-        evidence = f"it uses {used:.1f} cores{threads} on {_named(run, stores)}, and takes up to {share_text(time)}"
+        evidence = f"it uses {used:.1f} cores{threads} on {named(run, stores)}, and takes up to {share_text(time)}"
         advice = f"Raise {pool.setting}" if pool.setting else "An embedded store has only one; measure a real TiKV"
         if used < FULL * size:
             advice = f"Its threads also wait for cores or the disk: look for other programs, or raise {pool.setting}"
@@ -298,7 +298,7 @@ def one_stream(run: Figures) -> Finding | None:
         return None
     worst = max(full, key=lambda store: store.rate("busiest.grpc"))
     evidence = (
-        f"one gRPC thread is {min(1.0, worst.rate('busiest.grpc')):.0%} busy on {_named(run, stores)}, while all of "
+        f"one gRPC thread is {min(1.0, worst.rate('busiest.grpc')):.0%} busy on {named(run, stores)}, while all of "
         f"them use {worst.rate('cpu.grpc'):.1f} cores"
     )
     advice = f"One thread serves a whole connection: try -p tikv.conncount={max(16, 4 * pool_size(worst, 'grpc'))}"
@@ -317,7 +317,7 @@ def slow_syncs(run: Figures) -> Finding | None:
         slow = [store for store in slow if store.figures.get("quick_syncs", 0) < FULL * store.count("sync")]
     stores = [store.id for store in slow]
     if slow:
-        sync_ns, where = fmean(store.mean_ns("sync") for store in slow), f"on {_named(run, stores)}"
+        sync_ns, where = fmean(store.mean_ns("sync") for store in slow), f"on {named(run, stores)}"
     else:  # the answers of transactions tell it too
         sync_ns, where = 0.0 if timed else max(each.of("sync") for each in run.breakdowns), "for an operation"
     time = _waits_for_syncs(run)
@@ -356,7 +356,7 @@ def compaction_debt(run: Figures) -> Finding | None:
         first, last = worst.figures.get("first_debt", 0.0) / _MIB, worst.points[-1].debt_bytes / _MIB
         facts.append(
             f"data that waits for compaction grew from {first:,.0f} to {last:,.0f} MiB in {seconds(worst.seconds)} on "
-            f"{_named(run, [worst.id])}, so this rate will not last"
+            f"{named(run, [worst.id])}, so this rate will not last"
         )
     if not facts:
         return None
@@ -388,8 +388,8 @@ def _needs_cpu(run: Figures) -> float:
 
 def _own_part(run: Figures, stores: Sequence[int]) -> float:
     """The share of the load of these stores that is due neither to other clients nor to an uneven spread."""
-    (received, others), (overloaded, excess) = run.request_rates, _overloaded(run)
-    return (1 - others / (received or 1)) * (1 - excess if [*stores] == [overloaded] else 1)
+    (received, others), (busiest, excess) = run.request_rates, overloaded(run)
+    return (1 - others / (received or 1)) * (1 - excess if [*stores] == [busiest] else 1)
 
 
 def _has_queue(run: Figures, servers: float) -> bool:
@@ -412,7 +412,7 @@ def _is_full(run: Figures, store: Store, pool: str) -> bool:
     return not waits_for_disk and not _on_full_host(run, store.id)
 
 
-def _overloaded(run: Figures) -> tuple[int, float]:
+def overloaded(run: Figures) -> tuple[int, float]:
     """The store that suffers from getting too many of the requests, and the share of all time that an even spread
     would save; zeros if there is none."""
     busiest = max(run.served, key=lambda store: run.served[store].requests, default=0)
@@ -483,7 +483,7 @@ def _hot_keys(run: Figures) -> str:
     return f"{len(hot)} keys get {together:.0%} of the requests, {first}" if hot[1:] else f"{first} of the requests"
 
 
-def _named(run: Figures, stores: Sequence[int]) -> str:
+def named(run: Figures, stores: Sequence[int]) -> str:
     if len(stores) == 1:
         addresses = {**{store.id: store.address for store in run.stores}, **run.summary.stores}
         return f"store {stores[0]}" + (f" at {addresses[stores[0]]}" if stores[0] in addresses else "")

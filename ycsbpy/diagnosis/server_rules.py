@@ -9,7 +9,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.diagnosis import call_rules, lock_rules, wait_rules, work_rules
+from ycsbpy.diagnosis import call_rules, lock_rules, tidb_rules, wait_rules, work_rules
 from ycsbpy.diagnosis.calls import Blame
 from ycsbpy.diagnosis.causes import NOTABLE, other_clients
 from ycsbpy.diagnosis.client_waits import load_of
@@ -65,6 +65,10 @@ _RULES: dict[tuple[str, ...], tuple[Rule, ...]] = {
     ("queues",): (work_rules.slow_command, wait_rules.inner_locks, *_OF_CALLS),
     ("sleep",): (work_rules.sleep,),
     ("other_waits",): (_large_results, work_rules.slow_statement),
+    tidb_rules.BEHIND: (work_rules.scans, tidb_rules.old_versions, _large_results, tidb_rules.in_cluster, _round_trips),
+    ("timestamps",): (tidb_rules.slow_timestamps,),
+    ("retries",): (tidb_rules.in_cluster, tidb_rules.retries),
+    ("quota",): (tidb_rules.quota,),
     UNDIVIDED: (wait_rules.full_pooler, *_OF_WORK, _round_trips),
     ("scenario",): (),
 }
@@ -91,6 +95,9 @@ def events(counters: Counters) -> tuple[Finding, ...]:
     if counters.restarted:
         evidence = f"{', '.join(counters.restarted)} has restarted during this phase"
         advice = "It has lost its caches, and perhaps records; see its log, and repeat the run"
+        if counters.is_tidb:
+            evidence = f"a node of TiDB at {evidence}"
+            advice = "That has ended its sessions, but the records are in the stores; see its log, and repeat the run"
         found.append(Finding(RESTART, "Server restarted", evidence, advice))
     if evicted := round(counters.of("evictions")):
         evidence = f"the server evicted {counted(evicted, 'key')} to stay below its limit of memory"
@@ -159,7 +166,8 @@ def _cause_of_locks(locks: _Share, server: ServerFigures) -> list[Blame]:
         return []
     shares = [share for share in _shares(server.run.breakdowns) if share.parts != _LOCKS]
     if holder in PART_OF:
-        shares = [share for share in shares if PART_OF[holder] in share.parts]
+        part = "tidb" if server.counters.is_tidb else PART_OF[holder]
+        shares = [share for share in shares if part in share.parts]
     else:
         shares = [share for share in shares if share.operation is locks.operation]
     largest = shares[0]
@@ -173,7 +181,7 @@ def _cause_of_locks(locks: _Share, server: ServerFigures) -> list[Blame]:
 def other_traffic(server: ServerFigures) -> Finding | None:
     """The server receives more requests than we send."""
     counters, run = server.counters, server.run
-    in_server_ns = run.time_in("running", "queues", *UNDIVIDED).ns
+    in_server_ns = run.time_in("running", "queues", *UNDIVIDED, *tidb_rules.BEHIND).ns
     for counter in ("requests", "writes") if run.is_whole and counters.seconds else ():
         others, received = server.others(counter) / counters.seconds, counters.of(counter) / counters.seconds
         if found := other_clients(others, received, f"{counter} a second to the server", in_server_ns / 2):
@@ -187,7 +195,7 @@ def busy_machine(server: ServerFigures) -> Finding | None:
     has_its_rate = run.summary.target and not has_problem(run.summary.problems, Kind.TARGET_MISSED)
     if has_its_rate or not server.counters.servers or has_outage(run.summary):
         return None
-    needs_cores_ns = run.time_in(*IN_CLIENT, "running", "queues", *UNDIVIDED).ns
+    needs_cores_ns = run.time_in(*IN_CLIENT, "running", "queues", *UNDIVIDED, *tidb_rules.BEHIND).ns
     if not server.is_machine_full or run.in_flight <= 2 or needs_cores_ns < run.service_ns / 2:
         return None
     evidence = f"the server shares this machine with the client, and it is {server.machine_busy:.0%} busy"

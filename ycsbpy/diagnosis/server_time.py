@@ -6,12 +6,15 @@ include other clients, so nothing gets more time than the client's clock has mea
 
 from __future__ import annotations
 
+import math
 import re
 from collections import Counter, defaultdict
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, TypeVar
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.diagnosis.server_figures import FEWEST, TOLERANCE
+from ycsbpy.measure.call_counts import OTHER_STATEMENTS
+from ycsbpy.measure.statement_words import words_of
 from ycsbpy.measure.waits import PART_OF, Activity
 from ycsbpy.ops import READING_KINDS
 
@@ -21,7 +24,9 @@ if TYPE_CHECKING:
     from ycsbpy.diagnosis.calls import Call
     from ycsbpy.diagnosis.server_figures import ServerFigures, Spent
 
-__all__ = ["call_of_command", "is_of_driver", "server_time", "timed_sync_ns"]
+__all__ = ["call_of_command", "calls_with_words", "is_of_driver", "server_time", "timed_sync_ns"]
+
+Key = TypeVar("Key")
 
 _FEWEST_HITS = 5
 """Sessions must be found so often in a part. Otherwise a quiet run could owe a finding to chance."""
@@ -38,12 +43,12 @@ _TIMERS = {
 def server_time(server: ServerFigures) -> Spent:
     """For each call, the time of all its executions in each activity."""
     spent: Spent = {call: defaultdict(float) for call in server.run.calls}
+    _add_statements(spent, server)
     _add_samples(spent, server)
     _add_commands(spent, server)
-    for name, seconds in server.counters.growth.items():
-        counter, _, statement = name.partition(":")
-        if counter in _TIMERS:
-            _add_timer(spent, server, _TIMERS[counter], statement, seconds * NS_PER_SECOND * server.own_share)
+    for counter, activity in _TIMERS.items():
+        if seconds := server.counters.of(counter):
+            _add_timer(spent, server, activity, seconds * NS_PER_SECOND * server.own_share)
     if not any(times[Activity.SYNC] or times[Activity.LOG] for times in spent.values()):
         _add_syncs(spent, server)
     for call, times in spent.items():
@@ -52,7 +57,45 @@ def server_time(server: ServerFigures) -> Spent:
     return spent
 
 
+def _add_statements(spent: Spent, server: ServerFigures) -> None:
+    """Add the times that a server knows for each statement. Calls share one by the time that they have left, so the
+    statements that more calls may have sent come last."""
+    counters = server.counters
+    executions = counters.by_name("executions")
+    for words in sorted(executions, key=lambda words: {"select": 1, "begin": 2}.get(words, 0)):
+        times_s = {activity: counters.of(f"{activity}_s:{words}") for activity in PART_OF}
+        calls = calls_with_words(server.run.calls, words)
+        left = {call: max(0.0, call.ns - sum(spent[call].values())) for call in calls}
+        own_share = min(1.0, sum(_most_executions(server, call, words) for call in calls) / executions[words])
+        all_ns = min(sum(times_s.values()) * NS_PER_SECOND * own_share, sum(left.values()))
+        for call, call_ns in _shared(all_ns, left).items():
+            for activity, ns in _shared(call_ns, times_s).items():
+                spent[call][activity] += ns
+
+
+def calls_with_words(calls: Sequence[Call], words: str) -> list[Call]:
+    """The calls that may have sent a statement with these words."""
+    if words == "begin":  # its time is included in that of the next statement
+        with_commit = {call.operation for call in calls if call.is_commit or not call.text}
+        return [call for call in calls if call.operation in with_commit and call.operation not in READING_KINDS]
+    if same := [call for call in calls if call.text and words_of(call.text) == words]:
+        return same
+    unnamed = [call for call in calls if call.text in ("", OTHER_STATEMENTS) or call.text.startswith("db.")]
+    others = ("INSERT", "db.put", "db.delete") if words.startswith("select") else (*READING_KINDS, "db.get", "db.scan")
+    return [call for call in unnamed if not (call.text or call.operation).endswith(others)]
+
+
+def _most_executions(server: ServerFigures, call: Call, words: str) -> float:
+    """Further executions of a statement are those of other programs, or of other shards."""
+    if call.text and not call.text.startswith("db.") and words != "begin":
+        return call.counts.count
+    for_a_record = server.counters.requests_per_record.get(call.operation.removeprefix("BATCH_"), math.inf)
+    return call.counts.count * server.run.summary.batch * for_a_record
+
+
 def _add_samples(spent: Spent, server: ServerFigures) -> None:
+    """Add what the times of statements have missed. They took it for work."""
+    sampled: Spent = {call: defaultdict(float) for call in spent}
     waits = [wait for wait in server.waits.waits if wait.activity in PART_OF]
     hits: Counter[str] = Counter()
     for wait in waits:
@@ -61,12 +104,16 @@ def _add_samples(spent: Spent, server: ServerFigures) -> None:
         if hits[PART_OF[wait.activity]] >= _FEWEST_HITS:
             calls = _candidates(server.run.calls, wait.activity, wait.statement)
             for call, ns in _shared(wait.seconds * NS_PER_SECOND, {call: call.ns for call in calls}).items():
-                spent[call][wait.activity] += ns
+                sampled[call][wait.activity] += ns
+    for call, times in spent.items():
+        missed = {activity: max(0.0, ns - times[activity]) for activity, ns in sampled[call].items()}
+        times[Activity.RUNNING] = max(0.0, times[Activity.RUNNING] - sum(missed.values()))
+        times.update({activity: times[activity] + ns for activity, ns in missed.items()})
 
 
-def _add_timer(spent: Spent, server: ServerFigures, activity: Activity, statement: str, ns: float) -> None:
+def _add_timer(spent: Spent, server: ServerFigures, activity: Activity, ns: float) -> None:
     """Add what the samples have missed of a counter's time. They took it for work, if they saw it at all."""
-    calls = _candidates(server.run.calls, activity, statement)
+    calls = _candidates(server.run.calls, activity, "")
     if ns > TOLERANCE * sum(call.ns for call in calls):  # it is the time of other clients
         return
     missed_ns = max(0.0, ns - sum(spent[call][activity] for call in calls))
@@ -76,7 +123,7 @@ def _add_timer(spent: Spent, server: ServerFigures, activity: Activity, statemen
 
 
 def _add_instead_of_work(times: dict[str, float], activity: Activity, ns: float, server: ServerFigures) -> None:
-    if server.waits.samples and activity is not Activity.RUNNING:
+    if (server.waits.samples or server.counters.is_tidb) and activity is not Activity.RUNNING:
         times[Activity.RUNNING] = max(0.0, times[Activity.RUNNING] - ns)
     times[activity] += ns
 
@@ -142,6 +189,6 @@ def _candidates(calls: Sequence[Call], activity: str, statement: str) -> Sequenc
     return found or calls
 
 
-def _shared(ns: float, weights: Mapping[Call, float]) -> dict[Call, float]:
+def _shared(ns: float, weights: Mapping[Key, float]) -> dict[Key, float]:
     whole = sum(weights.values()) or 1
-    return {call: ns * weight / whole for call, weight in weights.items()}
+    return {key: ns * weight / whole for key, weight in weights.items()}

@@ -15,7 +15,7 @@ from ycsbpy.diagnosis.calls import Blame
 from ycsbpy.diagnosis.causes import NOTABLE, suspects
 from ycsbpy.diagnosis.figures import stalled_ns
 from ycsbpy.diagnosis.server_figures import FEWEST
-from ycsbpy.diagnosis.server_time import call_of_command, is_of_driver
+from ycsbpy.diagnosis.server_time import call_of_command, calls_with_words, is_of_driver
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS
 from ycsbpy.measure.diagnosis import UNDIVIDED, UNEXPLAINED_TIME, Finding
 from ycsbpy.measure.silences import has_outage, silent_ns
@@ -28,9 +28,12 @@ if TYPE_CHECKING:
     from ycsbpy.diagnosis.server_figures import ServerFigures
     from ycsbpy.measure.diagnosis import Breakdown
 
-__all__ = ["scans", "sleep", "slow_command", "slow_statement", "unexplained_time"]
+__all__ = ["is_slow", "rows_per_call", "scans", "sleep", "slow_command", "slow_statement", "unexplained_time"]
 
-_WORKING = (Activity.RUNNING, Activity.SCAN, Activity.DISK_READ, Activity.TEMPORARY_FILE, Activity.OTHER)
+_WORKING = (
+    *(Activity.RUNNING, Activity.SCAN, Activity.DISK_READ, Activity.TEMPORARY_FILE, Activity.OTHER),
+    Activity.STORE_READ,
+)
 _MOSTLY, _STALLED = 0.5, 0.4
 _MANY_ROWS = 3000
 """For one call. Fewer take about as long as the call itself, and planners rightly scan such tables."""
@@ -74,6 +77,8 @@ def scans(server: ServerFigures, operation: Breakdown) -> Blame | None:
     counters = server.counters
     calls = sorted(server.calls_of(operation), key=lambda call: -server.spent_ns(call, *_WORKING))
     calls = [call for call in calls if _unblocked_ns(server, call) >= NOTABLE * _unblocked_ns(server, *calls)]
+    if counters.is_tidb:
+        return next(filter(None, (_counted_scan(server, call) for call in calls)), None)
     counts = counters.by_name("full_scans")
     scanned = [_Reads(rows, counts.get(table, 0.0), table) for table, rows in counters.by_name("scanned_rows").items()]
     for reads in (*sorted(scanned, reverse=True), _Reads(counters.of("indexed_rows"), None)):
@@ -81,6 +86,24 @@ def scans(server: ServerFigures, operation: Breakdown) -> Blame | None:
         if call := next((call for call in fitting if _names(call, reads.table)), next(iter(fitting), None)):
             return _wasteful_reads(server, call, reads)
     return next(filter(None, (_sampled_scan(server, call) for call in calls)), None)
+
+
+def rows_per_call(server: ServerFigures, call: Call, counter: str) -> float:
+    """The mean of a counter that the server keeps for each statement."""
+    counters, calls = server.counters, server.run.calls
+    ours = {words: rows for words, rows in counters.by_name(counter).items() if call in calls_with_words(calls, words)}
+    return max((rows / (counters.of(f"executions:{words}") or 1) for words, rows in ours.items()), default=0.0)
+
+
+def _counted_scan(server: ServerFigures, call: Call) -> Blame | None:
+    """TiDB counts the rows of each statement, and shows its plan."""
+    rows = rows_per_call(server, call, "read_rows") * call.counts.count
+    if rows < max(_MANY_ROWS * call.counts.count, _WASTEFUL * _rows_used(server, call)):
+        return None
+    scanned = server.counters.by_name("scanned_rows")
+    tables = [table for table in scanned if scanned[table] >= _MOSTLY * rows and (_names(call, table) or not call.text)]
+    table = max(tables, key=scanned.__getitem__, default="")
+    return _wasteful_reads(server, call, _Reads(rows, call.counts.count if table else None, table))
 
 
 def _unblocked_ns(server: ServerFigures, *calls: Call) -> float:
@@ -198,7 +221,7 @@ def _spills(server: ServerFigures, call: Call) -> str:
 # ---- slow calls
 
 
-def _is_slow(server: ServerFigures, call: Call, ns: float) -> bool:
+def is_slow(server: ServerFigures, call: Call, ns: float) -> bool:
     """Whether calls that took this time together are slow by themselves, and not only because they queue. Then even
     the fastest operation is slow, or they would be slow if they had all shared one core."""
     summary = server.run.summary
@@ -219,7 +242,7 @@ def slow_statement(server: ServerFigures, operation: Breakdown) -> Blame | None:
     """The server works long on a statement, and no counter says why."""
     call = max(server.calls_of(operation), key=lambda call: server.spent_ns(call, *_WORKING))
     ns = server.spent_ns(call, *_WORKING)
-    if server.commands or not _is_slow(server, call, ns):
+    if server.commands or not is_slow(server, call, ns):
         return None
     each = duration(ns / call.counts.count)
     evidence = f"the server works on {call.name} for {each}{_spills(server, call)}{_triggers(server, call)}"
@@ -256,7 +279,7 @@ def unexplained_time(server: ServerFigures, operation: Breakdown) -> Blame | Non
         causes = ["a pause of the server (checkpoint, snapshot)", "throttling", "lost packets"]
         advice = suspects(*causes, test="Compare the times of the stalls (--report) with the server's log")
         return Blame(Finding(UNEXPLAINED_TIME, "Stalls", stalls, advice))
-    if not _is_slow(server, call, ns):
+    if not is_slow(server, call, ns):
         return None
     causes = ["large requests or answers", "a proxy", "a server that pauses or lacks a core"]
     if "server" in operation.parts_ns:

@@ -20,7 +20,7 @@ FEW_CLIENTS = "few_clients"
 RESTART, EVICTIONS = "restart", "evictions"
 """The rules whose findings are also problems of their phase."""
 
-SLOW_NETWORK, UNEXPLAINED_TIME = "slow_network", "unexplained_time"
+SLOW_NETWORK, UNEXPLAINED_TIME, SLOW_STORES = "slow_network", "unexplained_time", "slow_stores"
 
 CALL_RULES = (
     *("full_scan", "wide_reads", "slow_statement", "slow_command", "large_results", "round_trips"),
@@ -48,10 +48,13 @@ IN_STORES = {
 }
 """The stages inside a store, with their names for people."""
 
+BEHIND_TIDB = {"store_reads": "reading in the stores", "store_writes": "committing in the stores"}
+"""The time in the stores as TiDB sees it, as far as the stores' own metrics have not divided it."""
+
 IN_CLIENT = ("python", "engine", "core")
 """The parts in which an answer waits for a thread of the client."""
 
-WAITING_IN_SERVER = ("lock_waits", "log", "replicas", "disk", "queues", "sleep", "other_waits")
+WAITING_IN_SERVER = ("lock_waits", "log", "replicas", "disk", "queues", "sleep", "quota", "other_waits")
 
 UNDIVIDED = ("unexplained", "server")
 """What is left on a server that tells how long it works, and on one that does not."""
@@ -67,6 +70,8 @@ PARTS = {
     "locks": "locks and conflicts",
     "retries": "other retries",
     **IN_STORES,
+    **BEHIND_TIDB,
+    "tidb": "in TiDB or its calls to the stores",
     "running": "running in the server",
     "lock_waits": "waiting for locks",
     "log": "waiting for the log",
@@ -74,6 +79,7 @@ PARTS = {
     "disk": "reading from disk",
     "queues": "queues in the server",
     "sleep": "sleeping in the server",
+    "quota": "waiting for the resource group",
     "other_waits": "other waits in the server",
     "unexplained": "unexplained",
     "rest": "network and unexplained",
@@ -105,7 +111,9 @@ class Breakdown:
 
     def of(self, *parts: str) -> float:
         """The sum of some parts. ``of("server")`` alone is all the time of the calls, as in earlier releases."""
-        if parts == ("server",) and self.parts_ns.keys().isdisjoint(("rest", *IN_STORES)):
+        if parts == ("server",) and "tidb" in self.parts_ns:
+            parts = (*_ONCE_SERVER, "timestamps", "retries", *IN_STORES, *BEHIND_TIDB, "tidb")
+        elif parts == ("server",) and self.parts_ns.keys().isdisjoint(("rest", *IN_STORES)):
             parts = _ONCE_SERVER
         return sum(self.parts_ns.get(part, 0.0) for part in parts)
 

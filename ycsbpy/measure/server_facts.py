@@ -8,7 +8,10 @@ from dataclasses import dataclass, field
 from ycsbpy.measure.known_fields import made_of
 from ycsbpy.measure.waits import Waits  # noqa: TC001  the same
 
-__all__ = ["Counters", "Probe", "Setup"]
+__all__ = ["TIDB_STORE", "Counters", "Probe", "RegionCounts", "Setup"]
+
+TIDB_STORE = "store"
+"""The setting that is ``tikv`` if a TiDB keeps its records there."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,6 +54,15 @@ class Probe:
 
 
 @dataclass(frozen=True, slots=True)
+class RegionCounts:
+    """Where the Regions of our tables were from a ``second`` of the phase on: how many each store held, and led."""
+
+    second: float
+    replicas: Mapping[int, int]
+    leaders: Mapping[int, int]
+
+
+@dataclass(frozen=True, slots=True)
 class Counters:
     """By how much the counters of ``servers`` servers grew in ``seconds`` around a phase, for all their clients.
 
@@ -60,7 +72,7 @@ class Counters:
     ``probes`` were sent only while no operation was answered. At the ``replaced`` addresses, another server answered
     at the end, as after an election. ``waits`` are the samples of our own sessions, if the database has any.
     ``round_trip_s`` is the time of a trivial query, and 0 if it was not measured. ``record_bytes`` is the size of a
-    built-in workload's records.
+    built-in workload's records. ``regions`` are known on TiDB, if the user has named its PD.
     """
 
     seconds: float = 0.0
@@ -75,6 +87,8 @@ class Counters:
     waits: Waits | None = None
     round_trip_s: float = 0.0
     record_bytes: int = 0
+    is_tidb: bool = False
+    regions: tuple[RegionCounts, ...] = ()
 
     def of(self, name: str) -> float:
         """The growth of a counter; 0 if there is none."""

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from dataclasses import dataclass, field, fields
+from dataclasses import dataclass, field, fields, replace
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
-__all__ = ["Store", "StorePoint", "differences", "host_of", "overview", "stores_from_json", "stores_to_json"]
+__all__ = ["Store", "StorePoint", "differences", "host_of", "later_by", "overview", "stores_from_json", "stores_to_json"]
 
 _PLACES = re.compile(r"(addr|dir|path|endpoints|filename|log-file)$|^server\.labels")
 """Settings that say where a store is. They differ between any two clusters."""
@@ -59,6 +59,12 @@ class Store:
     def mean_ns(self, name: str) -> float:
         """The mean of a timer; 0 without samples."""
         return self.figures.get(f"{name}.sum", 0.0) * 1e9 / self.count(name) if self.count(name) else 0.0
+
+
+def later_by(store: Store, seconds: float) -> Store:
+    """The store with its times counted from an origin that is so many seconds earlier."""
+    points = tuple(point._replace(second=round(point.second + seconds, 1)) for point in store.points)
+    return replace(store, begin_s=round(store.begin_s + seconds, 3), points=points)
 
 
 def host_of(address: str) -> str:

@@ -27,6 +27,11 @@ class Activity(StrEnum):
     SLEEP = "sleep"
     SENDING = "sending"
     OTHER = "other"
+    TIMESTAMP = "timestamp"
+    STORE_READ = "store_read"
+    STORE_WRITE = "store_write"
+    BACKOFF = "backoff"
+    QUOTA = "quota"
     IN_TRANSACTION = "in_transaction"
     IDLE = "idle"
     FOREIGN = "foreign"
@@ -64,6 +69,11 @@ PART_OF: Mapping[str, str] = {
     Activity.LATCH: "queues",
     Activity.SLEEP: "sleep",
     **dict.fromkeys((Activity.SENDING, Activity.OTHER), "other_waits"),
+    Activity.TIMESTAMP: "timestamps",
+    Activity.STORE_READ: "store_reads",
+    Activity.STORE_WRITE: "store_writes",
+    Activity.BACKOFF: "retries",
+    Activity.QUOTA: "quota",
 }
 """The part of an operation's time to which an activity belongs. In the other activities, the server has no call."""
 

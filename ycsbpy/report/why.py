@@ -7,10 +7,12 @@ from typing import TYPE_CHECKING, NamedTuple
 from ycsbpy.config.masking import safe_text
 from ycsbpy.config.values import printable
 from ycsbpy.measure.diagnosis import (
+    BEHIND_TIDB,
     FEW_CLIENTS,
     IN_CLIENT,
     IN_STORES,
     SHORTEST_S,
+    SLOW_STORES,
     UNDIVIDED,
     UNEXPLAINED_TIME,
     WAITING_IN_SERVER,
@@ -37,7 +39,8 @@ _PLACES = {
     "in the network": ("network",),
     "for timestamps": ("timestamps",),
     "in locks and retries": ("locks", "retries"),
-    "in the stores": tuple(IN_STORES),
+    "in the stores": (*IN_STORES, *BEHIND_TIDB),
+    "in TiDB or its calls": ("tidb",),
     "running in the server": ("running",),
     "waiting in the server": WAITING_IN_SERVER,
     "unexplained": ("unexplained",),
@@ -56,12 +59,14 @@ _AWAITED = {
     "disk": "for the disk",
     "queues": "for its turn",
     "sleep": "while it sleeps",
+    "quota": "for its resource group",
 }
 _NOT_DIVIDED = (*UNDIVIDED, "rest", "calls")
 _LEAST_SHOWN_SHARE = 0.1
 _MOST_SHOWN_PLACES = 3
 _NOTABLE_GAP_NS = 2_000_000
 _ABOUT_NO_CALL = (FEW_CLIENTS, "client_cpu", "other_programs", "other_traffic")
+_WITHOUT_CAUSE = (*_ABOUT_NO_CALL, UNEXPLAINED_TIME, SLOW_STORES)
 _LONGEST_STATEMENT = 220
 _MOST_PLACES = 3
 
@@ -88,11 +93,11 @@ def why_lines(summary: Summary) -> list[tuple[str, str]]:
 def shown_gap(summary: Summary) -> str:
     """What could not be measured, if it could explain the time: half of that is not divided, and no cause was found."""
     diagnosis = summary.diagnosis
-    if diagnosis is None or any(each.rule not in (*_ABOUT_NO_CALL, UNEXPLAINED_TIME) for each in diagnosis.findings):
+    if diagnosis is None or any(each.rule not in _WITHOUT_CAUSE for each in diagnosis.findings):
         return ""
     times = diagnosis.missed or diagnosis.breakdowns
     least_ns = 0 if counters_of(diagnosis) is None else _NOTABLE_GAP_NS
-    unknown = ((_of(each, (*_NOT_DIVIDED, *IN_STORES)), each.mean_ns) for each in times)
+    unknown = ((_of(each, (*_NOT_DIVIDED, *IN_STORES, *BEHIND_TIDB, "tidb")), each.mean_ns) for each in times)
     return diagnosis.gap if not times or any(ns >= max(least_ns, mean_ns / 2) for ns, mean_ns in unknown) else ""
 
 

@@ -20,7 +20,10 @@ A database supplies a function that returns a ``Reading``, with those of these c
 ``A_s``, ``A_s:S``                    the time of all calls, or of the statement S, in the ``Activity`` A
 ====================================  =====================================================================
 
-It may add counters of its own for ``Reading.confirm``. The time in the server is divided by activities, so a database
+On TiDB, S is the statement's ``words_of``, or only its verb, and ``executions:S``, ``read_rows:S`` and
+``skipped_rows:S`` are known too. ``commits`` and their ``written_keys``, ``inserts`` and ``timestamps`` are only ours.
+
+A database may add counters of its own for ``Reading.confirm``. The time in the server is divided by activities, so a database
 tells these: as counters such as ``running_s``, or with a ``Sampler``.
 """
 
@@ -33,7 +36,7 @@ from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from time import monotonic
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple, Protocol, TypeVar
 
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.servers.connections import one_line
@@ -55,7 +58,10 @@ EVERYTHING = "the server's settings and counters"
 Table = Mapping[str, tuple[str, float]]
 """For each counter of a database, the one of ours to which it is added, and the factor."""
 
+Answer = TypeVar("Answer")
+
 _ANSWER_S = 3.0
+_TIMERS_S = 10.0
 _FEWEST_PINGS, _MOST_PINGS, _PINGS_S = 4, 20, 0.1
 _ROUND_TRIPS_OF_READING = 30
 _CLOCK_S = 2.0
@@ -78,6 +84,15 @@ class Sample(NamedTuple):
     processes: frozenset[int] = frozenset()
 
 
+class Timers(Protocol):
+    """The times of single statements, which cannot simply be subtracted. Both methods may raise ``ClusterError``."""
+
+    async def begin(self) -> None: ...
+
+    async def growth(self, phase: Summary) -> Mapping[str, float]:
+        """The counters since ``begin``."""
+
+
 @dataclass(frozen=True, slots=True)
 class Reading:
     """What a database's servers report at one moment: their counters and settings.
@@ -86,7 +101,8 @@ class Reading:
     those of ``Counters``; ``requests_per_record`` needs only the operations with more than one.
 
     ``confirm`` is for settings that may not apply to our writes. It gets the setup of a phase and the growth of the
-    counters, and returns the setup that these prove. The ``sampler`` of the first reading runs during the phase."""
+    counters, and returns the setup that these prove. The ``sampler`` and the ``timers`` of the first reading follow
+    the phase."""
 
     samples: Mapping[str, Sample] = field(default_factory=dict)
     setup: Setup | None = None
@@ -96,6 +112,8 @@ class Reading:
     cache_setting: str = ""
     confirm: Callable[[Setup, Mapping[str, float]], Setup] | None = None
     sampler: Sampler | None = None
+    timers: Timers | None = None
+    is_tidb: bool = False
     silent: str = ""
     """The address of a server whose sample is missing, if the ``gap`` is about that."""
 
@@ -147,11 +165,14 @@ class ServerWatcher:
         self._read, self._ping = read, ping
         self._round_trip_s = 0.0
         self._first: _TimedReading | None = None
+        self._why_no_times = ""
 
     async def begin(self, *, reads: bool) -> None:
         if reads:
             self._round_trip_s = await self._fastest_ping_s()
             self._first = await self._read_with_times()
+            if (timers := self._first.reading.timers) is not None:
+                _, self._why_no_times = await self._answer_to(timers.begin(), _TIMERS_S)
             if self._first.reading.sampler is not None:
                 self._first.reading.sampler.start()
 
@@ -180,6 +201,11 @@ class ServerWatcher:
             setup = confirm(setup, counters.growth)
         gaps = [last.reading.gap or first.reading.gap, gap]
         growth = _without_foreign_names(counters.growth, summary)
+        if (timers := first.reading.timers) is not None and last.reading.samples:
+            if not self._why_no_times:
+                times, self._why_no_times = await self._answer_to(timers.growth(summary), _TIMERS_S)
+                growth |= times or {}
+            gaps.append(self._why_no_times and f"the times of our statements ({self._why_no_times})")
         counters = replace(counters, growth=growth, round_trip_s=round(self._round_trip_s, 6))
         if (sampler := first.reading.sampler) is not None:
             counters = replace(counters, waits=sampler.result(summary))
@@ -201,14 +227,18 @@ class ServerWatcher:
 
     async def _read_with_times(self) -> _TimedReading:
         asked_s = monotonic()
+        reading, why_not = await self._answer_to(self._read(), _ANSWER_S)
+        return _TimedReading(reading or Reading(gap=f"{EVERYTHING} ({why_not})"), asked_s, monotonic(), machine_ticks())
+
+    async def _answer_to(self, question: Awaitable[Answer], seconds: float) -> tuple[Answer | None, str]:
+        """The answer, or why there is none."""
         try:
-            async with asyncio.timeout(_ANSWER_S + _ROUND_TRIPS_OF_READING * self._round_trip_s):
-                reading = await self._read()
+            async with asyncio.timeout(seconds + _ROUND_TRIPS_OF_READING * self._round_trip_s):
+                return await question, ""
         except TimeoutError:
-            reading = Reading(gap=f"{EVERYTHING} (no answer within {_ANSWER_S:g} s)")
+            return None, f"no answer within {seconds:g} s"
         except Exception as error:  # noqa: BLE001  whatever a server has sent, the figures of the run must not be lost
-            reading = Reading(gap=f"{EVERYTHING} ({printable(one_line(error), 200)})")
-        return _TimedReading(reading, asked_s, monotonic(), machine_ticks())
+            return None, printable(one_line(error), 200)
 
 
 def _without_foreign_names(growth: Mapping[str, float], summary: Summary) -> dict[str, float]:
@@ -307,5 +337,6 @@ def _growth_between(first: _TimedReading, last: _TimedReading) -> tuple[Counters
         lag_s=reading.lag_s,
         requests_per_record=requests,
         cache_setting=reading.cache_setting,
+        is_tidb=reading.is_tidb,
     )
     return counters, gap

@@ -39,6 +39,7 @@ from ycsbpy.drivers.servers.sql.mysql_waits import mysql_sampler
 from ycsbpy.drivers.servers.sql.native import SqlPath
 from ycsbpy.drivers.servers.sql.own_statements import MYSQL
 from ycsbpy.drivers.servers.sql.own_tables import MysqlTables
+from ycsbpy.drivers.servers.sql.sample_connection import SampleConnection
 from ycsbpy.drivers.servers.sql.settings import KEY, Login, login_properties
 from ycsbpy.drivers.servers.sql.tidb import errors as tidb_errors
 from ycsbpy.drivers.servers.sql.tidb.cancel import WHO_AM_I_IN_CLUSTER, TidbLeftover
@@ -520,6 +521,12 @@ class MysqlDriver(SqlDriver):
         def query(sql: str) -> Awaitable[Sequence[Sequence[Any]]]:
             return self._rows_if_allowed(self._spare, lambda connection: query_texts(connection, sql))
 
+        assert isinstance(self.dialect, _Mysql)
+        if self.dialect.is_tidb:
+            from ycsbpy.drivers.servers.sql.tidb.counters import read_tidb
+
+            table = self.statements.layout(self._table).name.name
+            return await read_tidb(query, self.dialect.address, table, SampleConnection(self._calls, self._spare))
         reading = await read_mysql(query, self.dialect.address, (await self._written_table()).design.engine)
         if reading.setup is None:  # it is neither MySQL nor MariaDB
             return reading

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     Query = Callable[[str], Awaitable[Sequence[Sequence[Any]]]]
     """Returns the rows of a query; none if the server refuses it."""
 
-__all__ = ["read_mysql"]
+__all__ = ["read_mysql", "show_values"]
 
 _COUNTERS: Table = {
     "Uptime": ("uptime_s", 1),
@@ -48,12 +48,12 @@ _STATUS = (*_COUNTERS, *mysql_writes.STATUS)
 async def read_mysql(query: Query, address: str, engine: str) -> Reading:
     """Read the server's settings and counters. ``engine`` is that of the table, and empty if it is not known."""
     variables, status = (
-        await _show_values(query, "VARIABLES", _VARIABLES),
-        await _show_values(query, "GLOBAL STATUS", _STATUS),
+        await show_values(query, "VARIABLES", _VARIABLES),
+        await show_values(query, "GLOBAL STATUS", _STATUS),
     )
     identity = f"{variables.get('hostname')}:{variables.get('port')}"
     counters = translated(_COUNTERS, {"Uptime": status.get("Uptime")})
-    if not variables or "Innodb_buffer_pool_reads" not in status:  # TiDB has InnoDB's variables, but they mean nothing
+    if not variables or "Innodb_buffer_pool_reads" not in status:  # a proxy, or another kind of server
         return Reading({address: Sample(counters, identity)}, gap=f"{EVERYTHING} (only those of InnoDB are known)")
     writes = mysql_writes.Writes(engine, variables, status)
     sizes = {name: size_text(variables.get(name)) for name in _SIZES}
@@ -69,7 +69,7 @@ async def read_mysql(query: Query, address: str, engine: str) -> Reading:
     return Reading({address: sample}, setup, gap, cache_setting=_CACHE, confirm=writes.confirm)
 
 
-async def _show_values(query: Query, what: str, names: Iterable[str]) -> dict[str, str]:
+async def show_values(query: Query, what: str, names: Iterable[str]) -> dict[str, str]:
     listed = ", ".join(f"'{name}'" for name in names)
     return {name: value for name, value, *_ in await query(f"SHOW {what} WHERE Variable_name IN ({listed})")}
 

@@ -26,12 +26,12 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.servers.connections import Pool
     from ycsbpy.drivers.servers.sql.dialect import SqlConnection
 
-__all__ = ["mysql_sampler"]
+__all__ = ["SESSIONS", "look_of", "mysql_sampler"]
 
 _PAUSE_S = 0.25
 _MOST_WAITERS = 64
 """InnoDB stops its locks while it lists each pair of a waiter and one before it. With more, that would be felt."""
-_SESSIONS = """SELECT id, command, state, LEFT(info, 300) FROM information_schema.processlist
+SESSIONS = """SELECT id, command, state, LEFT(info, 300) FROM information_schema.processlist
 WHERE user = SUBSTRING_INDEX(USER(), '@', 1) AND db <=> DATABASE() AND id <> CONNECTION_ID()"""
 _ROW_LOCKS = """SELECT trx_mysql_thread_id, trx_state = 'LOCK WAIT' FROM information_schema.innodb_trx
 WHERE trx_state = 'LOCK WAIT' OR trx_id IN ({blocking}) ORDER BY trx_started"""
@@ -67,15 +67,15 @@ def mysql_sampler(calls: Calls, spare: Pool[SqlConnection]) -> Sampler:
         return ()
 
     async def look() -> Look:
-        sessions = await connection.rows(_SESSIONS)
+        sessions = await connection.rows(SESSIONS)
         active = sum(text is not None for *_, text in sessions)
-        return _look_of(sessions, await row_locks() if 0 < active <= _MOST_WAITERS else (), ours)
+        return look_of(sessions, await row_locks() if 0 < active <= _MOST_WAITERS else (), ours)
 
     return Sampler(look, _PAUSE_S, close=connection.close)
 
 
-def _look_of(sessions: Sequence[Sequence[Any]], row_locks: Sequence[Sequence[Any]], ours: set[int]) -> Look:
-    """The sample in the rows of ``_SESSIONS`` and ``_ROW_LOCKS``. It adds to the sessions that are ``ours``."""
+def look_of(sessions: Sequence[Sequence[Any]], row_locks: Sequence[Sequence[Any]], ours: set[int]) -> Look:
+    """The sample in the rows of ``SESSIONS`` and ``_ROW_LOCKS``. It adds to the sessions that are ``ours``."""
     waiting = {number for number, waits in row_locks if waits}
     activities: dict[int, Activity] = {}
     found: Counter[tuple[Activity, str]] = Counter()

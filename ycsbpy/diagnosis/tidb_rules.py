@@ -1,0 +1,215 @@
+"""The rules for the time that a statement spends in TiDB, in PD and in the stores.
+
+From SQL alone, it is known how long a statement waited for the stores, but not for which or why. With PD's address, the
+rules for TiKV apply, and each store's figures include the requests as TiDB has timed them, named ``tidb.KIND``.
+"""
+
+from __future__ import annotations
+
+import math
+from statistics import median
+from typing import TYPE_CHECKING
+
+from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.diagnosis import rules
+from ycsbpy.diagnosis.calls import Blame
+from ycsbpy.diagnosis.causes import NOTABLE, share_text, suspects
+from ycsbpy.diagnosis.metrics import READS
+from ycsbpy.diagnosis.server_figures import FEWEST
+from ycsbpy.diagnosis.work_rules import is_slow, rows_per_call
+from ycsbpy.measure.diagnosis import BEHIND_TIDB, IN_STORES, SLOW_STORES, Finding
+from ycsbpy.measure.store_facts import host_of
+from ycsbpy.measure.waits import Activity
+from ycsbpy.wording import counted, duration
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from ycsbpy.diagnosis.figures import Time
+    from ycsbpy.diagnosis.server_figures import ServerFigures
+    from ycsbpy.measure.diagnosis import Breakdown
+    from ycsbpy.measure.store_facts import Store
+
+__all__ = ["BEHIND", "in_cluster", "old_versions", "quota", "retries", "slow_timestamps"]
+
+BEHIND = ("tidb", *BEHIND_TIDB, *IN_STORES)
+"""These parts are explained together, because TiDB does not time all its calls to the stores."""
+
+_COMPARED = (*READS, "kv_prewrite", "kv_commit")
+"""Not the requests for locks, which also wait for their holders."""
+_SLOW_TIMESTAMP_NS, _SLOW_COMMIT_NS = 5_000_000, 40_000_000
+_WITHOUT_CORES = 4
+"""On a full machine, each step from one process to the next also waits for a core."""
+_FEW_KEYS = 100
+_MANY_VERSIONS = 3000
+_MOST_WRITES = 0.8
+_SLOWER_THAN_SERVERS = 10
+"""A statement in TiDB makes calls over the network, so it counts as slow only at this multiple of the usual limit."""
+
+
+def _time(server: ServerFigures, operation: Breakdown, *parts: str) -> Time:
+    return server.run.time(lambda each: each.of(*parts) if each is operation else 0.0)
+
+
+def _doubt(server: ServerFigures) -> int:
+    return _WITHOUT_CORES if server.is_machine_full else 1
+
+
+def slow_timestamps(server: ServerFigures, operation: Breakdown) -> Blame | None:
+    """PD answers from memory, so a timestamp should take no longer than a round trip."""
+    counters, time = server.counters, _time(server, operation, "timestamps")
+    waited_s = counters.of("timestamp_s") or sum(counters.by_name("timestamp_s").values())
+    count = counters.of("all_timestamps") or counters.of("timestamps")
+    each_ns = waited_s * NS_PER_SECOND / (count or math.inf)
+    if each_ns < _SLOW_TIMESTAMP_NS * _doubt(server):
+        return None
+    evidence = f"TiDB waits {duration(each_ns)} for a timestamp from PD, which explains {share_text(time)}"
+    advice = "Check the CPU of PD's leader, the network to it, and whether TiDB lacks cores"
+    return Blame(Finding("slow_timestamps", "Slow timestamps", evidence, advice))
+
+
+def quota(server: ServerFigures, operation: Breakdown) -> Blame:
+    """TiDB holds statements back, because their resource group has used up its request units."""
+    evidence = f"{share_text(_time(server, operation, 'quota'))} is spent waiting for request units"
+    advice = "Raise RU_PER_SEC of the user's resource group, or read the result as what that group allows"
+    return Blame(Finding("resource_group", "Resource group", evidence, advice))
+
+
+def retries(server: ServerFigures, operation: Breakdown) -> Blame:
+    """TiDB pauses before it repeats requests to the stores."""
+    evidence = f"{share_text(_time(server, operation, 'retries'))} is spent in TiDB's pauses between attempts"
+    causes = "a store is down or busy", "Regions split or move", "reads meet the locks of long transactions"
+    return Blame(Finding("retries", "Retries", evidence, suspects(*causes, test="See BACKOFF_TYPES in the slow log")))
+
+
+def old_versions(server: ServerFigures, operation: Breakdown) -> Blame | None:
+    """The stores step over many versions that were deleted or replaced, and that garbage collection has not removed."""
+    call = max(server.calls_of(operation), key=lambda call: server.spent_ns(call, Activity.STORE_READ))
+    skipped = rows_per_call(server, call, "skipped_rows")
+    if skipped < _MANY_VERSIONS or server.spent_ns(call, Activity.STORE_READ) < NOTABLE * call.operation_ns:
+        return None
+    evidence = f"the stores skip about {float(f'{skipped:.2g}'):,.0f} deleted or old versions for each call"
+    advice = "Begin the range after the deleted rows, or lower tidb_gc_life_time"
+    return Blame(Finding("old_versions", "Old versions", evidence, advice), call)
+
+
+def in_cluster(server: ServerFigures, operation: Breakdown) -> Blame | None:
+    """The most important cause in the stores or in TiDB's nodes."""
+    if not server.counters.is_tidb:
+        return None
+    run, found = server.run, []
+    if any(store.seconds for store in run.stores):
+        of_tikv = (rules.cache_misses, rules.compaction_debt, rules.full_host, rules.full_pool, rules.one_stream)
+        found = [_slow_syncs(server), _slow_store(server), _hot_store(server), *(rule(run) for rule in of_tikv)]
+    else:
+        found = [_slow_commits(server, operation)]
+    causes = rules.most_important([Blame(one) for one in (*found, _full_node(server)) if one], run)
+    return causes[0] if causes else _slow_statement(server, operation)
+
+
+def _slow_commits(server: ServerFigures, operation: Breakdown) -> Finding | None:
+    """Small commits take long in the stores."""
+    counters, time = server.counters, _time(server, operation, "store_writes")
+    commits = counters.of("commits")
+    each_ns = sum(counters.by_name("store_write_s").values()) * NS_PER_SECOND / (commits or math.inf)
+    is_small = counters.of("written_keys") <= _FEW_KEYS * commits
+    if time.share < NOTABLE or not is_small or each_ns < _SLOW_COMMIT_NS * _doubt(server):
+        return None
+    evidence = f"a commit waits {duration(each_ns)} for them, which explains {share_text(time)}"
+    advice = suspects("slow disks", "one slow store", "a hot Region", "too little CPU", test="--pd shows which")
+    return Finding(SLOW_STORES, "Slow stores", evidence, advice, time.ns)
+
+
+def _slow_statement(server: ServerFigures, operation: Breakdown) -> Blame | None:
+    busy = (Activity.RUNNING, Activity.STORE_READ)
+    call = max(server.calls_of(operation), key=lambda call: server.spent_ns(call, *busy))
+    ns = server.spent_ns(call, *busy)
+    if ns < NOTABLE * call.operation_ns or not is_slow(server, call, ns / _SLOWER_THAN_SERVERS):
+        return None
+    evidence = f"{call.name} takes {duration(ns / call.counts.count)} in TiDB and its reads from the stores"
+    causes = ["a costly function, sort or join"] * bool(call.text) + ["too few cores in TiDB", "a slow or busy store"]
+    test = "Its EXPLAIN ANALYZE shows which" if server.run.stores else "--pd shows the stores and TiDB's CPU"
+    return Blame(Finding("slow_statement", "Slow statement", evidence, suspects(*causes, test=test)), call)
+
+
+def _full_node(server: ServerFigures) -> Finding | None:
+    """A node of TiDB uses all its cores."""
+    counters = server.counters
+    used = {node: cpu_s / counters.seconds for node, cpu_s in counters.by_name("node_cpu_s").items()}
+    cores = counters.by_name("node_cores")
+    full = [node for node in used if used[node] >= rules.FULL * cores.get(node, math.inf)]
+    if not full:
+        return None
+    evidence = f"the node {full[0]} uses {used[full[0]]:.1f} of its {cores[full[0]]:g} cores"
+    advice = "Add nodes of TiDB, or give them more cores"
+    if len(full) < len(used):
+        evidence += f", and {len(used) - len(full)} of the {len(used)} nodes have room"
+        advice = "Spread the clients over all nodes, with a balancer or tidb.instances"
+    return Finding("full_tidb", "TiDB's CPU", evidence, advice, server.run.time_in(*BEHIND).ns)
+
+
+def _slow_syncs(server: ServerFigures) -> Finding | None:
+    finding = rules.slow_syncs(server.run)
+    slowest_ns = max(store.mean_ns("sync") for store in server.run.stores)
+    return finding if slowest_ns >= server.slow_sync_ns else None
+
+
+def _slow_store(server: ServerFigures) -> Finding | None:
+    """TiDB waits much longer for one store than it would for the others."""
+    run, factor = server.run, max(2, _doubt(server))
+    all_ns = sum(store.mean_ns(f"tidb.{kind}") * store.count(f"tidb.{kind}") for store in run.stores for kind in _COMPARED)
+    worst = None
+    for store in run.stores:
+        others = [other for other in run.stores if other is not store]
+        kinds = [kind for kind in _COMPARED if store.count(f"tidb.{kind}") >= FEWEST / 2]
+        count = sum(store.count(f"tidb.{kind}") for kind in kinds) or math.inf
+        seen_ns = sum(store.mean_ns(f"tidb.{kind}") * store.count(f"tidb.{kind}") for kind in kinds)
+        usual_ns = sum(_usual_ns(store, others, kind) * store.count(f"tidb.{kind}") for kind in kinds)
+        share = (seen_ns - usual_ns) / (all_ns or 1)
+        if seen_ns > factor * usual_ns and share >= NOTABLE and (worst is None or share * run.service_ns > worst.explains_ns):
+            evidence = (
+                f"TiDB waits {duration(seen_ns / count)} for a request to {rules.named(run, [store.id])}, and would "
+                f"wait {duration(usual_ns / count)} for the others"
+            )
+            advice = "Check its machine for pauses, CPU limits, its disk and its network"
+            worst = Finding("slow_store", "Slow store", evidence, advice, share * run.service_ns, (store.id,))
+    return worst
+
+
+def _usual_ns(store: Store, others: Sequence[Store], kind: str) -> float:
+    """How long the other stores take for a kind of request. If they get only few of them, as those for TiDB's own
+    tables, then only the way to the stores and back is compared."""
+    seen = f"tidb.{kind}"
+    if alike := [other for other in others if other.count(seen) >= max(FEWEST, store.count(seen) / 5)]:
+        return median(other.mean_ns(seen) for other in alike)
+    ways_ns = [
+        max(0.0, other.mean_ns(f"tidb.{each}") - other.mean_ns(each))
+        for other in others
+        for each in _COMPARED
+        if other.count(f"tidb.{each}") and other.count(each)
+    ]
+    return store.mean_ns(kind) + median(ways_ns) if ways_ns and store.count(kind) else store.mean_ns(seen)
+
+
+def _hot_store(server: ServerFigures) -> Finding | None:
+    """One store gets nearly all inserts, or so many requests that they queue. Stores that share a machine share its
+    cores too, so only inserts count there: they go on to one Region even if the table has many."""
+    run, counters = server.run, server.counters
+    writes = {store.id: store.count("tidb.kv_prewrite") or store.count("kv_prewrite") for store in run.stores}
+    store = max(writes, key=writes.__getitem__)
+    share, what = writes[store] / (sum(writes.values()) or 1), "writes"
+    time = run.time_in(*BEHIND)
+    only_inserts = counters.of("inserts") >= max(FEWEST, _MOST_WRITES * counters.of("requests") * server.own_share)
+    if not (only_inserts and len(writes) > 1 and share >= _MOST_WRITES and run.in_flight >= 2):
+        store, _ = rules.overloaded(run)
+        if not store or len({host_of(each.address) for each in run.stores}) == 1:
+            return None
+        share, what = run.share_of_requests([store]), "requests"
+    evidence = f"{rules.named(run, [store])} gets {share:.0%} of the {what}"
+    advice = "Avoid ascending keys (insertorder=hashed, AUTO_RANDOM), also in indexes"
+    leaders = counters.regions[-1].leaders if counters.regions else {}
+    if leaders:
+        evidence += f", and leads {leaders.get(store, 0):,} of the tables' {counted(sum(leaders.values()), 'Region')}"
+    if leaders.get(store, 0) >= _MOST_WRITES * sum(leaders.values()):
+        advice = "Split and scatter the table (load --pre-split, SPLIT TABLE), and avoid ascending keys"
+    return Finding("hot_region", "Hot Region", evidence, advice, time.ns * share * (1 - 1 / len(writes)), (store,))
