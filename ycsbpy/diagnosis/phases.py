@@ -10,7 +10,7 @@ import threading
 from contextlib import suppress
 from dataclasses import replace
 from functools import cache
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.masking import MASK, masked
@@ -28,11 +28,12 @@ if TYPE_CHECKING:
 
     from ycsbpy.config.tls import TlsFiles
     from ycsbpy.measure.progress import Progress
+    from ycsbpy.measure.server_facts import Setup
     from ycsbpy.measure.store_facts import Store
     from ycsbpy.measure.summary import Summary
     from ycsbpy.runner.phase_runner import PhaseOrder, PhaseRunner
 
-__all__ = ["run_diagnosed"]
+__all__ = ["Scraped", "StoreWatcher", "run_diagnosed"]
 
 _START_S = 0.5
 """A shorter phase needs no process: its stores are asked once, after its end."""
@@ -41,7 +42,7 @@ _ANSWER_S = 5.0
 
 async def run_diagnosed(run: PhaseRunner, pd: Sequence[str], tls: TlsFiles | None, order: PhaseOrder) -> Summary:
     """Let ``run`` run a phase, and return its summary with the diagnosis."""
-    watcher = _Watcher(pd, tls)
+    watcher = StoreWatcher(pd, tls)
     try:
         summary = await run(order.with_observer(watcher))
         diagnosis = await asyncio.to_thread(watcher.diagnosis, summary, is_whole=order.plan.shard.is_whole)
@@ -50,7 +51,15 @@ async def run_diagnosed(run: PhaseRunner, pd: Sequence[str], tls: TlsFiles | Non
     return with_diagnosis(summary, diagnosis)
 
 
-class _Watcher(Silent):
+class Scraped(NamedTuple):
+    """The stores of a phase, and when they acknowledge a write. ``problem`` says why there are none."""
+
+    stores: Sequence[Store] = ()
+    setup: Setup | None = None
+    problem: str = ""
+
+
+class StoreWatcher(Silent):
     """Keeps the sampled keys of a phase, and controls the scraper's process from a thread."""
 
     def __init__(self, pd: Sequence[str], tls: TlsFiles | None) -> None:
@@ -73,19 +82,25 @@ class _Watcher(Silent):
         self._ended.set()
         self._begun.set()
 
-    def diagnosis(self, summary: Summary, *, is_whole: bool) -> Diagnosis:
-        self._origin_s = summary.started_wall_ns / NS_PER_SECOND
+    def result(self, origin_s: float) -> Scraped:
+        """Scrape a last time. The stores' times count from ``origin_s``."""
+        self._origin_s = origin_s
         self.close()
         self._thread.join()
         try:
-            data = (
-                json.loads(self._answer) if self._answer else scraper.Scraper(self._pd, self._tls).end(self._origin_s)
-            )
+            data = json.loads(self._answer) if self._answer else scraper.Scraper(self._pd, self._tls).end(origin_s)
             stores = _without_secrets(stores_from_json(data))
-            found = diagnose(summary, stores, self._keys.key_map(), is_whole=is_whole, problem=data["problem"])
-            return replace(found, setup=setup_of_stores(stores, data["replicas"]))
+            return Scraped(stores, setup_of_stores(stores, data["replicas"]), data["problem"])
         except Exception as error:  # noqa: BLE001  whatever a store has sent, the figures of the run must not be lost
-            return Diagnosis(summary.throughput, gap=f"the diagnosis failed: {type(error).__name__}: {error}")
+            return Scraped(problem=_failed(error))
+
+    def diagnosis(self, summary: Summary, *, is_whole: bool) -> Diagnosis:
+        stores, setup, problem = self.result(summary.started_wall_ns / NS_PER_SECOND)
+        try:
+            found = diagnose(summary, stores, self._keys.key_map(), is_whole=is_whole, problem=problem)
+        except Exception as error:  # noqa: BLE001  the same
+            return Diagnosis(summary.throughput, gap=_failed(error))
+        return replace(found, setup=setup)
 
     def _scrape(self) -> None:
         if self._ended.wait(_START_S):
@@ -109,6 +124,10 @@ class _Watcher(Silent):
                     self._answer = process.communicate(f"{self._origin_s}\n".encode(), _ANSWER_S)[0]
             finally:
                 process.kill()
+
+
+def _failed(error: Exception) -> str:
+    return f"the diagnosis failed: {type(error).__name__}: {error}"
 
 
 def _without_secrets(stores: Sequence[Store]) -> list[Store]:

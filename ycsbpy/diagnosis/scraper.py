@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config.tls import TlsFiles
 
-__all__ = ["Scraper", "flattened", "pause_s", "settings_of_store", "status_address", "store_of"]
+__all__ = ["Scraper", "flattened", "pause_s", "settings_of_store", "status_address", "status_page", "store_of"]
 
 TIMEOUT_S = 5.0
 LAST_WAIT_S = 0.5
@@ -88,10 +88,21 @@ def flattened(config: Mapping[str, Any], prefix: str = "") -> dict[str, str]:
 
 def settings_of_store(address: str, advertised: str, tls: TlsFiles | None, seconds: float) -> dict[str, str]:
     """Ask one store for its settings, by their dotted names. They are empty if its status port does not answer."""
-    context = None if tls is None else ssl_context(tls)
-    source = _Source(Store(0, address), status_address(address, advertised), context, 0)
+    return _single_source(status_address(address, advertised), tls, seconds).read_config()
+
+
+def status_page(address: str, path: str, tls: TlsFiles | None, seconds: float) -> str:
+    """A page of any status port in the cluster; empty if it does not answer."""
+    try:
+        return b"".join(_single_source(address, tls, seconds).get(path)).decode(errors="replace")
+    except (OSError, HTTPException, ValueError):
+        return ""
+
+
+def _single_source(address: str, tls: TlsFiles | None, seconds: float) -> _Source:
+    source = _Source(Store(0, address), address, None if tls is None else ssl_context(tls), 0)
     source.timeout_s = seconds
-    return source.read_config()
+    return source
 
 
 class _Source:
@@ -114,13 +125,13 @@ class _Source:
     def read_config(self) -> dict[str, str]:
         if not self._config:
             with suppress(OSError, HTTPException, ValueError, AttributeError, RecursionError):
-                self._config = flattened(json.loads(b"".join(self._get("/config"))))
+                self._config = flattened(json.loads(b"".join(self.get("/config"))))
         return self._config
 
     def scrape(self) -> None:
         began_s = time.time()
         try:
-            figures = parse(self._get("/metrics"))
+            figures = parse(self.get("/metrics"))
         except (OSError, HTTPException, ValueError) as error:
             reason = "no valid HTTP" if isinstance(error, HTTPException) else getattr(error, "strerror", "") or error
             self._problem = f"{self._address}: {reason}" if self._address else "PD knows no status address"
@@ -139,7 +150,7 @@ class _Source:
             return replace(store, figures={**store.figures, "round_trip_s": round(self.round_trip_s, 6)})
         return store
 
-    def _get(self, path: str) -> Iterator[bytes]:
+    def get(self, path: str) -> Iterator[bytes]:
         """The body of an answer, in pieces. No proxy is used, and no redirection is followed."""
         if not self._address:
             raise ValueError("no address")

@@ -10,6 +10,7 @@ import json
 import ssl
 import urllib.error
 import urllib.request
+from base64 import b64decode, b64encode
 from dataclasses import dataclass
 from email.utils import parsedate_to_datetime
 from http.client import HTTPException
@@ -69,6 +70,22 @@ class PdHttp:
         handlers = [] if tls is None else [urllib.request.HTTPSHandler(context=ssl_context(tls))]
         self._opener = urllib.request.build_opener(urllib.request.ProxyHandler({}), *handlers)
 
+    @property
+    def address(self) -> str:
+        """That of the member which is asked first."""
+        return self._endpoints[0]
+
+    def stored(self, prefix: str) -> dict[str, str]:
+        """The keys with this prefix in PD's etcd, where the other parts of a cluster register. It only reads."""
+        bounds = {"key": prefix, "range_end": prefix[:-1] + chr(ord(prefix[-1]) + 1)}
+        body = {name: b64encode(key.encode()).decode() for name, key in bounds.items()}
+        answer = self._ask("POST", "/kv/range", body, root="/v3")
+        try:
+            pairs = [(each["key"], each.get("value", "")) for each in answer.get("kvs", ())]
+            return {b64decode(key).decode(): b64decode(value).decode() for key, value in pairs}
+        except (AttributeError, KeyError, TypeError, ValueError):
+            raise ClusterError("PD sent an unexpected answer: /v3/kv/range") from None
+
     def healthy(self) -> bool:
         """Whether a PD answers and has a leader."""
         try:
@@ -104,10 +121,10 @@ class PdHttp:
         refuses."""
         self._ask("POST", "/operators", {"name": name, "region_id": region, **arguments})
 
-    def _ask(self, method: str, path: str, body: Mapping[str, object] | None = None) -> Any:
+    def _ask(self, method: str, path: str, body: Mapping[str, object] | None = None, root: str = "/pd/api/v1") -> Any:
         problem, refusal = "no address is given", None
         for endpoint in self._endpoints:
-            url = f"{self._scheme}://{endpoint}/pd/api/v1{path}"
+            url = f"{self._scheme}://{endpoint}{root}{path}"
             data = None if body is None else json.dumps(body).encode()
             request = urllib.request.Request(url, data, method=method)  # noqa: S310  http or https
             try:

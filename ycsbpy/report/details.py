@@ -10,6 +10,7 @@ from ycsbpy.measure.count_types import load_text
 from ycsbpy.measure.problems import Kind, has_problem
 from ycsbpy.measure.summary import TOTAL, LatencyStats, error_text
 from ycsbpy.report.call_counts import call_lines, flow_lines
+from ycsbpy.report.table_regions import store_lines
 from ycsbpy.report.topics import Topic
 from ycsbpy.report.why import is_too_short
 from ycsbpy.report.write_cost import layout_text, setup_of, write_text
@@ -52,6 +53,7 @@ def details(summary: Summary, show: Latency = Latency.BOTH) -> list[tuple[str, s
         lines.append(("Writes", writes))
     if layout := layout_text(setup_of(summary)):
         lines.append(("Layout", layout))
+    lines += store_lines(summary)
     if client := _client_text(summary):
         lines.append(("Client", client))
     for generator in summary.load_generators:

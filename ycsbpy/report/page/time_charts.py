@@ -9,6 +9,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.series_names import is_successful
 from ycsbpy.measure.windows import Window, without_short_end
 from ycsbpy.report.chart import Level, Line, Mark, Panel, figure
+from ycsbpy.report.table_regions import regions_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
@@ -119,7 +120,7 @@ def _stores(windows: Sequence[Window]) -> Panel:
 
 
 def _inside_stores(summary: Summary, windows: Sequence[Window]) -> list[Panel]:
-    """The CPU and the syncs of each store, in the colours that the leader stores have above."""
+    """The Regions, the CPU and the syncs of each store, in the colours that the leader stores have above."""
     if summary.diagnosis is None or summary.diagnosis.rate != summary.throughput:  # it is about another step
         return []
     stores = summary.diagnosis.stores
@@ -135,7 +136,16 @@ def _inside_stores(summary: Summary, windows: Sequence[Window]) -> list[Panel]:
             points = [(point.second, point.sync_ns and point.sync_ns / 1e3) for point in store.points]
             syncs.append(Line(name, points, colour, store.mean_ns("sync") / 1e3))
     dots = all(len(store.points) <= _MOST_DOTS for store in stores)
+    counts = regions_of(summary)
+    held, led = [], []
+    for store_id in sorted({store_id for each in counts for store_id in each.replicas}) if counts[1:] else ():
+        name, colour = f"store {store_id}", colours.get(store_id, 0)
+        steps = [*((each.second, each) for each in counts), (max(summary.seconds, counts[-1].second), counts[-1])]
+        held.append(Line(name, [(at, each.replicas.get(store_id, 0)) for at, each in steps], colour))
+        led.append(Line(name, [(at, each.leaders.get(store_id, 0)) for at, each in steps], colour))
     return [
+        Panel("Regions of the tables on each store", held, stepped=True),
+        Panel("Regions that each store leads", led, stepped=True),
         Panel("CPU of each store, in % of a core", cpu, dots=dots),
         Panel("Mean sync of the Raft log", syncs, unit="us", dots=dots),
     ]

@@ -1,0 +1,53 @@
+"""Says on which stores the Regions of our tables in TiDB are, or how to find that out."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ycsbpy.measure.diagnosis import counters_of
+from ycsbpy.measure.server_facts import TIDB_STORE
+from ycsbpy.wording import counted
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Sequence
+
+    from ycsbpy.measure.server_facts import RegionCounts
+    from ycsbpy.measure.summary import Summary
+
+__all__ = ["regions_of", "store_lines"]
+
+_MOST_LISTED = 8
+
+
+def regions_of(summary: Summary) -> Sequence[RegionCounts]:
+    counters = counters_of(summary.diagnosis) if summary.diagnosis else None
+    return counters.regions if counters else ()
+
+
+def store_lines(summary: Summary) -> list[tuple[str, str]]:
+    """One line if TiDB keeps its records in TiKV, as a pair of a title and a sentence."""
+    diagnosis, counts = summary.diagnosis, regions_of(summary)
+    if diagnosis is None or diagnosis.setup is None or diagnosis.setup.settings.get(TIDB_STORE) != "tikv":
+        return []
+    if not diagnosis.stores and not counts:
+        return [("Stores", "not read; --pd HOST:PORT adds their time and findings, replicas, Regions and events")]
+    if not counts:
+        return []
+    first, last = counts[0], counts[-1]
+    stores = sorted({*first.replicas, *last.replicas, *(store.id for store in diagnosis.stores)})
+    names = f"stores {_listed(stores)}" if 1 < len(stores) <= _MOST_LISTED else f"the {counted(len(stores), 'store')}"
+    text = f"{sum(last.leaders.values()):,}; on {names}: {_spread(last, stores)}"
+    if _spread(first, stores) != _spread(last, stores):
+        text += f"; at the start: {_spread(first, stores)}"
+    return [("Regions", text)]
+
+
+def _spread(counts: RegionCounts, stores: Sequence[int]) -> str:
+    replicas, leaders = ([each.get(store, 0) for store in stores] for each in (counts.replicas, counts.leaders))
+    if len(stores) > _MOST_LISTED:
+        return f"replicas {min(replicas):,} to {max(replicas):,}, leaders {min(leaders):,} to {max(leaders):,}"
+    return f"replicas {_listed(replicas)}, leaders {_listed(leaders)}"
+
+
+def _listed(numbers: Iterable[int]) -> str:
+    return "/".join(map(str, numbers))

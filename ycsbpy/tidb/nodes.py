@@ -1,0 +1,121 @@
+"""Finds the nodes of TiDB that PD knows, and reads at their status ports how long they wait for PD and each store."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from dataclasses import replace
+from typing import TYPE_CHECKING, NamedTuple
+
+from ycsbpy.diagnosis.scraper import status_page
+from ycsbpy.measure.store_facts import host_of
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from ycsbpy.measure.store_facts import Store
+    from ycsbpy.observe.pd_http import PdHttp
+
+__all__ = ["Growth", "figures_of", "growth_of", "read_nodes", "registered_nodes", "with_requests"]
+
+_REGISTER = "/tidb/server/info/"
+_TIMEOUT_S = 3.0
+_KINDS = {
+    "Get": "kv_get",
+    "BatchGet": "kv_batch_get",
+    "Cop": "coprocessor",
+    "Prewrite": "kv_prewrite",
+    "Commit": "kv_commit",
+}
+"""The stores' names for TiDB's types of requests."""
+_NAMES = {
+    "tidb_tikvclient_request_seconds_sum": "sum",
+    "tidb_tikvclient_request_seconds_count": "count",
+    "pd_client_cmd_handle_cmds_duration_seconds_sum": "timestamp_s",
+    "pd_client_cmd_handle_cmds_duration_seconds_count": "all_timestamps",
+    "process_cpu_seconds_total": "cpu_s",
+    "process_start_time_seconds": "started",
+    "tidb_server_maxprocs": "cores",
+}
+_LINE = re.compile(rf"\n({'|'.join(_NAMES)})(\{{.*\}})? ([0-9.e+-]+)")
+_LABEL = re.compile(r'(\w+)="([^"]*)"')
+
+Figures = Mapping[str, float]
+
+
+class Growth(NamedTuple):
+    """What the nodes have counted in a phase. ``requests`` are named ``STORE.KIND.sum`` and ``STORE.KIND.count``, and
+    ``gap`` says which node is missing."""
+
+    counters: Figures
+    requests: Figures
+    gap: str
+
+
+def registered_nodes(pd: PdHttp) -> dict[str, str]:
+    """The status address of each node, by its ``server_id``. Raises ``ClusterError``."""
+    nodes = {}
+    for key, value in pd.stored(_REGISTER).items():
+        with suppress(ValueError, KeyError, TypeError):
+            node = json.loads(value)
+            host = f"[{node['ip']}]" if ":" in node["ip"] else node["ip"]
+            nodes[key.removeprefix(_REGISTER)] = f"{host}:{node['status_port']}"
+    return nodes
+
+
+def read_nodes(addresses: Sequence[str], pd: PdHttp) -> dict[str, Figures]:
+    """The figures of each node; empty if it does not answer."""
+
+    def read(address: str) -> Figures:
+        is_ours = host_of(address) not in ("localhost", "0.0.0.0") or host_of(pd.address) == "localhost"  # noqa: S104
+        return figures_of(status_page(address, "/metrics", pd.tls, _TIMEOUT_S)) if is_ours else {}
+
+    with ThreadPoolExecutor(8) as threads:
+        return dict(zip(addresses, threads.map(read, addresses), strict=True))
+
+
+def figures_of(metrics: str) -> Figures:
+    """The few figures that are needed from a node's ``/metrics``, without the requests for TiDB's own jobs."""
+    figures: Counter[str] = Counter()
+    for metric, listed, number in _LINE.findall(f"\n{metrics}"):
+        name, labels = _NAMES[metric], dict(_LABEL.findall(listed))
+        if name in ("sum", "count"):
+            if labels.get("type") not in _KINDS or labels.get("scope") == "true":
+                continue
+            name = f"{labels.get('store')}.{_KINDS[labels['type']]}.{name}"
+        elif labels.get("type", "wait") != "wait":  # of PD's commands, only the waits for timestamps
+            continue
+        with suppress(ValueError):
+            figures.update({name: float(number)})
+    return figures
+
+
+def growth_of(first: Mapping[str, Figures], last: Mapping[str, Figures]) -> Growth:
+    """The growth between two readings of all nodes."""
+    counters: dict[str, float] = {}
+    sums: Counter[str] = Counter()
+    missing = []
+    for address, before in first.items():
+        after = last.get(address, {})
+        if not before or before.get("started") != after.get("started"):
+            missing.append(address)
+            continue
+        grown = {name: max(0.0, value - before.get(name, 0.0)) for name, value in after.items()}
+        sums.update(grown)
+        counters[f"node_cpu_s:{address}"] = round(grown.get("cpu_s", 0.0), 3)
+        if after.get("cores"):
+            counters[f"node_cores:{address}"] = after["cores"]
+    requests = {name: value for name, value in sums.items() if name.endswith((".sum", ".count")) and value}
+    counters["store_read_s"] = sum(s for name, s in requests.items() if name.endswith(("get.sum", "coprocessor.sum")))
+    counters |= {name: sums[name] for name in ("timestamp_s", "all_timestamps")}
+    return Growth(counters, requests, f"the metrics of TiDB at {', '.join(missing)}" if missing else "")
+
+
+def with_requests(store: Store, requests: Figures) -> Store:
+    """A store with TiDB's timers for it."""
+    prefix = f"{store.id}."
+    own = {f"tidb.{name.removeprefix(prefix)}": round(n, 6) for name, n in requests.items() if name.startswith(prefix)}
+    return replace(store, figures={**store.figures, **own})
