@@ -7,6 +7,7 @@ rules for TiKV apply, and each store's figures include the requests as TiDB has 
 from __future__ import annotations
 
 import math
+import re
 from statistics import median
 from typing import TYPE_CHECKING
 
@@ -40,7 +41,8 @@ _COMPARED = (*READS, "kv_prewrite", "kv_commit")
 _SLOW_TIMESTAMP_NS, _SLOW_COMMIT_NS = 5_000_000, 40_000_000
 _WITHOUT_CORES = 4
 """On a full machine, each step from one process to the next also waits for a core."""
-_FEW_KEYS = 100
+_LOCKING = re.compile(r"^(UPDATE|DELETE)\b|\bFOR UPDATE\b", re.IGNORECASE)
+_FEW_KEYS = 30
 _MANY_VERSIONS = 3000
 _MOST_WRITES = 0.8
 _SLOWER_THAN_SERVERS = 10
@@ -97,13 +99,13 @@ def in_cluster(server: ServerFigures, operation: Breakdown) -> Blame | None:
     """The most important cause in the stores or in TiDB's nodes."""
     if not server.counters.is_tidb:
         return None
-    run, found = server.run, []
-    if any(store.seconds for store in run.stores):
+    run, found = server.run, [_full_node(server)]
+    if run.stores:
         of_tikv = (rules.cache_misses, rules.compaction_debt, rules.full_host, rules.full_pool, rules.one_stream)
-        found = [_slow_syncs(server), _slow_store(server), _hot_store(server), *(rule(run) for rule in of_tikv)]
-    else:
-        found = [_slow_commits(server, operation)]
-    causes = rules.most_important([Blame(one) for one in (*found, _full_node(server)) if one], run)
+        found += [_slow_syncs(server), _slow_store(server), _hot_store(server), *(rule(run) for rule in of_tikv)]
+    if not any(found) and not any(store.seconds for store in run.stores):
+        found.append(_slow_commits(server, operation))
+    causes = rules.most_important([Blame(one) for one in found if one], run)
     return causes[0] if causes else _slow_statement(server, operation)
 
 
@@ -116,7 +118,8 @@ def _slow_commits(server: ServerFigures, operation: Breakdown) -> Finding | None
     if time.share < NOTABLE or not is_small or each_ns < _SLOW_COMMIT_NS * _doubt(server):
         return None
     evidence = f"a commit waits {duration(each_ns)} for them, which explains {share_text(time)}"
-    advice = suspects("slow disks", "one slow store", "a hot Region", "too little CPU", test="--pd shows which")
+    test = "The stores' metrics show which" if server.run.stores else "--pd shows which"
+    advice = suspects("slow disks", "one slow store", "a hot Region", "too little CPU", test=test)
     return Finding(SLOW_STORES, "Slow stores", evidence, advice, time.ns)
 
 
@@ -128,6 +131,8 @@ def _slow_statement(server: ServerFigures, operation: Breakdown) -> Blame | None
         return None
     evidence = f"{call.name} takes {duration(ns / call.counts.count)} in TiDB and its reads from the stores"
     causes = ["a costly function, sort or join"] * bool(call.text) + ["too few cores in TiDB", "a slow or busy store"]
+    if _LOCKING.search(call.text or call.operation):
+        causes.insert(0, "a lock whose holder does not commit")
     test = "Its EXPLAIN ANALYZE shows which" if server.run.stores else "--pd shows the stores and TiDB's CPU"
     return Blame(Finding("slow_statement", "Slow statement", evidence, suspects(*causes, test=test)), call)
 

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import DriverBase
-    from ycsbpy.drivers.capabilities import Intent
+    from ycsbpy.drivers.capabilities import Intent, Watcher
     from ycsbpy.jobs.job import Job, Say
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.measure.progress import Observer
@@ -169,6 +169,10 @@ class Database:
         running.observer = events = EventLog(running.observer)
         yield
         running.events += events.events
+
+    def widened(self, watcher: Watcher, job: Job) -> Watcher:
+        """The driver's watcher of a phase, or one that also reads what is behind the driver's servers."""
+        return watcher
 
     @contextmanager
     def shown(self, observer: Observer) -> Iterator[Observer]:

@@ -60,7 +60,10 @@ def check_job(
         warn(warning)
     if capabilities.has_server and not capabilities.needs_tikv and job.config.rank("tikv.pd") >= Rank.OPTION:
         place = database.address() or "server that its own properties name"
-        warn(f"--pd: has no effect: it is the address of TiKV, and {job.database} uses the {place}")
+        if not capabilities.may_be_tidb:
+            warn(f"--pd: has no effect: it is the address of TiKV, and {job.database} uses the {place}")
+        elif is_dry_run and job.database != "tidb":
+            warn(f"--pd: has no effect, unless the {place} is TiDB")
     return database
 
 

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from ycsbpy.errors import ObjectiveMissed, UsageError
+from ycsbpy.measure.diagnosis import counters_of
 from ycsbpy.measure.problems import Kind, Problem, make_problem, worst_first
 from ycsbpy.measure.store_facts import differences
 from ycsbpy.ops import TOTAL

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import re
 from collections import Counter
+from collections.abc import Mapping
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import replace
@@ -14,7 +15,7 @@ from ycsbpy.diagnosis.scraper import status_page
 from ycsbpy.measure.store_facts import host_of
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Sequence
 
     from ycsbpy.measure.store_facts import Store
     from ycsbpy.observe.pd_http import PdHttp

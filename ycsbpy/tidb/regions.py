@@ -10,6 +10,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 from urllib.parse import quote
 
+from ycsbpy.drivers.tikv.keyspace import memcomparable
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.server_facts import RegionCounts
 from ycsbpy.observe.thinned import Thinned
@@ -27,9 +28,8 @@ _MOST_POINTS = 240
 
 
 def _first_key(table_id: int) -> str:
-    """Where the keys of a table begin, as PD has it: in groups of eight bytes, each followed by a mark."""
-    key = b"t" + (table_id + 2**63).to_bytes(8, "big")
-    return quote(key[:8] + b"\xff" + key[8:] + bytes(7) + b"\xf8", safe="")
+    """Where the keys of a table begin, as a part of a URL."""
+    return quote(memcomparable(b"t" + (table_id + 2**63).to_bytes(8, "big")), safe="")
 
 
 def count_regions(pd: PdHttp, table_ids: Collection[int]) -> RegionCounts:

@@ -45,7 +45,7 @@ _FULL_SCAN = re.compile(r"(?:Table|Index)FullScan.*?\btable:([^,\s]+)")
 _WRITING = ("insert", "replace", "update", "delete")
 _BEGINNING = ("begin", "start")
 _BY_FUNCTION = {"sleep (": Activity.SLEEP, "get_lock (": Activity.ADVISORY_LOCK}
-_FEWEST_COMMITS = 10
+_FEWEST_COMMITS = 3
 _LONGER_THAN_COMMITS, _LEAST_LOCK_WAIT_NS = 4, 20_000_000
 
 
@@ -57,7 +57,6 @@ class Row(NamedTuple):
     text: str
     tables: str
     is_in_our_database: bool
-    is_prepared: bool
     backoffs: str
     sums: Counter[str]
 
@@ -65,13 +64,17 @@ class Row(NamedTuple):
     def verb(self) -> str:
         return self.text.lstrip("( ").partition(" ")[0]
 
+    @property
+    def is_on_records(self) -> bool:
+        return self.verb in ("select", *_WRITING) and not re.search("^$|information_schema|ycsbpy_notes", self.tables)
+
 
 def query(seconds: float, *, has_quotas: bool) -> str:
     """Asks for the half hours that reach into the last seconds. Old versions have no resource groups."""
     means = ", ".join(_MEANS.values()).format(quota="avg_queued_rc_time" if has_quotas else "0")
     return (
         "SELECT CONCAT_WS(' ', instance, summary_begin_time, first_seen, schema_name, digest, plan_digest), digest, "
-        "plan_digest, LEFT(digest_text, 2000), table_names, schema_name <=> LOWER(DATABASE()), prepared, "
+        "plan_digest, LEFT(digest_text, 2000), table_names, schema_name <=> LOWER(DATABASE()), "
         f"backoff_types, {', '.join(_SUMS.values())}, {means} FROM {_SOURCE} "
         f"WHERE digest <> '' AND summary_end_time > NOW() - INTERVAL {seconds:.0f} SECOND"
     )
@@ -80,10 +83,10 @@ def query(seconds: float, *, has_quotas: bool) -> str:
 def rows_of(answer: Iterable[Sequence[Any]]) -> dict[str, Row]:
     """The answer to ``query``, by a key that is new if TiDB has evicted a statement, or has restarted."""
     rows: dict[str, Row] = {}
-    for key, digest, plan, text, tables, is_ours, is_prepared, backoffs, *cells in answer:
+    for key, digest, plan, text, tables, is_ours, backoffs, *cells in answer:
         sums = dict(zip((*_SUMS, *_MEANS), (float(cell or 0) for cell in cells), strict=True))
         sums |= {name: sums[name] * sums["executions"] for name in _MEANS}
-        empty = Row(digest, plan or "", text, tables or "", bool(is_ours), bool(is_prepared), backoffs or "", Counter())
+        empty = Row(digest, plan or "", text, tables or "", bool(is_ours), backoffs or "", Counter())
         rows.setdefault(key, empty).sums.update(sums)  # a commit has a row for each statement that came before it
     return rows
 
@@ -114,7 +117,7 @@ def counters_of(
     are by the digests of the statement and the plan."""
     counters: defaultdict[str, float] = defaultdict(float)
     for row in rows:
-        if row.verb in ("select", *_WRITING) and not re.search("information_schema|ycsbpy_notes", row.tables):
+        if row.is_on_records:
             counters["requests"] += row.sums["executions"]
             counters["writes"] += row.sums["executions"] * (row.verb in _WRITING)
     ours = _with_subjects([row for row in rows if row.is_in_our_database], statements, table)
@@ -142,9 +145,9 @@ def _with_subjects(rows: Sequence[Row], statements: Collection[str], table: str)
             ours += [("begin", row)] * ("commit" in known)
         elif words in known:
             ours.append((words, row))
-        elif row.is_prepared and OTHER_STATEMENTS in statements:
+        elif row.is_on_records and OTHER_STATEMENTS in statements:
             ours.append((row.verb, row))
-        elif row.is_prepared and not statements and KEY.lower() in row.text and row.tables.endswith(f".{table}"):
+        elif row.is_on_records and not statements and KEY.lower() in row.text and row.tables.endswith(f".{table}"):
             ours.append((row.verb, row))
     if not statements and any(row.text.endswith("for update") for _, row in ours):
         ours += [(row.verb, row) for row in rows if row.verb in ("begin", "commit")]
