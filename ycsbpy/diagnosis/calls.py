@@ -6,7 +6,7 @@ import re
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.drivers.catalog import NOTES
-from ycsbpy.measure.call_counts import OTHER_STATEMENTS, StatementCounts, timed_calls
+from ycsbpy.measure.call_counts import BEGINNINGS, OTHER_STATEMENTS, StatementCounts, timed_calls
 from ycsbpy.measure.diagnosis import Subject
 from ycsbpy.measure.series_names import kind_of
 from ycsbpy.measure.waits import Activity
@@ -113,6 +113,10 @@ def _calls_in(summary: Summary, operation: str) -> Iterator[Call]:
         for text in [text for text, each in named.items() if each.count < count / 20 and text != OTHER_STATEMENTS]:
             named[OTHER_STATEMENTS] += named.pop(text)
     waited_ns = max(0, all_ns - counts.own_ns - counts.paused_ns)
+    for text, each in counts.statements.items():
+        left_ns = waited_ns - sum(other.sum_ns for other in named.values())
+        if text.startswith(BEGINNINGS) and left_ns > each.sum_ns / 2 > 0:  # it was not sent with the next statement
+            named[text] = each
     fitted = min(1.0, waited_ns / (sum(each.sum_ns for each in named.values()) or 1))
     for text, each in named.items():
         yield Call(operation, text, each, each.sum_ns * fitted, count, all_ns, fastest_ns)

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, TypeVar
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.diagnosis.server_figures import FEWEST, TOLERANCE
-from ycsbpy.measure.call_counts import OTHER_STATEMENTS
+from ycsbpy.measure.call_counts import BEGINNINGS, OTHER_STATEMENTS
 from ycsbpy.measure.statement_words import words_of
 from ycsbpy.measure.waits import PART_OF, Activity
 from ycsbpy.ops import READING_KINDS
@@ -75,9 +75,9 @@ def _add_statements(spent: Spent, server: ServerFigures) -> None:
 
 def calls_with_words(calls: Sequence[Call], words: str) -> list[Call]:
     """The calls that may have sent a statement with these words."""
-    if words == "begin":  # its time is included in that of the next statement
-        with_commit = {call.operation for call in calls if call.is_commit or not call.text}
-        return [call for call in calls if call.operation in with_commit and call.operation not in READING_KINDS]
+    if words == "begin":
+        beginnings = [call for call in calls if call.text.startswith(BEGINNINGS)]
+        return beginnings or [call for call in calls if call.operation not in READING_KINDS]
     if same := [call for call in calls if call.text and words_of(call.text) == words]:
         return same
     unnamed = [call for call in calls if call.text in ("", OTHER_STATEMENTS) or call.text.startswith("db.")]

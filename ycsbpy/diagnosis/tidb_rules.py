@@ -38,9 +38,9 @@ BEHIND = ("tidb", *BEHIND_TIDB, *IN_STORES)
 
 _COMPARED = (*READS, "kv_prewrite", "kv_commit")
 """Not the requests for locks, which also wait for their holders."""
-_SLOW_TIMESTAMP_NS, _SLOW_COMMIT_NS = 5_000_000, 40_000_000
-_WITHOUT_CORES = 4
-"""On a full machine, each step from one process to the next also waits for a core."""
+_SLOW_TIMESTAMP_NS, _SLOW_COMMIT_NS = 5_000_000, 50_000_000
+_WITHOUT_CORES, _NEARLY_FULL = 4, 0.85
+"""On a machine that is nearly full, each step from one process to the next also waits for a core."""
 _LOCKING = re.compile(r"^(UPDATE|DELETE)\b|\bFOR UPDATE\b", re.IGNORECASE)
 _FEW_KEYS = 30
 _MANY_VERSIONS = 3000
@@ -54,18 +54,22 @@ def _time(server: ServerFigures, operation: Breakdown, *parts: str) -> Time:
 
 
 def _doubt(server: ServerFigures) -> int:
-    return _WITHOUT_CORES if server.is_machine_full else 1
+    return _WITHOUT_CORES if server.machine_busy >= _NEARLY_FULL else 1
 
 
 def slow_timestamps(server: ServerFigures, operation: Breakdown) -> Blame | None:
-    """PD answers from memory, so a timestamp should take no longer than a round trip."""
+    """PD answers from memory, so a timestamp should take no longer than a round trip. TiDB does not show the wait of a
+    query, which needs a timestamp too, unless it reads one row by its key."""
     counters, time = server.counters, _time(server, operation, "timestamps")
-    waited_s = counters.of("timestamp_s") or sum(counters.by_name("timestamp_s").values())
-    count = counters.of("all_timestamps") or counters.of("timestamps")
-    each_ns = waited_s * NS_PER_SECOND / (count or math.inf)
-    if each_ns < _SLOW_TIMESTAMP_NS * _doubt(server):
+    waited_s = counters.of("all_timestamps_s") or sum(counters.by_name("timestamp_s").values())
+    each_ns = waited_s * NS_PER_SECOND / (counters.of("all_timestamps") or counters.of("timestamps") or math.inf)
+    fastest_ns = min(call.fastest_operation_ns for call in server.calls_of(operation))
+    may_be_hidden = fastest_ns >= each_ns / 2 and min(each_ns, operation.of("tidb")) >= operation.service_ns / 2
+    if each_ns < _SLOW_TIMESTAMP_NS * _doubt(server) or (time.share < NOTABLE / 2 and not may_be_hidden):
         return None
-    evidence = f"TiDB waits {duration(each_ns)} for a timestamp from PD, which explains {share_text(time)}"
+    evidence = f"TiDB waits {duration(each_ns)} for a timestamp from PD"
+    if time.share >= NOTABLE / 2:
+        evidence += f", which explains {share_text(time)}"
     advice = "Check the CPU of PD's leader, the network to it, and whether TiDB lacks cores"
     return Blame(Finding("slow_timestamps", "Slow timestamps", evidence, advice))
 
@@ -106,7 +110,7 @@ def in_cluster(server: ServerFigures, operation: Breakdown) -> Blame | None:
     if not any(found) and not any(store.seconds for store in run.stores):
         found.append(_slow_commits(server, operation))
     causes = rules.most_important([Blame(one) for one in found if one], run)
-    return causes[0] if causes else _slow_statement(server, operation)
+    return causes[0] if causes else slow_timestamps(server, operation) or _slow_statement(server, operation)
 
 
 def _slow_commits(server: ServerFigures, operation: Breakdown) -> Finding | None:
@@ -130,10 +134,10 @@ def _slow_statement(server: ServerFigures, operation: Breakdown) -> Blame | None
     if ns < NOTABLE * call.operation_ns or not is_slow(server, call, ns / _SLOWER_THAN_SERVERS):
         return None
     evidence = f"{call.name} takes {duration(ns / call.counts.count)} in TiDB and its reads from the stores"
-    causes = ["a costly function, sort or join"] * bool(call.text) + ["too few cores in TiDB", "a slow or busy store"]
+    causes = ["a costly function, sort or join"] * bool(call.text) + ["too few cores in TiDB", "a slow store or PD"]
     if _LOCKING.search(call.text or call.operation):
         causes.insert(0, "a lock whose holder does not commit")
-    test = "Its EXPLAIN ANALYZE shows which" if server.run.stores else "--pd shows the stores and TiDB's CPU"
+    test = "Its EXPLAIN ANALYZE shows which" if server.run.stores else "--pd shows more"
     return Blame(Finding("slow_statement", "Slow statement", evidence, suspects(*causes, test=test)), call)
 
 

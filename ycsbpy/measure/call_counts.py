@@ -9,12 +9,12 @@ from typing import Any
 
 from ycsbpy.measure.windows import added
 
-__all__ = ["OTHER_STATEMENTS", "CallCounts", "StatementCounts", "reads_rows", "timed_calls"]
+__all__ = ["BEGINNINGS", "OTHER_STATEMENTS", "CallCounts", "StatementCounts", "reads_rows", "timed_calls"]
 
 OTHER_STATEMENTS = "(all others)"
 """The name of the statements of an operation that has too many different ones."""
 
-_BEGINNINGS = ("BEGIN", "START TRANSACTION", "SET TRANSACTION")
+BEGINNINGS = ("BEGIN", "START TRANSACTION", "SET TRANSACTION")
 _REDIS_COMMAND = re.compile(r"[A-Z_.]+( [A-Z_…-]+)?")
 
 
@@ -90,6 +90,6 @@ def reads_rows(counts: CallCounts) -> bool:
 
 def timed_calls(counts: CallCounts) -> dict[str, StatementCounts]:
     """The calls whose times add up. An SQL server has statements for the calls on keys too, and a statement that begins
-    a transaction is sent together with the next one, whose time includes it."""
+    a transaction may be sent together with the next one, whose time then includes it."""
     named = counts.key_calls or counts.statements
-    return {text: each for text, each in named.items() if each.count and not text.startswith(_BEGINNINGS)}
+    return {text: each for text, each in named.items() if each.count and not text.startswith(BEGINNINGS)}

@@ -111,7 +111,7 @@ class Breakdown:
 
     def of(self, *parts: str) -> float:
         """The sum of some parts. ``of("server")`` alone is all the time of the calls, as in earlier releases."""
-        if parts == ("server",) and "tidb" in self.parts_ns:
+        if parts == ("server",) and not self.parts_ns.keys().isdisjoint(("tidb", *BEHIND_TIDB)):
             parts = (*_ONCE_SERVER, "timestamps", "retries", *IN_STORES, *BEHIND_TIDB, "tidb")
         elif parts == ("server",) and self.parts_ns.keys().isdisjoint(("rest", *IN_STORES)):
             parts = _ONCE_SERVER

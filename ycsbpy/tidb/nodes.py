@@ -35,7 +35,7 @@ _KINDS = {
 _NAMES = {
     "tidb_tikvclient_request_seconds_sum": "sum",
     "tidb_tikvclient_request_seconds_count": "count",
-    "pd_client_cmd_handle_cmds_duration_seconds_sum": "timestamp_s",
+    "pd_client_cmd_handle_cmds_duration_seconds_sum": "all_timestamps_s",
     "pd_client_cmd_handle_cmds_duration_seconds_count": "all_timestamps",
     "process_cpu_seconds_total": "cpu_s",
     "process_start_time_seconds": "started",
@@ -111,7 +111,7 @@ def growth_of(first: Mapping[str, Figures], last: Mapping[str, Figures]) -> Grow
             counters[f"node_cores:{address}"] = after["cores"]
     requests = {name: value for name, value in sums.items() if name.endswith((".sum", ".count")) and value}
     counters["store_read_s"] = sum(s for name, s in requests.items() if name.endswith(("get.sum", "coprocessor.sum")))
-    counters |= {name: sums[name] for name in ("timestamp_s", "all_timestamps")}
+    counters |= {name: sums[name] for name in ("all_timestamps_s", "all_timestamps")}
     return Growth(counters, requests, f"the metrics of TiDB at {', '.join(missing)}" if missing else "")
 
 

@@ -46,7 +46,7 @@ _WRITING = ("insert", "replace", "update", "delete")
 _BEGINNING = ("begin", "start")
 _BY_FUNCTION = {"sleep (": Activity.SLEEP, "get_lock (": Activity.ADVISORY_LOCK}
 _FEWEST_COMMITS = 3
-_LONGER_THAN_COMMITS, _LEAST_LOCK_WAIT_NS = 4, 20_000_000
+_LONGER_THAN_COMMITS, _LEAST_LOCK_WAIT_NS = 2, 20_000_000
 
 
 class Row(NamedTuple):
