@@ -166,7 +166,9 @@ def _slow_syncs(server: ServerFigures) -> Finding | None:
 def _slow_store(server: ServerFigures) -> Finding | None:
     """TiDB waits much longer for one store than it would for the others."""
     run, factor = server.run, max(2, _doubt(server))
-    all_ns = sum(store.mean_ns(f"tidb.{kind}") * store.count(f"tidb.{kind}") for store in run.stores for kind in _COMPARED)
+    all_ns = sum(
+        store.mean_ns(f"tidb.{kind}") * store.count(f"tidb.{kind}") for store in run.stores for kind in _COMPARED
+    )
     worst = None
     for store in run.stores:
         others = [other for other in run.stores if other is not store]
@@ -175,7 +177,11 @@ def _slow_store(server: ServerFigures) -> Finding | None:
         seen_ns = sum(store.mean_ns(f"tidb.{kind}") * store.count(f"tidb.{kind}") for kind in kinds)
         usual_ns = sum(_usual_ns(store, others, kind) * store.count(f"tidb.{kind}") for kind in kinds)
         share = (seen_ns - usual_ns) / (all_ns or 1)
-        if seen_ns > factor * usual_ns and share >= NOTABLE and (worst is None or share * run.service_ns > worst.explains_ns):
+        if (
+            seen_ns > factor * usual_ns
+            and share >= NOTABLE
+            and (worst is None or share * run.service_ns > worst.explains_ns)
+        ):
             evidence = (
                 f"TiDB waits {duration(seen_ns / count)} for a request to {rules.named(run, [store.id])}, and would "
                 f"wait {duration(usual_ns / count)} for the others"

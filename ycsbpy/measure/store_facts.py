@@ -10,7 +10,16 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
-__all__ = ["Store", "StorePoint", "differences", "host_of", "later_by", "overview", "stores_from_json", "stores_to_json"]
+__all__ = [
+    "Store",
+    "StorePoint",
+    "differences",
+    "host_of",
+    "later_by",
+    "overview",
+    "stores_from_json",
+    "stores_to_json",
+]
 
 _PLACES = re.compile(r"(addr|dir|path|endpoints|filename|log-file)$|^server\.labels")
 """Settings that say where a store is. They differ between any two clusters."""

@@ -289,7 +289,9 @@ def _unequal_servers(runs: Sequence[NamedDocument]) -> Iterator[str]:
     if unequal := unequal_writes((each.name, setup_of(each.run)) for each in runs if has_writes(each.run)):
         yield unequal
     diagnoses = [each.run.diagnosis for each in runs]  # those of stores are compared in full
-    for name, values in different_settings([each.setup for each in diagnoses if each and (counters_of(each) or not each.stores)]).items():
+    for name, values in different_settings(
+        [each.setup for each in diagnoses if each and (counters_of(each) or not each.stores)]
+    ).items():
         yield f"the servers differ in {name}: {', '.join(values)}"
 
 

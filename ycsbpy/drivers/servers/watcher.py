@@ -23,7 +23,7 @@ A database supplies a function that returns a ``Reading``, with those of these c
 On TiDB, S is the statement's ``words_of``, or only its verb, and ``executions:S``, ``read_rows:S`` and
 ``skipped_rows:S`` are known too. ``commits`` and their ``written_keys``, ``inserts`` and ``timestamps`` are only ours.
 
-A database may add counters of its own for ``Reading.confirm``. The time in the server is divided by activities, so a database
+A database may add counters of its own for ``Reading.confirm``. The time in the server is divided by activities, so it
 tells these: as counters such as ``running_s``, or with a ``Sampler``.
 """
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from time import monotonic
 from typing import TYPE_CHECKING
 
@@ -43,7 +44,8 @@ async def read_tidb(query: Query, address: str, table: str, connection: SampleCo
     status = await show_values(query, "GLOBAL STATUS", ["Uptime"])
     settings = chosen(_SETTINGS, await show_values(query, "VARIABLES", _SETTINGS))
     for (about,) in await query("SELECT TIDB_VERSION()"):
-        settings |= {TIDB_STORE: line.split()[-1] for line in about.splitlines() if line.startswith("Store: ")}
+        if found := re.search(r"^Store: (\w+)", about, re.MULTILINE):
+            settings[TIDB_STORE] = found[1]
     store = settings.get(TIDB_STORE)  # TiKV always syncs; the other stores are inside of TiDB's process
     setup = Setup(syncs=True if store == "tikv" else None, copies=int(store not in ("tikv", None)), settings=settings)
     sample = Sample(translated({"Uptime": ("uptime_s", 1)}, status))

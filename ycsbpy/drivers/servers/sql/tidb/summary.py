@@ -38,7 +38,7 @@ _MEANS = {
 }
 _SUMS = {"executions": "exec_count", "errors": "sum_errors", "ns": "sum_latency", "retry_ns": "sum_exec_retry_time"}
 _SOURCE = "information_schema.cluster_statements_summary_history"
-PLANS = f"SELECT digest, plan_digest, plan FROM {_SOURCE} WHERE digest IN ({{digests}})"
+PLANS = f"SELECT digest, plan_digest, plan FROM {_SOURCE} WHERE digest IN ({{digests}})"  # noqa: S608  no input
 
 _MANY_ROWS = 200
 _FULL_SCAN = re.compile(r"(?:Table|Index)FullScan.*?\btable:([^,\s]+)")
@@ -73,8 +73,8 @@ def query(seconds: float, *, has_quotas: bool) -> str:
     """Asks for the half hours that reach into the last seconds. Old versions have no resource groups."""
     means = ", ".join(_MEANS.values()).format(quota="avg_queued_rc_time" if has_quotas else "0")
     return (
-        "SELECT CONCAT_WS(' ', instance, summary_begin_time, first_seen, schema_name, digest, plan_digest), digest, "
-        "plan_digest, LEFT(digest_text, 2000), table_names, schema_name <=> LOWER(DATABASE()), "
+        "SELECT CONCAT_WS(' ', instance, summary_begin_time, first_seen, schema_name, digest, plan_digest), "  # noqa: S608
+        "digest, plan_digest, LEFT(digest_text, 2000), table_names, schema_name <=> LOWER(DATABASE()), "
         f"backoff_types, {', '.join(_SUMS.values())}, {means} FROM {_SOURCE} "
         f"WHERE digest <> '' AND summary_end_time > NOW() - INTERVAL {seconds:.0f} SECOND"
     )
@@ -145,13 +145,15 @@ def _with_subjects(rows: Sequence[Row], statements: Collection[str], table: str)
             ours += [("begin", row)] * ("commit" in known)
         elif words in known:
             ours.append((words, row))
-        elif row.is_on_records and OTHER_STATEMENTS in statements:
-            ours.append((row.verb, row))
-        elif row.is_on_records and not statements and KEY.lower() in row.text and row.tables.endswith(f".{table}"):
+        elif row.is_on_records and (OTHER_STATEMENTS in statements if statements else _is_of_driver(row, table)):
             ours.append((row.verb, row))
     if not statements and any(row.text.endswith("for update") for _, row in ours):
         ours += [(row.verb, row) for row in rows if row.verb in ("begin", "commit")]
     return ours
+
+
+def _is_of_driver(row: Row, table: str) -> bool:
+    return KEY.lower() in row.text and row.tables.endswith(f".{table}")
 
 
 def _add_counts(counters: defaultdict[str, float], subject: str, row: Row, scanned: str) -> None:
@@ -173,7 +175,7 @@ def _add_counts(counters: defaultdict[str, float], subject: str, row: Row, scann
         counters[f"full_scans:{scanned}"] += sums["executions"] * bool(scanned)
 
 
-def _times_of(row: Row, commit_ns: float | None) -> Counter[Activity]:
+def _times_of(row: Row, commit_ns: float | None) -> Mapping[Activity, float]:
     """Divide the latency of a row. ``commit_ns`` is the mean time of our commits, if there were enough."""
     sums = row.sums
     met_locks = "txnLock" in row.backoffs
@@ -188,10 +190,10 @@ def _times_of(row: Row, commit_ns: float | None) -> Counter[Activity]:
         (Activity.STORE_READ, sums["reading_ns"]),
         *((activity, sums["ns"]) for call, activity in _BY_FUNCTION.items() if call in row.text.replace("`", "")),
     ]
-    times: Counter[Activity] = Counter()
+    times: defaultdict[Activity, float] = defaultdict(float)
     for activity, ns in claims:
-        times[activity] += min(ns, sums["ns"] - times.total())
-    left_ns = sums["ns"] - times.total()
+        times[activity] += min(ns, sums["ns"] - sum(times.values()))
+    left_ns = sums["ns"] - sum(times.values())
     # A wait for a lock is counted only if its holder has committed. But a free lock costs less than a commit does.
     takes_locks = not sums["writing_ns"] and (row.verb in _WRITING or " for update" in row.text)
     if takes_locks and commit_ns is not None:
