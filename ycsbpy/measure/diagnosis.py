@@ -48,7 +48,7 @@ IN_STORES = {
 }
 """The stages inside a store, with their names for people."""
 
-BEHIND_TIDB = {"store_reads": "reading in the stores", "store_writes": "committing in the stores"}
+BEHIND_TIDB = {"store_reads": "waiting for reads in the stores", "store_writes": "waiting for commits in the stores"}
 """The time in the stores as TiDB sees it, as far as the stores' own metrics have not divided it."""
 
 IN_CLIENT = ("python", "engine", "core")

@@ -110,7 +110,8 @@ def growth_of(first: Mapping[str, Figures], last: Mapping[str, Figures]) -> Grow
         if after.get("cores"):
             counters[f"node_cores:{address}"] = after["cores"]
     requests = {name: value for name, value in sums.items() if name.endswith((".sum", ".count")) and value}
-    counters["store_read_s"] = sum(s for name, s in requests.items() if name.endswith(("get.sum", "coprocessor.sum")))
+    # The summary lacks the time of reads by key. Scans are left out, because TiDB's statistics need many of their own.
+    counters["store_read_s"] = sum(seconds for name, seconds in requests.items() if name.endswith("get.sum"))
     counters |= {name: sums[name] for name in ("all_timestamps_s", "all_timestamps")}
     return Growth(counters, requests, f"the metrics of TiDB at {', '.join(missing)}" if missing else "")
 

@@ -12,6 +12,7 @@ from collections import Counter, defaultdict
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.drivers.catalog import NOTES
 from ycsbpy.drivers.servers.sql.settings import KEY
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS
 from ycsbpy.measure.statement_words import words_of
@@ -42,6 +43,7 @@ PLANS = f"SELECT digest, plan_digest, plan FROM {_SOURCE} WHERE digest IN ({{dig
 
 _MANY_ROWS = 200
 _FULL_SCAN = re.compile(r"(?:Table|Index)FullScan.*?\btable:([^,\s]+)")
+_NO_RECORDS = re.compile(f"^$|information_schema|{NOTES}")
 _WRITING = ("insert", "replace", "update", "delete")
 _BEGINNING = ("begin", "start")
 _BY_FUNCTION = {"sleep (": Activity.SLEEP, "get_lock (": Activity.ADVISORY_LOCK}
@@ -66,7 +68,7 @@ class Row(NamedTuple):
 
     @property
     def is_on_records(self) -> bool:
-        return self.verb in ("select", *_WRITING) and not re.search("^$|information_schema|ycsbpy_notes", self.tables)
+        return self.verb in ("select", *_WRITING) and not _NO_RECORDS.search(self.tables)
 
 
 def query(seconds: float, *, has_quotas: bool) -> str:
