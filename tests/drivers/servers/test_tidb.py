@@ -50,9 +50,9 @@ class Node:
     """The node that a new connection has reached. ``here`` and ``elsewhere`` are the clients of the sessions with our
     number, on it and on the other nodes."""
 
-    def __init__(self, *, here=(), elsewhere=(), nodes="ca1e291d,0000aaaa", warnings=(), obeys=True):
+    def __init__(self, *, here=(), elsewhere=(), nodes="ca1e291d,0000aaaa", warnings=(), obeys=True, error=0):
         self.here, self.elsewhere, self.nodes, self.warnings = list(here), list(elsewhere), nodes, list(warnings)
-        self.obeys, self.kills = obeys, 0
+        self.obeys, self.error, self.kills = obeys, error, 0
 
     async def command(self, sql):
         assert re.fullmatch(r"KILL TIDB CONNECTION \d+", sql)
@@ -61,8 +61,12 @@ class Node:
             (self.here or self.elsewhere).clear()
 
     async def rows(self, sql):
+        if "cluster_processlist" in sql and self.error:
+            raise errors.OperationalError(self.error, "context canceled")
+        if "cluster_processlist" in sql:
+            return [[1] for client in self.here + self.elsewhere if client.encode().hex() in sql]
         if "processlist" in sql:
-            return [[client] for client in self.here + self.elsewhere * ("cluster_" in sql)]
+            return [[client] for client in self.here]
         return self.warnings if sql == "SHOW WARNINGS" else [[self.nodes]]
 
 
@@ -74,6 +78,7 @@ class Node:
         pytest.param({"elsewhere": [CLIENT]}, {}, 1, True, id="another node"),
         pytest.param({}, {}, 0, True, id="it has ended"),
         pytest.param({"warnings": [["Warning", 1105, "no answer"]]}, {}, 0, False, id="a silent node"),
+        pytest.param({"error": 1105}, {}, 0, False, id="a dead node"),
         pytest.param({"here": [STRANGER], "nodes": "0000bbbb"}, {}, 0, False, id="another cluster"),
         pytest.param({"nodes": "0000bbbb"}, {"host": "db1"}, 0, True, id="a restart"),
         pytest.param({"elsewhere": [CLIENT]}, {"ours": 7, "reached": 5}, 0, False, id="no global kill"),
