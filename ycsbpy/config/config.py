@@ -202,7 +202,8 @@ class Config:
 
     def non_default(self) -> dict[str, str]:
         """The properties with an effect whose values differ from the defaults, formatted as in a properties file."""
-        return {name: text for name, text in self.everything().items() if not self.is_default(name)}
+        names = (name for name, entry in self.properties.items() if not entry.ignored and not self.is_default(name))
+        return {name: self._shown_value(name) for name in names}
 
     def everything(self) -> dict[str, str]:
         """All properties with an effect, formatted as in a properties file; unset ones are empty.
