@@ -8,7 +8,16 @@ from typing import NamedTuple
 NOT_IN_A_PLAIN_RUN = (
     *("ycsbpy.scenario.config", "ycsbpy.scenario.definition", "ycsbpy.scenario.script", "ycsbpy.tables.scenario_life"),
     *("ycsbpy.fleet.crew", "ycsbpy.report.page", "ycsbpy.report.junit", "ycsbpy.jobs.baseline", "ycsbpy.experiment"),
-    *("ycsbpy.workload.trace", "ycsbpy.minicluster", "rich", "tornado", "sqlite3", "cloudpickle", "xml"),
+    *(
+        "ycsbpy.drivers.servers.sql.own_tables",
+        "ycsbpy.workload.trace",
+        "ycsbpy.minicluster",
+        "rich",
+        "tornado",
+        "sqlite3",
+        "cloudpickle",
+        "xml",
+    ),
 )
 
 _PROGRAM = """

@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import asyncio
 import importlib.metadata
+import pkgutil
 from abc import abstractmethod
 from contextlib import suppress
 from dataclasses import replace
@@ -68,12 +69,13 @@ class SqlDriver(Driver):
         check_server=lambda driver, intent: driver.checks(intent).perform(),
         check_command=lambda driver, arguments: driver.check_sql(*arguments),
         scenario_calls=frozenset({"keys", "sql"}),
-        own_tables=lambda driver: driver.own_tables(driver.dialect, driver.catalog()),
+        own_tables=lambda driver: driver.own_tables(driver.catalog()),
         finish_cancelling=lambda driver: driver.dialect.cancellations.finish(),
         watcher=lambda driver: ServerWatcher(driver.reading_with_layout, driver.ping),
     )
 
-    own_tables: ClassVar[type[SqlTables]]
+    own_tables_class: ClassVar[str]
+    """The place of a subclass of ``SqlTables``, which only scenarios need."""
 
     def __init__(self, dialect: Dialect, config: Config) -> None:
         check_names(config)
@@ -170,6 +172,10 @@ class SqlDriver(Driver):
     def catalog(self) -> SqlCatalog:
         return self._catalog
 
+    def own_tables(self, catalog: SqlCatalog) -> SqlTables:
+        tables: SqlTables = pkgutil.resolve_name(self.own_tables_class)(self.dialect, catalog)
+        return tables
+
     def checks(self, intent: Intent) -> Checks:
         self._own_tables = intent.own_tables
         self._all_clients = max(1, intent.config.integer("threadcount"))
@@ -197,7 +203,7 @@ class SqlDriver(Driver):
         if usual.exists and not self._own_tables:
             return usual
         names = self._own_tables or [self._table]
-        if len(names) > 1 and not await self.own_tables(self.dialect, self._catalog).are_stored_alike(names):
+        if len(names) > 1 and not await self.own_tables(self._catalog).are_stored_alike(names):
             return Layout(TableName("ycsbpy: several tables"))
         return await self._catalog.look_at(names[0])
 

@@ -38,7 +38,6 @@ from ycsbpy.drivers.servers.sql.mysql_session import STATE, USUAL_SETUP, correct
 from ycsbpy.drivers.servers.sql.mysql_waits import mysql_sampler
 from ycsbpy.drivers.servers.sql.native import SqlPath
 from ycsbpy.drivers.servers.sql.own_statements import MYSQL
-from ycsbpy.drivers.servers.sql.own_tables import MysqlTables
 from ycsbpy.drivers.servers.sql.sample_connection import SampleConnection
 from ycsbpy.drivers.servers.sql.settings import KEY, Login, login_properties
 from ycsbpy.drivers.servers.sql.tidb import errors as tidb_errors
@@ -464,7 +463,7 @@ class MysqlDriver(SqlDriver):
         SqlDriver._ycsbpy_capabilities, native=MysqlPath, skips_equal_writes=True, may_be_tidb=True
     )
     name: ClassVar[str] = "mysql"
-    own_tables = MysqlTables
+    own_tables_class = "ycsbpy.drivers.servers.sql.own_tables:MysqlTables"
     properties: ClassVar[Sequence[Property]] = (
         *login_properties("mysql", _PORT, go_has_tls=False, host="The server's name or address, perhaps with :PORT."),
         Property("mysql.socket", Kind.PATH, None, "The server's Unix socket. It replaces mysql.host and mysql.port."),

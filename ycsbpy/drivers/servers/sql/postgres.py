@@ -30,7 +30,6 @@ from ycsbpy.drivers.servers.sql.driver import SqlDriver
 from ycsbpy.drivers.servers.sql.layout import Column, Design, KeyIndex
 from ycsbpy.drivers.servers.sql.native import SqlPath
 from ycsbpy.drivers.servers.sql.own_statements import POSTGRES
-from ycsbpy.drivers.servers.sql.own_tables import PostgresTables
 from ycsbpy.drivers.servers.sql.postgres_cancel import PostgresLeftover
 from ycsbpy.drivers.servers.sql.postgres_counters import PUBLISH, read_postgres
 from ycsbpy.drivers.servers.sql.postgres_design import read_design
@@ -375,7 +374,7 @@ class PostgresPath(SqlPath):
 class PostgresDriver(SqlDriver):
     _ycsbpy_capabilities = replace(SqlDriver._ycsbpy_capabilities, native=PostgresPath)
     name: ClassVar[str] = "pg"
-    own_tables = PostgresTables
+    own_tables_class = "ycsbpy.drivers.servers.sql.own_tables:PostgresTables"
     properties: ClassVar[Sequence[Property]] = PROPERTIES
 
     @classmethod
