@@ -319,6 +319,7 @@ def test_the_shell_shows_the_names_of_fields_as_text():
 def test_variants_can_differ_only_in_a_secret(scenario):
     got = []
     sweep = partial(ycsbpy.sweep, "s.py", database="memory", before=got.append, out="out", quiet=True)
+    sweep = partial(sweep, allow_errors=1)  # so the runs leave reports, whose errors quote the secret
     result = sweep(vary={"api_token": ["hunter3", "hunter4"]})
     assert got == [{"api_token": "hunter3"}, {"api_token": "hunter4"}]
     assert [variant.values for variant in result.variants] == [{"api_token": "*** (1)"}, {"api_token": "*** (2)"}]

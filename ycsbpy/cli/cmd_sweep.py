@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from contextlib import nullcontext, suppress
 from dataclasses import replace
 from pathlib import Path
@@ -45,13 +46,13 @@ class _Printer(Silent):
         self._told: set[str] = set()
 
     def say(self, text: str) -> None:
-        text = safe_text(text)
+        text = echo.fitted(safe_text(text), sys.stderr)
         with suppress(OSError):  # a closed terminal must not cost the results
             if self.line is None:
                 click.echo(text, err=True)
             else:
                 self.line.clear()  # its figures may be those of a run that has ended
-                self.line.print(text)
+                self.line.print(text, whole=True)
 
     def progress(self, progress: Progress) -> None:
         if self.line is not None:

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING
 
 import click
 
+from ycsbpy.cli.echo import fitted, say
 from ycsbpy.measure.progress import Silent
 from ycsbpy.report.live import facts, live_line
 from ycsbpy.wording import counted
@@ -96,7 +97,7 @@ class Lines(Silent):
 
     def problem(self, problem: Problem) -> None:
         """One line."""
-        click.echo(f"warning: {problem}", err=True)
+        say(f"warning: {problem}")
 
 
 class _Live(Silent):
@@ -110,4 +111,4 @@ class _Live(Silent):
 
     def problem(self, problem: Problem) -> None:
         """One line, above the live line."""
-        self._line.print(f"warning: {problem}", whole=True)
+        self._line.print(fitted(f"warning: {problem}", sys.stderr), whole=True)

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.commands.find_capacity import capacity_search
 from ycsbpy.commands.make_page import write_result
 from ycsbpy.config.masking import masked_arguments
+from ycsbpy.config.property_class import Section
 from ycsbpy.errors import ClusterError, RunError, UsageError, YcsbpyError
 from ycsbpy.experiment.before import run_before
 from ycsbpy.experiment.clusters import Clusters
@@ -44,7 +45,7 @@ async def perform_sweep(
     plan: Plan, path: Path, *, stop: StopSignal, say: Say, observer: Observer | None = None, is_temporary: bool = False
 ) -> SweepResult:
     """Do the runs whose reports are not in the folder yet, and write the page and the CSV file. A stopped sweep keeps
-    its tables, unless its folder ``is_temporary``. A sweep ends early if all its scenarios have mistakes.
+    its tables, unless its folder ``is_temporary``. It ends early if mistakes in scenarios leave nothing to measure.
 
     Raises ``YcsbpyError`` if it cannot begin, or cannot save."""
     with locked(path):
@@ -73,7 +74,7 @@ class _Sweep:
         self._clusters = Clusters(stack, say)
         self._tables = Tables(plan, folder, self._load, self._detail)
         self._may_work = {_source_of(case) for case in plan.cases}
-        """Without those whose scenario has shown a mistake."""
+        """The groups of variants that have not shown a mistake in their scenario."""
         self._has_report = len(folder.left) < len(plan.runs)
 
     async def perform(self, *, is_temporary: bool) -> None:
@@ -168,8 +169,9 @@ class _Sweep:
 
 
 def _source_of(case: Case) -> tuple[str, ...]:
-    """What the variants have in common that would all meet the same mistake: their files, and the kind of database."""
-    return (case.database, *case.config.files)
+    """What the variants have in common that would all meet the same mistake: all but their clients, rate and time."""
+    of_runs = {name for name, entry in case.config.properties.items() if entry.section is Section.RUN}
+    return tuple(value for name, value in case.values.items() if name not in of_runs)
 
 
 def _command(plan: Plan) -> list[str]:

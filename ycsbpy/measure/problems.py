@@ -40,7 +40,7 @@ class Kind(StrEnum):
     INTERRUPTED = "interrupted", "The command received Ctrl-C or SIGTERM."
     GAVE_UP = "gave_up", "No operation succeeded for the time of --give-up-after."
     LOAD_INCOMPLETE = "load_incomplete", "The load ended before all its records or steps were written."
-    RECORDS_NOT_FOUND = "records_not_found", "More operations found no record than allowmisses allows."
+    RECORDS_NOT_FOUND = "records_not_found", "More operations found no record than allowmisses allows, by default 1 %."
     NOTHING_FOUND = "nothing_found", "An operation of a scenario only reads, and never found anything."
     OPERATIONS_FAILED = "operations_failed", "More operations failed than --allow-errors allows."
     OUTCOME_UNKNOWN = "outcome_unknown", "More writes lost their answers than --allow-errors allows."

@@ -154,6 +154,18 @@ def test_a_killed_server_leaves_the_books_in_order(kind):
         assert "holds" in invoke(server, "verify data -P tpcb").output
 
 
+@on(PostgreSQL, MariaDB)
+def test_the_file_of_statements_of_the_manual(server, tmp_path):
+    page = MANUAL.with_name("own-statements.md").read_text()
+    (tmp_path / "queries.py").write_text(re.search(r"A file of statements\n.*?```python\n(.*?)```", page, re.DOTALL)[1])
+    (tmp_path / "queries.sql").write_text("SELECT 1;\n\nSELECT\n  2;\n")
+    statements = run(server, tmp_path / "queries.py", operationcount=4).calls["query"].statements
+    assert {text: (each.count, each.failed) for text, each in statements.items()} == {
+        "SELECT 1": (2, 0),
+        "SELECT 2;": (2, 0),
+    }
+
+
 @on(PostgreSQL)
 def test_the_lesson_of_the_manual(server, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)

@@ -7,6 +7,7 @@ import pytest
 from click.testing import CliRunner
 from postgres_standby import Pgpool, WithStandby
 from processes import reserved_port
+from scenariokit import perform
 from servers import PASSWORD, PostgreSQL
 from shared_servers import on
 
@@ -168,6 +169,12 @@ def test_direct_tls_names_the_version_that_it_needs(secured, table):
     else:
         with pytest.raises(ClusterError, match=r"sslnegotiation=direct needs PostgreSQL 17"):
             load(url, table, "auto", **WITHOUT_NOTES)
+
+
+@on(PostgreSQL, fixture="secured")
+def test_a_scenario_that_the_engine_cannot_connect_gets_a_remedy(secured):
+    with pytest.raises(ClusterError, match=r"a scenario needs .* pg.ssl_max_protocol_version; leave that setting out"):
+        perform(secured, lambda db: db.sql("SELECT 1"), **{"pg.ssl_max_protocol_version": "TLSv1.2"})
 
 
 def test_hosts_of_the_wrong_role_take_no_turn():
