@@ -39,6 +39,7 @@ nav:
       - coming-from-pgbench.md
   - Run a benchmark:
       - databases.md
+      - tidb.md
       - tables.md
       - load.md
       - machines.md
