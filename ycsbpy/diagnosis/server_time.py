@@ -31,6 +31,8 @@ Key = TypeVar("Key")
 _FEWEST_HITS = 5
 """Sessions must be found so often in a part. Otherwise a quiet run could owe a finding to chance."""
 _OF_WRITES = (Activity.ROW_LOCK, Activity.SYNC, Activity.LOG, Activity.REPLICA)
+_ONLY_WRITING = ("INSERT", "UPDATE", "DELETE", "db.put", "db.put_many", "db.delete", "db.delete_many")
+_ONLY_READING = (*READING_KINDS, "db.get", "db.get_many", "db.scan")
 _OF_RECORDS = re.compile(r"H?M?[GS]ET(ALL)?|DEL|UNLINK")
 _TIMERS = {
     **{f"{activity}_s": activity for activity in Activity if activity in PART_OF and activity is not Activity.SYNC},
@@ -81,7 +83,7 @@ def calls_with_words(calls: Sequence[Call], words: str) -> list[Call]:
     if same := [call for call in calls if call.text and words_of(call.text) == words]:
         return same
     unnamed = [call for call in calls if call.text in ("", OTHER_STATEMENTS) or call.text.startswith("db.")]
-    others = ("INSERT", "db.put", "db.delete") if words.startswith("select") else (*READING_KINDS, "db.get", "db.scan")
+    others = _ONLY_WRITING if words.startswith("select") else _ONLY_READING
     return [call for call in unnamed if not (call.text or call.operation).endswith(others)]
 
 

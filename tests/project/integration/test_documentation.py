@@ -89,6 +89,7 @@ ELSEWHERE = {
     "docs/databases.md": "it needs database servers; tests/drivers/servers/integration starts them",
     "docs/scenarios.md": "test_own_sql_models.py runs the lesson",
     "docs/keys.md": "test_scenario_commands.py runs its commands",
+    "docs/tidb.md": "it needs a TiDB; .ci/real starts one",
     "docs/kubernetes.md": "it needs a Kubernetes cluster",
     "docs/machines.md": "it needs machines; tests/fleet/integration/test_workers.py has a scheduler and workers",
 }
@@ -103,6 +104,8 @@ NOT_RUN = {
         "a minute by itself; tests/commands/integration/test_walk.py walks with fewer records",
     "ycsbpy playground                                     # three stores, until Ctrl-C":
         "it does not end; tests/cluster/integration/test_playground.py ends it by Ctrl-C",
+    "ycsbpy load tidb://root@db1/test -P workloada -p recordcount=100000 --threads 64 --pre-split auto --pd pd1:2379":
+        "it needs a TiDB",
     "ycsbpy chaos --backend minicluster                # one minute on the embedded cluster":
         "tests/commands/integration/test_chaos.py runs it for a shorter time",
     "ycsbpy chaos --transactions                       # the same with transactions":

@@ -1,0 +1,62 @@
+"""What ``--pd`` asks the cluster behind a TiDB, and what it refuses to ask."""
+
+import asyncio
+import json
+from types import SimpleNamespace
+
+import pytest
+from tidb_recordings import answers
+
+from ycsbpy.errors import ClusterError, UsageError
+from ycsbpy.observe.pd_http import PdHttp
+from ycsbpy.tidb import nodes
+from ycsbpy.tidb.cluster import check_same_cluster
+from ycsbpy.tidb.regions import count_regions
+
+REGISTER = {"/tidb/server/info/8ee55783": json.dumps({"ip": "10.0.0.7", "status_port": 10080})}
+
+
+def check(server_id):
+    async def rows_after(_statements, _query):
+        return [("server_id", server_id)]
+
+    driver = SimpleNamespace(rows_after=rows_after, dialect=SimpleNamespace(address="db1:4000"))
+    asyncio.run(check_same_cluster(driver, SimpleNamespace(pd=("pd1:2379",), tls_files=None)))
+
+
+def test_only_the_pd_that_knows_the_node_is_taken(monkeypatch):
+    monkeypatch.setattr(PdHttp, "stored", lambda _pd, _prefix: REGISTER)
+    check("8ee55783")
+    with pytest.raises(UsageError, match="another cluster"):
+        check("0be1ca11")
+
+
+@pytest.mark.parametrize(
+    ("pd", "asked"), [("10.0.0.1:2379", ["10.0.0.7:1"]), ("127.0.0.1:1", ["10.0.0.7:1", "127.0.0.1:2"])]
+)
+def test_a_node_that_calls_itself_localhost_is_not_looked_for_on_the_clients_machine(pd, asked, monkeypatch):
+    monkeypatch.setattr(nodes, "status_page", lambda *_: "tidb_server_maxprocs 4")
+    read = nodes.read_nodes(["10.0.0.7:1", "127.0.0.1:2"], PdHttp([pd]))
+    assert [address for address, figures in read.items() if figures] == asked
+
+
+def test_a_node_that_has_restarted_or_is_silent_is_left_out_and_named():
+    first, last = map(nodes.figures_of, answers("healthy_b_pd")["metrics"])
+    alone = nodes.growth_of({"a": first}, {"a": last})
+    among_others = nodes.growth_of(
+        {"a": first, "b": first, "c": {}}, {"a": last, "b": {**last, "started": 1.0}, "c": last}
+    )
+    assert alone.requests
+    assert (among_others.requests, among_others.counters) == (alone.requests, alone.counters)
+    assert (alone.gap, among_others.gap[-4:]) == ("", "b, c")
+
+
+def test_regions_are_counted_in_the_range_of_each_table():
+    paths = []
+    answer = {"store_peer_count": {"4": 2, "1": 1}, "store_leader_count": None}
+    counts = count_regions(SimpleNamespace(get=lambda path: paths.append(path) or answer), [0x170, 5])
+    assert (counts.replicas, counts.leaders) == ({1: 2, 4: 4}, {})
+    first, end = (f"t%80%00%00%00%00%00%01%FF{last}{'%00' * 7}%F8" for last in "pq")
+    assert paths[0] == f"/stats/region?start_key={first}&end_key={end}"
+    with pytest.raises(ClusterError):
+        count_regions(SimpleNamespace(get=lambda _: "no JSON"), [1])
