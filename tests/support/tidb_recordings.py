@@ -1,9 +1,9 @@
 """Recordings of runs on TiDB 8.5.3 over three stores of TiKV 8.5.7, on one machine with 2 cores.
 
 Each has the report, and what TiDB has answered: its statement summary before and after the run, the plans, and with
-``--pd`` extracts of its ``/metrics``. TiKV was built without optimisation. Proxies have delayed PD by 20 ms or one store by
-50 ms in each direction, and a preloaded library each sync by 40 ms. The user had rights on one database, unless the name
-of a recording ends in ``root``.
+``--pd`` extracts of its ``/metrics``. TiKV was built without optimisation. Proxies have delayed PD by 20 ms or one
+store by 50 ms in each direction, and a preloaded library each sync by 40 ms. The user had rights on one database,
+unless the name of a recording ends in ``root``.
 """
 
 import json
