@@ -1,5 +1,6 @@
 # The random choices of a scenario's operations. Part of workload.pyx. Definition: ext/common/generators/drawing.md, section 8.
 
+from cpython.long cimport PyLong_AsLongLongAndOverflow
 from cpython.number cimport PyNumber_Index
 from cpython.unicode cimport PyUnicode_DATA, PyUnicode_New
 from libc.math cimport INFINITY
@@ -8,6 +9,7 @@ from cxx_generators cimport CxxDraws, ZipfCache, kMaxExponent, kMaxFieldLength, 
 
 cdef uint64_t MAX_SAMPLE = 1 << 24
 cdef int SAMPLE_TRIES = 100
+cdef int64_t SMALL = (<int64_t> 1) << 62
 cdef object ALL_WORDS = 0x1_0000_0000_0000_0000
 
 
@@ -16,6 +18,15 @@ cdef object integer_of(value, str name):
         return PyNumber_Index(value)
     except TypeError:
         raise TypeError(f"{name} must be an integer, not {value!r:.40}") from None
+
+
+cdef inline bint is_small(value, int64_t* number) noexcept:
+    """Whether a value is an integer so small that no difference of two overflows. If so, `number` gets it."""
+    cdef int is_too_large = 0
+    if type(value) is not int:
+        return False
+    number[0] = PyLong_AsLongLongAndOverflow(value, &is_too_large)
+    return not is_too_large and -SMALL < number[0] < SMALL
 
 
 cdef int64_t count_of(value, int64_t least, int64_t most, str name) except -1:
@@ -95,12 +106,18 @@ cdef class Draw:
         return self._draws.word() if n == ALL_WORDS else self._draws.uniform(n)
 
     def uniform(self, n):
+        cdef int64_t count = 0
+        if is_small(n, &count) and count > 0:
+            return self._draws.uniform(count)
         n = integer_of(n, "draw.uniform: n")
         if not 0 < n <= ALL_WORDS:
             raise ValueError(f"draw.uniform: n must be from 1 to 2^64, not {n!r:.40}")
         return self._below(n)
 
     def between(self, low, high):
+        cdef int64_t first = 0, last = 0
+        if is_small(low, &first) and is_small(high, &last) and first <= last:
+            return first + <int64_t> self._draws.uniform(last - first + 1)
         low, high = integer_of(low, "draw.between: low"), integer_of(high, "draw.between: high")
         n = high - low + 1
         if not 0 < n <= ALL_WORDS:
