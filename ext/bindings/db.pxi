@@ -147,10 +147,13 @@ cdef class DbCalls:
         return self.on_keys("db.compare_and_swap", call, SWAP, size_of(key) + size_of(value), 1)
 
     def sql(self, text, /, *values):
-        sql = getattr(self._calls, "sql", None)
-        if sql is None:
-            raise self._refuse_sql()
-        return self.begun(sql(text, values), ROWS, None, 0)
+        try:
+            request = self._calls.sql(text, values)
+        except AttributeError:
+            if hasattr(self._calls, "sql"):
+                raise
+            raise self._refuse_sql() from None
+        return self.begun(request, ROWS, None, 0)
 
     def _with_reply(self, call):
         return self.begun(call, REPLY, None, 0)
@@ -199,9 +202,11 @@ cdef class DbCalls:
             for key, value in answer:
                 sums.bytes_read += size_of(key) + size_of(value)
         elif asked == ROWS:
-            sums.keys_found += len(answer)
-            sums.keys_absent += not answer and answer._is_query
-            sums.bytes_read += <size_t> answer._bytes_read
+            if len(answer) != 0:
+                sums.keys_found += len(answer)
+                sums.bytes_read += <size_t> answer._bytes_read
+            elif answer._is_query:
+                sums.keys_absent += 1
             self.count_written(answer._bytes_written)
         elif asked == SWAP:
             sums.swaps += 1

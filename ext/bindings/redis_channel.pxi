@@ -4,6 +4,7 @@
 from cxx_channels cimport OwnReplies, ReplyKind, write_head, write_word
 
 import numbers as _numbers
+from collections import deque as _deque
 
 cdef enum:
     KEPT_OUTPUT = 1 << 20

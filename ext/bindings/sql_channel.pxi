@@ -9,8 +9,9 @@ from libcpp.vector cimport vector
 
 from cxx_channels cimport Cell, MysqlStatements, Parameter, PostgresStatements, Reply, StatementCodec, Type
 
-from collections import deque as _deque
 from decimal import Decimal as _Decimal
+
+cdef object Decimal = _Decimal
 
 
 cdef extern from "Python.h":
@@ -58,7 +59,7 @@ cdef object value_of(Reply* reply, Cell* cell):
         return text
     if cell.type == Type.real_text:
         return float(text)
-    return int(_Decimal(text)) if text.lstrip("-").isdigit() else _Decimal(text)
+    return int(Decimal(text)) if "." not in text and text.lstrip("-").isdigit() else Decimal(text)
 
 
 cdef Rows rows_of(Reply* reply):
@@ -84,7 +85,7 @@ cdef class SqlChannel(Channel):
     cdef unique_ptr[StatementCodec] codec
     cdef object errors
     cdef Request current
-    cdef object queued
+    cdef list queued
     cdef int64_t sent_ns
     cdef bint is_reversible  # whether the current statement cannot commit anything
     cdef bint was_in_transaction  # when the current statement was sent
@@ -98,7 +99,7 @@ cdef class SqlChannel(Channel):
             self.codec.reset(new MysqlStatements(most_prepared))
         self.codec.get().reply.most_bytes = most_bytes
         self.errors = errors
-        self.queued = _deque()
+        self.queued = []
         self.open(wire, fd, server, most_bytes)
 
     @property
@@ -109,11 +110,7 @@ cdef class SqlChannel(Channel):
     def is_in_transaction(self):
         return self.codec.get().reply.is_in_transaction
 
-    @property
-    def is_reusable(self):
-        return self.can_be_reused()
-
-    cdef bint can_be_reused(self) noexcept:
+    cdef bint is_reusable(self) noexcept:
         return self.is_open and self.current is None and not self.codec.get().reply.is_in_transaction
 
     cpdef submit(self, Request request):
@@ -221,8 +218,10 @@ cdef class SqlChannel(Channel):
         self.settle(request, error)
         if not request.is_done:
             request.is_done, request.value, request.error = True, rows, error
+            if request.commits is not None and error is None:
+                request.commits.release()
         while self.current is None and self.queued:
-            self.begin(self.queued.popleft())
+            self.begin(self.queued.pop(0))
         request.resume_task(self.go_on)
 
     cdef object error_in(self, Reply* reply):
@@ -266,4 +265,4 @@ cdef class SqlChannel(Channel):
             self.settle(request, failure)
             request.end(failure)
         while self.queued:
-            self.begin(self.queued.popleft())
+            self.begin(self.queued.pop(0))

@@ -29,7 +29,7 @@ cdef enum:
 cdef bint has_rare_value(tuple values) noexcept:
     for value in values:
         kind = type(value)
-        if not (kind is int or kind is str or value is None or kind is float or kind is bytes or kind is _Decimal):
+        if not (kind is int or kind is str or value is None or kind is float or kind is bytes or kind is Decimal):
             return True
     return False
 
@@ -49,6 +49,7 @@ cdef class SqlStatement:
     cdef vector[Py_ssize_t] origins
     cdef object shapes
     cdef bint only_stores
+    cdef public bint restarts_transaction
     cdef object loop  # asyncio makes a system call to find it
 
     def __cinit__(
@@ -76,7 +77,10 @@ cdef class SqlStatement:
     cdef Request request(self, tuple values, int64_t limit_ns, Guard guard):
         """A call that is not sent yet. Raises TypeError for wrong values."""
         if len(values) != self.marks:
-            raise TypeError(f"the statement has {self.marks} marks such as $1, but the values are {len(values)}")
+            raise TypeError(
+                f"the statement has {self.marks} placeholders, but the values are {len(values)}; write $1, $2 and so "
+                "on, not ? or %s, and pass each value as an argument of its own"
+            )
         cdef Request request
         if self.shapes is not None and has_rare_value(values) and (shaped := self.shapes.fit(values)) is not None:
             request = (<SqlStatement?> shaped[0]).request(shaped[1], limit_ns, guard)
@@ -109,6 +113,7 @@ cdef class Request(_Future):
     cdef size_t size  # of the text and the data
     cdef int64_t limit_ns
     cdef Guard guard
+    cdef object commits  # the transaction that is released when this request succeeds
 
     def fail(self, error):
         if self.guard is not None and self.guard.failure is None:
@@ -124,7 +129,7 @@ cdef class Request(_Future):
             parameter.integer = PyLong_AsLongLongAndOverflow(value, &is_too_large)
             parameter.kind = OF_INTEGER if INT32_MIN <= parameter.integer <= INT32_MAX else OF_LARGE_INTEGER
             if is_too_large:
-                self.set_parameter(parameter, _Decimal(value))
+                self.set_parameter(parameter, Decimal(value))
         elif kind is str:
             self.set_text(parameter, value)
             parameter.kind = OF_TEXT
@@ -139,7 +144,7 @@ cdef class Request(_Future):
             parameter.type = Type.boolean
             parameter.integer = value
             parameter.kind = OF_BOOLEAN
-        elif kind is _Decimal:
+        elif kind is Decimal:
             digits = self.keep(format(value, "f").encode())
             self.set_data(parameter, Type.decimal, view(digits))
             is_integer = len(digits) <= DIGITS_THAT_FIT and digits.lstrip(b"-").isdigit()

@@ -1,16 +1,17 @@
-# Sends the statements of an operation on its connection. Part of channels.pyx. What is rare is in the
+# The usual life of an operation's session and of its transactions. Part of channels.pyx. What is rare is in the
 # subclasses, in ycsbpy/drivers/servers/sql/sessions.py.
 
 
 cdef class SqlSender:
     cdef readonly object sessions
     cdef public Guard guard
-    cdef public bint has_ended
-    cdef public bint _must_begin
-    cdef public bint _has_committed
     cdef public SqlChannel _channel
+    cdef public object _connecting  # the task that makes a connection
+    cdef public bint _has_committed
+    cdef readonly bint _is_released
     cdef dict known  # the statements of the sessions, by their texts
     cdef int64_t limit_ns
+    cdef list transactions
 
     def __init__(self, sessions):
         self.sessions = sessions
@@ -18,26 +19,63 @@ cdef class SqlSender:
         self.limit_ns = <int64_t> (<double> sessions.seconds * 1e9)
 
     def sql(self, text, values=()):
-        if self._must_begin or self.has_ended:
-            self._begin()
+        self.ensure_begun()
         return self.send(self.statement_for(text), values)
 
     def submit(self, SqlStatement statement not None, values):
-        if self._must_begin or self.has_ended:
-            self._begin()
+        self.ensure_begun()
         return self.send(statement, values)
 
-    def _steer(self, text):
-        return self.send(self.statement_for(text), ())
+    def begin(self, *, bint pessimistic=False, isolation="", bint is_block=False, is_expected=None):
+        cdef TransactionSender transaction, earlier
+        if is_expected is not None:
+            transaction = self.sessions.for_refusals(self, isolation, is_expected)
+        else:
+            transaction = (self.sessions.for_blocks if is_block else self._transaction_class)(self, isolation)
+        transaction.is_pessimistic = pessimistic
+        if self.transactions is None:
+            self.transactions = [transaction]
+        else:
+            self.transactions = [earlier for earlier in self.transactions if not earlier.has_ended] + [transaction]
+        return transaction
+
+    def check_ended(self):
+        if self._channel is not None and self._channel.codec.get().reply.is_in_transaction:
+            self._refuse_open_transaction()
+
+    def release(self):
+        cdef TransactionSender transaction
+        transactions, self.transactions = self.transactions, None
+        if transactions is not None:
+            for transaction in transactions:
+                if not transaction._is_released:
+                    transaction.release()
+        self.give_back()
 
     def _let_go(self):
+        return self.let_go()
+
+    cdef ensure_begun(self):
+        """Called before each statement."""
+
+    @cython.final
+    cdef give_back(self):
+        self._is_released = True
+        if self._connecting is not None:
+            self._stop_connecting()
+        channel = self.let_go()
+        if channel is not None:
+            self.sessions.pool.give_back(channel)
+
+    @cython.final
+    cdef SqlChannel let_go(self):
         cdef SqlChannel channel = self._channel
         if channel is None:
             return None
         self._channel = None
-        cdef bint is_reusable = channel.can_be_reused()
-        if not is_reusable:
-            self.sessions.pool.discard(channel, is_lost=not channel.is_open)  # its statement fails, and may have written
+        cdef bint is_reusable = channel.is_reusable()
+        if not is_reusable:  # its statement fails now, and may have written
+            self.sessions.pool.discard(channel, is_lost=not channel.is_open)
         self._has_committed |= channel.has_committed
         channel.has_committed = False
         return channel if is_reusable else None
@@ -50,8 +88,68 @@ cdef class SqlSender:
     @cython.final
     cdef Request send(self, SqlStatement statement, values):
         cdef Request request = statement.request(tuple(values), self.limit_ns, self.guard)
+        if self._channel is None and self._connecting is None and not self._is_released:
+            self._channel = self.sessions.pool.take_idle()
         if self._channel is None:
             self._connect_for(request)
         else:
             self._channel.submit(request)
         return request
+
+
+cdef class TransactionSender(SqlSender):
+    cdef readonly SqlSender _outer
+    cdef readonly object isolation
+    cdef readonly bint is_pessimistic
+    cdef public bint has_ended
+    cdef public object _on_keys
+    cdef readonly bint _has_begun
+    cdef readonly bint _has_restarted
+    cdef bint has_statements  # of the user
+
+    def __init__(self, SqlSender outer not None, isolation):
+        self.sessions, self.known, self.limit_ns = outer.sessions, outer.known, outer.limit_ns
+        self.guard = Guard.__new__(Guard)
+        self._outer = outer
+        self.isolation = isolation
+
+    def sql(self, text, values=()):
+        self.ensure_begun()
+        cdef SqlStatement statement = self.statement_for(text)
+        request = self.send(statement, values)
+        self._has_restarted |= statement.restarts_transaction and self.has_statements
+        self.has_statements = True
+        return request
+
+    def commit(self):
+        if self.has_ended or not self._has_begun:
+            return self._commit_without_statements()
+        self.has_ended = True
+        cdef Request request = self.send(self.statement_for("COMMIT"), ())
+        request.commits = self
+        return request
+
+    def release(self):
+        cdef SqlSender outer = self._outer
+        self.has_ended = True
+        if outer._channel is None and outer._connecting is None and not outer._is_released:
+            outer._channel = self.let_go()
+        self.give_back()
+        outer._has_committed |= self._has_committed
+
+    def _steer(self, text):
+        return self.send(self.statement_for(text), ())
+
+    def _ensure_begun(self):
+        self.ensure_begun()
+
+    cdef ensure_begun(self):
+        if self._has_begun and not self.has_ended:
+            return
+        is_usual = not self.has_ended and self._on_keys is None and not self.isolation
+        texts = ("BEGIN",) if is_usual else self._begin_statements()
+        self._has_begun = True
+        if self._outer._channel is not None and self._outer._channel.is_reusable():
+            self._channel = self._outer.let_go()
+        for text in texts:
+            self.send(self.statement_for(text), ())  # nobody waits for it; if it fails, so do the statements after it

@@ -1,9 +1,11 @@
 """Connections of the engine that carry users' own statements and commands, on the event loop that has made them."""
 
+from asyncio import Task
 from collections.abc import Awaitable, Callable, Generator, Iterable, Sequence
 from typing import Any, Self, final
 
 from ycsbpy._native.engine import Wire
+from ycsbpy.drivers.access import Transaction
 
 class Statement:
     """Counts how often a statement or command was sent, and the time until its answer."""
@@ -60,6 +62,9 @@ class SqlStatement:
     ``types`` is a ``MarkTypes`` for PostgreSQL, and ``origins`` has the mark in it for each parameter. ``shapes`` is a
     ``Shapes`` if some values need another text. ``only_stores`` says that the values are only inserted."""
 
+    restarts_transaction: bool
+    """Whether it commits a transaction and begins the next one at once. No reply shows that."""
+
     @property
     def types(self) -> Any: ...
     def __new__(
@@ -108,26 +113,22 @@ class SqlChannel(Channel):
     def is_busy(self) -> bool: ...
     @property
     def is_in_transaction(self) -> bool: ...
-    @property
-    def is_reusable(self) -> bool:
-        """Whether another session could use it now."""
-
     def submit(self, request: Request) -> None: ...
     def leave(self) -> None:
         """Say goodbye, and close."""
 
 class SqlSender:
-    """Sends the statements of an operation. It is the native base class of ``SqlSession``.
+    """The native base class of ``SqlSession``, with what every operation does.
 
-    Before a statement, it calls the subclass's ``_begin()`` if ``_must_begin`` or ``has_ended``. Without a
-    ``_channel``, it passes the statement to the subclass's ``_connect_for(request)``."""
+    If the pool has no idle connection, it passes the statement to the subclass's ``_connect_for(request)``. It also
+    calls ``_stop_connecting()`` and ``_refuse_open_transaction()``, and makes objects of ``_transaction_class``."""
 
     sessions: Any
     guard: Guard | None
-    has_ended: bool
-    _must_begin: bool
-    _has_committed: bool
     _channel: SqlChannel | None
+    _connecting: Task[None] | None
+    _has_committed: bool
+    _is_released: bool
 
     def __init__(self, sessions: object) -> None: ...
     def sql(self, text: str, values: Sequence[object] = ()) -> Awaitable[Rows]:
@@ -136,11 +137,43 @@ class SqlSender:
     def submit(self, statement: SqlStatement, values: Sequence[object]) -> Awaitable[Rows]:
         """Like ``sql``, for a statement that is prepared already."""
 
-    def _steer(self, text: str) -> Awaitable[Rows]:
-        """Send a statement that begins or ends the transaction."""
-
+    def begin(
+        self,
+        *,
+        pessimistic: bool = False,
+        isolation: str = "",
+        is_block: bool = False,
+        is_expected: Callable[[Any], object] | None = None,
+    ) -> Transaction: ...
+    def check_ended(self) -> None: ...
+    def release(self) -> None: ...
     def _let_go(self) -> SqlChannel | None:
         """Stop using the connection, and return it if another session can use it."""
+
+class TransactionSender(SqlSender):
+    """The native base class of ``SqlTransaction``. It borrows the connection of ``outer`` until it is released.
+
+    Unless a plain ``BEGIN`` is right, it sends the subclass's ``_begin_statements()``, which may raise instead. If it
+    has sent no statement, or has ended, ``commit`` is the subclass's ``_commit_without_statements()``."""
+
+    isolation: str
+    is_pessimistic: bool
+    has_ended: bool
+    _outer: Any
+    _on_keys: Transaction | None
+    _has_begun: bool
+    _has_restarted: bool
+    """Whether one of the user's statements has committed those before it."""
+
+    def __init__(self, outer: SqlSender, isolation: str) -> None: ...
+    def commit(self) -> Awaitable[object]:
+        """If that succeeds, the transaction is released."""
+
+    def _ensure_begun(self) -> None:
+        """Raises if the transaction can have no statement."""
+
+    def _steer(self, text: str) -> Awaitable[Rows]:
+        """Send a statement that is not the user's, such as ``ROLLBACK``."""
 
 class Insert:
     """A text whose rows can wait. It is the native base class of ``PlainInsert``."""

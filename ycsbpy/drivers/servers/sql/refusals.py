@@ -37,8 +37,7 @@ class ExpectingTransaction(SqlTransaction):
     def sql(self, text: str, values: Sequence[object] = ()) -> Any:
         if self._refusal is not None and self._refusal.ends_transaction:
             raise ended_by(self._refusal)
-        if self._must_begin or self.has_ended:
-            self._begin()
+        self._ensure_begun()
         if text not in self.sessions.known:  # now, because this notes the user's line
             self.sessions.statement(text)
         return self._send_in_turn(text, values)

@@ -1,7 +1,7 @@
 """The sessions and transactions of a scenario on an SQL server.
 
 An operation keeps one connection from its first statement to its end. Statements are sent in the order in which they
-are called, also from ``asyncio.gather``. The code that sends them is in ``ext/bindings/sql_sender.pxi``.
+are called, also from ``asyncio.gather``. What every operation does is in ``ext/bindings/sql_sender.pxi``.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Self, cast
 
-from ycsbpy._native.channels import Guard, SqlSender, SqlStatement
+from ycsbpy._native.channels import SqlSender, SqlStatement, TransactionSender
 from ycsbpy.drivers.access import ISOLATION_LEVELS, AccessError, refusal
 from ycsbpy.drivers.connection_log import connection_log
 from ycsbpy.drivers.servers.calls import take_connection
@@ -35,7 +35,7 @@ from ycsbpy.ops import Outcome
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Sequence
 
-    from ycsbpy._native.channels import Request, Rows, SqlChannel
+    from ycsbpy._native.channels import Request, SqlChannel
     from ycsbpy.drivers.access import Access, Transaction
     from ycsbpy.drivers.servers.sql.channels import Channels
     from ycsbpy.drivers.servers.sql.dialect import Dialect
@@ -95,8 +95,6 @@ class SqlSessions(Sessions):
         self.insert_targets: dict[str, Target | None] = {}
         self.takes_scripts = False
         self.only_reads = False
-        self.restarting: set[str] = set()
-        """The known texts that commit a transaction and begin the next one at once."""
         self.first_setting = ""
         """The first known text that sets or creates something for only one connection."""
 
@@ -165,11 +163,10 @@ class SqlSessions(Sessions):
             self.merged.clear()
         counts = self.statements.counts_of(counted_as or text)
         if not is_on_keys:
-            if restarts_transaction(text, syntax):
-                self.restarting.add(text)
             if not self.first_setting and changes_session(text, syntax):
                 self.first_setting = text
             self.known[text] = Preparation(syntax, counts).statement(text)
+            self.known[text].restarts_transaction = restarts_transaction(text, syntax)
             return self.known[text]
         if parsed.effect is Effect.READS:
             parsed = parsed._replace(effect=Effect.STEERS)  # the one effect whose lost answer is a plain failure
@@ -181,34 +178,13 @@ class SqlSession(SqlSender, Session):
     """Each statement commits by itself."""
 
     sessions: SqlSessions
-    _connecting: asyncio.Task[None] | None = None
     _waiting: list[Request]
     """For the connection that is being made."""
-    _transactions: tuple[SqlTransaction, ...] = ()
-    _is_released = False
     _transaction_class: type[SqlTransaction]
 
     def statement_on_keys(self, text: str, *, counted_as: str) -> SqlStatement:
         """Prepare a statement of a call on keys, which this session submits next."""
         return self.sessions.statement(text, counted_as=counted_as, is_on_keys=True)
-
-    def begin(
-        self,
-        *,
-        pessimistic: bool = False,
-        isolation: str = "",
-        is_block: bool = False,
-        is_expected: Callable[[StatementError], object] | None = None,
-    ) -> Transaction:
-        if is_expected is not None:
-            transaction = self.sessions.for_refusals(self, isolation, is_expected)
-        else:
-            transaction = (self.sessions.for_blocks if is_block else self._transaction_class)(self, isolation)
-        transaction.is_pessimistic = pessimistic
-        if self._transactions:
-            self._transactions = tuple(each for each in self._transactions if not each.has_ended)
-        self._transactions += (transaction,)
-        return cast("Transaction", transaction)
 
     def _key_calls(self) -> Access:
         if self.sessions.has_own_tables:
@@ -220,38 +196,29 @@ class SqlSession(SqlSender, Session):
     def has_committed(self) -> bool:
         return self._has_committed or (self._channel is not None and self._channel.has_committed)
 
-    def check_ended(self) -> None:
-        if self._channel is not None and self._channel.is_in_transaction:
-            raise UsageError("its transaction was not committed; write transaction=True instead of BEGIN")
-
     def give_up(self) -> None:
         """Closing the connection cancels its statement. A later statement gets another connection."""
         if self._channel is not None and self._channel.is_busy:
             self._let_go()
 
-    def release(self) -> None:
-        for transaction in self._transactions:
-            if not transaction._is_released:
-                transaction.release()
-        self._transactions, self._is_released = (), True
-        if self._connecting is not None:
-            self._connecting.cancel()
-            self._fail_waiting("the operation has ended")
-        if (channel := self._let_go()) is not None:
-            self.sessions.pool.give_back(channel)
+    # -- called by the native part
+
+    def _refuse_open_transaction(self) -> None:
+        raise UsageError("its transaction was not committed; write transaction=True instead of BEGIN")
 
     def _connect_for(self, request: Request) -> None:
-        """Send a statement on an idle connection, or as soon as a new one is made."""
+        """Send a statement as soon as there is a connection."""
         if self._is_released:
             raise UsageError("this db belongs to an operation that has ended; await all of its calls before")
-        if self._connecting is not None:
-            self._waiting.append(request)
-        elif (channel := self.sessions.pool.take_idle()) is not None:
-            self._channel = channel
-            channel.submit(request)
-        else:
-            self._waiting = [request]
+        if self._connecting is None:
+            self._waiting = []
             self._connecting = asyncio.create_task(self._connect())
+        self._waiting.append(request)
+
+    def _stop_connecting(self) -> None:
+        assert self._connecting is not None
+        self._connecting.cancel()
+        self._fail_waiting("the operation has ended")
 
     async def _connect(self) -> None:
         try:
@@ -272,33 +239,17 @@ class SqlSession(SqlSender, Session):
 # ruff: noqa: SLF001  a transaction borrows the connection of its operation's session
 
 
-class SqlTransaction(SqlSession):
+class SqlTransaction(TransactionSender, SqlSession):
     """It begins with its first statement. If its first call is one on keys, it only passes all calls on to a
     transaction of ``key_calls.py``."""
 
-    is_pessimistic = False
-    _on_keys: Transaction | None = None
-    _has_statements = _is_rollback_checked = False
+    _outer: SqlSession
+    _is_rollback_checked = False
     _why_changes_stay = ""
 
-    def __init__(self, outer: SqlSession, isolation: str) -> None:
-        super().__init__(outer.sessions)
-        self.guard = Guard()
-        self.isolation = isolation
-        self._outer = outer
-        self._must_begin = True
-
-    def sql(self, text: str, values: Sequence[object] = ()) -> Awaitable[Rows]:
-        """No reply shows that a statement has committed and begun anew, so its text has to."""
-        answer = SqlSender.sql(self, text, values)
-        if text in self.sessions.restarting and self._has_statements:
-            self._why_changes_stay = _ENDED_EARLY
-        self._has_statements = True
-        return answer
-
     def statement_on_keys(self, text: str, *, counted_as: str) -> SqlStatement:
-        if self._must_begin and not self.has_ended:
-            self._begin()  # so that results list BEGIN first
+        if not self.has_ended:
+            self._ensure_begun()  # so that results list BEGIN first
         return super().statement_on_keys(text, counted_as=counted_as)
 
     def _key_calls(self) -> Access:
@@ -306,7 +257,7 @@ class SqlTransaction(SqlSession):
             raise refusal("ended")
         if self._on_keys is None:
             single_calls = self._outer._key_calls()
-            if not self._must_begin:
+            if self._has_begun:
                 raise NotSupportedError(_MIXED)
             if self.isolation in ISOLATION_LEVELS:
                 raise NotSupportedError(
@@ -316,33 +267,23 @@ class SqlTransaction(SqlSession):
             self._on_keys = single_calls.begin(pessimistic=self.is_pessimistic)
         return cast("Access", self._on_keys)  # a swap goes to the operation's own session
 
-    def _begin(self) -> None:
+    def _begin_statements(self) -> Sequence[str]:
         if self.has_ended:
             raise refusal("ended")
         if self._on_keys is not None:
             raise NotSupportedError(_MIXED)
-        statements: Sequence[str] = ["BEGIN"]
-        if self.isolation in ISOLATION_LEVELS:
-            statements = self.sessions.dialect.begin_statements(self.isolation.upper())
-        elif self.isolation:
+        if self.isolation not in ISOLATION_LEVELS:
             raise NotSupportedError(
                 f'transaction="{self.isolation}" is for calls on keys; with db.sql, write True or a level such as '
                 '"repeatable read"'
             )
-        self._must_begin = False
-        own = self._outer._channel
-        if own is not None and own.is_reusable:
-            self._channel = self._outer._let_go()
-        for text in statements:
-            self._steer(text)  # nobody waits for it; if it fails, so do the statements after it
+        return self.sessions.dialect.begin_statements(self.isolation.upper())
 
-    async def commit(self) -> None:
+    async def _commit_without_statements(self) -> None:
         if self.has_ended:
             raise refusal("ended")
         self.has_ended = True
-        if not self._must_begin:
-            await self._steer("COMMIT")
-        elif self._on_keys is not None:
+        if self._on_keys is not None:
             await self._on_keys.commit()
         self.release()
 
@@ -365,7 +306,7 @@ class SqlTransaction(SqlSession):
         """Roll back, and return why some changes stay; empty if none does."""
         self._is_rollback_checked = True
         await self.rollback()
-        return _ENDED_EARLY if self.has_committed else self._why_changes_stay
+        return _ENDED_EARLY if self.has_committed or self._has_restarted else self._why_changes_stay
 
     async def _read_warnings_of_rollback(self) -> None:
         sessions, syntax = self.sessions, self.sessions.dialect.syntax
@@ -377,14 +318,6 @@ class SqlTransaction(SqlSession):
             )
         if any(int(number) == _INCOMPLETE_ROLLBACK for _, number, _ in await self._steer(_SHOW_WARNINGS)):
             self._why_changes_stay = _WITHOUT_TRANSACTIONS
-
-    def release(self) -> None:
-        """The operation gets the connection back."""
-        outer, self.has_ended = self._outer, True
-        if outer._channel is None and outer._connecting is None and not outer._is_released:
-            outer._channel = self._let_go()
-        super().release()
-        outer._has_committed |= self._has_committed
 
     def begin(self, **_: Any) -> Transaction:
         raise UsageError("this is a transaction already")
