@@ -54,6 +54,10 @@ cdef class _Future:
         return self.value
 
     def add_done_callback(self, callback, *, context):
+        self._resume_with(callback, context)
+
+    cpdef _resume_with(self, callback, context):
+        """A `Shortcut` (shortcut.pxi) recognises calls of the engine by this method."""
         if self.callback is not None:
             raise RuntimeError("the call is being awaited already")
         self.callback = callback

@@ -357,6 +357,7 @@ cdef list _ranges(list runs):
 
 include "draws.pxi"
 include "relay.pxi"
+include "shortcut.pxi"
 include "clients.pxi"
 include "db.pxi"
 include "steps.pxi"

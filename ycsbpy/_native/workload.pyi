@@ -15,7 +15,7 @@ import builtins
 from asyncio import Task
 from collections.abc import Awaitable, Callable, Coroutine, Iterable, Mapping, Sequence
 from contextvars import ContextVar
-from typing import Any, Final, Generic, TypeVar, final
+from typing import Any, Final, Generic, NoReturn, TypeVar, final
 
 from ycsbpy._native.channels import Rows
 
@@ -367,6 +367,17 @@ def record_calls(
     delete: Callable[..., Any],
 ) -> tuple[Callable[[Operation], Any], ...]:
     """For each of these methods of a driver, a function that calls it with the parts of an operation."""
+
+@final
+class Shortcut(Coroutine[Any, Any, None]):
+    """Give this to a task instead of its coroutine. The engine's answers then resume the coroutine without a step of
+    the task. The coroutine notices no difference."""
+
+    def __init__(self, coroutine: Coroutine[Any, Any, None]) -> None: ...
+    def __await__(self) -> NoReturn: ...
+    def send(self, value: object, /) -> object: ...
+    def throw(self, *error: Any) -> object: ...
+    def close(self) -> None: ...
 
 class ClientLoop:
     """The clients of a phase. ``shared`` is its ``PhaseState``, and ``not_started`` the result of an operation that

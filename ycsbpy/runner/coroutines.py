@@ -10,7 +10,7 @@ import asyncio
 from contextlib import nullcontext
 from typing import TYPE_CHECKING
 
-from ycsbpy._native.workload import ClientLoop, StepCall
+from ycsbpy._native.workload import ClientLoop, Shortcut, StepCall
 from ycsbpy.runner.calls import abandoned, checked, method_table, raised, with_own_calls
 from ycsbpy.runner.phase_state import NOT_STARTED, ClientsResult
 from ycsbpy.runner.python_delays import DelayWatch
@@ -44,7 +44,7 @@ async def run_coroutines(phase: PhaseState, driver: Driver) -> ClientsResult:
     if phase.retries is not None:
         methods = phase.retries.coroutines(methods)
     clients = _Clients(phase, methods)
-    tasks = [asyncio.create_task(clients.run_one(number)) for number in plan.shard.numbers(0, plan.busy_clients)]
+    tasks = [clients.start(number) for number in plan.shard.numbers(0, plan.busy_clients)]
     watchdog = asyncio.create_task(clients.stop_at_deadline()) if phase.dispenser.schedule else None
 
     def on_stop() -> None:
@@ -80,6 +80,11 @@ class _Clients(ClientLoop):
             dispenser.stop("time limit", dispenser.deadline_ns)
             for task in list(self.waiting):
                 task.cancel()
+
+    def start(self, number: int) -> asyncio.Task[None]:
+        """Start one client. Those of a scenario mostly await calls of the engine, which take a shortcut."""
+        client = self.run_one(number)
+        return asyncio.create_task(Shortcut(client) if self._phase.tallies else client)
 
     async def run_one(self, number: int) -> None:
         """Run one client: take operations and call the driver until the phase ends. ``DelayWatch`` finds users' code

@@ -1,6 +1,7 @@
 """``db.sql`` on real servers: values, transactions, mistakes and lost connections."""
 
 import asyncio
+import contextvars
 import datetime as dt
 import uuid
 from decimal import Decimal
@@ -142,6 +143,32 @@ def test_gathered_statements_are_sent_in_order(server, counters):
 
     answer_of(server, gathered, transaction=True)
     assert values_in(server, counters) == [123, 123]
+
+
+@pytest.mark.sanitized
+def test_asyncio_works_between_statements(server, counters):
+    variable, seen = contextvars.ContextVar("variable"), []
+    sleep = "SELECT SLEEP(60)" if server.database == "mysql" else "SELECT pg_sleep(60)"
+
+    async def add_one(db):
+        await db.sql(f"UPDATE {counters} SET n = n + 1 WHERE id = 1")
+
+    async def function(db):
+        task = asyncio.current_task()
+        await db.transaction(add_one)
+        variable.set(1)
+        await asyncio.sleep(0)
+        await db.sql("SELECT 1")
+        seen.append((asyncio.current_task() is task, variable.get()))
+        with pytest.raises(TimeoutError):
+            async with asyncio.timeout(0.01):
+                await db.sql(sleep)
+        seen.append(await db.sql("SELECT 2"))
+
+    summary, _ = perform(server, function)
+    assert seen == [(True, 1), [(2,)]]
+    assert outcome_of(summary) == {"ok": 0, "failed": 0, "unknown": 1}
+    assert values_in(server, counters) == [1, 0]
 
 
 def test_a_statement_after_the_end_of_its_transaction_is_not_sent(server, counters):

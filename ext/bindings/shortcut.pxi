@@ -1,0 +1,126 @@
+# Lets the engine's answers resume a client's coroutine without a step of its task. Part of workload.pyx.
+#
+# A task of asyncio looks up four attributes of each future that is not its own kind, and makes a callback for it. So
+# the task waits for one `Shortcut` as long as its coroutine awaits only calls of the engine (future.pxi). Anything
+# else, such as a sleep or the coroutine's end, is passed on to the task.
+
+
+@cython.final
+cdef class Shortcut:
+    """For the task, this is both its coroutine and the future that it waits for."""
+
+    cdef public object _asyncio_future_blocking
+    cdef readonly object _loop
+    cdef object coroutine
+    cdef object task
+    cdef object context  # of the task
+    cdef object wake_task
+    cdef object current_task
+    cdef object enter_task
+    cdef object leave_task
+    cdef object on_answer  # `_resume`, bound only once
+    cdef object call  # what the coroutine awaits; None while it runs
+    cdef object call_type  # of the last call
+    cdef bint has_stepped  # whether the task's next step is done already, with one of these two outcomes
+    cdef object yielded
+    cdef object raised
+    cdef bint task_must_throw  # a cancellation has come too late for the call
+    cdef tuple cancellation  # the arguments of one that has come while the coroutine was running
+
+    def __init__(self, coroutine):
+        import asyncio  # `ycsbpy --help` imports this module
+
+        self.coroutine = coroutine
+        self._loop = asyncio.get_running_loop()
+        self.current_task = asyncio.current_task
+        self.enter_task, self.leave_task = asyncio._enter_task, asyncio._leave_task
+
+    # -- the coroutine of the task
+
+    def __await__(self):
+        raise TypeError("only a task can run this coroutine")
+
+    def send(self, value):
+        if not self.has_stepped:
+            return self.for_task(self.coroutine.send(value))
+        yielded, raised = self.yielded, self.raised
+        self.has_stepped, self.yielded, self.raised = False, None, None
+        if raised is not None:
+            raise raised
+        return self.for_task(yielded)
+
+    def throw(self, *error):
+        return self.for_task(self.coroutine.throw(*error))
+
+    def close(self):
+        self.coroutine.close()
+
+    cdef object for_task(self, yielded):
+        if not self.is_call(yielded):
+            return yielded
+        self.call = yielded
+        self._asyncio_future_blocking = True
+        return self
+
+    cdef bint is_call(self, yielded) except -1:
+        if type(yielded) is not self.call_type:
+            if not hasattr(yielded, "_resume_with"):
+                return False
+            self.call_type = type(yielded)
+        return True
+
+    # -- the future of the task
+
+    def add_done_callback(self, callback, *, context):
+        self.task, self.wake_task = self.current_task(self._loop), callback
+        self.context, self.on_answer = context, self._resume
+        self.call._resume_with(self.on_answer, context)
+
+    def result(self):
+        """The coroutine gets its answers and errors from its calls."""
+
+    def cancel(self, msg=None):
+        if self.call is None:
+            self.cancellation = (msg,)
+        elif not self.call.cancel(msg):
+            self.task_must_throw = True
+            return False
+        return True
+
+    def _resume(self, _):
+        """The call has ended. It calls this in the context of the task."""
+        self.call = None
+        if not self.task_must_throw:
+            self.enter_task(self._loop, self.task)
+            try:
+                self.step()
+            finally:
+                self.leave_task(self._loop, self.task)
+        if self.call is None:
+            self.return_to_task()
+
+    cdef step(self):
+        cdef PyObject* given = NULL
+        cdef PySendResult status
+        try:
+            status = PyIter_Send(self.coroutine, None, &given)
+            value = <object> given
+            Py_DECREF(value)
+            if status == PYGEN_RETURN:
+                raise StopIteration(value)
+            if self.cancellation is None and self.is_call(value):
+                value._resume_with(self.on_answer, self.context)
+                self.call = value
+            else:
+                self.has_stepped, self.yielded = True, value
+        except BaseException as error:
+            self.has_stepped, self.raised = True, error
+
+    cdef return_to_task(self):
+        task, wake_task, cancellation = self.task, self.wake_task, self.cancellation
+        self.task = self.wake_task = self.on_answer = self.cancellation = None
+        self.task_must_throw = False
+        wake_task(self)
+        # Now the task knows what the coroutine awaits, and can cancel that. It has counted the request already.
+        if cancellation is not None and task.cancelling() and task.cancel(*cancellation):
+            task.uncancel()
