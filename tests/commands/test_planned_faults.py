@@ -35,7 +35,8 @@ class Cluster:
         self, monkeypatch: pytest.MonkeyPatch, restart_store: Callable[..., None] = lambda *_, **__: None
     ) -> None:
         instances = [SimpleNamespace(store_id=store) for store in (0, 1, 2, 5)]  # the first one is PD
-        topology = SimpleNamespace(topology=SimpleNamespace(instances=instances))
+        self.topology = SimpleNamespace(instances=instances, backend="binaries")
+        topology = SimpleNamespace(topology=self.topology)
         playground = SimpleNamespace(endpoints=["127.0.0.1:1"], display=lambda: topology, restart_store=restart_store)
         ends = (b"", b"history", b"i", b"usertable", b"")
         leaders = zip(pairwise(ends), (1, 5, 1, 2), strict=True)
@@ -72,6 +73,13 @@ def test_faults_hit_the_leaders_of_each_table_in_turn(monkeypatch: pytest.Monkey
     assert [(event.kind, event.store_id) for event in events] == [("fault", 2), ("fault", 5), ("fault", 2)]
     assert cluster.injector.failures == ["chaos: could not kill: TiUP cannot do this"]
     assert cluster.said[-1] == f"warning: {cluster.injector.failures[0]}"
+
+
+def test_a_kill_that_tiup_cannot_do_is_not_announced(monkeypatch: pytest.MonkeyPatch) -> None:
+    cluster = Cluster(monkeypatch)
+    cluster.topology.backend = "tiup"
+    assert cluster.faults("kill") == []
+    assert cluster.said == ["warning: chaos: could not kill: TiUP cannot restart a store"]
 
 
 def test_a_killed_store_that_does_not_come_back_stays_in_the_report(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -20,5 +20,7 @@ def pytest_ignore_collect(collection_path, config):
 
 def pytest_itemcollected(item):
     is_on_tidb = hasattr(item, "callspec") and any(value is TiDB for value in item.callspec.params.values())
+    if is_on_tidb:
+        item.add_marker(pytest.mark.timeout(2 * TiDB.up_s))
     if is_on_tidb and item.path.name in SHARED_TESTS and item.originalname not in SHARED_TESTS[item.path.name]:
         item.add_marker(pytest.mark.real)

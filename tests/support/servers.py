@@ -52,6 +52,7 @@ class Server(ABC):
     ca_property: ClassVar[str] = ""
     """The property with the file of the authority that signed the server's certificate."""
     scans: ClassVar[bool] = True
+    up_s: ClassVar[float] = UP_S
 
     def __init__(self, certificates: Path | None = None) -> None:
         self.certificates = certificates
@@ -124,7 +125,7 @@ class Server(ABC):
         for command in self.commands():
             words = [*UNSANITIZED, *map(str, command)]
             self._children.append(self._supervisor.start(self.name, words, log, stop_signal=signal.SIGKILL, group=True))
-        until(lambda: self._has_ended() or self.is_ready(), UP_S)
+        until(lambda: self._has_ended() or self.is_ready(), self.up_s)
         assert self.is_ready(), f"{self.name} has not started:\n{log_tail(log, 30)}"
 
     def _has_ended(self) -> bool:

@@ -3,6 +3,7 @@
 import os
 
 from balancer import balancer
+from processes import port_is_open
 from realcluster import RealCluster, missing_programs
 from servers import MariaDB, output_of
 
@@ -17,6 +18,7 @@ class TiDB(MariaDB):
 
     name = "tidb"
     programs = ("mariadb",)
+    up_s = 600  # the first start creates all system tables
     stores = 1
     settings = "enable-telemetry = false\n[security]\nenable-sem = true\n"
 
@@ -48,6 +50,8 @@ class TiDB(MariaDB):
         ]
 
     def is_ready(self):
+        if not all(port_is_open(f"127.0.0.1:{port}") for port in self._status_ports[: len(self.node_ports)]):
+            return False
         login = ("mariadb", "--no-defaults", "--host=127.0.0.1", "--user=root", "--skip-ssl")
         return all(output_of(*login, f"--port={port}", "-e", "SELECT 1") for port in self.node_ports)
 

@@ -205,6 +205,8 @@ class Injector:
             os.kill(store.pid, signal.SIGCONT)
 
     def _kill(self, fault: Fault) -> None:
+        if self._playground.display().topology.backend == "tiup":
+            raise UsageError("TiUP cannot restart a store")
         store = self._store(fault)
         self._begins(f"kill store {store.store_id}, and start it again after {fault.seconds:.1f} s", store.store_id)
         self._playground.restart_store(store.store_id, down_s=fault.seconds)
