@@ -12,10 +12,7 @@ from ycsbpy.drivers.servers.sql import libpq
 if TYPE_CHECKING:
     from ycsbpy.config.database_url import DatabaseUrl
 
-__all__ = ["MYSQL", "POSTGRESQL", "TIDB_PORT"]
-
-TIDB_PORT = 4000
-"""The usual port in ``tidb://``. The bare name ``tidb`` has MySQL's, as in go-ycsb."""
+__all__ = ["MYSQL", "POSTGRESQL"]
 
 _OTHER_NAMES = {
     "dbname": "db",
@@ -74,7 +71,7 @@ MYSQL = ServerEntry(
         schemes=("mysql", "tidb"),
         example="mysql://USER@HOST/DATABASE",
         read=_read_mysql_url,
-        defaults={"tidb": {"port": str(TIDB_PORT)}},
+        defaults={"tidb": {"port": "4000"}},  # the bare name tidb has 3306, as in go-ycsb
     ),
     other_names=("jdbc", "sql", "percona", "vitess"),
 )

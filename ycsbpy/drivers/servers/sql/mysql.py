@@ -27,7 +27,6 @@ from ycsbpy.drivers.servers.sql.dialect import (
     proves_failure,
 )
 from ycsbpy.drivers.servers.sql.driver import SqlDriver
-from ycsbpy.drivers.servers.sql.entry import TIDB_PORT
 from ycsbpy.drivers.servers.sql.layout import Column, Design, KeyIndex
 from ycsbpy.drivers.servers.sql.mysql_cancel import WHO_AM_I, MysqlLeftover, SessionName, session_name
 from ycsbpy.drivers.servers.sql.mysql_connection import Library, MysqlConnection, query_texts, whole_number
@@ -59,7 +58,7 @@ if TYPE_CHECKING:
 
 __all__ = ["MysqlDriver"]
 
-_PORT = 3306
+_PORT, _TIDB_PORT = 3306, 4000
 _ERROR_NAMES = {number: name.lower() for name, number in vars(ER).items() if isinstance(number, int)}
 _ERROR_NAMES |= dict.fromkeys((ER.TABLEACCESS_DENIED_ERROR, ER.COLUMNACCESS_DENIED_ERROR), NOT_ALLOWED)
 _ERROR_NAMES |= {ER.NO_SUCH_TABLE: NO_TABLE, **tidb_errors.NAMES}
@@ -110,7 +109,7 @@ class _Mysql(Dialect):
     def __init__(self, config: Config) -> None:
         socket = str(Path(config.text("mysql.socket")).expanduser()) if config.value("mysql.socket") else ""
         is_in_url = config.origin("mysql.port") in (IN_URL, BY_SCHEME)
-        port = TIDB_PORT if is_in_url and config.integer("mysql.port") == TIDB_PORT else _PORT
+        port = _TIDB_PORT if is_in_url and config.integer("mysql.port") == _TIDB_PORT else _PORT
         instances = [host_and_port(config, "tidb.instances", one, port) for one in config.items("tidb.instances")]
         if socket and instances:
             raise config.error("mysql.socket", "names another server than tidb.instances; set only one")
