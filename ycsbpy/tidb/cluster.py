@@ -95,8 +95,8 @@ class ClusterWatcher(Silent):
                     asyncio.to_thread(self._regions.end),
                 )
         finally:
-            if self._stores is not None:
-                self._stores.close()
+            for watcher in filter(None, (self._stores, self._regions)):
+                watcher.close()
 
     async def end(self, summary: Summary) -> Summary:
         summary = await self._sql.end(summary)

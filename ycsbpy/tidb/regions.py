@@ -54,8 +54,12 @@ class RegionWatcher:
         self._thread = threading.Thread(target=self._follow, args=(pd, table_ids), name="regions", daemon=True)
         self._thread.start()
 
-    def end(self) -> None:
+    def close(self) -> None:
         self._ended.set()
+
+    def end(self) -> None:
+        """Ask a last time."""
+        self.close()
         self._thread.join(_LAST_WAIT_S)
 
     def counts(self, origin_s: float) -> tuple[RegionCounts, ...]:

@@ -73,9 +73,10 @@ def _waits_figure(summary: Summary, diagnosis: Diagnosis) -> str:
         end=summary.seconds if is_of_this_phase else waits.times_s[-1],
         wall_s=summary.started_wall_ns / NS_PER_SECOND if is_of_this_phase else None,
     )
+    left_out = "Only waits for locks are drawn" if counters and counters.is_tidb else "An idle session is not drawn"
     return (
         f"<p class=soft>What the sessions of {counted(summary.clients, 'client')} did in the server, by "
-        f"{counted(waits.samples, 'sample')}. An idle session is not drawn.</p>\n{chart}"
+        f"{counted(waits.samples, 'sample')}. {left_out}.</p>\n{chart}"
     )
 
 
