@@ -61,7 +61,7 @@ _PAGES = {
 
 
 def page() -> str:
-    """The page in Markdown. Raises ``ValueError`` if a table above names a kind that does not exist."""
+    """The page in Markdown. Raises ``KeyError`` if a table above names a kind that does not exist."""
     exit_codes, links = _by_kind(_EXIT_CODES), _by_kind(_PAGES)
     failures = ["## Problems that fail a command", "", "| Problem and `kind` | When | Exit code |", "| --- " * 3 + "|"]
     warnings = ["## Warnings", "", "| Warning and `kind` | When |", "| --- " * 2 + "|"]
@@ -76,4 +76,4 @@ def page() -> str:
 
 
 def _by_kind(table: dict[str, str]) -> dict[Kind, str]:
-    return {Kind(name): text for text, names in table.items() for name in names.split()}
+    return {Kind[name.upper()]: text for text, names in table.items() for name in names.split()}

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
 __all__ = ["MistakeError", "always_failing", "is_from_scenario", "mistake_problems", "mistakes_among"]
 
-_PLACE = re.compile(r"(?P<file>[^:]*(?:\.py|>))(?::(?P<line>\d+))?: ")
+_PLACE = re.compile(r"(?P<file>[^:]*(?:\.py|>(?=:\d)))(?::(?P<line>\d+))?: ")
 """A file such as ``shop.py`` or ``<stdin>``, and its line if that is known."""
 _RARE_SHARE = 0.1
 """A run is still worth finishing if the failing operations are a smaller part of it."""
