@@ -381,9 +381,7 @@ class RateSearch:
     async def __call__(self, run: PhaseRunner, order: PhaseOrder) -> Summary:
         plan, stop = order.plan, order.stop
         steps = _Steps(run, order, self._say)
-        summary = await steps.probe(self._max_rate)
-        mistakes = mistakes_of(plan, summary)  # the steps allow all errors, but the user's plan may not
-        summary = replace(summary, problems=worst_first((*mistakes, *summary.problems)))
+        summary = _with_mistakes(await steps.probe(self._max_rate), plan)
         if _is_worthless(summary):
             return summary
         if not summary.accounting.ok:
@@ -513,6 +511,13 @@ class RateSearch:
 def _shown(objectives: Sequence[Objective], limiting: int = 0) -> Objective:
     """The objective whose latencies are shown, as ``Capacity.shown_objective``."""
     return next(each for each in (objectives[limiting], *objectives) if each.figure != "errors")
+
+
+def _with_mistakes(probe: Summary, plan: PhasePlan) -> Summary:
+    """The steps allow all errors, but the user's ``plan`` may not. Mistakes in the scenario replace the warnings."""
+    if mistakes := mistakes_of(plan, probe):
+        return replace(probe, problems=worst_first((*mistakes, *(one for one in probe.problems if one.exit_code))))
+    return probe
 
 
 def _is_worthless(summary: Summary) -> bool:
