@@ -95,8 +95,9 @@ class ClusterWatcher(Silent):
                     asyncio.to_thread(self._regions.end),
                 )
         finally:
-            for watcher in filter(None, (self._stores, self._regions)):
-                watcher.close()
+            for watcher in (self._stores, self._regions):
+                if watcher is not None:
+                    watcher.close()
 
     async def end(self, summary: Summary) -> Summary:
         summary = await self._sql.end(summary)
