@@ -110,12 +110,9 @@ class _MariaDB(Database):
 
 
 class _OneTiDB(TiDB):
-    """One node without the balancer of the tests, which is slow. The server's time is only the node's."""
+    """One node needs no balancer, which is slow in the tests. The server's time is only the node's."""
 
-    def prepare(self) -> None:
-        super().prepare()
-        self.node_ports = self.node_ports[:1]
-        self.port, self.address = self.node_ports[0], f"127.0.0.1:{self.node_ports[0]}"
+    nodes = 1
 
 
 class _TiDB(_MariaDB):

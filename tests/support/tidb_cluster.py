@@ -19,7 +19,7 @@ class TiDB(MariaDB):
     name = "tidb"
     programs = ("mariadb",)
     up_s = 600  # the first start creates all system tables
-    stores = 1
+    nodes, stores = 2, 1
     settings = "enable-telemetry = false\n[security]\nenable-sem = true\n"
 
     @classmethod
@@ -31,10 +31,11 @@ class TiDB(MariaDB):
     def prepare(self):
         self.cluster = self._exits.enter_context(RealCluster(self.folder, stores=self.stores))
         self.pd_address = self.cluster.pd_address
-        self.node_ports = (self.port, self.reserve_port())
-        self._status_ports = (self.reserve_port(), self.reserve_port())
+        self.node_ports = tuple(self.reserve_port() for _ in range(self.nodes))
+        self._status_ports = tuple(self.reserve_port() for _ in range(self.nodes))
         self.balancer = self._exits.enter_context(balancer(self.node_ports))
-        self.port, self.address = self.balancer.port, f"127.0.0.1:{self.balancer.port}"
+        self.port = self.balancer.port if self.nodes > 1 else self.node_ports[0]
+        self.address = f"127.0.0.1:{self.port}"
         (self.folder / "tidb.toml").write_text(self.settings)
 
     def commands(self):
@@ -50,7 +51,7 @@ class TiDB(MariaDB):
         ]
 
     def is_ready(self):
-        if not all(port_is_open(f"127.0.0.1:{port}") for port in self._status_ports[: len(self.node_ports)]):
+        if not all(port_is_open(f"127.0.0.1:{port}") for port in self._status_ports):
             return False
         login = ("mariadb", "--no-defaults", "--host=127.0.0.1", "--user=root", "--skip-ssl")
         return all(output_of(*login, f"--port={port}", "-e", "SELECT 1") for port in self.node_ports)
