@@ -80,8 +80,8 @@ class Database:
         """Call a method of the driver and wait for the result. Ctrl-C cancels the call and raises
         ``KeyboardInterrupt``."""
         if method not in ("read", "scan") and (table := str(arguments[0])) not in self._may_write:
-            for connected in self._connected:
-                connected.check_writes(self._notify, table)
+            for each in self._connected:
+                each.check_writes(self._notify, table)
             self._may_write.add(table)
         function: Callable[..., Any] = getattr(self._driver, method)
         catalog = catalog_of(self._driver, self._config) if method == "insert" and not self._driver.needs_tikv else None
