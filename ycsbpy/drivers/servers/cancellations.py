@@ -11,6 +11,7 @@ from __future__ import annotations
 import asyncio
 import itertools
 import os
+import random
 import socket
 from abc import ABC, abstractmethod
 from collections import defaultdict
@@ -136,7 +137,9 @@ class Cancellations:
         attempts, seconds = 0, _FIRST_PAUSE_S
         while attempts < _MOST_ATTEMPTS:
             ended_before = self._ended
-            if await self._cancel_when_reached(leftover) or await self._ends_within(leftover, seconds):
+            # With equal pauses, a balancer that takes turns would give each leftover the same wrong server again.
+            pause_s = seconds * random.uniform(0.5, 1.5)  # noqa: S311  not for secrets
+            if await self._cancel_when_reached(leftover) or await self._ends_within(leftover, pause_s):
                 return True
             attempts = attempts + 1 if self._ended == ended_before else 0
             is_next = attempts == 0 and leftover in itertools.islice(self._pending, _AT_ONCE)
