@@ -39,6 +39,7 @@ cdef class Guard:
     cdef readonly object statement
 
 
+include "outbox.pxi"
 include "sql_request.pxi"
 
 
@@ -84,6 +85,7 @@ cdef class SqlChannel(Channel):
     cdef public bint has_committed
     cdef unique_ptr[StatementCodec] codec
     cdef object errors
+    cdef Outbox outbox
     cdef Request current
     cdef list queued
     cdef int64_t sent_ns
@@ -101,6 +103,7 @@ cdef class SqlChannel(Channel):
         self.errors = errors
         self.queued = []
         self.open(wire, fd, server, most_bytes)
+        self.outbox = outbox_of(self.loop)
 
     @property
     def is_busy(self):
@@ -157,6 +160,9 @@ cdef class SqlChannel(Channel):
         codec.send(statement.id, view(statement.text))
         if codec.reply.is_complete:  # the codec has refused it
             self.loop.call_soon(self._finish)
+        elif self.outbox.is_holding:
+            self.deadline_ns = 0  # until it is sent
+            self.outbox.held.append(self)
         else:
             self.send_output()
 
@@ -197,6 +203,9 @@ cdef class SqlChannel(Channel):
         return self.codec.get().receive(arrived)
 
     cdef finish_calls(self):
+        self.outbox.use_answer(self)
+
+    cdef use_answer(self):
         cdef Request request = self.current
         cdef Reply* reply = &self.codec.get().reply
         if request is None or not reply.is_complete:

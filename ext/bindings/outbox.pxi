@@ -1,0 +1,59 @@
+# Decides when the SQL channels of an event loop write to their sockets. Part of channels.pyx.
+#
+# A write wakes the server. If that runs on the same machine, it takes the core and empties its caches, and the next
+# answer costs several times the CPU. So all answers of one pass of the event loop are used first, and the statements
+# that follow from them are sent afterwards.
+
+from weakref import WeakValueDictionary as _WeakValueDictionary
+
+cdef int64_t HOLD_NS = 500_000  # after this time, statements are sent before a further answer is used
+
+cdef object outboxes = _WeakValueDictionary()  # by the ids of their event loops
+
+
+@cython.final
+cdef class Outbox:
+    cdef object loop
+    cdef list held  # the channels that have a statement to send
+    cdef bint is_holding  # while an answer is being used
+    cdef bint is_scheduled  # whether the event loop will call `_end_pass`
+    cdef int64_t began_ns  # when the answer came that the first held statement follows from
+    cdef object __weakref__
+
+    cdef use_answer(self, SqlChannel channel):
+        cdef int64_t now = now_ns()
+        if self.held and now - self.began_ns > HOLD_NS:
+            self.send_held()
+        if not self.held:
+            self.began_ns = now
+        self.is_holding = True
+        try:
+            channel.use_answer()
+        finally:
+            self.is_holding = False
+            if self.held and not self.is_scheduled:
+                self.loop.call_soon(self._end_pass)
+                self.is_scheduled = True
+
+    def _end_pass(self):
+        self.is_scheduled = False
+        self.send_held()
+
+    cdef send_held(self):
+        """The time limits begin only now, because a client may have blocked the event loop meanwhile."""
+        cdef SqlChannel channel
+        cdef int64_t now = now_ns()
+        held, self.held = self.held, []
+        for channel in held:
+            if channel.current is not None:  # otherwise it was closed
+                channel.expect_answer(now, channel.current.limit_ns)
+        for channel in held:
+            channel.send_output()
+
+
+cdef Outbox outbox_of(loop):
+    cdef Outbox outbox = outboxes.get(id(loop))
+    if outbox is None:
+        outbox = outboxes[id(loop)] = Outbox.__new__(Outbox)
+        outbox.loop, outbox.held = loop, []
+    return outbox
