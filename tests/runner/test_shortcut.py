@@ -77,7 +77,7 @@ def test_it_keeps_its_task_and_its_variables(run):
             variable.set(number)
             await wait()
             assert (asyncio.current_task(), variable.get()) == (task, number)
-        return await asyncio.gather(answered(1), asyncio.sleep(0.001, 2)), await answered(3)
+        return await asyncio.gather(answered(1), asyncio.sleep(0, 2)), await answered(3)
 
     assert run(function) == ([1, 2], 3)
 

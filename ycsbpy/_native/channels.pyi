@@ -37,6 +37,10 @@ class Channel:
     def close(self) -> None:
         """Close it at once. Its calls fail."""
 
+@final
+class Outbox:
+    """Holds the statements of one pass of an event loop, and sends them together. Only channels use it."""
+
 class Rows(list[tuple[Any, ...]]):
     """The rows of a statement. ``changed`` counts those that it has inserted, updated or deleted."""
 
@@ -166,6 +170,8 @@ class TransactionSender(SqlSender):
     """Whether one of the user's statements has committed those before it."""
 
     def __init__(self, outer: SqlSender, isolation: str) -> None: ...
+    def sql(self, text: str, values: Sequence[object] = ()) -> Awaitable[Rows]: ...
+    def release(self) -> None: ...
     def commit(self) -> Awaitable[object]:
         """If that succeeds, the transaction is released."""
 
