@@ -59,7 +59,7 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
     Worker(Shared& shared, std::uint32_t number, const OperationSource& source, std::uint64_t clients,
            std::uint32_t connections)
         : ClientLoop(shared, number, source, shared.plan.calls == nullptr ? clients : 0),
-          _writer(_plan, _source),
+          _writer(_plan, _source, _row_layout),
           _transaction_writer(_plan, _writer),
           _regions(shared.regions),
           _chance(SplitMix64{mix64(number + 1), kGolden}),
@@ -430,6 +430,7 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
         end_operation(client, index, outcome, error, detail, now);
     }
 
+    RowLayout _row_layout;
     CommandWriter _writer;
     TransactionWriter _transaction_writer;
     tikv::RegionReader _regions;
