@@ -77,9 +77,9 @@ def test_it_keeps_its_task_and_its_variables(run):
             variable.set(number)
             await wait()
             assert (asyncio.current_task(), variable.get()) == (task, number)
-        return await asyncio.gather(answered(1), asyncio.sleep(0, 2)), await answered(3)
+        return await asyncio.gather(answered(1), asyncio.sleep(0)), await answered(3)
 
-    assert run(function) == ([1, 2], 3)
+    assert run(function) == ([1, None], 3)
 
 
 def test_errors_reach_the_coroutine_and_then_the_task(run):
