@@ -35,7 +35,9 @@ CAUSES = {
     "ascending_keys_pd": "hot_region",
     "slow_pd": "slow_timestamps",
     "slow_pd_under_oltp": "slow_timestamps",
+    "slow_store": "slow_stores",
     "slow_store_pd": "slow_store",
+    "slow_syncs": "slow_stores",
     "slow_syncs_pd": "slow_syncs",
 }
 
@@ -81,7 +83,7 @@ def test_the_largest_part(name, largest):
 
 
 def test_findings_name_their_subjects():
-    assert "5,000 rows of item" in phase("full_scan").findings[0].evidence
+    assert "about 4,900 rows of item" in phase("full_scan").findings[0].evidence
     assert subject_in(phase("hot_row_in_transaction").diagnosis).text.endswith("FOR UPDATE")
     assert phase("deadlocks").findings[0].title == "Deadlocks"
     holders = {name: counters_of(phase(name).diagnosis).waits.holders for name in CAUSES if name.endswith("root")}
