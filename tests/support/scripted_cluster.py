@@ -32,10 +32,11 @@ CLUSTER_ID = 7711300814816027944
 
 
 def run(test: Coroutine[Any, Any, None]) -> None:
-    """Run a test on its own event loop. It fails after a minute."""
+    """Run a test on its own event loop. It fails after four minutes, shortly before pytest would end it. With
+    sanitizers on a busy machine, a test of three seconds can take more than a minute."""
 
     async def limited() -> None:
-        async with asyncio.timeout(60):
+        async with asyncio.timeout(240):
             await test
 
     asyncio.run(limited())
