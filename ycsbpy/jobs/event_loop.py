@@ -8,6 +8,7 @@ import threading
 from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING, Any, TypeVar
+from weakref import WeakSet
 
 import uvloop
 
@@ -28,8 +29,9 @@ wait. The interval is long, because each wake-up takes the GIL from the job."""
 
 
 class JobLoop(uvloop.Loop):
-    """An event loop that aborts the TLS connections which are still shutting down when it closes. asyncpg leaves one
-    behind after a failed login."""
+    """An event loop that aborts the connections which libraries have left behind when it closes. asyncpg leaves one
+    that is shutting TLS down after a failed login. PyMongo can leave one open if its client is closed while it looks
+    for a new primary; if warnings are errors, uvloop would then never close."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -37,6 +39,17 @@ class JobLoop(uvloop.Loop):
         """The TLS transport on each plain one."""
         self._most_secured = 0
         """When ``_secured`` grows beyond this size, its closed transports are removed."""
+        self._of_pymongo: WeakSet[Any] = WeakSet()
+        """The protocols of its connections."""
+
+    async def create_connection(self, protocol_factory: Any, *arguments: Any, **options: Any) -> Any:
+        def new_protocol() -> Any:
+            protocol = protocol_factory()
+            if type(protocol).__module__.startswith("pymongo."):
+                self._of_pymongo.add(protocol)
+            return protocol
+
+        return await super().create_connection(new_protocol, *arguments, **options)
 
     async def start_tls(self, transport: Any, *arguments: Any, **options: Any) -> Any:
         secured = await super().start_tls(transport, *arguments, **options)
@@ -50,8 +63,10 @@ class JobLoop(uvloop.Loop):
     def close(self) -> None:
         leaving = [plain for plain, tls in self._secured.items() if tls.is_closing() and not plain.is_closing()]
         self._secured.clear()
-        for plain in leaving:
-            plain.abort()
+        transports = (getattr(protocol, "transport", None) for protocol in self._of_pymongo)
+        leaving += [transport for transport in transports if transport is not None and not transport.is_closing()]
+        for transport in leaving:
+            transport.abort()
         if leaving:
             self.run_until_complete(asyncio.sleep(0))
         super().close()
