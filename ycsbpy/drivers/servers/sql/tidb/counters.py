@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import re
 from time import monotonic
 from typing import TYPE_CHECKING
@@ -34,7 +35,8 @@ _QUOTAS = (
 )
 _BEFORE_PHASE_S = 5.0
 _MOST_PLANS = 20
-_PAUSE_S = 0.5
+_PAUSE_S, _LONGEST_PAUSE_S = 0.5, 2.0
+"""TiDB passes the question for locks on to all stores, which is dear. So the pauses grow while nobody waits."""
 _LOCK_WAITS = "SELECT trx_id, current_holding_trx_id FROM information_schema.data_lock_waits"
 _TRANSACTIONS = "SELECT id, session_id FROM information_schema.cluster_tidb_trx ORDER BY id"
 
@@ -86,16 +88,21 @@ def _lock_sampler(connection: SampleConnection) -> Sampler:
     """The summary knows neither who holds a lock, nor statements that still wait. The stores tell both, but only to a
     user with the privilege ``PROCESS``. Without it, the samples are empty."""
     ours: set[int] = set()
-    is_allowed = True
+    next_question_s = pause_s = 0.0
 
     async def look() -> Look:
-        nonlocal is_allowed
+        nonlocal next_question_s, pause_s
+        if monotonic() < next_question_s:
+            return Look(())
         try:
-            holders = dict(map(tuple, await connection.rows(_LOCK_WAITS))) if is_allowed else {}
+            holders = dict(map(tuple, await connection.rows(_LOCK_WAITS)))
         except ClusterError as error:
             if "PROCESS" not in str(error):
                 raise
-            is_allowed, holders = False, {}
+            next_question_s = math.inf
+            return Look(())
+        pause_s = 0.0 if holders else min(pause_s + _PAUSE_S, _LONGEST_PAUSE_S)
+        next_question_s = monotonic() + pause_s
         if not holders:
             return Look(())
         involved = {*holders, *holders.values()}
