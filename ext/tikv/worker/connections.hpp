@@ -11,7 +11,6 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <map>
 #include <memory>
 #include <string>
 #include <unordered_map>
@@ -257,7 +256,7 @@ class Connections {
     std::size_t _width;
     std::size_t _fill;
     std::vector<std::byte> _room;
-    std::map<std::uint64_t, Pool> _pools;  ///< a hash table would need a division for each command
+    std::unordered_map<std::uint64_t, Pool> _pools;
     std::vector<std::unique_ptr<Connection>> _all;
     std::vector<bool> _is_dirty;
     std::vector<bool> _watches_write;

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <map>
+#include <span>
 #include <stdexcept>
 #include <string>
 #include <string_view>
@@ -10,14 +11,20 @@
 #include "common/generators/row_codec.hpp"
 #include "common/generators/values.hpp"
 #include "common/generators/workload_spec.hpp"
-#include "tikv/worker/row_layout.hpp"
 
 namespace ycsbpy::engine {
 
-/// Why a value cannot be decoded as a row; empty if it can. `layout` is kept from row to row.
-[[nodiscard]] inline std::string row_problem(std::string_view value, RowLayout& layout) {
+[[nodiscard]] inline std::span<const unsigned char> as_row(std::string_view value) noexcept {
+    return {reinterpret_cast<const unsigned char*>(value.data()), value.size()};
+}
+
+/// Why a value cannot be decoded as a row; empty if it can.
+[[nodiscard]] inline std::string row_problem(std::string_view value) {
     try {
-        layout.read(value);
+        row::Reader reader(as_row(value));
+        while (!reader.done()) {
+            static_cast<void>(reader.next());
+        }
     } catch (const std::invalid_argument& error) {
         return error.what();
     }
