@@ -60,8 +60,8 @@ def server_time(server: ServerFigures) -> Spent:
 
 
 def _add_statements(spent: Spent, server: ServerFigures) -> None:
-    """Add the times that a server knows for each statement. Calls share one by the time that they have left, so the
-    statements that more calls may have sent come last."""
+    """Add the times that a server knows for each statement. If several calls may have sent a statement, they share its
+    time in proportion to their unexplained time. So ``select`` and ``begin``, which fit many calls, come last."""
     counters = server.counters
     executions = counters.by_name("executions")
     for words in sorted(executions, key=lambda words: {"select": 1, "begin": 2}.get(words, 0)):
@@ -88,7 +88,7 @@ def calls_with_words(calls: Sequence[Call], words: str) -> list[Call]:
 
 
 def _most_executions(server: ServerFigures, call: Call, words: str) -> float:
-    """Further executions of a statement are those of other programs, or of other shards."""
+    """How often these calls can have sent a statement. Further executions are those of other programs or shards."""
     if call.text and not call.text.startswith("db.") and words != "begin":
         return call.counts.count
     for_a_record = server.counters.requests_per_record.get(call.operation.removeprefix("BATCH_"), math.inf)
@@ -96,7 +96,7 @@ def _most_executions(server: ServerFigures, call: Call, words: str) -> float:
 
 
 def _add_samples(spent: Spent, server: ServerFigures) -> None:
-    """Add what the times of statements have missed. They took it for work."""
+    """Add the sampled time of each activity. What the times of statements have already told is not counted twice."""
     sampled: Spent = {call: defaultdict(float) for call in spent}
     waits = [wait for wait in server.waits.waits if wait.activity in PART_OF]
     hits: Counter[str] = Counter()

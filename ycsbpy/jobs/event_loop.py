@@ -40,7 +40,7 @@ class JobLoop(uvloop.Loop):
         self._most_secured = 0
         """When ``_secured`` grows beyond this size, its closed transports are removed."""
         self._of_pymongo: WeakSet[Any] = WeakSet()
-        """The protocols of its connections."""
+        """The protocols of PyMongo's connections."""
 
     async def create_connection(self, protocol_factory: Any, *arguments: Any, **options: Any) -> Any:
         def new_protocol() -> Any:
