@@ -19,12 +19,12 @@ from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.registry import DriverChoice, choose_driver
 from ycsbpy.errors import DriverError, NotSupportedError
 from ycsbpy.jobs.opening import opened
-from ycsbpy.observe.events import EventLog
+from ycsbpy.observe.events import recorded_events
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Iterable, Iterator
 
-    from ycsbpy.config import Config
+    from ycsbpy.config import Config, TikvSettings
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.drivers.capabilities import Intent, Watcher
     from ycsbpy.jobs.job import Job, Say
@@ -166,9 +166,17 @@ class Database:
     @asynccontextmanager
     async def watched(self, running: RunningJob) -> AsyncIterator[None]:
         """Add what follows the servers while the block runs."""
-        running.observer = events = EventLog(running.observer)
-        yield
+        cluster, job = self._known_cluster(), running.job
+        asks_pd = not job.settings.shard.index and job.config.boolean("events")  # of several shards, only one asks
+        pd, tls = (cluster.pd, cluster.tls_files) if cluster is not None and asks_pd else ((), None)
+        with recorded_events(running.observer, pd, tls) as events:
+            running.observer = events
+            yield
         running.events += events.events
+
+    def _known_cluster(self) -> TikvSettings | None:
+        """The TiKV cluster that has the data, whose events a job records."""
+        return None
 
     def widened(self, watcher: Watcher, job: Job) -> Watcher:
         """The driver's watcher of a phase, or one that also reads what is behind the driver's servers."""

@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING, cast
 from ycsbpy.config import Rank, TikvSettings
 from ycsbpy.jobs.database import Database
 from ycsbpy.jobs.opening import opened
-from ycsbpy.observe.events import recorded_events
 from ycsbpy.tidb.pre_split import check_pre_split, check_server_splits, pre_split
 
 if TYPE_CHECKING:
@@ -64,16 +63,8 @@ class TidbDatabase(Database):
         tables = self._own_tables or [job.workload.table]
         return ClusterWatcher(watcher, _of_mysql(self.driver()), self._cluster, tables)
 
-    @asynccontextmanager
-    async def watched(self, running: RunningJob) -> AsyncIterator[None]:
-        """Record what happens in the cluster. Of several shards, only one asks PD."""
-        job, cluster = running.job, self._cluster
-        asks_pd = not job.settings.shard.index and job.config.boolean("events")
-        pd, tls = (cluster.pd, cluster.tls_files) if cluster is not None and asks_pd else ((), None)
-        with recorded_events(running.observer, pd, tls) as events:
-            running.observer = events
-            yield
-        running.events += events.events
+    def _known_cluster(self) -> TikvSettings | None:
+        return self._cluster
 
 
 def _named_cluster(job: Job) -> TikvSettings | None:

@@ -18,7 +18,6 @@ from ycsbpy.jobs.database import Database
 from ycsbpy.jobs.opening import opened
 from ycsbpy.measure.progress import Observers
 from ycsbpy.observe.clock_check import clock_warnings
-from ycsbpy.observe.events import recorded_events
 from ycsbpy.ops import Phase
 from ycsbpy.plugin_members import has_value
 from ycsbpy.tikv.disk_space import check_room_to_write, disks_watched
@@ -187,17 +186,17 @@ class TikvDatabase(Database):
         """Diagnose each measured phase, and record what happens in the cluster, unless the user does not want it. Of
         several shards, only one asks PD and the stores."""
         job, pd, tls = running.job, self.tikv.pd, self.tikv.tls_files
-        is_first = not job.settings.shard.index
-        if is_first and job.config.boolean("diagnosis"):
+        if not job.settings.shard.index and job.config.boolean("diagnosis"):
             from ycsbpy.diagnosis.phases import run_diagnosed
 
             running.job = replace(job, phase_runner=partial(run_diagnosed, job.phase_runner, pd, tls))
-        with recorded_events(running.observer, pd if is_first and job.config.boolean("events") else (), tls) as events:
-            running.observer = events
+        async with super().watched(running):
             if job.outputs.write_log or job.settings.start_at_ns is not None:
                 running.warnings += await asyncio.to_thread(clock_warnings, pd, tls)
             yield
-        running.events += events.events
+
+    def _known_cluster(self) -> TikvSettings:
+        return self.tikv
 
     @contextmanager
     def shown(self, observer: Observer) -> Iterator[Observer]:
