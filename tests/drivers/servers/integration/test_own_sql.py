@@ -3,6 +3,7 @@
 import asyncio
 import contextvars
 import datetime as dt
+import time
 import uuid
 from decimal import Decimal
 
@@ -169,6 +170,19 @@ def test_asyncio_works_between_statements(server, counters):
     assert seen == [(True, 1), [(2,)]]
     assert outcome_of(summary) == {"ok": 0, "failed": 0, "unknown": 1}
     assert values_in(server, counters) == [1, 0]
+
+
+def test_the_time_limit_of_a_statement_begins_when_it_is_sent(server):
+    sleep = "SLEEP" if server.database == "mysql" else "pg_sleep"
+
+    async def function(db):
+        await db.sql("SELECT 1")
+        held = db.sql(f"SELECT 2, {sleep}(0.05)")  # it is sent when the event loop has used all answers
+        time.sleep(3)  # noqa: ASYNC251  the scenario blocks the event loop
+        return await held
+
+    [(answer, _)] = answer_of(server, function, **dict.fromkeys(server.impatient, "3s"))
+    assert answer == 2
 
 
 def test_a_statement_after_the_end_of_its_transaction_is_not_sent(server, counters):
