@@ -8,12 +8,12 @@
 Requirements for the native driver (exit code 1 if one is not met):
 
 1. Workload A with rows of 1 kB, and at least 16 operations in flight per connection: at most a twentieth of the CPU of
-   any other client, and from 64 clients on at most 1/35 of go-ycsb's.
+   any other client, and from 64 clients on at most 1/50 of go-ycsb's.
 2. One thread of the driver: at least 300,000 operations per second.
 3. A load by 16 clients with 16 connections to each of three stores: at most 10 us of CPU per record.
 4. One client: a median latency at most 15 us above that of bare TCP.
 5. With ``--txn``, in workload A with at least 64 operations in flight per connection: at most a twentieth of the CPU of
-   any other client, and at most 1/10 of go-ycsb's. The other requirements are for raw calls.
+   any other client, and at most 1/20 of go-ycsb's. The other requirements are for raw calls.
 
 The server is a ``NullCluster``: a PD and one native thread with TiKV's protocol. It returns the same row for every read
 and acknowledges every write. Each measurement is a complete command in its own process, with one OS thread for the
@@ -277,7 +277,7 @@ def judged_cpu(cell: Cell, by: dict[str, list[Result]], of_go_ycsb: float) -> Ju
 
 def judged_txn(results: Results) -> Judged:
     crowded = [(cell, by) for cell, by in results.items() if cell.phase == "A" and NATIVE in by]
-    return [check for cell, by in crowded for check in judged_cpu(cell, by, 10.0)]
+    return [check for cell, by in crowded for check in judged_cpu(cell, by, 20.0)]
 
 
 def judged(results: Results) -> Judged:
@@ -289,7 +289,7 @@ def judged(results: Results) -> Judged:
         if NATIVE not in by:
             continue
         if cell.phase == "A" and cell.crowded:
-            checks += judged_cpu(cell, by, 35.0)
+            checks += judged_cpu(cell, by, 50.0)
         if cell.stores > 1:
             checks.append((f"CPU us a record, {cell.label}", middle(by[NATIVE], "cpu_us"), 10.0, True))
         if (cell.clients, cell.connections) == (1, 1) and cell.phase != "A":  # A has two kinds of operations

@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 
 CLIENTS = 32
 ROWS_OF_WAREHOUSE = 500_000
-SERVER_BUDGET, LOAD_BUDGET = 1 / 1.2, 0.5
+SERVER_BUDGET, LOAD_BUDGET = 1 / 1.2, 1 / 1.5
 HEAD = "| Figure | ycsbpy | Original | Times less | Budget |\n| --- | --: | --: | --: | --: |"
 
 
@@ -87,11 +87,11 @@ class Pair:
 
 
 PAIRS = (
-    Pair("tpcb", "postgresql", pgbench, transactions=16_000, client_budget=0.5),
-    Pair("oltp", "postgresql", sysbench, transactions=4800, client_budget=1.0),
-    Pair("oltp", "mariadb", sysbench, transactions=4800, client_budget=1.0),
-    Pair("tpcc", "postgresql", go_tpc, transactions=4800, client_budget=1.0),
-    Pair("tpcc", "mariadb", go_tpc, transactions=4800, client_budget=1.0),
+    Pair("tpcb", "postgresql", pgbench, transactions=16_000, client_budget=1 / 1.2),
+    Pair("oltp", "postgresql", sysbench, transactions=4800, client_budget=1 / 0.9),
+    Pair("oltp", "mariadb", sysbench, transactions=4800, client_budget=1 / 0.9),
+    Pair("tpcc", "postgresql", go_tpc, transactions=4800, client_budget=1 / 0.75),
+    Pair("tpcc", "mariadb", go_tpc, transactions=4800, client_budget=1 / 0.75),
 )
 
 
@@ -99,7 +99,7 @@ def show(title: str, turns: list[tuple[float, float]], budget: float = 0) -> boo
     """Print a row with ycsbpy's and the original's figure of each turn, and return whether it meets its budget."""
     ours, theirs = zip(*turns, strict=True)
     saving = times_less(ours, theirs)
-    cells = [title, with_range(ours, 1), with_range(theirs, 1), with_range(saving), f"{budget:.2g}" if budget else ""]
+    cells = [title, with_range(ours, 1), with_range(theirs, 1), with_range(saving), f"{budget:.2f}" if budget else ""]
     print(f"| {' | '.join(cells)} |", flush=True)
     return median(saving) >= budget
 
@@ -111,6 +111,8 @@ def compare(pair: Pair, rows: int, rounds: int) -> bool:
         meter = kind(server)
         both = ycsbpy(server, pair.model, rows), pair.original(server, rows)
         our_load_s, their_load_s = (usage(each.load, meter).seconds for each in both)
+        if server.database != "mysql":
+            server.sql("ANALYZE")  # without statistics, PostgreSQL plans ranges only once, until autovacuum comes
         turns = [
             [without_start(each.run, CLIENTS + pair.transactions, CLIENTS, meter)[0] for each in both]
             for _ in range(rounds)
