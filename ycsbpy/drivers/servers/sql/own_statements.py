@@ -255,7 +255,7 @@ _ESCAPED = r"'(?:[^'\\]|\\.|'')*+'"
 POSTGRES = _syntax(
     rf"[Ee]{_ESCAPED}(?:[ \t]*+[\r\n]\s*+{_ESCAPED})*+",  # such a text can go on in the next line
     *(r"'[^']*+'", r'"[^"]*+"', r"--[^\r\n]*", _nested_comment(10)),
-    r"(?P<quote>\$(?:(?![0-9])[\w\x80-\U0010ffff]+)?\$).*?(?P=quote)",
+    r"(?P<quote>\$(?:(?![0-9])(?:\w|[^\x00-\x7f])++)?\$).*?(?P=quote)",
     is_mysql=False,
 )
 MYSQL = _syntax(
