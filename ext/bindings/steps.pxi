@@ -107,4 +107,36 @@ cdef class _Performance(_Relay):
             self.db._calls.release()
 
 
+@cython.final
+cdef class RecordLoop(_Relay):
+    cdef DbCalls db
+    cdef object function
+    cdef DrawSource source
+    cdef object end_record
+    cdef object blocks
+    cdef uint64_t first  # the number of the first record
+    cdef uint64_t size
+    cdef uint64_t count  # of the records that have ended
+
+    def __init__(self, DbCalls db not None, function, DrawSource source not None, records, blocks):
+        self.db, self.function, self.source, self.blocks = db, function, source, blocks
+        self.end_record = db._calls.end_record
+        self.first, self.size = records.start, len(records)
+
+    cdef object begin(self):
+        return self.function(self.db, Draw.__new__(Draw, self.source, self.first + self.count))
+
+    cdef object answered(self, answer):
+        self.db.check()
+        self.end_record()
+        self.count += 1
+        if self.count == self.size or self.count >= <uint64_t> self.blocks.most_in_transaction:
+            return self.count
+        return self.wait_for(self.begin())
+
+    cdef object failed(self, error):
+        raise error
+
+
 resume_with(<PyTypeObject*> _Performance, send_to_relay)
+resume_with(<PyTypeObject*> RecordLoop, send_to_relay)

@@ -13,7 +13,7 @@ This module does no network I/O. Objects are not thread-safe. Each thread needs 
 
 import builtins
 from asyncio import Task
-from collections.abc import Awaitable, Callable, Coroutine, Iterable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Coroutine, Generator, Iterable, Mapping, Sequence
 from contextvars import Context, ContextVar
 from typing import Any, Final, Generic, NoReturn, TypeVar, final
 
@@ -448,6 +448,14 @@ class StepCall:
         done: object,
     ) -> None: ...
     async def perform(self, operation: Operation) -> Any: ...
+
+@final
+class RecordLoop:
+    """Calls the function of a load for these records, of which there must be one at least, in the transaction of a
+    block. It ends early after ``blocks.most_in_transaction`` records, and gives how many it has loaded."""
+
+    def __init__(self, db: DbCalls, function: object, source: DrawSource, records: range, blocks: object) -> None: ...
+    def __await__(self) -> Generator[Any, None, int]: ...
 
 class DbCalls:
     """The part of ``scenario.db.Db`` that makes and counts calls."""

@@ -12,7 +12,7 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import TYPE_CHECKING, Any, Protocol, runtime_checkable
 
-from ycsbpy._native.workload import DrawSource
+from ycsbpy._native.workload import DrawSource, RecordLoop
 from ycsbpy.errors import UsageError
 from ycsbpy.measure.skipped_records import SKIPPED_RECORDS
 from ycsbpy.ops import Phase
@@ -73,12 +73,12 @@ class Blocks:
     offset: int
     """What the log adds to the numbers of this step."""
     log: LoadLog | None
-    _most_in_transaction: int = field(init=False)
+    most_in_transaction: int = field(init=False)
     """How many records a transaction may have. Each conflict lowers this for all clients, because records that change
     the same rows deadlock only if a transaction has several of them."""
 
     def __post_init__(self) -> None:
-        self._most_in_transaction = self.size
+        self.most_in_transaction = self.size
 
     def performer(self, step: Step, function: Function, table: Table) -> Performer:
         """Return what loads one block in each operation. ``function`` is that of the load step, with its parameters."""
@@ -113,23 +113,15 @@ class Blocks:
     async def _attempt_transaction(
         self, function: Function, source: DrawSource, records: range, earlier_attempts: Iterator[int], db: Db
     ) -> range:
-        """Load the first of these records in the transaction of ``db``, and return the others. The loop takes a
-        good part of a load's time, so it makes few calls."""
+        """Load the first of these records in the transaction of ``db``, and return the others."""
         if next(earlier_attempts):
-            self._most_in_transaction = max(1, self._most_in_transaction // _SHRINK_AFTER_CONFLICT)
-        transaction, count = db._calls, 0
+            self.most_in_transaction = max(1, self.most_in_transaction // _SHRINK_AFTER_CONFLICT)
+        transaction = db._calls
         try:
             if self.log is not None:
                 transaction.sql(*self.log.begin_entry(self.offset + records.start)).close()
                 transaction.end_record()
-            for number in records:
-                await function(db, source.draw(number))
-                if db._open or db._failure or db._forgotten:
-                    check_calls(db)
-                transaction.end_record()
-                count += 1
-                if count >= self._most_in_transaction:
-                    break
+            count = await RecordLoop(db, function, source, records, self)
             await db._with_reply(self._finish(transaction, _moved(records[:count], self.offset)))
         except Exception as error:
             transaction.name_caller(db._failure or error)
