@@ -50,7 +50,9 @@ cdef class WaitingRows:
     cdef object add_slowly
     cdef Py_ssize_t most_bytes
     cdef Py_ssize_t size
-    cdef readonly list of_record
+    cdef list earlier_rows  # of the current record
+    cdef Insert last_insert  # most records have one row, which then needs no list
+    cdef tuple last_values
     cdef list batches
     cdef dict last_batches  # of each insert
     cdef uint64_t record
@@ -59,9 +61,14 @@ cdef class WaitingRows:
         self.inserts = inserts
         self.add_slowly = add_slowly
         self.most_bytes = most_bytes
-        self.of_record = []
+        self.earlier_rows = []
         self.batches = []
         self.last_batches = {}
+
+    @property
+    def of_record(self):
+        self.list_last_row()
+        return self.earlier_rows
 
     @property
     def is_full(self):
@@ -88,7 +95,8 @@ cdef class WaitingRows:
         return answer
 
     cpdef Rows add(self, Insert insert, tuple values, Py_ssize_t size):
-        self.of_record.append((insert, values))
+        self.list_last_row()
+        self.last_insert, self.last_values = insert, values
         self.size += size + insert.row_bytes
         cdef Rows rows = Rows.__new__(Rows)
         rows.changed = 1
@@ -96,17 +104,28 @@ cdef class WaitingRows:
         return rows
 
     def end_record(self):
-        cdef Insert insert
-        cdef Batch batch
         self.record += 1
-        for insert, values in self.of_record:
-            batch = self.last_batches.get(insert)
-            if batch is None or not self.may_overtake(batch):
-                batch = self.new_batch(insert)
-            batch.values.extend(values)
-            batch.rows += 1
-            batch.record = self.record
-        del self.of_record[:]
+        if self.earlier_rows:
+            for insert, values in self.earlier_rows:
+                self.add_to_batch(insert, values)
+            del self.earlier_rows[:]
+        if self.last_insert is not None:
+            self.add_to_batch(self.last_insert, self.last_values)
+            self.last_insert = self.last_values = None
+
+    cdef list_last_row(self):
+        if self.last_insert is not None:
+            self.earlier_rows.append((self.last_insert, self.last_values))
+            self.last_insert = self.last_values = None
+
+    cdef add_to_batch(self, Insert insert, tuple values):
+        cdef Batch batch = self.last_batches.get(insert)
+        if batch is None or not self.may_overtake(batch):
+            batch = self.new_batch(insert)
+        for value in values:
+            batch.values.append(value)
+        batch.rows += 1
+        batch.record = self.record
 
     def take_batches(self):
         batches, self.batches = self.batches, []

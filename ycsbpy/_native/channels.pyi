@@ -204,12 +204,13 @@ class WaitingRows:
     """The rows that a block has not sent yet. ``sql`` adds a row of one of the ``inserts``, and passes all that is
     unusual to ``add_slowly``."""
 
-    of_record: list[tuple[Any, tuple[object, ...]]]
-    """The inserts and rows of the current record, which are in no batch yet."""
-
     def __init__(
         self, inserts: dict[str, Any], add_slowly: Callable[[str, Sequence[object]], Awaitable[Rows]], most_bytes: int
     ) -> None: ...
+    @property
+    def of_record(self) -> list[tuple[Any, tuple[object, ...]]]:
+        """The inserts and rows of the current record, which are in no batch yet. The caller may change the list."""
+
     @property
     def is_full(self) -> bool: ...
     def sql(self, text: str, values: tuple[object, ...] = ()) -> Awaitable[Rows]: ...
