@@ -32,7 +32,7 @@ USES_OPENSSL = "#include <openssl/ssl.h>\nint main() { return SSL_CTX_new(TLS_cl
     ("name", "flags"),
     [
         pytest.param("native_engine", MEMORY, id="engine-memory", marks=pytest.mark.release),
-        pytest.param("native_engine", THREADS, id="engine-threads"),
+        pytest.param("native_engine", (*THREADS, "-O1"), id="engine-threads"),
         pytest.param("native_engine", POLL, id="engine-poll", marks=pytest.mark.release),
         pytest.param("native_generators", MEMORY, id="generators-memory"),
         pytest.param("native_recording", MEMORY, id="recording-memory", marks=pytest.mark.release),
