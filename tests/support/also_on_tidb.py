@@ -18,9 +18,19 @@ def pytest_ignore_collect(collection_path, config):
     return False if config.getoption("real") and collection_path.name in SHARED_TESTS else None
 
 
+def is_on_tidb(item):
+    return hasattr(item, "callspec") and any(value is TiDB for value in item.callspec.params.values())
+
+
+@pytest.fixture(autouse=True)
+def _without_other_clusters(request):
+    """Stop the shared clusters before the tests on TiDB, because even idle stores need CPU time."""
+    if is_on_tidb(request.node):
+        request.getfixturevalue("tikv_clusters").close()
+
+
 def pytest_itemcollected(item):
-    is_on_tidb = hasattr(item, "callspec") and any(value is TiDB for value in item.callspec.params.values())
-    if is_on_tidb:
+    if is_on_tidb(item):
         item.add_marker(pytest.mark.timeout(2 * TiDB.up_s))
-    if is_on_tidb and item.path.name in SHARED_TESTS and item.originalname not in SHARED_TESTS[item.path.name]:
+    if is_on_tidb(item) and item.path.name in SHARED_TESTS and item.originalname not in SHARED_TESTS[item.path.name]:
         item.add_marker(pytest.mark.real)
