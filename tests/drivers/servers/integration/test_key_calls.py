@@ -263,7 +263,8 @@ def test_a_time_to_live_is_a_lease(with_access, server, table):
     ids=["economy", "pessimistic", "indexed", "filesystem"],
 )
 def test_the_checks_of_the_models_hold_under_contention(server, table, model, properties):
-    properties = {**properties, "table": table, "threadcount": 6}
+    patience = {"txn.retries": 1000, **dict.fromkeys(server.impatient, "240s")}  # one may lose against all others
+    properties = {**properties, **patience, "table": table, "threadcount": 6}
     load(server, model, **properties)
     summary = run(server, model, operationcount=150, **properties)
     assert summary.accounting.ok == 150, summary.errors
