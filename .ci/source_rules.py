@@ -33,7 +33,7 @@ def main() -> int:
         if path.suffix == ".py":
             if path.is_relative_to(ROOT):
                 tree = modules[path.relative_to(PROJECT).as_posix()] = ast.parse(text)
-                rules.append(of_modules(tree))
+                rules.append(of_modules(tree, text))
             if path.is_relative_to(PROJECT / "tests"):
                 rules.append(of_tests(path, text))
         problems += [f"{path.relative_to(PROJECT)}:{line}: {problem}" for rule in rules for line, problem in rule]
@@ -71,9 +71,12 @@ def test_names() -> Iterator[str]:
     yield from (f"tests: there are {count} files named {name}" for name, count in names.items() if count > 1)
 
 
-def of_modules(tree: ast.Module) -> Iterator[tuple[int, str]]:
+def of_modules(tree: ast.Module, text: str) -> Iterator[tuple[int, str]]:
     if not ast.get_docstring(tree):
         yield 1, "no docstring"
+    for number, line in enumerate(text.splitlines(), 1):
+        if len(re.findall(r"\)[*+]\+", line)) > line.count("(?>"):
+            yield number, "before Python 3.11.5, the pattern (?:…)*+ matches wrongly; write (?>…)*+"
 
 
 def exports() -> Iterator[str]:

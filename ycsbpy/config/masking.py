@@ -59,7 +59,7 @@ _AMOUNT = re.compile(
     re.IGNORECASE,
 )
 """Under such a name, a number says how many."""
-_NUMBERS = re.compile(r"(?:[+-]?[0-9][0-9._]*+(?:e[+-]?[0-9]+)?(?:[kmg%]|ms|s|h)?[,;:)]*+ ?)++", re.IGNORECASE)
+_NUMBERS = re.compile(r"(?>[+-]?[0-9][0-9._]*+(?:e[+-]?[0-9]+)?(?:[kmg%]|ms|s|h)?[,;:)]*+ ?)++", re.IGNORECASE)
 _SWITCH = re.compile(r"(?:true|false|none)[,;:.)]*", re.IGNORECASE)
 _ADDRESS_NAME = re.compile(
     r"ur[il]|dsn|addr|host|endpoint|conn|server|proxy|instances|(^|[._-])(pd|db)$", re.IGNORECASE
@@ -75,14 +75,14 @@ _TAG_OR_TIME = re.compile(
 )
 _PORT_AND_PATH = re.compile(r"[0-9]{2,5}/(?:[^@]*/|[^@]*[?&]\w+=[^@&]*)?")
 _NAME = re.compile(r"""(?<![\w.-])(?P<name>[\w.-]++)(?: ?= ?|["']: ?(?=["']))""")
-_QUOTED = r"""'((?:\\.|''|[^'\\])++)'|"((?:\\.|""|[^"\\])++)"|\{((?:\}\}|[^}])++)\}"""
+_QUOTED = r"""'((?>\\.|''|[^'\\])++)'|"((?>\\.|""|[^"\\])++)"|\{((?>\}\}|[^}])++)\}"""
 _VALUE_IN_QUERY = re.compile(r"([^&\s]+)")
 _VALUE_IN_LIST = re.compile(rf"{_QUOTED}|([^;\n]+)")
 _VALUE_IN_WORDS = re.compile(rf"{_QUOTED}|((?:\\ |\S)+)")
 _BEARER = re.compile(r"\b(?:Bearer|Authorization: Basic) ([\w.~+/=-]{8,})")
 _MECHANISM = re.compile(r"authMechanismProperties=([^&;\s]+)", re.IGNORECASE)
 _MECHANISM_PROPERTY = re.compile(r"(\w+)(?::|%3A)([^,]+)", re.IGNORECASE)
-_PART_OF_VALUE, _PART_OF_TEXT = re.compile(r"(?:://)?((?:(?!://).)++)"), re.compile(r"(?:://)?((?:(?!://)\S)++)")
+_PART_OF_VALUE, _PART_OF_TEXT = re.compile(r"(?:://)?((?>(?!://).)++)"), re.compile(r"(?:://)?((?>(?!://)\S)++)")
 _NAME_OF_SECRET = re.compile(r"[a-z]+(?:[._][a-z]+)+")
 _PROPERTY_FLAG = re.compile(r"--prop=|-[a-oq-z]*p=?|")
 _CONTROLS = re.compile("[\x00-\x08\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069\ud800-\udfff]")

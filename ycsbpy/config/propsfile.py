@@ -27,7 +27,7 @@ _MAX_SIZE = MIB
 _MAX_PROPERTIES = 10_000
 _BLANK = " \t\f"
 _LINE_END = re.compile(r"\r\n|\r|\n")
-_NAME_AND_VALUE = re.compile(r"((?:[^\\=: \t\f]|\\.?)*+)[ \t\f]*[=:]?[ \t\f]*(.*)", re.DOTALL)
+_NAME_AND_VALUE = re.compile(r"((?>[^\\=: \t\f]|\\.?)*+)[ \t\f]*[=:]?[ \t\f]*(.*)", re.DOTALL)
 _ESCAPE = re.compile(r"\\(?:u([0-9A-Fa-f]{4})|(u)|(.)|\Z)", re.DOTALL)
 _CONTROL = {"t": "\t", "n": "\n", "r": "\r", "f": "\f"}
 _WRITTEN = {"\t": "\\t", "\n": "\\n", "\r": "\\r", "\f": "\\f", "\\": "\\\\"}

@@ -248,17 +248,17 @@ def _syntax(*skipped: str, is_mysql: bool) -> Syntax:
 def _nested_comment(depth: int) -> str:
     """The pattern of PostgreSQL's comment, which can have comments inside."""
     inner = f"|{_nested_comment(depth - 1)}" if depth > 1 else ""
-    return rf"/\*(?:[^/*]++|/(?!\*)|\*(?!/){inner})*+\*/"
+    return rf"/\*(?>[^/*]++|/(?!\*)|\*(?!/){inner})*+\*/"
 
 
-_ESCAPED = r"'(?:[^'\\]|\\.|'')*+'"
+_ESCAPED = r"'(?>[^'\\]|\\.|'')*+'"
 POSTGRES = _syntax(
-    rf"[Ee]{_ESCAPED}(?:[ \t]*+[\r\n]\s*+{_ESCAPED})*+",  # such a text can go on in the next line
+    rf"[Ee]{_ESCAPED}(?>[ \t]*+[\r\n]\s*+{_ESCAPED})*+",  # such a text can go on in the next line
     *(r"'[^']*+'", r'"[^"]*+"', r"--[^\r\n]*", _nested_comment(10)),
-    r"(?P<quote>\$(?:(?![0-9])(?:\w|[^\x00-\x7f])++)?\$).*?(?P=quote)",
+    r"(?P<quote>\$(?:(?![0-9])(?>\w|[^\x00-\x7f])++)?\$).*?(?P=quote)",
     is_mysql=False,
 )
 MYSQL = _syntax(
-    *(r"'(?:[^'\\]|\\.)*+'", r'"(?:[^"\\]|\\.)*+"', r"`[^`]*+`", r"(?:--(?=\s|\Z)|#)[^\n]*", r"/\*.*?\*/"),
+    *(r"'(?>[^'\\]|\\.)*+'", r'"(?>[^"\\]|\\.)*+"', r"`[^`]*+`", r"(?:--(?=\s|\Z)|#)[^\n]*", r"/\*.*?\*/"),
     is_mysql=True,
 )
