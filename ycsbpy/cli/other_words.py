@@ -77,7 +77,7 @@ def with_hint(error: click.UsageError) -> click.UsageError:
         return click.UsageError(f"No such option '{flag}'{_flag_hint(flag, command)}", error.ctx)
     extra = _EXTRA_ARGUMENTS.fullmatch(error.message)
     if extra is not None and "-P" in _usages(command):
-        return click.UsageError(error.message + _argument_hint(extra[1]), error.ctx)
+        return click.UsageError(error.message + (_argument_hint(extra[1]) or _space_hint(error.ctx)), error.ctx)
     return error
 
 
@@ -99,6 +99,15 @@ def _connection_hint(usages: Collection[str]) -> str:
     if "-P" in usages:
         return "; name the server by a URL after the command, such as postgres://USER@HOST:PORT/DB, or TiKV by --pd"
     return "; write --pd HOST:PORT" if "--pd" in usages else ""
+
+
+def _space_hint(context: click.Context) -> str:
+    """For ``-p recordcount 100``, where the value has become an argument."""
+    for option in context.command.params:
+        values = context.params.get(option.name or "")
+        if "=" in (option.metavar or "") and isinstance(values, tuple) and not all("=" in one[:-1] for one in values):
+            return f"; write {option.opts[0]} {option.metavar} without spaces"
+    return ""
 
 
 def _argument_hint(word: str) -> str:
