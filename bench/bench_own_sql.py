@@ -112,7 +112,7 @@ def compare(pair: Pair, rows: int, rounds: int) -> bool:
         both = ycsbpy(server, pair.model, rows), pair.original(server, rows)
         our_load_s, their_load_s = (usage(each.load, meter).seconds for each in both)
         if server.database != "mysql":
-            server.sql("ANALYZE")  # without statistics, PostgreSQL plans ranges only once, until autovacuum comes
+            meter.server.sql("ANALYZE")  # without statistics, PostgreSQL would plan sysbench's ranges only once
         turns = [
             [without_start(each.run, CLIENTS + pair.transactions, CLIENTS, meter)[0] for each in both]
             for _ in range(rounds)
