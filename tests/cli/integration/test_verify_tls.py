@@ -44,7 +44,8 @@ async def behind_tls(cluster: MiniCluster, certificates: Path, *, mutual: bool =
             while data := await source.read(65536):
                 sink.write(data)
                 await sink.drain()
-        sink.close()
+        if not sink.is_closing():  # after a second close, Python 3.11.2 cannot abort
+            sink.close()
 
     async def accept(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         writers.append(writer)

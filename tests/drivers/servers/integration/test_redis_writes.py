@@ -1,6 +1,7 @@
 """What the report says about Redis's writes is what its disk and its replicas do, and only a confirmed write counts."""
 
 import asyncio
+from contextlib import closing
 
 import hiredis
 import pytest
@@ -70,11 +71,11 @@ def test_a_reply_that_confirms_no_write_is_no_success(server, datatype, reply):
 
     async def answer(reader, writer):
         commands = hiredis.Reader()
-        while data := await reader.read(2**16):
-            commands.feed(data)
-            while commands.gets():
-                writer.write(reply)
-        writer.close()
+        with closing(writer):
+            while data := await reader.read(2**16):
+                commands.feed(data)
+                while commands.gets():
+                    writer.write(reply)
 
     async def main():
         async with await asyncio.start_server(answer, "127.0.0.1", 0) as listening:
